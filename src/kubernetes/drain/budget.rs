@@ -59,10 +59,15 @@ impl Budget {
     }
 }
 
-/// Lists all budgets. policy/v1 exists since Kubernetes 1.21, policy/v1beta1 until 1.24.
-pub async fn all(api: &Api) -> Result<Vec<Budget>, ApiError> {
+/// Returns the path of all budgets. policy/v1 exists since Kubernetes 1.21, policy/v1beta1 until 1.24.
+pub(super) async fn path(api: &Api) -> Result<CollectionPath, ApiError> {
     let version = if has_version(api, "policy/v1").await? { "policy/v1" } else { "policy/v1beta1" };
-    let path = CollectionPath::new(version, None, "poddisruptionbudgets")?;
+    CollectionPath::new(version, None, "poddisruptionbudgets")
+}
+
+/// Lists all budgets.
+pub async fn all(api: &Api) -> Result<Vec<Budget>, ApiError> {
+    let path = path(api).await?;
     Ok(api.list(&path, &Query::default()).await?.iter().filter_map(read).collect())
 }
 

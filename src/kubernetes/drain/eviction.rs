@@ -5,13 +5,14 @@ use std::time::{Duration, Instant};
 use serde_json::{Value as Json, json};
 
 use super::budget::Budget;
+use super::openings::Openings;
 use super::policy::{self, BudgetAction};
 use super::refusals::Refusals;
 use super::{Options, pod};
 use crate::discovery::Resource;
 use crate::{Api, ApiError, ApiPath};
 
-/// Delay between retries of an eviction that a budget blocks, unless the server specifies one.
+/// Delay between retries of an eviction, unless the server specifies one, or its budget allows it earlier.
 const RETRY: Duration = Duration::from_secs(5);
 
 /// Result of an eviction request.
@@ -31,6 +32,7 @@ pub(super) struct EvictionContext<'a> {
     pub version: String,
     pub deadline: Option<Instant>,
     pub refusals: &'a Refusals,
+    pub openings: &'a Openings,
 }
 
 /// Returns the API version for evictions: policy/v1 is accepted from Kubernetes 1.22 on. The
@@ -58,7 +60,7 @@ pub(super) async fn evict(
     pod: &Json,
     budget: String,
 ) -> Result<Eviction, ApiError> {
-    let EvictionContext { api, options, version, deadline, refusals } = context;
+    let EvictionContext { api, options, version, deadline, refusals, openings } = context;
     let name = pod::name(pod);
     let (namespace, short) = name.split_once('/').unwrap_or(("", &name));
     let policy = options.policies.for_namespace(namespace);
@@ -69,6 +71,7 @@ pub(super) async fn evict(
     let path = Resource::pods().object(Some(namespace), short)?;
     let mut is_forced = false;
     loop {
+        let opening = openings.next(&budget);
         let answer = if options.disable_eviction || is_forced {
             api.delete(&path, &delete).await.map(drop)
         } else {
@@ -124,10 +127,16 @@ pub(super) async fn evict(
                 BudgetAction::Force => {}
             }
         }
-        if deadline.is_some_and(|deadline| Instant::now() + pause > deadline) {
-            // The caller's deadline ends the drain; another request would come too late.
-            std::future::pending::<()>().await;
+        let retry = async {
+            if deadline.is_some_and(|deadline| Instant::now() + pause > deadline) {
+                // The caller's deadline ends the drain; another request would come too late.
+                std::future::pending::<()>().await;
+            }
+            tokio::time::sleep(pause).await;
+        };
+        tokio::select! {
+            () = retry => {}
+            () = opening, if is_blocked => {}
         }
-        tokio::time::sleep(pause).await;
     }
 }

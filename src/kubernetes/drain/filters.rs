@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::{DrainError, DrainResult, Options, pod, remaining};
+use super::{DrainError, DrainResult, Options, pod};
 use crate::{Api, Pod};
 
 /// Decision of a drain about a pod.
@@ -32,7 +32,7 @@ pub(super) async fn evictable(
     node: &str,
     options: &Options,
 ) -> Result<Vec<Json>, DrainError> {
-    let mut query = remaining::pods_on(node)?;
+    let mut query = pod::on_node(node)?;
     if let Some(selector) = &options.pod_selector {
         query = query.with_labels(selector);
     }
@@ -43,7 +43,7 @@ pub(super) async fn evictable(
     };
     let mut pods = Vec::new();
     let mut refused = BTreeMap::new();
-    for pod in api.list(&remaining::PODS, &query).await? {
+    for pod in api.list(&pod::ALL, &query).await? {
         match classify(&Pod::read(&pod)?, rules) {
             Kind::Evictable => pods.push(pod),
             Kind::Ignored => {}

@@ -4,14 +4,15 @@
 pub mod budget;
 mod eviction;
 pub mod filters;
+mod openings;
 pub mod order;
 pub mod pod;
 pub mod policy;
 mod refusals;
-mod remaining;
 mod status;
 #[cfg(test)]
 mod tests;
+mod tracker;
 mod volumes;
 
 use std::collections::{BTreeMap, HashSet};
@@ -26,12 +27,13 @@ use budget::Budget;
 use eviction::{Eviction, EvictionContext};
 use kup_host::deadline;
 use kup_host::module_utils::Origin;
+use openings::Openings;
 use order::{Order, Queue, has_finished};
 use policy::Policies;
 use refusals::Refusals;
-use remaining::RemainingPods;
 pub use status::PodStatus;
 use status::explain;
+use tracker::Tracker;
 
 /// Environment variable with the name of the node on which this program runs, if it runs in a pod of the
 /// cluster.
@@ -141,8 +143,16 @@ pub async fn drain(
     pods.retain(|pod| !(has_finished(pod) && options.order.waits_for(pod)));
     let version = eviction::api_version(&first).await?;
     let mut budgets = budget::all(&first).await?;
-    let refusals = Refusals::default();
-    let context = EvictionContext { api, options, version, deadline, refusals: &refusals };
+    let (refusals, openings) = (Refusals::default(), Openings::default());
+    let mut follower = std::pin::pin!(openings.follow(api));
+    let context = EvictionContext {
+        api,
+        options,
+        version,
+        deadline,
+        refusals: &refusals,
+        openings: &openings,
+    };
     let mut left: BTreeMap<String, PodStatus> =
         pods.iter().map(|pod| (pod::name(pod), PodStatus::Terminating)).collect();
     let evicted: Vec<_> = {
@@ -152,7 +162,7 @@ pub async fn drain(
     let mut queue = Queue::new(&pods, &options.order);
     progress(&left);
     let mut requests = FuturesUnordered::new();
-    let mut remaining = RemainingPods::new(api, node)?;
+    let mut remaining = Tracker::new(api, &pod::ALL, pod::on_node(node)?);
     let mut status = std::pin::pin!(next_status(api, FIRST_STATUS, true));
     let mut sent: HashSet<String> = HashSet::new();
     let mut forced = Vec::new();
@@ -195,6 +205,7 @@ pub async fn drain(
                     progress(&left);
                 }
             }
+            never = &mut follower => match never {},
             now = &mut status => {
                 budgets = now.unwrap_or(budgets);
                 explain(&pods, &sent, &budgets, &refusals, &remaining, &mut left);

@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 
 use super::budget::Budget;
 use super::refusals::Refusals;
-use super::remaining::RemainingPods;
+use super::tracker::Tracker;
 use super::{pod, policy};
 use crate::ApiError;
 
@@ -52,7 +52,7 @@ pub(super) fn explain(
     sent: &HashSet<String>,
     budgets: &[Budget],
     refusals: &Refusals,
-    remaining: &RemainingPods<'_>,
+    remaining: &Tracker<'_>,
     left: &mut BTreeMap<String, PodStatus>,
 ) {
     for pod in pods {

@@ -17,6 +17,8 @@ struct Requests {
     concurrent_deletions: usize,
     /// True if budgets can no longer be listed.
     budgets_unavailable: bool,
+    /// Disruptions that each budget allows.
+    allowed: u32,
 }
 
 /// Returns the node n1 with these pods, which share one budget. `eviction` answers by the name
@@ -43,6 +45,8 @@ fn cluster(
         let short = path.trim_end_matches("/eviction").rsplit('/').next().unwrap_or_default();
         let name = format!("a/{short}");
         match path {
+            // Watches are not supported, so the objects are listed every second.
+            _ if query.contains("watch=1") => refusal(410, "no watch"),
             "GET /api/v1" => {
                 let eviction = json!({"name": "pods/eviction", "version": "v1"});
                 Some((200, json!({"resources": [eviction]})))
@@ -51,12 +55,11 @@ fn cluster(
             "GET /apis/policy/v1/poddisruptionbudgets" if seen.budgets_unavailable => None,
             "GET /apis/policy/v1/poddisruptionbudgets" => list(&["app", "two"].map(|label| {
                 json!({
-                    "metadata": {"namespace": "a", "name": label},
+                    "metadata": {"namespace": "a", "name": label, "uid": label, "resourceVersion": "1"},
+                    "status": {"disruptionsAllowed": seen.allowed},
                     "spec": {"selector": {"matchLabels": {label: "web"}}},
                 })
             })),
-            // Watches are not supported, so the pods are listed every second.
-            "GET /api/v1/pods" if query.contains("watch=1") => refusal(410, "no watch"),
             "GET /api/v1/pods" => list(&there(&seen)),
             path if path.starts_with("GET ") => {
                 Some((200, there(&seen).into_iter().find(|pod| pod::name(pod) == name)?))
@@ -206,4 +209,21 @@ async fn drain_reports_reason_for_each_remaining_pod() {
         let why = drained.left[&format!("a/{pod}")].to_string();
         assert!(why.starts_with(begins), "{pod}: {why}");
     }
+}
+
+#[tokio::test]
+async fn eviction_is_retried_when_its_budget_allows_it() {
+    // The server asks for a pause that is longer than the drain may take.
+    let status = json!({"message": "disruption budget", "details": {"retryAfterSeconds": 600}});
+    let answer =
+        move |_: &str, times| if times == 1 { Some((429, status.clone())) } else { granted() };
+    let (api, seen) = cluster(vec![pod("p1")], answer);
+    let open = |left: &BTreeMap<String, PodStatus>| {
+        if left.values().any(|status| matches!(status, PodStatus::Blocked(_))) {
+            seen.lock().expect("not poisoned").allowed = 1;
+        }
+    };
+    let drained = drain(&api, "n1", &options(BudgetAction::Wait, 0, 60), &open).await;
+    assert_eq!(drained.expect("drained").evicted, ["a/p1"]);
+    assert_eq!(count_requests(&seen, "eviction"), 2);
 }

@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
+use super::tracker::Tracker;
 use crate::{Api, ApiError, CollectionPath, Query};
 
 static ATTACHMENTS: CollectionPath =
     CollectionPath::fixed("/apis/storage.k8s.io/v1/volumeattachments");
-/// Interval between two looks at the attachments.
-const PAUSE: Duration = Duration::from_secs(1);
 
 /// Waits until the volumes of these pods are detached from the node. Returns those that are still attached when the time
 /// has passed, each with its claim.
@@ -30,15 +29,13 @@ pub(super) async fn wait(
             claims.insert(volume.to_owned(), format!("{namespace}/{name}"));
         }
     }
-    let mut attached = claims.clone();
+    let mut attached = claims;
+    let mut all = Tracker::new(api, &ATTACHMENTS, Query::default());
     let wait = async {
         while !attached.is_empty() {
-            let all = api.list(&ATTACHMENTS, &Query::default()).await?;
-            let is_here = |volume: &String| all.iter().any(|one| is_attached(one, node, volume));
+            all.change().await?;
+            let is_here = |volume: &String| all.objects().any(|one| is_attached(one, node, volume));
             attached.retain(|volume, _| is_here(volume));
-            if !attached.is_empty() {
-                tokio::time::sleep(PAUSE).await;
-            }
         }
         Ok(())
     };
@@ -77,10 +74,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::testing::{api, list};
+    use crate::testing::{api, list, refusal};
 
     fn attachment(node: &str, volume: &str) -> Json {
-        json!({"spec": {"nodeName": node, "source": {"persistentVolumeName": volume}}})
+        json!({
+            "metadata": {"uid": format!("{node} {volume}")},
+            "spec": {"nodeName": node, "source": {"persistentVolumeName": volume}},
+        })
     }
 
     fn pods() -> [Json; 1] {
@@ -98,6 +98,7 @@ mod tests {
     async fn drain_waits_until_volumes_are_detached() {
         let looks = AtomicUsize::new(0);
         let api = api(move |what, _| match what.split('?').next()? {
+            _ if what.contains("watch=1") => refusal(410, "no watch"),
             "GET /apis/storage.k8s.io/v1/volumeattachments" => {
                 let first = looks.fetch_add(1, Ordering::Relaxed) == 0;
                 list(&[attachment(if first { "n1" } else { "n2" }, "pv-1")])

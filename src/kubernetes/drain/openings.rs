@@ -1,0 +1,55 @@
+//! Wakes blocked evictions as soon as their PodDisruptionBudget allows a disruption.
+
+use std::collections::HashMap;
+use std::convert::Infallible;
+
+use serde_json::Value as Json;
+use tokio::sync::{Notify, watch};
+
+use super::tracker::Tracker;
+use super::{budget, pod};
+use crate::{Api, ApiError, Query};
+
+/// Budgets that allow a disruption.
+#[derive(Default)]
+pub(super) struct Openings {
+    /// The `resourceVersion` of each of them, by `NAMESPACE/NAME`.
+    open: watch::Sender<HashMap<String, Json>>,
+    /// Budgets are watched only after one has refused an eviction.
+    needed: Notify,
+}
+
+impl Openings {
+    /// Returns a future that ends when the budget allows a disruption in a later state than at this call.
+    pub(super) fn next<'a>(&'a self, budget: &'a str) -> impl Future<Output = ()> + 'a {
+        let mut open = self.open.subscribe();
+        let seen = open.borrow().get(budget).cloned();
+        async move {
+            self.needed.notify_one();
+            let is_new = |version: &Json| Some(version) != seen.as_ref();
+            // The sender outlives this future.
+            let _ = open.wait_for(|open| open.get(budget).is_some_and(is_new)).await;
+        }
+    }
+
+    /// Follows the budgets of the cluster. If that fails, evictions are still retried at their intervals.
+    pub(super) async fn follow(&self, api: &Api) -> Infallible {
+        self.needed.notified().await;
+        let _ = self.publish(api).await;
+        std::future::pending().await
+    }
+
+    async fn publish(&self, api: &Api) -> Result<Infallible, ApiError> {
+        let path = budget::path(api).await?;
+        let mut budgets = Tracker::new(api, &path, Query::default());
+        loop {
+            budgets.change().await?;
+            let open = budgets.objects().filter_map(|object| {
+                let version = object.pointer("/metadata/resourceVersion")?;
+                let is_open = budget::read(object)?.disruptions_allowed > 0;
+                is_open.then(|| (pod::name(object), version.clone()))
+            });
+            self.open.send_replace(open.collect());
+        }
+    }
+}
