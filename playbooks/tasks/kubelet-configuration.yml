@@ -7,9 +7,10 @@
   register: switched_repository
   when: kube_repository | default('switch') != 'keep'
 
+# kubectl needs no drain, so it is installed ahead of the kubelet.
 - name: Install kubeadm
   kube_packages:
-    packages: [kubeadm]
+    packages: "{{ ['kubeadm', 'kubectl'] if upgrades_kubelets else ['kubeadm'] }}"
     version: "{{ kube_package_version }}"
     programs: "{{ kube_programs }}"
     folder: "{{ host_backup_dir }}"

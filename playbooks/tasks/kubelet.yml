@@ -34,6 +34,16 @@
       vars:
         moment: before_node
 
+    # The kubelet itself is replaced after the drain: if that fails, a restart must not start the new version.
+    - name: Prepare the kubelet's package
+      kube_packages:
+        packages: [kubelet]
+        version: "{{ kube_package_version }}"
+        programs: "{{ kube_programs }}"
+        folder: "{{ host_backup_dir }}"
+        state: prepared
+      when: not ansible_check_mode
+
     - name: Upgrade the kubelet of a drained node
       block:
         - name: Drain the node
@@ -76,6 +86,7 @@
           include_tasks: "{{ node_tasks if node_tasks is match('/') else inventory_dir | default(playbook_dir) ~ '/' ~ node_tasks }}"
           when: node_tasks | default('') | length > 0 and not (drained.node_skipped | default(false))
 
+        # kubectl has come with kubeadm, unless the run has left out that task.
         - name: Install kubelet and kubectl
           kube_packages:
             packages: [kubelet, kubectl]

@@ -18,10 +18,10 @@
   register: switched_repository
   when: kube_repository | default('switch') != 'keep'
 
-# kubectl must not be older than the API server by more than one minor version. It otherwise comes with the kubelet.
+# kubectl must not be older than the API server by more than one minor version.
 - name: Install kubeadm
   kube_packages:
-    packages: "{{ ['kubeadm'] if upgrades_kubelets else ['kubeadm', 'kubectl'] }}"
+    packages: [kubeadm, kubectl]
     version: "{{ kube_package_version }}"
     programs: "{{ kube_programs }}"
     folder: "{{ host_backup_dir }}"

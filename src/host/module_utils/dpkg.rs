@@ -83,6 +83,20 @@ fn is_locked(stderr: &str) -> bool {
 
 /// Returns the versions of those packages that are installed.
 pub fn installed(context: &Context, names: &[String]) -> Result<BTreeMap<String, String>, Failure> {
+    query(context, names, |status| status.ends_with('i'))
+}
+
+/// Returns those packages that are held. apt-mark would first rebuild its cache after each change.
+pub fn held(context: &Context, names: &[String]) -> Result<Vec<String>, Failure> {
+    Ok(query(context, names, |status| status.starts_with('h'))?.into_keys().collect())
+}
+
+/// Returns the versions of packages by their status, which has letters for the desired and the current state.
+fn query(
+    context: &Context,
+    names: &[String],
+    is_wanted: fn(&str) -> bool,
+) -> Result<BTreeMap<String, String>, Failure> {
     let output = Process::new("dpkg-query")
         .in_context(context)
         .args(["-W", "-f", "${Package} ${db:Status-Abbrev} ${Version}\n"])
@@ -94,19 +108,12 @@ pub fn installed(context: &Context, names: &[String]) -> Result<BTreeMap<String,
         .lines()
         .filter_map(|line| {
             let mut words = line.split_whitespace();
-            let (name, status, version) = (words.next()?, words.next()?, words.next()?);
-            status.ends_with('i').then(|| (name.to_owned(), version.to_owned()))
+            let (name, status) = (words.next()?, words.next()?);
+            // A package that is held, but not installed, has no version.
+            is_wanted(status)
+                .then(|| (name.to_owned(), words.next().unwrap_or_default().to_owned()))
         })
         .collect())
-}
-
-/// Returns those packages that are held.
-pub fn held(context: &Context, names: &[String]) -> Result<Vec<String>, Failure> {
-    let output = must(
-        Process::new("apt-mark").in_context(context).arg("showhold").args(names),
-        "apt-mark showhold failed",
-    )?;
-    Ok(output.stdout.lines().map(|line| line.trim().to_owned()).collect())
 }
 
 /// Holds or unholds packages.

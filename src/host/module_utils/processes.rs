@@ -23,6 +23,13 @@ pub fn by_program(name: &str) -> Vec<u32> {
     all().filter(|(_, words)| is_program(words, name)).map(|(number, _)| number).collect()
 }
 
+/// Returns the PIDs of a program in the namespace of this process. Other ones can be those of nodes in containers.
+pub fn outside_of_containers(name: &str) -> impl Iterator<Item = u32> {
+    let namespace = |process: &str| fs::read_link(format!("/proc/{process}/ns/pid")).ok();
+    let own = namespace("self");
+    by_program(name).into_iter().filter(move |id| namespace(&id.to_string()) == own)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -21,8 +21,8 @@ pub(super) struct AptHold {
     /// newest match). An exact version that no repository has is installed from apt's cache.
     version: Option<Text>,
     /// Desired state: `installed` installs `version` and holds the packages, `downloaded` only makes
-    /// it available for a later installation, `held` and `unheld` only set or remove the hold.
-    /// Default: `installed`.
+    /// it available for a later installation, `prepared` also decompresses it, `held` and `unheld` only set or remove
+    /// the hold. Default: `installed`.
     #[serde(default)]
     state: State,
     /// Hold the packages after their installation. With `false`, only those that were held are held again.

@@ -22,7 +22,8 @@ pub(super) struct KubePackages {
     /// exact version that no repository has is installed from the package manager's cache.
     version: Option<Text>,
     /// Desired state: `installed` installs `version` and holds the packages, `downloaded` only makes it available for
-    /// a later installation, `held` and `unheld` only set or remove the hold. Default: `installed`.
+    /// a later installation, `prepared` also decompresses a single package of apt, so that its installation is as short
+    /// as possible, `held` and `unheld` only set or remove the hold. Default: `installed`.
     #[serde(default)]
     state: State,
     /// Hold the packages after their installation, so that updates of the whole host skip them: with `apt-mark`, or

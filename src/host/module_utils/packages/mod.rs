@@ -52,9 +52,9 @@ pub type Available = BTreeMap<String, Vec<String>>;
 ///
 /// Names are those of packages, which for Kubernetes are also those of the programs: `kubeadm`, `kubelet`, `kubectl`.
 /// Versions are strings of the manager (`1.34.2-1.1`); callers compare them with patterns, or with `Version::parse`.
-/// Methods without a default have to be implemented by every manager. Only `set_held`, `refresh`, `download`,
-/// `install` and `recover` change the host; in check mode, `download` and `install` only find out whether they would
-/// succeed, and the others are not called.
+/// Methods without a default have to be implemented by every manager. Only `set_held`, `refresh`, `download`, `prepare`,
+/// `install` and `recover` change the host; in check mode, `download`, `prepare` and `install` only find out whether they
+/// would succeed, and the others are not called.
 pub trait PackageManager: Sync {
     /// Returns Ansible's name, the value of the fact `pkg_mgr`.
     fn name(&self) -> &'static str;
@@ -106,6 +106,12 @@ pub trait PackageManager: Sync {
 
     /// Downloads the packages, so that `install` needs no network. Returns `None` if they were downloaded before.
     fn download(&self, context: &Context, order: &Order) -> Result<Option<Change>, Failure>;
+
+    /// Does everything ahead of `install` that leaves the installed packages unchanged. Returns `None` if that was done
+    /// before.
+    fn prepare(&self, context: &Context, order: &Order) -> Result<Option<Change>, Failure> {
+        self.download(context, order)
+    }
 
     /// Installs the packages in one step, in spite of holds. Has to continue if the task is stopped
     /// (`Process::uninterrupted`). Afterwards, or after a failure, the packages in `order.held` are still held.

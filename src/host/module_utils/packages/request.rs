@@ -29,6 +29,8 @@ pub enum State {
     Installed,
     /// In the package manager's cache, unless the version is installed.
     Downloaded,
+    /// Downloaded, and unpacked as far as possible without a change of the installed version.
+    Prepared,
     Held,
     Unheld,
 }
@@ -48,7 +50,9 @@ impl Request<'_> {
         let before = manager.installed(context, self.names)?;
         let held = manager.held(context, self.names)?;
         let packages = match self.state {
-            State::Installed | State::Downloaded => self.new_packages(context, manager, &before)?,
+            State::Installed | State::Downloaded | State::Prepared => {
+                self.new_packages(context, manager, &before)?
+            }
             State::Held | State::Unheld => Vec::new(),
         };
         let change = self.change(context, manager, &packages, &held)?;
@@ -97,7 +101,8 @@ impl Request<'_> {
             lock_timeout: self.lock_timeout,
         };
         let (names, hold) = match self.state {
-            State::Downloaded if packages.is_empty() => return Ok(None),
+            State::Downloaded | State::Prepared if packages.is_empty() => return Ok(None),
+            State::Prepared => return manager.prepare(context, &order),
             State::Downloaded => return manager.download(context, &order),
             State::Installed if !packages.is_empty() => {
                 let installed =

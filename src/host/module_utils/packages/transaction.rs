@@ -24,7 +24,7 @@ shift 6
 try() {
     [ "$2" ] || return 0
     left=$seconds
-    until $1 $2 >&2; do
+    until eval "$1 \$2" >&2; do
         [ "$left" -gt 0 ] || return 1
         left=$((left - 1)); sleep 1
     done
@@ -42,7 +42,7 @@ exit "$rc"
 "#;
 
 pub(super) struct Transaction<'a> {
-    /// Commands that hold packages, and that release them. Their words are separated by spaces.
+    /// Shell commands that hold packages, and that release them. The names of the packages are appended.
     pub hold: &'a str,
     pub release: &'a str,
     /// Packages to release for the installation, and to hold again.

@@ -31,8 +31,8 @@ pub const NAME: &str = "programs";
 pub const NAMES: [&str; 3] = ["kubeadm", "kubelet", "kubectl"];
 /// Directory of the programs in that of a version.
 pub const DIRECTORY: &str = "programs";
-/// Number of versions whose programs are stored.
-const KEPT: usize = 3;
+/// Number of versions whose programs are stored. A rollback returns by up to three versions.
+const KEPT: usize = 4;
 
 /// The programs of a host.
 #[derive(Clone, Debug, PartialEq)]
@@ -340,7 +340,7 @@ mod tests {
         fs::write(host.path("states/1.18.0/state.json"), "{}").expect("write file");
         forget(&host.path("states"), Version { major: 1, minor: 22, patch: 0 });
         let exists = |minor: u32| host.path(&format!("states/1.{minor}.0/programs")).exists();
-        assert_eq!([18, 19, 20, 21, 22].map(exists), [false, false, true, true, true]);
+        assert_eq!([18, 19, 20, 21, 22].map(exists), [false, true, true, true, true]);
         assert!(host.path("states/1.18.0/state.json").exists());
     }
 }

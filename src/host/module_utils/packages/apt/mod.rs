@@ -1,5 +1,6 @@
 //! apt, on Debian, Ubuntu and their derivatives.
 
+mod prepared;
 mod sources;
 
 use std::path::{Path, PathBuf};
@@ -112,33 +113,18 @@ impl PackageManager for Apt {
         Ok(Some(Change { stdout, ..Change::default() }))
     }
 
-    /// Unholds, installs and holds the packages in one transaction.
+    fn prepare(&self, context: &Context, order: &Order) -> Result<Option<Change>, Failure> {
+        let downloaded = self.download(context, order)?;
+        Ok(prepared::prepare(context, order)?.or(downloaded))
+    }
+
     fn install(&self, context: &Context, order: &Order) -> Result<Change, Failure> {
-        let words: Vec<_> = order.packages.iter().map(word).collect();
-        // Finds out whether apt rejects the change before anything is unheld.
-        let simulated = simulate(context, order, &words)?;
-        let planned = dpkg::planned_changes(&simulated);
         if context.check {
-            return Ok(Change { planned, stdout: simulated, ..Change::default() });
+            return install_with_apt(context, order);
         }
-        let transaction = Transaction {
-            hold: "apt-mark hold",
-            release: "apt-mark unhold",
-            held: order.held,
-            new: order.hold,
-            lock_timeout: order.lock_timeout,
-            environment: &dpkg::ENVIRONMENT,
-        };
-        let mut command = vec!["apt-get".to_owned()];
-        command.extend(dpkg::arguments(order.lock_timeout, &dpkg::OPTIONS));
-        command.push("install".to_owned());
-        command.extend(flags(order).into_iter().map(str::to_owned));
-        command.extend(words.iter().cloned());
-        let output = transaction.run(context, &command)?;
-        if !output.success() {
-            return Err(dpkg::explain(&format!("cannot install {}", words.join(" ")), &output));
-        }
-        Ok(Change { planned, stdout: output.stdout, ..Change::default() })
+        let installed = prepared::install(context, order);
+        prepared::discard();
+        installed?.map_or_else(|| install_with_apt(context, order), Ok)
     }
 
     fn update(&self, context: &Context) -> Result<Option<Change>, Failure> {
@@ -182,13 +168,7 @@ impl PackageManager for Apt {
         package: &Package,
         directory: &Path,
     ) -> Result<PathBuf, Failure> {
-        // Packages of a repository on this host are not copied to the cache.
-        let file = cache::file(self, package).or_else(|missing| {
-            let download = dpkg::apt_get(context).arg("download").arg(word(package));
-            download.cwd(directory).run()?;
-            let start = format!("{}_", package.name);
-            cache::find(&[&directory.display().to_string()], &start, ".deb").ok_or(missing)
-        })?;
+        let file = archive(context, package, directory)?;
         let unpack = commands::command(context, "dpkg-deb")?.arg("-x").arg(file).arg(directory);
         cache::unpacked(&unpack.run()?, package, directory)
     }
@@ -214,6 +194,49 @@ impl PackageManager for Apt {
     ) -> Result<Available, Failure> {
         sources::available(context, names, sources)
     }
+}
+
+/// Unholds, installs and holds the packages in one transaction.
+fn install_with_apt(context: &Context, order: &Order) -> Result<Change, Failure> {
+    let words: Vec<_> = order.packages.iter().map(word).collect();
+    // Finds out whether apt rejects the change before anything is unheld.
+    let simulated = simulate(context, order, &words)?;
+    let planned = dpkg::planned_changes(&simulated);
+    if context.check {
+        return Ok(Change { planned, stdout: simulated, ..Change::default() });
+    }
+    let mut command = vec!["apt-get".to_owned()];
+    command.extend(dpkg::arguments(order.lock_timeout, &dpkg::OPTIONS));
+    command.push("install".to_owned());
+    command.extend(flags(order).into_iter().map(str::to_owned));
+    command.extend(words.iter().cloned());
+    let output = transaction(order).run(context, &command)?;
+    if !output.success() {
+        return Err(dpkg::explain(&format!("cannot install {}", words.join(" ")), &output));
+    }
+    Ok(Change { planned, stdout: output.stdout, ..Change::default() })
+}
+
+fn transaction<'a>(order: &Order<'a>) -> Transaction<'a> {
+    Transaction {
+        hold: "apt-mark hold",
+        release: "apt-mark unhold",
+        held: order.held,
+        new: order.hold,
+        lock_timeout: order.lock_timeout,
+        environment: &dpkg::ENVIRONMENT,
+    }
+}
+
+/// Returns the file of a downloaded package, in the cache or copied to `directory`.
+fn archive(context: &Context, package: &Package, directory: &Path) -> Result<PathBuf, Failure> {
+    // Packages of a repository on this host are not copied to the cache.
+    cache::file(&Apt, package).or_else(|missing| {
+        let download = dpkg::apt_get(context).arg("download").arg(word(package));
+        download.cwd(directory).run()?;
+        let start = format!("{}_", package.name);
+        cache::find(&[&directory.display().to_string()], &start, ".deb").ok_or(missing)
+    })
 }
 
 /// Returns the package in apt-get's notation.
@@ -262,8 +285,8 @@ mod tests {
         FakeHost::new()
             .program("apt-get", &apt_get)
             .program("apt-cache", "echo 'kubeadm | 1.34.9-1.1 | https://x Packages'")
-            .program("apt-mark", "[ $1 != showhold ] || echo kubeadm")
-            .program("dpkg-query", "echo kubeadm ii 1.33.13-1.1")
+            .program("apt-mark", "")
+            .program("dpkg-query", "echo kubeadm hi 1.33.13-1.1")
     }
 
     /// Returns the outcome, and the commands that change something, without their options.
@@ -278,7 +301,7 @@ mod tests {
             lock_timeout: 0,
         };
         let outcome = request.run(&Context { check, ..host.context.clone() }, &Apt).expect("run");
-        let reads = ["dpkg-query", "apt-cache", " showhold", " -s ", "--print-uris"];
+        let reads = ["dpkg-query", "apt-cache", " -s ", "--print-uris"];
         let log = host.log().into_iter();
         let changes = log.filter(|line| !reads.iter().any(|read| line.contains(read)));
         let words = changes.map(|line| {
