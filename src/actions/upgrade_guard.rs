@@ -20,7 +20,7 @@ use kup_host::module_utils::args::{Number, Text};
 use kup_host::modules::precheck_host::Etcd;
 use kup_host::version::Version;
 
-/// Interval between checks.
+/// Longest interval between checks.
 const PAUSE: Duration = Duration::from_secs(3);
 const ADDRESS: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 
@@ -102,6 +102,7 @@ impl Action for UpgradeGuard {
         let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
         let deadline = deadline::after(Duration::from_secs(seconds));
         let api = api.with_end(deadline);
+        let began = Instant::now();
         loop {
             let new = NewKubelets::find(context, &planes).await;
             let mut reasons: Vec<_> = new.reasons().collect();
@@ -162,7 +163,7 @@ impl Action for UpgradeGuard {
                 batch.join(", "),
                 reasons.join("; ")
             ));
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(deadline::pause(began, PAUSE)).await;
         }
     }
 }

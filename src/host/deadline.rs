@@ -11,6 +11,11 @@ pub fn after(time: Duration) -> Instant {
     Instant::now() + time.min(LONGEST)
 }
 
+/// Returns the pause before the next check. Most waits are short, so it grows with the time since the first one.
+pub fn pause(began: Instant, longest: Duration) -> Duration {
+    (began.elapsed() / 10).max(Duration::from_millis(500)).min(longest)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

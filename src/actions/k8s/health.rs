@@ -15,7 +15,7 @@ use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::glob;
 
-/// Interval between checks while objects may recover.
+/// Longest interval between checks while objects may recover.
 const PAUSE: Duration = Duration::from_secs(3);
 /// Number of objects that the message names.
 const NAMED: usize = 10;
@@ -60,6 +60,7 @@ impl Action for K8sHealth {
         let timeout = Duration::from_secs(seconds);
         let mut deadline = deadline::after(timeout);
         let mut rollouts = Rollouts::default();
+        let began = Instant::now();
         loop {
             let health = self.without_ignored(Health::read(&api).await?);
             let broken = before.as_ref().map(|before| health.broken_since(before));
@@ -75,7 +76,7 @@ impl Action for K8sHealth {
                 return outcome(&health, &broken);
             }
             context.progress(format!("waiting for {}", named(&broken)));
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(deadline::pause(began, PAUSE)).await;
         }
     }
 }

@@ -23,11 +23,7 @@ impl Module for KubeletStatus {
         Declaration::new("kubelet_status", Repeat::Reads, Locking::None, ClusterEffect::None);
 
     fn run(self, _context: &Context) -> Result<Outcome, Failure> {
-        // Other namespaces are those of nodes in containers.
-        let namespace = |process: &str| fs::read_link(format!("/proc/{process}/ns/pid")).ok();
-        let own = namespace("self");
-        let kubelets = processes::by_program("kubelet").into_iter();
-        let ages = kubelets.filter(|id| namespace(&id.to_string()) == own).filter_map(age);
+        let ages = processes::outside_of_containers("kubelet").filter_map(age);
         let youngest = ages.min_by(f64::total_cmp).map(f64::floor);
         Ok(Outcome::default().with("seconds", youngest))
     }

@@ -10,6 +10,7 @@ mod flags;
 #[cfg(test)]
 mod fuzz;
 pub(super) mod health_checks;
+mod kubelet;
 mod logs;
 mod node;
 mod outage;

@@ -11,6 +11,9 @@
 //! - **The API server is replaced.** Told to stop, it closes its port, and waits for its clients' watches until the
 //!   kubelet kills it after 30 seconds. Other requests are answered much earlier, and clients repeat watches.
 //!   When the next one is ready, the kubelet may not try again for up to a minute. A restart makes it do so at once.
+//!
+//! Today's kubelets also start each of the two pods only 10 to 15 seconds after its manifest has changed. They are
+//! restarted when the old process has ended: then they start the pod at once, and know no mirror pod to delete.
 
 use std::fs;
 use std::path::PathBuf;
@@ -21,8 +24,8 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value as Json;
 
+use super::kubelet;
 use super::readiness::Probe;
-use crate::module_utils::process::Process;
 use crate::module_utils::{Milestone, connections, processes};
 use crate::modules::precheck_host;
 
@@ -32,6 +35,8 @@ const ENDS_WITHOUT_ETCD: usize = 2;
 /// Without an etcd that starts, the kubelet needs its connections to report that.
 const RELEASES: usize = 6;
 
+/// Time for a restarted kubelet to start a pod.
+const TIME_TO_RESTART: Duration = Duration::from_secs(10);
 /// Time for a new API server to be ready.
 const TIME_TO_START: Duration = Duration::from_secs(120);
 
@@ -55,6 +60,9 @@ struct Host {
     /// How long an API server that was told to stop can answer its last requests. The kubelet looks after 10 to 15
     /// seconds whether it can start the next one.
     time_to_answer: Duration,
+    /// Whether the kubelet is restarted to start a replaced pod.
+    delays_pods: bool,
+    restart_kubelet: Box<dyn Fn() + Sync>,
 }
 
 impl Host {
@@ -63,6 +71,8 @@ impl Host {
             settings: PathBuf::from("/etc/kubernetes"),
             time_to_ask: Duration::from_secs(3),
             time_to_answer: Duration::from_secs(5),
+            delays_pods: kubelet::delays_pods(),
+            restart_kubelet: Box::new(kubelet::restart),
         }
     }
 
@@ -96,15 +106,21 @@ impl Host {
 
     fn watch(&self, mut etcd: Option<Pod>, api_server: &Pod, end: &Receiver<()>) {
         let (mut releases, mut ended, mut asked) = (0, Vec::new(), Instant::now());
+        let mut can_restart = self.delays_pods;
         while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
-            if fs::read_to_string(self.api_server()).is_ok_and(|new| new != api_server.manifest) {
-                self.end_stopping(api_server, end);
-                return self.restart_kubelet(end);
+            if api_server.is_replaced() {
+                if self.end_stopping(api_server, end) && self.delays_pods {
+                    (self.restart_kubelet)();
+                }
+                return self.reconnect_kubelet(end);
             }
             if etcd.as_ref().is_none_or(|etcd| is_running(etcd.process)) {
                 asked = Instant::now();
             } else if let Some(new) = Pod::read(self.etcd()) {
                 etcd = Some(new);
+            } else if can_restart && etcd.as_ref().is_some_and(Pod::is_replaced) {
+                (self.restart_kubelet)();
+                (can_restart, asked) = (false, Instant::now() + TIME_TO_RESTART);
             } else if releases < RELEASES && asked.elapsed() >= self.time_to_ask {
                 if self.release_kubelet() {
                     releases += 1;
@@ -134,23 +150,23 @@ impl Host {
         Some(port.parse().unwrap_or(443))
     }
 
-    /// Ends an API server whose manifest was replaced, some time after it has closed its port.
-    fn end_stopping(&self, api_server: &Pod, end: &Receiver<()>) {
+    /// Ends an API server whose manifest was replaced, some time after it has closed its port. Returns whether it has ended.
+    fn end_stopping(&self, api_server: &Pod, end: &Receiver<()>) -> bool {
         // The next one can have the same command line.
-        let Some(process) = find(&api_server.command) else { return };
+        let Some(process) = find(&api_server.command) else { return true };
         let mut answered = Instant::now();
         while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) && is_running(process) {
             if connections::is_listening(api_server.port()) {
                 answered = Instant::now();
             } else if answered.elapsed() >= self.time_to_answer {
                 let _ = kill_process(process, Signal::KILL);
-                return;
             }
         }
+        !is_running(process)
     }
 
     /// Restarts the kubelet when the new API server is ready, unless it is connected to one by then.
-    fn restart_kubelet(&self, end: &Receiver<()>) {
+    fn reconnect_kubelet(&self, end: &Receiver<()>) {
         let manifest = fs::read_to_string(self.api_server()).unwrap_or_default();
         let Some(probe) = probe(&manifest) else { return };
         while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
@@ -160,7 +176,7 @@ impl Host {
             let port = self.port_for_kubelet().unwrap_or(probe.port);
             let kubelets = processes::by_program("kubelet");
             if !kubelets.into_iter().any(|process| connections::is_connected(process, port)) {
-                let _ = Process::new("systemctl").args(["restart", "kubelet"]).run();
+                (self.restart_kubelet)();
             }
             return;
         }
@@ -177,6 +193,7 @@ impl Host {
 
 /// A static pod that ran when its manifest was read.
 struct Pod {
+    path: PathBuf,
     manifest: String,
     command: Vec<String>,
     process: Pid,
@@ -184,9 +201,13 @@ struct Pod {
 
 impl Pod {
     fn read(path: PathBuf) -> Option<Self> {
-        let manifest = fs::read_to_string(path).ok()?;
+        let manifest = fs::read_to_string(&path).ok()?;
         let command = command(&manifest)?;
-        Some(Self { process: find(&command)?, manifest, command })
+        Some(Self { process: find(&command)?, path, manifest, command })
+    }
+
+    fn is_replaced(&self) -> bool {
+        fs::read_to_string(&self.path).is_ok_and(|new| new != self.manifest)
     }
 
     fn port(&self) -> u16 {
@@ -258,7 +279,11 @@ mod tests {
         write("etcd.yaml", "etcd");
         write("kube-apiserver.yaml", &format!("--secure-port={port}"));
         let (time_to_ask, time_to_answer) = (PAUSE, Duration::from_millis(300));
-        (directory, Host { settings, time_to_ask, time_to_answer })
+        let restart_kubelet = Box::new(|| ());
+        (
+            directory,
+            Host { settings, time_to_ask, time_to_answer, delays_pods: false, restart_kubelet },
+        )
     }
 
     #[test]
@@ -301,6 +326,33 @@ mod tests {
             },
             Duration::ZERO,
         );
+    }
+
+    #[test]
+    fn kubelet_is_restarted_when_replaced_pods_have_ended() {
+        let (_directory, host) = host(1);
+        let (restart, restarts) = mpsc::channel();
+        let restart_kubelet = Box::new(move || restart.send(()).expect("a receiver"));
+        let host = Host { delays_pods: true, restart_kubelet, ..host };
+        let mut etcd = start(&host, "etcd.yaml");
+        let mut api_server = start(&host, "kube-apiserver.yaml");
+        let replace = |path: PathBuf| {
+            let manifest = fs::read_to_string(&path).expect("a manifest");
+            fs::write(path, format!("{manifest}\n# a new version")).expect("write the manifest");
+        };
+        let upgrade = || {
+            replace(host.etcd());
+            assert!(restarts.recv_timeout(3 * PAUSE).is_err(), "the old etcd still has the data");
+            etcd.kill().expect("end etcd");
+            etcd.wait().expect("a status");
+            restarts.recv_timeout(TIME_TO_START).expect("a restart for etcd");
+            assert_eq!(api_server.try_wait().expect("a status"), None);
+            replace(host.api_server());
+            api_server.wait().expect("a status");
+            restarts.recv_timeout(TIME_TO_START).expect("a restart for the API server");
+        };
+        host.follow(upgrade, Duration::ZERO);
+        assert!(restarts.try_recv().is_err());
     }
 
     #[test]
