@@ -78,7 +78,7 @@ impl Effect {
 }
 
 impl Context {
-    #[allow(clippy::too_many_arguments)] // There is a single caller, which needs all of them.
+    #[allow(clippy::too_many_arguments)] // A context needs all of them.
     pub(crate) fn new(
         host: String,
         task: String,
@@ -110,6 +110,23 @@ impl Context {
             effects,
             milestones: Mutex::default(),
         }
+    }
+
+    /// Returns the context for another module of the same task.
+    pub(crate) fn with_check(&self, check: bool) -> Self {
+        let Self { diff, verbosity, timeout, is_retried, .. } = *self;
+        let flags = Flags { check, diff, verbosity, timeout, is_retried };
+        Self::new(
+            self.host.clone(),
+            self.task.clone(),
+            flags,
+            self.environment.clone(),
+            self.scope.clone(),
+            self.templar.clone(),
+            self.remote.clone(),
+            self.search.clone(),
+            self.session.clone(),
+        )
     }
 
     /// Returns the name by which people know the cluster of the inventory; empty if it has none.

@@ -87,13 +87,14 @@ pub(super) fn report_settings(
         columns: super::common::columns(),
         live: terminal.then(Live::start),
         output,
-        log: config.path("DEFAULT_LOG_PATH").and_then(|path| log(&path)),
+        log: config.path("DEFAULT_LOG_PATH").and_then(|path| log(&path, config)),
         earlier: Vec::new(),
     }
 }
 
-fn log(path: &Path) -> Option<Log> {
-    match Log::open(path) {
+fn log(path: &Path, config: &Config) -> Option<Log> {
+    let verbosity = config.number("LOG_VERBOSITY").and_then(|level| u8::try_from(level).ok());
+    match Log::open(path, verbosity.unwrap_or(0)) {
         Ok(log) => Some(log),
         Err(error) => {
             let path = path.display();

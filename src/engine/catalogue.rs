@@ -17,6 +17,8 @@ pub(crate) struct Catalogue {
     built_in: Registry,
     /// The user's own modules. Roles and imported playbooks add more while plays are loaded.
     external: RwLock<BTreeMap<String, PathBuf>>,
+    /// Action plugins, which take precedence over the modules of their names.
+    actions: RwLock<BTreeMap<String, PathBuf>>,
     /// Modules that built-in ones replace, until a task uses them.
     replaced: RwLock<BTreeMap<String, PathBuf>>,
     /// Modules in the directories of the settings; those in `external` take precedence.
@@ -30,6 +32,7 @@ impl Default for Catalogue {
         Self {
             built_in: Registry::BUILT_IN,
             external: RwLock::default(),
+            actions: RwLock::default(),
             replaced: RwLock::default(),
             configured: BTreeMap::new(),
             rejected: BTreeSet::new(),
@@ -57,10 +60,13 @@ impl Catalogue {
         let found = executables(directory);
         let mut external = self.external.write().unwrap_or_else(PoisonError::into_inner);
         let mut replaced = self.replaced.write().unwrap_or_else(PoisonError::into_inner);
+        let mut actions = self.actions.write().unwrap_or_else(PoisonError::into_inner);
         for (name, path) in found {
             let is_built_in = find(&self.built_in, &name).is_some();
             if is_built_in && (is_action(&path) || needs_library(&path)) {
                 replaced.entry(name).or_insert(path);
+            } else if is_action(&path) {
+                actions.entry(name).or_insert(path);
             } else {
                 external.entry(name).or_insert(path);
             }
@@ -81,8 +87,20 @@ impl Catalogue {
         self.external.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Finds a module. The user's own modules override built-in ones, like `library/` in Ansible.
+    fn actions(&self) -> RwLockReadGuard<'_, BTreeMap<String, PathBuf>> {
+        self.actions.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Finds the action plugin or the module that a task names.
     pub(crate) fn find(&self, name: &str) -> Option<Spec<Runner>> {
+        let action = self.actions().get(name).filter(|_| !self.is_rejected(name)).cloned();
+        action
+            .map(|path| Spec::EXTERNAL.run_by(Runner::External(path)))
+            .or_else(|| self.find_module(name))
+    }
+
+    /// Finds a module. The user's own modules override built-in ones, like `library/` in Ansible.
+    pub(crate) fn find_module(&self, name: &str) -> Option<Spec<Runner>> {
         if self.is_rejected(name) {
             return None;
         }
@@ -116,7 +134,15 @@ impl Catalogue {
     pub(crate) fn names(&self) -> Vec<String> {
         let statements = Statement::ALL.map(|statement| statement.declaration().name);
         let built_in = statements.into_iter().chain(self.built_in.names()).map(str::to_owned);
-        built_in.chain(self.external().keys().chain(self.configured.keys()).cloned()).collect()
+        built_in
+            .chain(
+                self.external()
+                    .keys()
+                    .chain(self.actions().keys())
+                    .chain(self.configured.keys())
+                    .cloned(),
+            )
+            .collect()
     }
 }
 
@@ -179,8 +205,9 @@ pub(crate) fn is_python(path: &Path) -> bool {
 
 /// Returns true if the file is an action, the part of a module that runs on this machine.
 pub(crate) fn is_action(path: &Path) -> bool {
-    let directory = path.parent().and_then(Path::file_name);
-    directory.is_some_and(|name| name == "action_plugins")
+    path.parent().is_some_and(|parent| {
+        parent.ends_with("action_plugins") || parent.ends_with("plugins/action")
+    })
 }
 
 /// Returns true if the module imports Ansible's Python library.

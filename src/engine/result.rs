@@ -17,12 +17,17 @@ pub(super) fn flatten(outcome: std::result::Result<Outcome, Error>, lists_change
     };
     let is_ok = reply.is_ok();
     let mut result = ansible_result::flatten(reply, lists_changes);
-    // A module that only returns its command's exit code has failed if that is not 0.
-    if is_ok && result.get("rc").is_some_and(|rc| rc != &json!(0)) && !result.contains_key("failed")
-    {
-        result.insert("failed".to_owned(), json!(true));
+    if is_ok {
+        fail_by_exit_code(&mut result);
     }
     result
+}
+
+/// Marks a result as failed if it only has its command's exit code, and that is not 0.
+pub(super) fn fail_by_exit_code(result: &mut Result) {
+    if result.get("rc").is_some_and(|rc| rc != &json!(0)) {
+        result.entry("failed").or_insert(json!(true));
+    }
 }
 
 pub(super) fn from_failure(failure: Failure) -> Result {

@@ -1,6 +1,7 @@
 //! Regular expressions with the semantics of Python's `re`, based on fancy-regex.
 
 use fancy_regex::{Captures, Regex};
+use fancy_regex::{Error, ParseError};
 
 /// Flags of a pattern: Python's `re.I` and `re.M`, and whether it must match at the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -18,8 +19,14 @@ pub fn compile(pattern: &str, flags: Flags) -> Result<Regex, String> {
     translated.push_str(if flags.anchored { ":\\A(?:" } else { ":" });
     translated.push_str(&translate(pattern, flags.multi_line));
     translated.push_str(if flags.anchored { "))" } else { ")" });
-    Regex::new(&translated)
-        .map_err(|error| format!("'{pattern}' is not a valid regular expression: {error}"))
+    Regex::new(&translated).map_err(|error| {
+        let reason = match error {
+            // Python's words for a pattern of files, such as `*.yml`.
+            Error::ParseError(_, ParseError::TargetNotRepeatable) => "nothing to repeat".to_owned(),
+            error => error.to_string(),
+        };
+        format!("'{pattern}' is not a valid regular expression: {reason}")
+    })
 }
 
 /// Translates Python syntax that differs in fancy-regex: `\Z`, `$` before a final newline, `[` and

@@ -15,6 +15,9 @@ use crate::vault;
 /// Extensions of variable files. The first file that exists is used.
 const EXTENSIONS: &[&str] = &["", "yml", "yaml", "json"];
 
+/// Number of invalid files that are named after the first one.
+const MAX_OTHER_ERRORS: usize = 5;
+
 /// Locations of group_vars/ and host_vars/.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct VarsDirectories {
@@ -93,10 +96,15 @@ impl Inventory {
         groups: impl IntoIterator<Item = usize>,
         hosts: impl IntoIterator<Item = usize>,
     ) -> Result<(), Error> {
+        let mut errors = Vec::new();
         for place in groups {
             if let Some((name, group)) = self.groups.get_index_mut(place) {
                 let had_any = group.vars.has_any();
-                self.directories.fill(&mut group.vars, "group_vars", name, self.merge_hashes)?;
+                errors.extend(
+                    self.directories
+                        .fill(&mut group.vars, "group_vars", name, self.merge_hashes)
+                        .err(),
+                );
                 if group.vars.has_any() != had_any {
                     self.forget_ancestry(place);
                 }
@@ -104,11 +112,28 @@ impl Inventory {
         }
         for place in hosts {
             if let Some((name, host)) = self.hosts.get_index_mut(place) {
-                self.directories.fill(&mut host.vars, "host_vars", name, self.merge_hashes)?;
+                errors.extend(
+                    self.directories
+                        .fill(&mut host.vars, "host_vars", name, self.merge_hashes)
+                        .err(),
+                );
             }
         }
-        Ok(())
+        combined(errors).map_or(Ok(()), Err)
     }
+}
+
+/// Returns the first error, which names the next ones too.
+fn combined(errors: Vec<Error>) -> Option<Error> {
+    let mut errors = errors.into_iter();
+    let first = errors.next()?;
+    let others = errors.filter(|other| other.span.is_some() || other.message != first.message);
+    let others = others.take(MAX_OTHER_ERRORS).map(|other| match &other.span {
+        Some(span) => format!("also {}:{}: {}", span.path().display(), span.line, other.message),
+        None => format!("also {}", other.message),
+    });
+    let help: Vec<_> = first.help.iter().cloned().chain(others).collect();
+    Some(Error { help: (!help.is_empty()).then(|| help.join("\n")), ..first })
 }
 
 impl VarsDirectories {

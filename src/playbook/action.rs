@@ -102,7 +102,7 @@ impl Loader<'_> {
             add_defaults(&mut action, &parse_defaults(own)?);
         }
         add_defaults(&mut action, &context.keywords.module_defaults);
-        self.check_arguments(key, &action, &module, deferred)?;
+        self.check_arguments(task, key, &action, &module, deferred)?;
         Ok(action)
     }
 

@@ -13,6 +13,7 @@ use kup_host::module_utils::{Declaration, Spec};
 impl Loader<'_> {
     pub(crate) fn check_arguments(
         &self,
+        task: &Node,
         key: &Node,
         action: &Action,
         module: &Spec,
@@ -20,12 +21,11 @@ impl Loader<'_> {
     ) -> Result<(), Error> {
         let arguments = action.arguments.as_ref();
         let pairs = arguments.and_then(Node::as_map).unwrap_or_default();
-        let statement = Statement::find(&action.module);
-        if statement == Some(Statement::IncludeTasks)
+        if Statement::find(&action.module) == Some(Statement::IncludeTasks)
             && pairs.is_empty()
             && action.free_form.is_none()
         {
-            return Err(key.span.error(format!("No file specified for {}", action.written)));
+            return Err(task.span.error(format!("No file specified for {}", action.written)));
         }
         pairs.iter().try_for_each(|(name, _)| not_reserved(name, action))?;
         if deferred {

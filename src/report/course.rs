@@ -62,7 +62,7 @@ impl Course {
                 self.working.shift_remove(&result.host);
                 result.milestones.iter().for_each(|milestone| self.milestone(milestone));
             }
-            Event::Progress { host, message, .. } => self.note(host, message.clone()),
+            Event::Progress { host, message, verbosity: ..3 } => self.note(host, message.clone()),
             Event::Retrying { host, left, .. } => self.note(host, format!("{left} retries left")),
             _ => {}
         }

@@ -371,6 +371,9 @@ impl Reporter for DefaultReporter {
             {
                 self.screen.line(Colour::Debug, &format!("[{host}] {message}"));
             }
+            Event::Progress { host, message, verbosity } => {
+                self.screen.log_detail(*verbosity, &format!("[{host}] {message}"));
+            }
             _ => {}
         }
     }

@@ -13,6 +13,8 @@ use jiff::ZonedDateTime;
 pub(crate) struct Log {
     file: Arc<Mutex<File>>,
     user: String,
+    /// Level of the details that it has, even if they are not printed.
+    pub verbosity: u8,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -35,11 +37,11 @@ impl Level {
 impl Log {
     /// Opens a log file to append to it. A new file is readable only by the user, because it
     /// contains results of tasks.
-    pub(crate) fn open(path: &Path) -> io::Result<Self> {
+    pub(crate) fn open(path: &Path, verbosity: u8) -> io::Result<Self> {
         let file = OpenOptions::new().append(true).create(true).mode(0o600).open(path)?;
         let user = ["LOGNAME", "USER"].iter().find_map(|name| std::env::var(name).ok());
         let user = user.unwrap_or_else(|| rustix::process::getuid().as_raw().to_string());
-        Ok(Self { file: Arc::new(Mutex::new(file)), user })
+        Ok(Self { file: Arc::new(Mutex::new(file)), user, verbosity })
     }
 
     /// Writes a message without colours. Errors such as a full disk are ignored.

@@ -82,6 +82,13 @@ impl Screen {
         self.print_to_stderr(Level::Error, colour, text);
     }
 
+    /// Writes a detail that is not printed to the log, if that asks for its level.
+    pub(super) fn log_detail(&self, verbosity: u8, text: &str) {
+        if self.log.as_ref().is_some_and(|log| log.verbosity >= verbosity) {
+            self.log(Level::Info, text);
+        }
+    }
+
     fn log(&self, level: Level, text: &str) {
         if let Some(log) = &self.log {
             log.write(level, text);

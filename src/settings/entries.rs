@@ -223,6 +223,14 @@ pub(super) static ENTRIES: &[Entry] = &[
         "bright purple",
     ),
     entry(
+        "COMPAT",
+        "Version of ansible-core whose values templates have: `2.18`, `2.19`, or `auto` for the one that the playbook asserts.",
+        &["KUP_PLAY_ANSIBLE_COMPAT"],
+        &[("kup_play", "ansible_compat")],
+        Kind::Text,
+        "auto",
+    ),
+    entry(
         "CONNECTION_PASSWORD_FILE",
         "File that contains the password for the connection.",
         &["ANSIBLE_CONNECTION_PASSWORD_FILE"],
@@ -635,6 +643,14 @@ pub(super) static ENTRIES: &[Entry] = &[
         &[("defaults", "duplicate_dict_key")],
         Kind::Text,
         "warn",
+    ),
+    entry(
+        "LOG_VERBOSITY",
+        "Number of `-v` for lines about progress and connections in the log file, if it is higher than that of the output.",
+        &["ANSIBLE_LOG_VERBOSITY"],
+        &[("defaults", "log_verbosity")],
+        Kind::Int,
+        "0",
     ),
     entry(
         "TASK_DEBUGGER_IGNORE_ERRORS",

@@ -21,6 +21,7 @@ use super::payload::Payload;
 use super::raw::{self, RawOutput};
 use super::ssh::{Master, unreachable};
 use super::{Become, ConnectionError, ConnectionKind, Endpoint};
+use crate::events::{Event, Events};
 
 const RUNTIME_PREFIX: &str = "kup-play-";
 /// Maximum length of the runtime directory's path: the path of a Unix socket is limited to 108
@@ -41,6 +42,24 @@ pub struct Settings {
     pub cache: Option<PathBuf>,
     /// Line about the run for the log of each host.
     pub log_line: Option<String>,
+    /// Receives a line for each agent that is started, for `-vvv`.
+    pub events: Option<Events>,
+}
+
+/// Describes how an agent is started. The options of ssh are left out, because a proxy's command can contain secrets.
+fn start_line(endpoint: &Endpoint, target: Option<&Become>) -> String {
+    let mut line = "EXEC the agent".to_owned();
+    if endpoint.connection == ConnectionKind::Ssh {
+        line.push_str(" over ssh");
+        line.extend(endpoint.user.iter().map(|user| format!(" as {user}")));
+        line.extend(endpoint.port.map(|port| format!(" on port {port}")));
+    }
+    line.extend(
+        target.map(|target| {
+            format!(", as {} with {}", target.user, super::privilege::program(target))
+        }),
+    );
+    line
 }
 
 /// Connections of a run. They are opened on first use, shared, and kept until there are too many
@@ -214,6 +233,10 @@ impl Pool {
         endpoint: &Endpoint,
         target: Option<&Become>,
     ) -> Result<Agent, ConnectionError> {
+        if let Some(events) = &self.settings.events {
+            let message = start_line(endpoint, target);
+            events.emit(Event::Progress { host: endpoint.address.clone(), message, verbosity: 3 });
+        }
         let agent = self.start_agent(endpoint, target).await?;
         let host = match endpoint.connection {
             ConnectionKind::Local => String::new(),

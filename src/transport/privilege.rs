@@ -37,6 +37,15 @@ pub(super) struct PrivilegedCommand {
     prompt: String,
 }
 
+/// Returns the program that changes the user, with its flags.
+pub(super) fn program(target: &Become) -> String {
+    let flags = match target.method.as_str() {
+        "sudo" => sudo_flags(target),
+        _ => target.flags.clone().unwrap_or_default(),
+    };
+    format!("{} {flags}", target.exe.as_deref().unwrap_or(&target.method))
+}
+
 /// Reads the rest of a line. Without a newline, it stops at the maximum length.
 async fn next_line(stdout: &mut BufReader<Output>, line: &mut Vec<u8>) -> io::Result<usize> {
     stdout.take(MAX_GREETING as u64).read_until(b'\n', line).await

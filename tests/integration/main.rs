@@ -1,6 +1,8 @@
 //! kup-play and its library on this machine, one file for each behaviour.
 
+mod action_plugins;
 mod alerts;
+mod ansible_compat;
 mod api_paths;
 mod backups;
 mod batches;

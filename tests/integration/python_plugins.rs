@@ -172,10 +172,3 @@ fn built_in_module_takes_precedence_over_one_that_needs_library() {
         .stderr_contains("the built-in module ping is used instead of")
         .run();
 }
-
-#[test]
-fn action_plugin_is_refused_when_its_task_runs() {
-    let test = play("    - greet:\n", "").file("action_plugins/greet.py", "");
-    test.args("--list-tasks").run();
-    test.code(2).stdout_contains("it is an action plugin in Python").run();
-}

@@ -10,6 +10,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::objects::{self, Objects};
+use super::requests::Requests;
 use super::run::Output;
 use super::test::Test;
 use super::versions::{self, old};
@@ -218,6 +219,17 @@ impl Lab {
     pub(crate) fn start_app(&self) {
         self.apply(include_str!("../lab/app.yaml"));
         self.kubectl(&["rollout", "status", "deployment/app", "--timeout=180s"]);
+    }
+
+    /// Starts an app that serves a volume and ends gracefully, and sends requests to its Service through cp1.
+    pub(crate) fn start_requests(&self) -> Requests {
+        self.ssh("cp1", "mkdir -p /srv/shared/site && echo ok > /srv/shared/site/index.html");
+        self.apply(include_str!("../lab/site.yaml"));
+        self.kubectl(&["rollout", "status", "deployment/site", "--timeout=180s"]);
+        let path = "jsonpath={.status.addresses[0].address}:30081";
+        let address = self.kubectl(&["get", "node", "cp1", "-o", path]);
+        let address = address.parse().expect("an address");
+        Requests::start(move || address)
     }
 
     /// Deletes the objects of [`Lab::create_shop`].

@@ -2,6 +2,7 @@
 
 #![allow(dead_code)] // Each binary uses a part.
 
+mod ansible;
 pub(crate) mod apiserver;
 pub(crate) mod busy;
 pub(crate) mod journal;

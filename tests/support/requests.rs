@@ -41,7 +41,7 @@ impl Requests {
                 let address = address();
                 counts.sent += 1;
                 if let Err(error) = get(address) {
-                    counts.errors.push(format!("{address}: {error}"));
+                    counts.errors.push(format!("{} {address}: {error}", jiff::Timestamp::now()));
                 }
                 std::thread::sleep(INTERVAL.saturating_sub(began.elapsed()));
             }

@@ -87,6 +87,13 @@ impl Run {
         panic!("timed out waiting for: {what}\n{}", self.output());
     }
 
+    /// Waits until the command has printed this text.
+    pub(crate) fn wait_for(&mut self, text: &str) {
+        let logs = [&self.stdout, &self.stderr].map(|log| log.path().to_owned());
+        let has_text = |log| fs::read_to_string(log).is_ok_and(|printed| printed.contains(text));
+        self.wait_until(text, || logs.iter().any(has_text));
+    }
+
     /// Waits until the command ends.
     pub(crate) fn end(mut self) -> Output {
         let status = self.child.wait().expect("cannot wait for the command");

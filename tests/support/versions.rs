@@ -36,10 +36,12 @@ pub(crate) fn new() -> &'static str {
 
 /// Number of minor versions between new clusters and the version that tests upgrade to.
 pub(crate) fn steps() -> u32 {
-    let number = |version| -> u32 {
-        minor(version).rsplit('.').next().and_then(|minor| minor.parse().ok()).expect("a number")
-    };
-    (number(new()) - number(old())).max(1)
+    (minor_number(new()) - minor_number(old())).max(1)
+}
+
+/// The number of the minor version, such as 20.
+pub(crate) fn minor_number(version: &str) -> u32 {
+    version.split('.').nth(1).and_then(|minor| minor.parse().ok()).expect("a number")
 }
 
 /// A version two minor versions ahead of new clusters, such as `v1.22.1`.

@@ -4,9 +4,12 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use super::Prepared;
+use super::play::scope_without_files;
 use crate::playbook::{Play, Tasks};
-use crate::source::{Node, Yaml};
-use crate::template::Variable;
+use crate::settings::Origin;
+use crate::source::{Error, Node, Yaml};
+use crate::template::{Variable, from_json, python_text};
 
 /// A condition such as `ansible_version.string is version(maximum, "<")`.
 static UPPER_BOUND: LazyLock<Regex> = LazyLock::new(|| {
@@ -16,8 +19,47 @@ static UPPER_BOUND: LazyLock<Regex> = LazyLock::new(|| {
     .expect("a constant")
 });
 
+/// Name of the variable that chooses the version.
+const VARIABLE: &str = "ansible_compat";
+
+/// Returns whether the run follows ansible-core 2.18. The variable decides, then the setting, then the playbook's own
+/// check of the version.
+pub(super) fn is_before_2_19(prepared: &Prepared) -> Result<bool, Error> {
+    let config = &prepared.settings.config;
+    let mut chosen = choice(&config.text("COMPAT").unwrap_or_default()).map_err(|message| {
+        let origin = config.origin("COMPAT").map(|origin| origin.to_string()).unwrap_or_default();
+        Error::new(format!("{message} ({origin})"))
+    })?;
+    let scopes = prepared.plays().map(|play| scope_without_files(&prepared.manager, play));
+    match scopes.into_iter().find_map(|scope| scope.lookup(VARIABLE)) {
+        Some(Variable::Source(node)) => {
+            let text = python_text(&from_json(&node.to_json()));
+            chosen = choice(&text).map_err(|message| node.span.error(message))?;
+        }
+        Some(Variable::Data(value)) => chosen = choice(&python_text(&value)).map_err(Error::new)?,
+        None => {}
+    }
+    let native = "DEFAULT_JINJA2_NATIVE";
+    let is_native = config.flag(native) && !matches!(config.origin(native), Some(Origin::Default));
+    // The playbooks of the upgrade need their types, whatever ansible.cfg says for the others.
+    if is_native || prepared.settings.used_settings.is_some() {
+        return Ok(false);
+    }
+    Ok(chosen.unwrap_or_else(|| asserts_before_2_19(prepared.plays())))
+}
+
+/// Returns whether a version is before 2.19; `None` for `auto`.
+fn choice(text: &str) -> Result<Option<bool>, String> {
+    match text.trim().trim_matches(['"', '\'']) {
+        "auto" | "" => Ok(None),
+        "2.18" => Ok(Some(true)),
+        "2.19" => Ok(Some(false)),
+        _ => Err(format!("invalid {VARIABLE} '{text}': expected 2.18, 2.19 or auto")),
+    }
+}
+
 /// Returns whether a task asserts that ansible-core is older than 2.19.
-pub(super) fn is_before_2_19<'a>(plays: impl IntoIterator<Item = &'a Play>) -> bool {
+fn asserts_before_2_19<'a>(plays: impl IntoIterator<Item = &'a Play>) -> bool {
     plays.into_iter().any(|play| {
         let items = play.pre_tasks.iter().chain(&play.tasks);
         let conditions = items

@@ -244,8 +244,6 @@ impl Prepared {
             LoadError::from_problems(errors).map_or(Ok(()), Err)?;
         }
         let playbooks = playbooks?;
-        let plays = playbooks.iter().flat_map(|(_, plays)| plays);
-        before_2_19.store(ansible_version::is_before_2_19(plays), Ordering::Relaxed);
         let cache = settings.fact_cache.clone();
         let mut manager = Manager::new(shared, templar, run, (*extra).clone(), cache);
         if settings.used_settings.is_some() {
@@ -262,6 +260,7 @@ impl Prepared {
             recording,
             catalogue,
         };
+        before_2_19.store(ansible_version::is_before_2_19(&prepared)?, Ordering::Relaxed);
         prepared.check_variables()?;
         Ok(prepared)
     }

@@ -23,16 +23,7 @@ pub(in crate::engine) fn play_scope(
 ) -> Arc<dyn Scope> {
     let own = prompted.into_iter().chain([play.vars.clone()]).collect();
     let mut layers = TaskLayers { play: own, roles: play.roles.clone(), ..TaskLayers::default() };
-    let batch = BatchVars {
-        of_play: true,
-        play_name: play.name.clone(),
-        playbook_dir: play.directory().display().to_string(),
-        ..BatchVars::default()
-    };
-    let batch = Arc::new(batch);
-    let scope = |layers: &TaskLayers| -> Arc<dyn Scope> {
-        Arc::new(manager.task_scope("localhost", &batch, layers))
-    };
+    let scope = |layers: &TaskLayers| scope_of(manager, play, layers);
     for node in &play.vars_files {
         // Errors are reported when the files are read for a host.
         let file = vars_file(manager.templar(), node, &play.directory(), &scope(&layers));
@@ -42,6 +33,21 @@ pub(in crate::engine) fn play_scope(
         }
     }
     scope(&layers)
+}
+
+/// Returns the variables of a play that need no file to be read.
+pub(super) fn scope_without_files(manager: &Arc<Manager>, play: &Play) -> Arc<dyn Scope> {
+    scope_of(manager, play, &TaskLayers { play: vec![play.vars.clone()], ..TaskLayers::default() })
+}
+
+fn scope_of(manager: &Arc<Manager>, play: &Play, layers: &TaskLayers) -> Arc<dyn Scope> {
+    let batch = BatchVars {
+        of_play: true,
+        play_name: play.name.clone(),
+        playbook_dir: play.directory().display().to_string(),
+        ..BatchVars::default()
+    };
+    Arc::new(manager.task_scope("localhost", &Arc::new(batch), layers))
 }
 
 /// Returns the first existing file of an entry of `vars_files`, and the node with its name.

@@ -62,6 +62,12 @@ impl Batch<'_> {
                     self.emit_included(name, &include, &hosts);
                     ready.push((include, hosts, content));
                 }
+                Err(error)
+                    if error.span.is_some()
+                        && self.run.services.templar().settings().is_before_2_19() =>
+                {
+                    return Err(Stop::Parse(error.in_result()));
+                }
                 // If a file cannot be read, none of its tasks run. The play's handling of failures
                 // still does, because a node may be drained.
                 Err(error) => {

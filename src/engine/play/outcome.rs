@@ -17,6 +17,7 @@ use crate::engine::task::keywords::{
 };
 use crate::events::{Event, Status};
 use crate::playbook::{Statement, Task};
+use crate::source::{Node, Yaml};
 use crate::template::{self, Scope, Value, Variable};
 
 /// Hosts on which a task failed, and hosts that it could not reach.
@@ -51,7 +52,7 @@ impl Batch<'_> {
         self.apply_facts(task, outcome, &recipients(&outcome.delegated_to));
         let effects = outcome.effects.iter().filter(|_| !result::has_failed(&outcome.result));
         for (delegated, effect) in effects {
-            self.apply(effect, &recipients(delegated));
+            self.apply(task, effect, &recipients(delegated));
         }
         if outcome.status == Status::Changed && !outcome.notifications.is_empty() {
             self.notify(outcome, position)?;
@@ -109,7 +110,7 @@ impl Batch<'_> {
         }
     }
 
-    fn apply(&self, effect: &Effect, targets: &[String]) {
+    fn apply(&self, task: &Task, effect: &Effect, targets: &[String]) {
         let manager = &self.run.services.manager;
         match effect {
             Effect::Included(variables) => {
@@ -120,11 +121,19 @@ impl Batch<'_> {
             }
             Effect::Variables(variables) => {
                 self.run.warn_about_names(&names(variables));
-                let variables = variables.iter().map(|(name, variable)| match variable {
-                    Variable::Data(value) => {
-                        (name.clone(), Variable::Data(template::mark_fact_word(value.clone())))
+                let variables = variables.iter().map(|(name, variable)| {
+                    match (variable, encrypted(task, name)) {
+                        (_, Some(node)) => (name.clone(), Variable::Source(Arc::new(node.clone()))),
+                        (Variable::Data(value), _) => {
+                            let value =
+                                match self.run.services.templar().settings().is_before_2_19() {
+                                    true => template::keep_strings(value.clone()),
+                                    false => template::mark_fact_word(value.clone()),
+                                };
+                            (name.clone(), Variable::Data(value))
+                        }
+                        (Variable::Source(_), _) => (name.clone(), variable.clone()),
                     }
-                    Variable::Source(_) => (name.clone(), variable.clone()),
                 });
                 for host in targets {
                     manager.set(host, variables.clone());
@@ -264,4 +273,9 @@ impl Batch<'_> {
 
 fn names(variables: &[(String, Variable)]) -> Vec<&str> {
     variables.iter().map(|(name, _)| name.as_str()).collect()
+}
+
+/// Returns the argument of this name if it is written as `!vault`. A variable that is set to it stays encrypted.
+fn encrypted<'a>(task: &'a Task, name: &str) -> Option<&'a Node> {
+    task.arguments.as_ref()?.get(name).filter(|node| matches!(node.value, Yaml::Vault(_)))
 }

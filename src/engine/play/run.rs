@@ -151,7 +151,11 @@ impl Run {
         });
         let recorder = Recorder::new(recording);
         let guard_run = recorder.guard_run(settings.break_lock);
-        let pool = Arc::new(Pool::new(PoolSettings { log_line, ..PoolSettings::default() }));
+        let pool = Arc::new(Pool::new(PoolSettings {
+            log_line,
+            events: Some(events.clone()),
+            ..PoolSettings::default()
+        }));
         let hosts = InventoryHosts {
             settings: settings.clone(),
             manager: manager.clone(),

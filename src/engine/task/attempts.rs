@@ -86,7 +86,10 @@ impl HostTask<'_> {
         let mut result = match self.async_options(context) {
             Ok(Some(options)) => self.run_async(&options, invocation, context).await,
             Ok(None) => {
-                let result = invocation::run(invocation, context, &self.services.interrupt).await;
+                let result = match invocation {
+                    Invocation::Plugin(plugin) => Box::pin(self.run_plugin(plugin, context)).await,
+                    _ => invocation::run(invocation, context, &self.services.interrupt).await,
+                };
                 self.apply_inventory_changes(context, result)
             }
             Err(failure) => result::from_failure(failure),

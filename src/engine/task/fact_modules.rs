@@ -153,7 +153,7 @@ fn variable(
     templar: &Templar,
     scope: &Arc<dyn Scope>,
 ) -> Result<Option<Json>, Failure> {
-    let value = templar.render_text(&format!("{{{{ {name} | default(none) }}}}"), None, scope);
+    let value = templar.evaluate(&format!("{name} | default(none)"), None, scope);
     let value = template::to_json(&value.map_err(Failure::from)?).map_err(Failure::from)?;
     Ok(Some(value).filter(|value| !value.is_null()))
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value as Json, json};
 
+use super::action_plugin::ActionPlugin;
 use super::connection::text_variable;
 use super::fact_modules::FactModules;
 use super::skipped_result;
@@ -20,6 +21,9 @@ use crate::source::{Node, Yaml};
 use crate::template::{self, PackedModule, Scope, Templar, TemplateError, Value};
 use crate::transport::FileSource;
 use kup_host::module_utils::{Declaration, Spec};
+
+/// Key in the result of a task whose arguments use an undefined variable.
+pub(super) const UNDEFINED_ARGUMENT: &str = "_ansible_undefined_argument";
 
 /// File or role that an include names.
 #[derive(Clone, Debug, PartialEq)]
@@ -68,6 +72,7 @@ pub(crate) enum Invocation {
         python: Option<String>,
         arguments: Map<String, Json>,
     },
+    Plugin(ActionPlugin),
     /// `gather_facts`
     Facts(FactModules),
     /// `include_tasks` with its file, or `include_role` with its arguments.
@@ -146,6 +151,15 @@ impl Invocation {
                 }
                 Self::Module { spec, arguments }
             }
+            Runner::External(path) if catalogue::is_action(&path) => {
+                let name = written_name(task, &name, templar).to_owned();
+                Self::Plugin(ActionPlugin {
+                    name,
+                    path,
+                    arguments,
+                    target_scope: target_scope.clone(),
+                })
+            }
             Runner::External(path) => {
                 Self::external(services, &name, path, arguments, templar, target_scope)?
             }
@@ -160,7 +174,7 @@ impl Invocation {
         templar: &Templar,
         target_scope: &Arc<dyn Scope>,
     ) -> Result<Self, Failure> {
-        let found = services.catalogue.find(name).map(|found| (found.run_by(()), found.run));
+        let found = services.catalogue.find_module(name).map(|found| (found.run_by(()), found.run));
         match found {
             Some((spec, Runner::OnHost)) => Ok(Self::Module { spec, arguments }),
             Some((_, Runner::External(path))) => {
@@ -177,11 +191,13 @@ impl Invocation {
         match self {
             Self::Action { spec, .. } => spec.declaration,
             Self::Module { spec, .. } => spec.declaration,
-            Self::External { .. } | Self::Facts(_) | Self::Include(_) => Declaration::EXTERNAL,
+            Self::External { .. } | Self::Plugin(_) | Self::Facts(_) | Self::Include(_) => {
+                Declaration::EXTERNAL
+            }
         }
     }
 
-    fn external(
+    pub(super) fn external(
         services: &Services,
         name: &str,
         path: PathBuf,
@@ -189,12 +205,6 @@ impl Invocation {
         templar: &Templar,
         target_scope: &Arc<dyn Scope>,
     ) -> Result<Self, Failure> {
-        if catalogue::is_action(&path) {
-            return Err(Failure::new(format!(
-                "cannot run the module '{name}': it is an action plugin in Python ({}), which kup-play does not run",
-                path.display()
-            )));
-        }
         let plugins = &templar.settings().plugins;
         let packed = match catalogue::needs_library(&path) {
             true => plugins.module(name, Some(&path)).map_err(Failure::new)?,
@@ -214,7 +224,7 @@ impl Invocation {
     }
 }
 
-/// Returns a module in Python of an installed collection, or of Ansible itself.
+/// Returns an action or a module in Python of an installed collection, or of Ansible itself.
 fn module_of_collection(
     services: &Services,
     task: &Task,
@@ -228,9 +238,11 @@ fn module_of_collection(
     if services.catalogue.is_rejected(name) {
         return Err(error("the settings reject it".to_owned()));
     }
-    let written =
-        if templar.is_template(&task.written_module) { name } else { &task.written_module };
-    match templar.settings().plugins.module(written, None) {
+    let (written, plugins) = (written_name(task, name, templar), &templar.settings().plugins);
+    if let Some(path) = plugins.find_action(written).map_err(error)? {
+        return Ok(Spec::EXTERNAL.run_by(Runner::External(path)));
+    }
+    match plugins.module(written, None) {
         Ok(Some(module)) => Ok(Spec::EXTERNAL.run_by(Runner::External(module.path.clone()))),
         Ok(None) => Err(error(
             "install ansible-core and the module's collection on this machine, or put an executable of that name into \
@@ -239,6 +251,11 @@ fn module_of_collection(
         )),
         Err(reason) => Err(error(reason)),
     }
+}
+
+/// Returns the name of the task's module with its collection, unless it is a template.
+fn written_name<'a>(task: &'a Task, name: &'a str, templar: &Templar) -> &'a str {
+    if templar.is_template(&task.written_module) { name } else { &task.written_module }
 }
 
 /// Returns the name of the task's module, which may be a template (`action: "{{ ansible_pkg_mgr }}
@@ -300,6 +317,7 @@ pub(crate) fn argument_failure(error: TemplateError) -> Failure {
     if undefined {
         failure.msg =
             format!("The task includes an option with an undefined variable.. {}", failure.msg);
+        failure = failure.with(UNDEFINED_ARGUMENT, true);
     }
     failure
 }
@@ -416,12 +434,13 @@ pub(crate) async fn run(
             }
         }
         Invocation::Facts(modules) => return modules.run(context).await,
-        Invocation::Module { .. } | Invocation::External { .. } | Invocation::Include(_) => {
-            match request(invocation) {
-                Some((name, arguments, files)) => context.module(name, arguments, files).await,
-                None => Err(actions::Error::failed("an include is not run on a host")),
-            }
-        }
+        Invocation::Module { .. }
+        | Invocation::External { .. }
+        | Invocation::Plugin(_)
+        | Invocation::Include(_) => match request(invocation) {
+            Some((name, arguments, files)) => context.module(name, arguments, files).await,
+            None => Err(actions::Error::failed("this task is not run on a host")),
+        },
     };
     context.keep_milestones(&outcome);
     task_result(invocation, outcome)
@@ -499,6 +518,6 @@ pub(crate) fn request(invocation: &Invocation) -> Option<HostRequest> {
             Some(("external", arguments, files))
         }
         Invocation::Facts(modules) => modules.single().and_then(request),
-        Invocation::Action { .. } | Invocation::Include(_) => None,
+        Invocation::Action { .. } | Invocation::Plugin(_) | Invocation::Include(_) => None,
     }
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value as Json, json};
 
 use super::fact_modules::GATHERED;
+use super::invocation::UNDEFINED_ARGUMENT;
 use super::keywords::{render_number, render_value};
 use super::{HostTask, Item, ItemOutcome, TaskOutcome, source_text, with_host};
 use crate::actions::{Effect, Failure};
@@ -240,6 +241,13 @@ impl HostTask<'_> {
                 },
                 None => self.resume_or_run(&scope, Some(item_of), finished.no_log).await,
             };
+            // In ansible-core 2.18, this fails the task as a whole.
+            if outcome.result.shift_remove(UNDEFINED_ARGUMENT).is_some()
+                && self.services.templar().settings().is_before_2_19()
+            {
+                (finished.result, finished.resumed) = (outcome.result, false);
+                return;
+            }
             self.add_item_variables(&mut outcome.result, control, index, item, &locals);
             previous_variables.extend(outcome.effects.iter().flat_map(Effect::variables));
             if let Some(name) = &self.task.register {

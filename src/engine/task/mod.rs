@@ -1,5 +1,6 @@
 //! Runs one task on one host: loop, condition, delegation, retries and result.
 
+mod action_plugin;
 mod async_task;
 mod attempts;
 pub(super) mod connection;

@@ -112,9 +112,10 @@ impl HostTask<'_> {
             Invocation::Module { spec, arguments } => {
                 (spec.declaration, (spec.repeat)(arguments.clone().into()))
             }
-            Invocation::External { .. } | Invocation::Facts(_) | Invocation::Include(_) => {
-                (self.task.declaration, self.task.declaration.repeat)
-            }
+            Invocation::External { .. }
+            | Invocation::Plugin(_)
+            | Invocation::Facts(_)
+            | Invocation::Include(_) => (self.task.declaration, self.task.declaration.repeat),
         };
         repetition(self.task, module, repeat)
     }

@@ -5,7 +5,16 @@ use super::{Node, Span, Yaml};
 /// Returns the value of a Python literal, or the text itself if it is not one. For example, `1` is
 /// a number, `True` a boolean and `[1, 'a']` a list, but `true` and `0644` are strings.
 pub fn value(text: &str, span: &Span) -> Yaml {
-    let mut parser = Parser { rest: text.trim_start(), span, depth: 0 };
+    parse(text, span, false)
+}
+
+/// Returns the value like [`value`], and also knows `true`, `false` and `null`.
+pub fn with_json(text: &str, span: &Span) -> Yaml {
+    parse(text, span, true)
+}
+
+fn parse(text: &str, span: &Span, knows_json: bool) -> Yaml {
+    let mut parser = Parser { rest: text.trim_start(), span, depth: 0, knows_json };
     match parser.top_level() {
         Some(value) if parser.at_end() => value,
         _ => Yaml::Str(text.to_owned()),
@@ -19,6 +28,7 @@ struct Parser<'a> {
     rest: &'a str,
     span: &'a Span,
     depth: usize,
+    knows_json: bool,
 }
 
 impl Parser<'_> {
@@ -90,6 +100,8 @@ impl Parser<'_> {
             "True" => Yaml::Bool(true),
             "False" => Yaml::Bool(false),
             "None" => Yaml::Null,
+            "true" | "false" if self.knows_json => Yaml::Bool(word == "true"),
+            "null" if self.knows_json => Yaml::Null,
             _ => return None,
         };
         self.rest = rest;
@@ -195,7 +207,17 @@ impl Parser<'_> {
                     'r' => text.push('\r'),
                     '0' => text.push('\0'),
                     c @ ('\\' | '\'' | '"') => text.push(c),
-                    'x' | 'u' | 'U' | 'N' => return None,
+                    kind @ ('x' | 'u' | 'U') => {
+                        let length = match kind {
+                            'x' => 2,
+                            'u' => 4,
+                            _ => 8,
+                        };
+                        let digits: String =
+                            characters.by_ref().take(length).map(|(_, c)| c).collect();
+                        text.push(char::from_u32(u32::from_str_radix(&digits, 16).ok()?)?);
+                    }
+                    'N' => return None,
                     other => text.extend(['\\', other]),
                 },
                 (_, c) => text.push(c),

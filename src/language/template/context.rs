@@ -116,7 +116,12 @@ impl Context {
                 Variable::Source(node) => {
                     let found = match self.rendered(name, &node) {
                         Ok(value) => Ok(value),
-                        Err(error) if error.undefined => {
+                        Err(mut error) if error.undefined => {
+                            if let Some(text) =
+                                node.as_str().filter(|_| self.templar.settings().is_before_2_19())
+                            {
+                                error.message = format!("{text}: {}", error.message);
+                            }
                             Err(UndefinedValue { error, name: name.to_owned(), parent: None })
                         }
                         Err(error) => return Some(Value::from(minijinja::Error::from(error))),

@@ -12,7 +12,7 @@ use super::syntax::line_statements::with_line_statements;
 use super::syntax::rewrite::rewrite_template;
 use super::syntax::scan::{Delimiters, Kind, scan};
 use super::templar::{Mode, Templar};
-use super::{Scope, TemplateError, Value, file_vars};
+use super::{Scope, TemplateError, Value, file_vars, legacy, python};
 use crate::source::{self, SourceFile, Span};
 
 /// Start of a template file that sets its own options.
@@ -190,7 +190,7 @@ impl Templar {
     ) -> Result<String, TemplateError> {
         let context = Context::new(self.clone(), scope.clone());
         let own = file_vars::variables(options, &context);
-        self.file_in(text, options, &context.with_variables(own))
+        self.file_in(text, options, &context.with_variables(own)).map(|text| python::text(&text))
     }
 
     /// Renders a template for the lookup, with additional variables that take precedence.
@@ -200,7 +200,7 @@ impl Templar {
         options: &FileOptions,
         context: &Arc<Context>,
         extra: Option<Value>,
-    ) -> Result<String, TemplateError> {
+    ) -> Result<Value, TemplateError> {
         let context = context.with_variables(file_vars::variables(options, context));
         match extra {
             None => self.file_in(text, options, &context),
@@ -213,7 +213,7 @@ impl Templar {
         text: &str,
         options: &FileOptions,
         context: &Arc<Context>,
-    ) -> Result<String, TemplateError> {
+    ) -> Result<Value, TemplateError> {
         let path = options.path.clone().unwrap_or_else(|| PathBuf::from("<template>"));
         let file = SourceFile::new(&path, text);
         let start = Span { file: file.clone(), line: 1, column: 1 };
@@ -238,8 +238,11 @@ impl Templar {
             included: Some(&included),
         };
         let rendered = self.run_piece(&piece, context)?;
-        let rendered = super::python::text(&rendered);
-        Ok(with_trailing_lines(rendered, body, &options.newline_sequence))
+        let rendered =
+            if rendered.as_str().is_some() { rendered } else { python::text(&rendered).into() };
+        Ok(legacy::map_text(rendered, |text| {
+            with_trailing_lines(text, body, &options.newline_sequence)
+        }))
     }
 
     fn file_environment(

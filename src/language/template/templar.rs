@@ -17,7 +17,7 @@ use super::python::{access, methods};
 use super::rendering::Piece;
 use super::syntax::rewrite::{Rewritten, Role, rewrite_expression, rewrite_template};
 use super::syntax::scan::{Delimiters, Kind, Segment, scan};
-use super::{Plugins, Scope, TemplateError, Value, filters, globals, lookups, omit, python, tests};
+use super::{Plugins, Scope, TemplateError, Value, filters, globals, legacy, lookups, omit, tests};
 use crate::secret::Secret;
 use crate::source::{Node, Span, Yaml};
 
@@ -363,23 +363,25 @@ impl Templar {
         if !self.0.delimiters.found_in(text) {
             return Ok(Value::from(text));
         }
+        let is_legacy = self.0.settings.is_before_2_19();
         let segments = scan(text, &self.0.delimiters);
         if let Some(code) = only_expression(text, &segments) {
-            let rewritten = self.rewrite(&text[code], Mode::Expression, true);
-            let value = self.run(&rewritten, text, span, context, Mode::Expression)?;
+            let code = &text[code];
+            let rewritten = self.rewrite(code, Mode::Expression, true);
+            let mut value = self.run(&rewritten, text, span, context, Mode::Expression)?;
+            if is_legacy && !legacy::is_plain_variable(code, context) {
+                value = legacy::converted(value);
+            }
             // As in Ansible, line endings after the tag are only kept if the result is a string.
-            let ends = text.len() - text.trim_end_matches('\n').len();
-            return Ok(match value.as_str() {
-                Some(result) if ends > 0 => Value::from(format!("{result}{}", "\n".repeat(ends))),
-                _ => value,
+            return Ok(match text.len() - text.trim_end_matches('\n').len() {
+                0 => value,
+                ends => legacy::map_text(value, |result| result + &"\n".repeat(ends)),
             });
         }
         let rewritten = self.rewrite(text, Mode::Template, true);
         let rendered = self.run(&rewritten, text, span, context, Mode::Template)?;
-        if rendered.as_str().is_none() {
-            return Ok(rendered);
-        }
-        Ok(Value::from(with_trailing_lines(python::text(&rendered), text, "\n")))
+        let rendered = if is_legacy { legacy::converted(rendered) } else { rendered };
+        Ok(legacy::map_text(rendered, |result| with_trailing_lines(result, text, "\n")))
     }
 
     /// Renders a template or expression from a playbook.

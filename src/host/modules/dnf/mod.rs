@@ -85,7 +85,7 @@ pub(super) struct Dnf {
     // Accepted for compatibility.
     #[serde(rename = "install_repoquery")]
     _install_repoquery: Option<Flag>,
-    #[serde(rename = "use_backend")]
+    #[serde(rename = "use_backend", alias = "use")]
     _use_backend: Option<String>,
     #[serde(rename = "validate_certs")]
     _validate_certs: Option<Flag>,

@@ -13,7 +13,8 @@
 //!   When the next one is ready, the kubelet may not try again for up to a minute. A restart makes it do so at once.
 //!
 //! Today's kubelets also start each of the two pods only 10 to 15 seconds after its manifest has changed. They are
-//! restarted when the old process has ended: then they start the pod at once, and know no mirror pod to delete.
+//! restarted when the old process has ended: then they start the pod at once. With etcd, the API server is ended first,
+//! because it would name the mirror pod from its cache.
 
 use std::fs;
 use std::path::PathBuf;
@@ -119,6 +120,10 @@ impl Host {
             } else if let Some(new) = Pod::read(self.etcd()) {
                 etcd = Some(new);
             } else if can_restart && etcd.as_ref().is_some_and(Pod::is_replaced) {
+                if let Some(process) = find(&api_server.command) {
+                    let _ = kill_process(process, Signal::KILL);
+                    ended.push(process);
+                }
                 (self.restart_kubelet)();
                 (can_restart, asked) = (false, Instant::now() + TIME_TO_RESTART);
             } else if releases < RELEASES && asked.elapsed() >= self.time_to_ask {
@@ -346,7 +351,8 @@ mod tests {
             etcd.kill().expect("end etcd");
             etcd.wait().expect("a status");
             restarts.recv_timeout(TIME_TO_START).expect("a restart for etcd");
-            assert_eq!(api_server.try_wait().expect("a status"), None);
+            assert!(!api_server.wait().expect("a status").success());
+            api_server = start(&host, "kube-apiserver.yaml");
             replace(host.api_server());
             api_server.wait().expect("a status");
             restarts.recv_timeout(TIME_TO_START).expect("a restart for the API server");

@@ -196,6 +196,12 @@ fn items2dict(call: &mut Call) -> Result<Value, TemplateError> {
     }
     let mut result = Map::new();
     for item in python::items(value)? {
+        if item.kind() != ValueKind::Map {
+            return Err(TemplateError::new(format!(
+                "items2dict requires a list of dictionaries, got {} instead.",
+                python::repr(value)
+            )));
+        }
         let part = |name: &str| match item.get_attr(name) {
             Ok(found) if !found.is_undefined() => Ok(found),
             _ => Err(TemplateError::new(format!(

@@ -7,7 +7,7 @@ use sha_crypt::{Params, sha256_crypt, sha512_crypt};
 use sha2::digest::Digest;
 
 use crate::template::python::call::{Call, Plugin};
-use crate::template::{TemplateError, Value, python};
+use crate::template::{TemplateError, Value, plugins, python};
 
 pub(crate) const FILTERS: &[Plugin] = &[Plugin::new(
     "password_hash",
@@ -99,7 +99,11 @@ fn failed(reason: impl std::fmt::Display) -> TemplateError {
 }
 
 fn password_hash(call: &mut Call) -> Result<Value, TemplateError> {
-    let scheme = Scheme::from_name(&call.text_or("hashtype", "sha512"))?;
+    let scheme = match Scheme::from_name(&call.text_or("hashtype", "sha512")) {
+        Ok(scheme) => scheme,
+        // With passlib, ansible-core 2.18 has many more.
+        Err(unknown) => return plugins::filter_of_ansible(call)?.ok_or(unknown),
+    };
     let positive = |name: &str| -> Result<Option<u32>, TemplateError> {
         let number = call.some(name).map(|value| call.as_integer(name, value)).transpose()?;
         let number = number.filter(|number| *number != 0).map(u32::try_from).transpose();

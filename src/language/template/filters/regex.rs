@@ -192,6 +192,9 @@ fn regex_escape(call: &mut Call) -> Result<Value, TemplateError> {
     let special = match call.text_or("re_type", "python").as_str() {
         "python" => "()[]{}?*+-|^$\\.&~# \t\n\r\u{b}\u{c}",
         "posix_basic" => "].[^$*\\",
+        "posix_extended" => {
+            return Err(TemplateError::new("Regex type (posix_extended) not yet implemented"));
+        }
         other => return Err(TemplateError::new(format!("Invalid regex type ({other})"))),
     };
     let mut out = String::new();

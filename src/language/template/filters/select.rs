@@ -157,7 +157,8 @@ fn subelements(call: &mut Call) -> Result<Value, TemplateError> {
     let path = call.need("subelements")?;
     let path: Vec<Value> = match path.as_str() {
         Some(path) => path.split('.').map(Value::from).collect(),
-        None => python::items(path)?,
+        None => python::items(path)
+            .map_err(|_| TemplateError::new("subelements must be a list or a string"))?,
     };
     subelement_pairs(elements, &path, call.truth("skip_missing", false))
 }

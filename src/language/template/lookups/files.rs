@@ -7,7 +7,7 @@ use minijinja::value::ValueKind;
 use super::{Request, glob, listed};
 use crate::template::filters::paths::expanded;
 use crate::template::python::charset::Charset;
-use crate::template::{FileOptions, TemplateError, Value, python};
+use crate::template::{FileOptions, TemplateError, Value, legacy, python};
 
 /// Finds a file by its path. Searches the search path for relative ones, first in the
 /// subdirectories for files of this kind.
@@ -113,7 +113,11 @@ pub(crate) fn template(request: &Request<'_>) -> Result<Vec<Value>, TemplateErro
             request.context,
             extra,
         )?;
-        found.push(Value::from(text));
+        found.push(match request.context.templar.settings().is_before_2_19() {
+            true if request.flag("convert_data", true) => legacy::converted(text),
+            true => legacy::keep_strings(text),
+            false => text,
+        });
     }
     Ok(found)
 }

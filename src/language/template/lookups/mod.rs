@@ -197,8 +197,8 @@ fn found(call: &mut Call, list: bool) -> Result<Value, TemplateError> {
     }
     let texts: Option<Vec<&str>> = found.iter().map(Value::as_str).collect();
     Ok(match (texts, found.as_slice()) {
+        (_, [only]) => only.clone(),
         (Some(texts), _) => Value::from(texts.join(",")),
-        (None, [only]) => only.clone(),
         _ => Value::from(found),
     })
 }

@@ -1,6 +1,7 @@
 //! Filters, tests, lookups and modules that are written in Python. One Python process on this machine runs the
-//! plugins and packs the modules. It is started when the first one is needed.
+//! plugins and packs the modules. It is started when the first one is needed. Actions have processes of their own.
 
+mod action;
 mod process;
 
 use std::cell::RefCell;
@@ -18,8 +19,9 @@ use serde_json::{Value as Json, json};
 use super::context::Context;
 use super::syntax::rewrite::{PLUGIN, Role};
 use super::{TemplateError, Value, from_json, lookups, to_json};
-use crate::collections::installed;
+use crate::collections::{ansible_program, installed};
 use crate::template::python::call::{Call, Plugin};
+pub use action::{ActionCall, ActionHost, ModuleCall};
 use process::{Message, Process};
 
 /// Names with spaces, which no argument of a plugin can have.
@@ -56,6 +58,8 @@ pub struct Plugins {
     /// Directories of playbooks and roles, which contain directories of plugins.
     places: RwLock<Vec<PathBuf>>,
     process: Mutex<Option<Process>>,
+    /// Processes that have run an action, and wait for the next one.
+    idle: Mutex<Vec<Process>>,
     modules: Mutex<HashMap<String, Arc<PackedModule>>>,
     announced: AtomicBool,
 }
@@ -132,6 +136,11 @@ impl Plugins {
         options: &[(String, Value)],
         context: &Arc<Context>,
     ) -> Result<Json, TemplateError> {
+        if !name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '.' | '-')) {
+            return Err(TemplateError::new(format!(
+                "TemplateSyntaxError: Could not load \"{name}\": 'invalid plugin name: ansible.builtin.{name}'"
+            )));
+        }
         if !self.may_have(role, name) {
             return Err(TemplateError::new(format!("no {role} named '{name}'")));
         }
@@ -152,7 +161,7 @@ impl Plugins {
         let mut file = None;
         let result = self.request(&request, self.options.timeout, &mut file, &|name| match name {
             Some(name) => variable(context, name),
-            None => json!(context.scope.names()),
+            None => names(context),
         });
         let place = file.map(|file| format!(" ({})", file.display())).unwrap_or_default();
         let result = result
@@ -258,6 +267,9 @@ fn converse(
             }
             Ok(Message::Variable(name)) => Some(name),
             Ok(Message::Variables(())) => None,
+            Ok(Message::Module(_) | Message::Printed(_)) => {
+                return (None, Err("only actions can use the host".to_owned()));
+            }
             Err(error) => return (None, Err(error)),
         };
         WAITING.set(Some(process));
@@ -274,6 +286,12 @@ fn converse(
         process = waiting;
         sent = process.send(&json!({ "answer": value }));
     }
+}
+
+/// Returns the names of the variables that are set.
+fn names(context: &Context) -> Json {
+    let names = context.scope.names().into_iter();
+    names.filter(|name| context.scope.lookup(name).is_some()).collect()
 }
 
 /// Returns a list with the variable, or null if it is undefined or cannot be rendered.
@@ -298,4 +316,23 @@ fn run(call: &mut Call, role: Role) -> Result<Value, TemplateError> {
         Role::Test => Value::from(from_json(&result).is_true()),
         _ => from_json(&result),
     })
+}
+
+/// Passes the call of a built-in filter on to Ansible's own. Returns `None` if this machine has no Ansible or must not
+/// use it.
+pub(super) fn filter_of_ansible(call: &Call) -> Result<Option<Value>, TemplateError> {
+    let templar = &call.context()?.templar;
+    let plugins = &templar.settings().plugins;
+    if !plugins.options.allowed || ansible_program().is_none() {
+        return Ok(None);
+    }
+    let name = format!("ansible.builtin.{}", call.name);
+    let options = call.named().map(|(name, value)| Ok((name.to_owned(), to_json(value)?)));
+    let options = options.collect::<Result<serde_json::Map<_, _>, TemplateError>>()?;
+    let request = json!({"kind": "filter", "name": name, "arguments": [], "options": options, "directories": []});
+    let result = plugins.request(&request, plugins.options.timeout, &mut None, &|_| Json::Null);
+    if let Some(note) = plugins.announcement(&format!("the filter '{name}'")) {
+        templar.warn(note);
+    }
+    Ok(Some(from_json(&result.map_err(TemplateError::new)?)))
 }

@@ -10,12 +10,19 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use super::ModuleCall;
 use crate::collections::ansible_program;
 
 /// Runs the program that standard input begins with. Requests follow it there.
 const START: &str = "import os; source = os.fdopen(os.dup(0), 'rb'); \
      exec(compile(source.read(int(source.readline())), 'kup-play', 'exec'))";
-const PROGRAM: &str = concat!(include_str!("packing.py"), "\n", include_str!("server.py"));
+const PROGRAM: &str = concat!(
+    include_str!("packing.py"),
+    "\n",
+    include_str!("action.py"),
+    "\n",
+    include_str!("server.py")
+);
 
 /// Number of bytes of Python's last output that an error shows.
 const SHOWN: u64 = 500;
@@ -30,6 +37,10 @@ pub(super) enum Message {
     Variable(String),
     /// Asks for the names of all variables.
     Variables(()),
+    /// Asks for the result of a module on the host.
+    Module(ModuleCall),
+    /// Output of an action.
+    Printed(String),
     Result(Json),
     Error(String),
 }
@@ -80,12 +91,16 @@ impl Process {
 
     /// Waits for the next message. After an error, the process cannot be used any more.
     pub(super) fn receive(&mut self, limit: Duration) -> Result<Message, String> {
+        self.poll(limit)?
+            .ok_or_else(|| format!("has not finished after {} seconds", limit.as_secs()))
+    }
+
+    /// Returns the next message, if it arrives in time.
+    pub(super) fn poll(&mut self, limit: Duration) -> Result<Option<Message>, String> {
         match self.output.recv_timeout(limit) {
-            Ok(Some(message)) => Ok(message),
+            Ok(Some(message)) => Ok(Some(message)),
             Ok(None) => Err("Python has answered with something that is not JSON".to_owned()),
-            Err(RecvTimeoutError::Timeout) => {
-                Err(format!("has not finished after {} seconds", limit.as_secs()))
-            }
+            Err(RecvTimeoutError::Timeout) => Ok(None),
             Err(RecvTimeoutError::Disconnected) => Err(self.ended()),
         }
     }

@@ -1,4 +1,4 @@
-"""Runs filters, tests and lookups, and packs modules. Each request and each response is a line of JSON."""
+"""Runs plugins, and packs modules. Each request and each response is a line of JSON."""
 
 import collections
 import collections.abc
@@ -46,21 +46,34 @@ def ask(question):
         respond(message)
 
 
+def unsafe(value):
+    """Keeps Ansible from rendering a value again: it may come from a host. From 2.19 on, that needs no mark."""
+    marks = sys.modules.get("ansible.utils.unsafe_proxy")
+    return marks.wrap_var(value) if marks and "ansible._internal" not in sys.modules else value
+
+
 class Variables(collections.abc.Mapping):
     """The variables of the host, rendered when they are used."""
 
     def __init__(self):
         self.known = {}
+        self.listed = ()
 
     def __getitem__(self, name):
         if name not in self.known:
-            self.known[name] = ask({"variable": name})
-        if not self.known[name]:
+            self.known[name] = unsafe(ask({"variable": name}))
+        if self.known[name]:
+            return self.known[name][0]
+        if name not in self.listed:
             raise KeyError(name)
-        return self.known[name][0]
+        # A copy of all variables must not fail because one of them cannot be rendered.
+        import jinja2
+
+        return jinja2.StrictUndefined(name=name)
 
     def __iter__(self):
-        return iter(ask({"variables": None}))
+        self.listed = ask({"variables": None})
+        return iter(self.listed)
 
     def __len__(self):
         return sum(1 for _ in self)
@@ -81,7 +94,8 @@ def plain(value):
 def plugins(kind, path):
     """Returns the filters or tests in a file."""
     write({"file": path})
-    name = f"{kind}_plugins.{os.path.basename(path)[:-3]}"
+    # Files of several roles can have the same name.
+    name = f"ansible.plugins.{kind}.{abs(hash(path))}_{os.path.basename(path)[:-3]}"
     spec = importlib.util.spec_from_file_location(name, path)
     module = importlib.util.module_from_spec(spec)
     sys.modules[name] = module
@@ -180,14 +194,11 @@ def module(request):
     path = request["path"]
     if not path:
         prepare_ansible()
-        from ansible.plugins.loader import action_loader, module_loader
+        from ansible.plugins.loader import module_loader
 
         path = module_loader.find_plugin(request["name"])
         if not path:
             raise Problem("not found in the installed collections")
-        action = action_loader.find_plugin(request["name"], mod_type=".py")
-        if action:
-            raise Problem(f"it needs its action plugin {action}, and kup-play runs no action plugins")
     return {"path": path, "archive": pack(path, request["directories"])}
 
 
@@ -204,7 +215,7 @@ def explained(error):
 
 
 def respond(request):
-    run = {"lookup": lookup, "module": module}.get(request["kind"], call)
+    run = {"lookup": lookup, "module": module, "action": action, "find_action": find_action}.get(request["kind"], call)
     printed = io.TextIOWrapper(io.BytesIO(), encoding="utf-8", write_through=True)
     try:
         with contextlib.redirect_stdout(printed):

@@ -7,9 +7,9 @@ use minijinja::value::{Kwargs, Rest, ValueKind, ValueOrKwargs};
 use minijinja::{Environment, State};
 
 use crate::template::context::Context;
-use crate::template::python;
-use crate::template::syntax::rewrite::{PLUGIN, Role, short_name};
+use crate::template::syntax::rewrite::{PLUGIN, REPEATED, Role, short_name};
 use crate::template::{TemplateError, Value};
+use crate::template::{legacy, python};
 
 /// Implementation of a filter, test or function.
 pub(crate) type Function = fn(&mut Call<'_, '_, '_>) -> Result<Value, TemplateError>;
@@ -109,6 +109,9 @@ impl Plugin {
         key: String,
         value: Value,
     ) -> Result<(), TemplateError> {
+        if let Some(name) = key.strip_prefix(REPEATED) {
+            return Err(call.error(format!("keyword argument repeated: {name}")));
+        }
         let place = call.parameters.iter().position(|name| **name == key);
         match place.and_then(|index| call.values.get_mut(index)) {
             Some(place) => *place = Some(value),
@@ -140,7 +143,7 @@ fn keywords(argument: Value) -> Result<Vec<(String, Value)>, TemplateError> {
 /// The arguments of a call.
 pub(crate) struct Call<'c, 's, 'e> {
     pub state: &'c mut State<'s, 'e>,
-    name: &'static str,
+    pub name: &'static str,
     parameters: Vec<&'static str>,
     values: Vec<Option<Value>>,
     /// Additional positional arguments.
@@ -176,6 +179,11 @@ impl Call<'_, '_, '_> {
     /// Creates an error that starts with the name of the filter.
     pub(crate) fn error(&self, message: impl std::fmt::Display) -> TemplateError {
         TemplateError::new(format!("{}: {message}", self.name))
+    }
+
+    /// Returns the arguments that were given, by the names of their parameters.
+    pub(crate) fn named(&self) -> impl Iterator<Item = (&'static str, &Value)> {
+        self.parameters.iter().filter_map(|name| Some((*name, self.get(name)?)))
     }
 
     /// Returns an argument if it was given.
@@ -279,10 +287,16 @@ fn target<'a>(role: Role, name: &'a str, arguments: &'a [Value]) -> (&'a str, Co
 
 pub(crate) fn add_filters(environment: &mut Environment<'static>, plugins: &[Plugin]) {
     for plugin in plugins.iter().copied() {
+        let returns_string = legacy::STRING_FILTERS.contains(&plugin.name);
         environment.add_filter(
             plugin.name,
             move |state: &mut State<'_, '_>, arguments: Rest<ValueOrKwargs>| {
-                plugin.call(state, arguments.into_values())
+                let result = plugin.call(state, arguments.into_values());
+                if returns_string && legacy::is_active(state) {
+                    result.map(legacy::keep_strings)
+                } else {
+                    result
+                }
             },
         );
     }

@@ -62,7 +62,7 @@ pub(super) fn replaced(
     Ok(text.replacen(old, new, count))
 }
 
-/// Returns the list or dictionary that a string has as a Python literal. ansible-core 2.18 converts
+/// Returns the list or dictionary that a string has as a Python literal or as JSON. ansible-core 2.18 converts
 /// each rendered variable of this form, later versions none. Here, it is converted where a string
 /// makes no sense.
 pub fn collection_in(value: &Value) -> Option<Value> {
@@ -71,7 +71,7 @@ pub fn collection_in(value: &Value) -> Option<Value> {
         return None;
     }
     let span = Span::start(&SourceFile::new(Path::new(""), ""));
-    match literal::value(text, &span) {
+    match literal::with_json(text, &span) {
         found @ (Yaml::Seq(_) | Yaml::Map(_)) => {
             Some(super::from_json(&Node::new(found, span).to_json()))
         }

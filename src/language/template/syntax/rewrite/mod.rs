@@ -11,8 +11,10 @@
 //! The number of lines does not change, so that the line of an error is correct.
 
 mod comparison;
+mod macros;
 mod writer;
 
+use macros::Macros;
 use writer::Writer;
 
 use super::nesting::Blocks;
@@ -29,6 +31,8 @@ pub(crate) const MUTABLE: &str = "__mutable";
 pub(crate) const DIFFERENCE: &str = "__difference";
 pub(crate) const ORDERED: &str = "__ordered";
 pub(crate) const ITERATED: &str = "__iterated";
+/// Prefix of a named argument that its call already has. minijinja would take the last one.
+pub(crate) const REPEATED: &str = "__repeated_";
 /// Filter and test that runs the plugin in Python whose name is the first argument.
 pub(crate) const PLUGIN: &str = "__plugin";
 
@@ -125,6 +129,7 @@ pub(crate) fn short_name(name: &str) -> &str {
 pub(crate) fn rewrite_template(text: &str, delimiters: &Delimiters, literal: bool) -> Rewritten {
     let mut result = Rewritten::default();
     let mut blocks = Blocks::default();
+    let mut macros = Macros::default();
     for segment in scan(text, delimiters) {
         if matches!(segment.kind, Kind::Data | Kind::Comment) {
             result.text.push_str(&text[segment.outer.clone()]);
@@ -138,6 +143,12 @@ pub(crate) fn rewrite_template(text: &str, delimiters: &Delimiters, literal: boo
         let too_deep = writer.too_deep().or(block.then_some(segment.outer.start));
         if too_deep.is_some() {
             return Rewritten { too_deep, ..Rewritten::default() };
+        }
+        if segment.kind == Kind::Statement
+            && let Some(statement) = macros.before(&writer)
+        {
+            let (start, end) = &delimiters.block;
+            result.text.push_str(&format!(" {statement} {end}{start}"));
         }
         let code = match segment.kind {
             Kind::Statement => writer.statement(),

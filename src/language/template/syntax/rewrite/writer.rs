@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use super::comparison::Comparison;
 use super::{
-    ATTRIBUTE, DIFFERENCE, INVOKE, ITEM, ITERATED, METHOD, MUTABLE, PERCENT, PLUGIN, Role, SLICE,
-    Use, rewrite_expression, short_name,
+    ATTRIBUTE, DIFFERENCE, INVOKE, ITEM, ITERATED, METHOD, MUTABLE, PERCENT, PLUGIN, REPEATED,
+    Role, SLICE, Use, rewrite_expression, short_name,
 };
 use crate::template::syntax::nesting::too_deep;
 use crate::template::syntax::tokens::{Token, TokenKind, tokenize};
@@ -214,11 +214,18 @@ impl<'a> Writer<'a> {
     pub(super) fn expression(&mut self, stops: &[&str]) -> String {
         let mut out = String::new();
         let mut operand = Comparison::default();
+        let mut named = Vec::new();
         while let Some(word) = self.word(0) {
             if stops.contains(&word) {
                 break;
             }
             match (self.kind(0), word) {
+                (Some(TokenKind::Name), _) if stops == [")"] && self.word(1) == Some("=") => {
+                    out.push_str(&self.take().0);
+                    out.push_str(if named.contains(&word) { REPEATED } else { "" });
+                    out.push_str(word);
+                    named.push(word);
+                }
                 (Some(TokenKind::Symbol), "|") => {
                     self.copy(&mut out);
                     self.named(Role::Filter, &mut out);

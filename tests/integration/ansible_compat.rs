@@ -1,0 +1,94 @@
+//! The setting `ansible_compat`: values of templates as in ansible-core 2.18.
+
+use crate::support::test::Test;
+
+const VALUES: &str = r#"
+- hosts: localhost
+  gather_facts: false
+  vars:
+    count: 5
+    nothing: null
+    ports: {http: 80}
+    indirect: "{{ count }}"
+    written: "['a', {% if count %}'b'{% endif %}]"
+    encoded: "{{ ports | to_json }}"
+    folded: >
+      {{ ports | to_json }}
+  tasks:
+    - set_fact: {stored: {inner: "{{ ports | to_json }}"}, word: "{{ 'no' }}"}
+    - command: echo '{"on":true,"off":null,"name":"\u00e4"}'
+      register: printed
+    - debug:
+        msg:
+          - ["{{ count }}", "{{ count + 1 }}", "{{ indirect }}", "{{ ports.http }}", "{{ count / 2 }}"]
+          - ["{{ nothing }}", "{{ 'a' | regex_search('b') }}", "{{ count > 1 }}", "{{ 'True' }}", "{{ word }}"]
+          - ["{{ written }}", "{{ written | length }}", "{{ written + ['c'] }}", " {{ written }}", "[{{ 'a' }}]"]
+          - ["{{ encoded }}", "{{ folded }}", "{{ stored.inner }}", "{{ ports | string }}", "{{ '[1]' | trim }}"]
+          - ["{{ printed.stdout }}", "{{ ['<'] | to_json | escape is search('&lt;') }}"]
+          - ["{{ lookup('template', 'list.j2') }}", "{{ lookup('template', 'list.j2', convert_data=false) }}"]
+"#;
+
+const LENGTH: &str = r#"
+- hosts: localhost
+  vars: {written: "[{{ 1 }}, 2]"}
+  tasks:
+    - debug: msg="length {{ written | length }}"
+"#;
+const CHECK: &str = "    - assert: {that: \"ansible_version.full is version('2.19.0', '<')\"}\n";
+const SETTING: &str = "KUP_PLAY_ANSIBLE_COMPAT";
+
+#[test]
+fn values_equal_those_of_ansible_core_2_18() {
+    let test = Test::new().file("site.yml", VALUES).file("list.j2", "[{{ count }}]\n");
+    test.compare_with_ansible("site.yml -e ansible_compat=2.18");
+}
+
+#[test]
+fn variable_overrides_setting_and_setting_overrides_version_check() {
+    let test = Test::new().file("site.yml", LENGTH).file("checked.yml", [LENGTH, CHECK].concat());
+    let is_list = |test: Test| test.run().contains("length 2");
+    assert!(!is_list(test.args("site.yml")));
+    assert!(is_list(test.args("checked.yml")));
+    assert!(!is_list(test.args("checked.yml").env(SETTING, "2.19")));
+    assert!(is_list(test.args("site.yml").env(SETTING, "2.18")));
+    assert!(!is_list(test.args("site.yml -e ansible_compat=2.19").env(SETTING, "2.18")));
+    let test = test.file("hosts.yml", "all: {vars: {ansible_compat: 2.18}}\n");
+    assert!(is_list(test.args("site.yml -i hosts.yml")));
+}
+
+#[test]
+fn unknown_version_is_refused_with_its_place() {
+    let test = Test::new().file("site.yml", LENGTH).file("vars.yml", "ansible_compat: 2.8\n");
+    let test = test.args("site.yml").stderr_contains("invalid ansible_compat '2.8'");
+    test.env(SETTING, "2.8").code(1).stderr_contains(SETTING).run();
+    test.args("-e @vars.yml").code(4).stderr_contains("vars.yml:1:17").run();
+}
+
+#[test]
+fn undefined_argument_ends_loop_and_invalid_include_ends_run() {
+    let play = "- hosts: localhost\n  gather_facts: false\n  tasks:
+    - debug: msg=\"{{ item.name }}\"
+      loop: [{}, {name: second}]
+      ignore_errors: true
+    - include_tasks: invalid.yml\n";
+    let test = Test::new()
+        .file("site.yml", play)
+        .file("invalid.yml", "- nosuchmodule:\n")
+        .args("site.yml");
+    assert!(test.code(2).run().stdout.contains("second"));
+    assert!(!test.env(SETTING, "2.18").code(4).run().stdout.contains("second"));
+}
+
+#[test]
+fn file_included_in_macro_sees_names_of_its_template() {
+    let main = "{% import 'ports.j2' as ports %}{% set host = 'w1' %}\n\
+                {% macro address() %}\n  {%- include 'address.j2' %}{% endmacro %}{{ address() }}";
+    let play = "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - debug: msg=\"{{ lookup('template', 'main.j2') }}\"\n";
+    let test = Test::new()
+        .file("site.yml", play)
+        .file("main.j2", main)
+        .file("ports.j2", "{% set http = 80 %}");
+    let printed =
+        test.file("address.j2", "{{ host }}:{{ ports.http }}").compare_with_ansible("site.yml");
+    assert!(printed.contains("w1:80"), "{printed}");
+}
