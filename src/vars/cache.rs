@@ -84,12 +84,14 @@ impl FactCache {
         if !record.exists() {
             fs::write(record, serde_json::to_vec(&Record { format: FORMAT })?)?;
         }
-        let mut file = tempfile::NamedTempFile::new_in(&self.directory)?;
+        let mut text = Vec::new();
         let mut writer = serde_json::Serializer::with_formatter(
-            &mut file,
+            &mut text,
             serde_json::ser::PrettyFormatter::with_indent(b"    "),
         );
         serde::Serialize::serialize(&facts, &mut writer).map_err(io::Error::from)?;
+        let mut file = tempfile::NamedTempFile::new_in(&self.directory)?;
+        io::Write::write_all(&mut file, &text)?;
         file.persist(path).map_err(|error| error.error)?;
         Ok(())
     }

@@ -28,6 +28,9 @@ const GRACE: Duration = Duration::from_secs(2);
 /// Time to wait for output of background processes after the command has exited.
 const AFTER_EXIT: Duration = Duration::from_millis(100);
 
+/// Standard input of a command.
+pub type Input = Box<dyn io::BufRead + Send>;
+
 /// A command to run. It is not interpreted by a shell unless created by [`Process::shell`].
 #[derive(Clone, Debug)]
 pub struct Process {
@@ -125,15 +128,20 @@ impl Process {
         if self.uninterrupted {
             return self.run_uninterrupted().map_err(|error| self.not_started(&error));
         }
+        self.run_with(self.stdin.clone().map(|bytes| Box::new(io::Cursor::new(bytes)) as Input))
+    }
+
+    /// Runs the command like [`Process::run`], with an input that need not fit into memory.
+    pub fn run_with(&self, input: Option<Input>) -> Result<Output, Failure> {
         let mut command = self.command();
         command
-            .stdin(if self.stdin.is_some() { Stdio::piped() } else { Stdio::null() })
+            .stdin(if input.is_some() { Stdio::piped() } else { Stdio::null() })
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
         let mut child = start(&mut command).map_err(|error| self.not_started(&error))?;
-        if let (Some(mut pipe), Some(bytes)) = (child.stdin.take(), self.stdin.clone()) {
+        if let (Some(mut pipe), Some(mut input)) = (child.stdin.take(), input) {
             // A command may exit without reading all of its input.
-            thread::spawn(move || drop(pipe.write_all(&bytes)));
+            thread::spawn(move || drop(pass_on(&mut input, &mut pipe)));
         }
         let leader = child.id();
         let watched = watch(&mut child, self.timeout.map(deadline::after));
@@ -217,6 +225,16 @@ impl Process {
             None => Failure::new(format!("{program}: {error}")).with("rc", 1),
         }
     }
+}
+
+/// Writes the input in parts of its buffer's size. `io::copy` would wake the command for each 8 KiB.
+fn pass_on(input: &mut Input, pipe: &mut impl Write) -> io::Result<()> {
+    while let part @ [_, ..] = input.fill_buf()? {
+        pipe.write_all(part)?;
+        let length = part.len();
+        input.consume(length);
+    }
+    Ok(())
 }
 
 /// Reads the output until the command has exited and no more data arrives.

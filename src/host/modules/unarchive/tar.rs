@@ -1,8 +1,16 @@
 //! Archives handled by GNU tar.
 
+use std::fs::File;
+use std::io::BufReader;
+
+use flate2::read::MultiGzDecoder;
+
 use super::{Difference, Job, text};
-use crate::module_utils::process::{Output, Process};
+use crate::module_utils::process::{Input, Output, Process};
 use crate::module_utils::{Context, Failure, commands, glob};
+
+/// Bytes that are decompressed at a time.
+const BUFFER: usize = 256 * 1024;
 
 /// Compression of an archive.
 #[derive(Debug)]
@@ -54,11 +62,11 @@ impl Tar {
             )));
         }
         // This also lists the files, so that the archive is decompressed only once.
-        (_, tar.comparison) = tar.run(job, &["--diff", "--verbose"], true)?;
+        tar.comparison = tar.compare(job)?;
         let names = match tar.comparison.rc {
             0 | 1 => compared(&tar.comparison.stdout),
             _ => {
-                let (_, output) = tar.run(job, &["--list"], false)?;
+                let (_, output) = tar.run(job, &["--list"], false, None)?;
                 if !output.success() {
                     return Ok(Err(format!(
                         "Command \"{}\" could not handle archive: Unable to list files in the archive: {}",
@@ -110,21 +118,39 @@ impl Tar {
     }
 
     pub(super) fn unpack(&self, job: &Job) -> Result<(Vec<String>, Output), Failure> {
-        self.run(job, &["--extract"], true)
+        self.run(job, &["--extract"], true, None)
     }
 
-    /// Runs tar with the given operation; `as_wanted` adds the owner and mode of the task.
+    /// Compares the archive with the directory. gzip's format is decompressed here, which is several times faster.
+    fn compare(&self, job: &Job) -> Result<Output, Failure> {
+        let run = |input| Ok(self.run(job, &["--diff", "--verbose"], true, input)?.1);
+        let file = File::open(&job.src).ok().filter(|_| self.kind.option == Some("-z"));
+        if let Some(decoder) =
+            file.map(MultiGzDecoder::new).filter(|decoder| decoder.header().is_some())
+        {
+            let output: Output =
+                run(Some(Box::new(BufReader::with_capacity(BUFFER, decoder)) as Input))?;
+            if matches!(output.rc, 0 | 1) {
+                return Ok(output);
+            }
+        }
+        run(None)
+    }
+
+    /// Runs tar with the given operation; `as_wanted` adds the owner and mode of the task. `plain` is the archive
+    /// without its compression.
     fn run(
         &self,
         job: &Job,
         to: &[&str],
         as_wanted: bool,
+        plain: Option<Input>,
     ) -> Result<(Vec<String>, Output), Failure> {
         let task = &job.task;
         let mut command = vec![self.program.clone()];
         command.extend(to.iter().map(|&option| option.to_owned()));
         command.extend(["-C".to_owned(), text(&job.dest)]);
-        command.extend(self.kind.option.map(str::to_owned));
+        command.extend(self.kind.option.filter(|_| plain.is_none()).map(str::to_owned));
         if !task.extra_opts.0.is_empty() {
             command.push("--show-transformed-names".to_owned());
             command.extend(task.extra_opts.0.clone());
@@ -137,9 +163,12 @@ impl Tar {
         }
         let excluded = task.exclude.0.iter();
         command.extend(excluded.map(|path| format!("--exclude={}", path.trim_end_matches('/'))));
-        command.extend(["-f".to_owned(), text(&job.src)]);
+        command.extend([
+            "-f".to_owned(),
+            if plain.is_some() { "-".to_owned() } else { text(&job.src) },
+        ]);
         command.extend(task.include.0.clone());
-        let output = process(job.context, &command)?.cwd(&job.dest).run()?;
+        let output = process(job.context, &command)?.cwd(&job.dest).run_with(plain)?;
         Ok((command, output))
     }
 }
