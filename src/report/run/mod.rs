@@ -360,8 +360,8 @@ impl Reader {
                 }
                 let open = open.unwrap_or_default();
                 let play = self.report.phases.last().map_or(now, |phase| phase.span.from);
-                let last = self.last.insert(key.host.clone(), now).unwrap_or(play).max(play);
-                let from = open.from.unwrap_or(last);
+                let from = open.from.unwrap_or_else(|| self.previous_end(&key.host).max(play));
+                self.last.insert(key.host.clone(), now);
                 self.report.tasks.push(Task {
                     host: self.host(key),
                     name: name.clone(),
@@ -411,6 +411,15 @@ impl Reader {
             Record::Block { at, .. } => {
                 self.clock.at(at);
             }
+        }
+    }
+
+    /// Returns when the previous task of a host has ended. Tasks that run once are those of all hosts.
+    fn previous_end(&self, host: &str) -> f64 {
+        let last = |host: &str| self.last.get(host).copied().unwrap_or_default();
+        match host {
+            "*" => self.report.tasks.last().map_or(0.0, |task| task.span.to),
+            _ => last(host).max(last("*")),
         }
     }
 

@@ -295,3 +295,16 @@ fn journal_of_first_release_gives_the_same_report() {
     let expected: Json = serde_json::from_str(&read("report.json")).expect("a report");
     assert_eq!(serde_json::to_value(&report).expect("a report"), expected);
 }
+
+#[test]
+fn task_begins_after_the_previous_one_also_if_one_runs_once() {
+    let mut records = upgrade();
+    records.extend([
+        task(20, "w1", "Drain", "ok"),
+        task(21, "*", "Pause", "ok"),
+        task(23, "w1", "Read", "ok"),
+    ]);
+    let tasks = report(&records, State::Failed).tasks;
+    let seconds = tasks.iter().rev().take(2).map(|task| task.span.to - task.span.from);
+    assert_eq!(seconds.collect::<Vec<_>>(), [2.0, 1.0]);
+}
