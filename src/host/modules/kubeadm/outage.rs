@@ -110,7 +110,7 @@ impl Host {
         let mut can_restart = self.delays_pods;
         while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
             if api_server.is_replaced() {
-                if self.end_stopping(api_server, end) && self.delays_pods {
+                if self.end_stopping(api_server, etcd.as_ref(), end) && self.delays_pods {
                     (self.restart_kubelet)();
                 }
                 return self.reconnect_kubelet(end);
@@ -155,13 +155,15 @@ impl Host {
         Some(port.parse().unwrap_or(443))
     }
 
-    /// Ends an API server whose manifest was replaced, some time after it has closed its port. Returns whether it has ended.
-    fn end_stopping(&self, api_server: &Pod, end: &Receiver<()>) -> bool {
+    /// Ends an API server whose manifest was replaced, some time after it has stopped answering. Returns whether it has ended.
+    fn end_stopping(&self, api_server: &Pod, etcd: Option<&Pod>, end: &Receiver<()>) -> bool {
         // The next one can have the same command line.
         let Some(process) = find(&api_server.command) else { return true };
         let mut answered = Instant::now();
         while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) && is_running(process) {
-            if connections::is_listening(api_server.port()) {
+            // A rollback replaces both at once. Without etcd, the API server keeps its port open.
+            let has_etcd = etcd.is_none_or(|etcd| is_running(etcd.process));
+            if has_etcd && connections::is_listening(api_server.port()) {
                 answered = Instant::now();
             } else if answered.elapsed() >= self.time_to_answer {
                 let _ = kill_process(process, Signal::KILL);
