@@ -645,14 +645,6 @@ pub(super) static ENTRIES: &[Entry] = &[
         "warn",
     ),
     entry(
-        "LOG_VERBOSITY",
-        "Number of `-v` for lines about progress and connections in the log file, if it is higher than that of the output.",
-        &["ANSIBLE_LOG_VERBOSITY"],
-        &[("defaults", "log_verbosity")],
-        Kind::Int,
-        "0",
-    ),
-    entry(
         "TASK_DEBUGGER_IGNORE_ERRORS",
         "Keeps the task debugger from starting on failures that `ignore_errors` ignores.",
         &["ANSIBLE_TASK_DEBUGGER_IGNORE_ERRORS"],
@@ -830,6 +822,14 @@ pub(super) static ENTRIES: &[Entry] = &[
         &[("defaults", "localhost_warning")],
         Kind::Bool,
         "True",
+    ),
+    entry(
+        "LOG_VERBOSITY",
+        "Number of `-v` for lines about progress and connections in the log file, if it is higher than that of the output.",
+        &["ANSIBLE_LOG_VERBOSITY"],
+        &[("defaults", "log_verbosity")],
+        Kind::Int,
+        "0",
     ),
     entry(
         "MAX_FILE_SIZE_FOR_DIFF",

@@ -2,6 +2,7 @@
 
 mod chaos;
 mod clusters;
+mod drains;
 mod faults;
 mod operator;
 mod playbooks;
@@ -16,3 +17,4 @@ mod safety;
 mod support;
 mod trial;
 mod upgrade;
+mod versions;

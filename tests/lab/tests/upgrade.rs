@@ -2,10 +2,8 @@
 
 use std::fs;
 
-use serde_json::Value;
-
 use crate::support::lab::{self, Lab, recap};
-use crate::support::versions::{is_default, minor, new, number, old, package, steps};
+use crate::support::versions::{is_default, minor, new, old, package};
 
 /// Prints the state of a host that an upgrade changes.
 const STATE: &str = "find /etc/kubernetes /var/lib/kubelet/config.yaml /etc/cni /usr/bin/kube* \
@@ -80,39 +78,6 @@ fn upgrade_of_three_control_planes_respects_budget() {
     for (host, counts) in recap(&again) {
         assert_eq!(counts["changed"], 0, "{host} changed in a second run:\n{again}");
     }
-}
-
-/// With `make test-versions`, the versions can be three minor versions apart. kubeadm before 1.29 accepts only kubelets of the
-/// previous one, so nodes are drained for each version, and each rollback takes back one.
-#[test]
-#[ignore = "takes long: make chaos"]
-fn nodes_are_drained_once_and_a_rollback_returns_to_the_first_version() {
-    let lab = Lab::new("workers", 1, 2);
-    lab.start_app();
-    let user = Lab::user();
-    let times = if is_default() { steps() as usize } else { 1 };
-    let upgrade = user.args("upgrade --yes --to").arg(number(new()));
-    lab.play(&upgrade).run();
-    assert_eq!(lab.versions(), vec![new(); 3]);
-    let report = user.args("report --format json").run().stdout;
-    let report: Value = serde_json::from_str(&report).expect("a report");
-    let nodes = report["nodes"].as_array().expect("nodes");
-    assert_eq!(nodes.len(), 3);
-    for node in nodes {
-        assert_eq!(node["cordoned"].as_array().map(Vec::len), Some(times), "{node}");
-    }
-
-    let again = lab.play(&upgrade).run();
-    for (host, counts) in recap(&again) {
-        assert_eq!(counts["changed"], 0, "{host} changed in a second run:\n{again}");
-    }
-
-    for _ in 0..times {
-        assert_ne!(lab.versions(), vec![old(); 3]);
-        lab.play(&user.args("rollback --yes")).run();
-    }
-    assert_eq!(lab.versions(), vec![old(); 3]);
-    assert_eq!(lab.cordoned(), Vec::<String>::new());
 }
 
 #[test]
