@@ -92,3 +92,10 @@ fn file_included_in_macro_sees_names_of_its_template() {
         test.file("address.j2", "{{ host }}:{{ ports.http }}").compare_with_ansible("site.yml");
     assert!(printed.contains("w1:80"), "{printed}");
 }
+
+#[test]
+fn vars_file_can_be_a_list_of_mappings() {
+    let play = "- hosts: localhost\n  gather_facts: false\n  vars_files: [vars.yml]\n  tasks:\n    - debug: var=port\n";
+    let test = Test::new().file("site.yml", play).file("vars.yml", "- port: 80\n- port: 443\n");
+    assert!(test.compare_with_ansible("site.yml").contains("443"));
+}

@@ -29,7 +29,7 @@ pub(in crate::engine) fn play_scope(
         let file = vars_file(manager.templar(), node, &play.directory(), &scope(&layers));
         let Ok(Some((_, path))) = file else { continue };
         if let Ok(document) = source::load(&path) {
-            layers.play.insert(0, Arc::new(layer_of(&document)));
+            layers.play.insert(0, Arc::new(vars_file_layer(&document)));
         }
     }
     scope(&layers)
@@ -48,6 +48,14 @@ fn scope_of(manager: &Arc<Manager>, play: &Play, layers: &TaskLayers) -> Arc<dyn
         ..BatchVars::default()
     };
     Arc::new(manager.task_scope("localhost", &Arc::new(batch), layers))
+}
+
+/// Returns the variables of a file in `vars_files`, which is a mapping or a list of mappings.
+pub(in crate::engine) fn vars_file_layer(document: &Node) -> Layer {
+    match &document.value {
+        source::Yaml::Seq(mappings) => mappings.iter().flat_map(layer_of).collect(),
+        _ => layer_of(document),
+    }
 }
 
 /// Returns the first existing file of an entry of `vars_files`, and the node with its name.

@@ -4,10 +4,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::run::Stop;
-use crate::engine::load::play::vars_file;
+use crate::engine::load::play::{vars_file, vars_file_layer};
 use crate::source::{self, Node};
 use crate::template::{Scope, Templar};
-use crate::vars::{Layer, layer_of};
+use crate::vars::Layer;
 
 /// Reads an entry of `vars_files`: the first existing file of a list. Returns `None` if none
 /// exists.
@@ -23,7 +23,7 @@ pub(super) fn read(
             Some(_) => Stop::Parse(error.to_string()),
             None => Stop::Error(invalid_vars_file(&named, &path, error).to_string()),
         })?;
-        return Ok(Some(Arc::new(layer_of(&document))));
+        return Ok(Some(Arc::new(vars_file_layer(&document))));
     }
     let error = node.span.error("cannot find any of these vars_files");
     Err(Stop::Error(error.to_string()))
