@@ -55,7 +55,7 @@ impl ActionHost for Requests {
 impl HostTask<'_> {
     pub(super) async fn run_plugin(&self, plugin: &ActionPlugin, context: &Context) -> TaskResult {
         let _process = PROCESSES.acquire().await;
-        let result = context.in_time(&plugin.name, self.serve(plugin, context)).await;
+        let result = context.in_time(&plugin.name, Box::pin(self.serve(plugin, context))).await;
         result
             .and_then(|result| result)
             .unwrap_or_else(|error| result::flatten(Err(error.partial()), false))

@@ -114,8 +114,7 @@ impl PackageManager for Apt {
     }
 
     fn prepare(&self, context: &Context, order: &Order) -> Result<Option<Change>, Failure> {
-        let downloaded = self.download(context, order)?;
-        Ok(prepared::prepare(context, order)?.or(downloaded))
+        prepared::prepare(context, order)
     }
 
     fn install(&self, context: &Context, order: &Order) -> Result<Change, Failure> {

@@ -21,16 +21,17 @@ const EXTENSION: &str = "kup-play";
 /// Holds packages without apt-mark, which would first rebuild its cache.
 const HOLD: &str = r#"hold() { printf '%s hold\n' "$@" | dpkg --set-selections; }; hold"#;
 
-/// Prepares a single downloaded package. Fails only if apt would refuse it: without a copy, apt installs it.
+/// Downloads packages, and prepares a single one. Fails only if apt does: without a copy, apt installs it.
 pub(super) fn prepare(context: &Context, order: &Order) -> Result<Option<Change>, Failure> {
     if current_file(order).is_some() {
         return Ok(None);
     }
+    let downloaded = Apt.download(context, order)?;
     let words: Vec<_> = order.packages.iter().map(word).collect();
     let simulated = simulate(context, order, &words)?;
     let is_alone =
         dpkg::planned_changes(&simulated).len() == 1 && !dpkg::has_unfinished(&simulated);
-    let ([package], true) = (order.packages, is_alone) else { return Ok(None) };
+    let ([package], true) = (order.packages, is_alone) else { return Ok(downloaded) };
     if context.check {
         return Ok(Some(Change::default()));
     }

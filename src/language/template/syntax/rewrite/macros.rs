@@ -34,7 +34,7 @@ impl<'a> Macros<'a> {
             "macro" => self.depth += 1,
             "endmacro" => self.depth = self.depth.saturating_sub(1),
             "include" if self.depth > 0 => {
-                let names = Vec::from_iter(self.names.iter().copied()).join(", ");
+                let names = self.names.iter().copied().collect::<Vec<_>>().join(", ");
                 return Some(format!("set __names = [{names}] if false else none"));
             }
             _ => {}
