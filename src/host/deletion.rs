@@ -107,7 +107,8 @@ impl Stored {
                 Err(error) => return Err(with_path(&error, &path)),
             }
         }
-        if !is_empty {
+        // kubeadm leaves its directory empty if no manifest has changed.
+        if !is_empty || matches!(self, Self::KubeadmBackup) {
             // It may have other files, or be a link or a mount point.
             let _ = fs::remove_dir(directory);
         }
@@ -219,6 +220,15 @@ mod tests {
         }
         left.sort();
         left
+    }
+
+    #[test]
+    fn empty_directory_is_deleted_only_if_kubeadm_has_made_it() {
+        let directory = tempfile::tempdir().expect("create temporary directory");
+        Stored::Snapshots.delete(directory.path()).expect("delete");
+        assert!(directory.path().exists());
+        Stored::KubeadmBackup.delete(directory.path()).expect("delete");
+        assert!(!directory.path().exists());
     }
 
     #[test]
