@@ -77,6 +77,7 @@ fn undefined_argument_ends_loop_and_invalid_include_ends_run() {
         .args("site.yml");
     assert!(test.code(2).run().stdout.contains("second"));
     assert!(!test.env(SETTING, "2.18").code(4).run().stdout.contains("second"));
+    test.file("invalid.yml", "- include_role: name=missing\n").env(SETTING, "2.18").code(2).run();
 }
 
 #[test]

@@ -63,7 +63,7 @@ impl Batch<'_> {
                     ready.push((include, hosts, content));
                 }
                 Err(error)
-                    if error.span.is_some()
+                    if is_in_included_file(&error, task)
                         && self.run.services.templar().settings().is_before_2_19() =>
                 {
                     return Err(Stop::Parse(error.in_result()));
@@ -166,6 +166,11 @@ impl Batch<'_> {
         let failures = Failures { failed: hosts.to_vec(), ..Failures::default() };
         self.apply_failures(task, &failures, false, &scope)
     }
+}
+
+/// Returns whether the error is about the content of what a task includes, and not that it is missing.
+fn is_in_included_file(error: &Error, task: &Task) -> bool {
+    !error.refused && error.span.as_ref().is_some_and(|span| span.path() != task.span.path())
 }
 
 impl TaskOutcome {
