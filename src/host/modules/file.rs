@@ -5,6 +5,7 @@ use std::fs;
 use std::io::{self, Read};
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -465,7 +466,10 @@ impl File {
 
     /// Creates a link under a temporary name and renames it.
     fn replace_atomically(&self, make: impl Fn(&Path) -> io::Result<()>) -> Result<(), Failure> {
-        let name = format!(".kup-play.{}", std::process::id());
+        // The links of a copied directory are created concurrently.
+        static COUNT: AtomicU64 = AtomicU64::new(0);
+        let name =
+            format!(".kup-play.{}.{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
         let temporary = self.path.with_file_name(name);
         make(&temporary)
             .and_then(|()| fs::rename(&temporary, &*self.path))
@@ -566,6 +570,18 @@ mod tests {
         let remove = json!({"path": path, "state": "absent"});
         assert!(file(remove.clone(), false).expect("remove").changed);
         assert!(!file(remove, false).expect("must be gone").changed);
+    }
+
+    #[test]
+    fn links_are_created_concurrently_in_one_directory() {
+        let base = tempfile::tempdir().expect("create temporary directory");
+        std::thread::scope(|scope| {
+            for number in 0..64 {
+                let link = json!({"path": base.path().join(number.to_string()), "src": "/", "state": "link"});
+                scope.spawn(|| file(link, false).expect("create link"));
+            }
+        });
+        assert_eq!(fs::read_dir(base.path()).expect("list").count(), 64);
     }
 
     #[test]

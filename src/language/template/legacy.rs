@@ -58,16 +58,6 @@ pub(super) fn map_text(value: Value, change: impl FnOnce(String) -> String) -> V
     }
 }
 
-/// The filter `escape`, for which a marked string is not escaped yet.
-pub(super) fn escape(
-    state: &mut minijinja::State<'_, '_>,
-    value: Value,
-) -> Result<Value, minijinja::Error> {
-    let is_marked = |text: &&str| looks_like_data(text) && is_active(state);
-    let plain = value.as_str().filter(is_marked).map(Value::from);
-    minijinja::filters::escape(state, &plain.unwrap_or(value))
-}
-
 pub(super) fn is_active(state: &minijinja::State<'_, '_>) -> bool {
     Context::from_state(state).is_some_and(|context| context.templar.settings().is_before_2_19())
 }

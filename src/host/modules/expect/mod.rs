@@ -115,7 +115,7 @@ impl Expect {
     ) -> Result<Outcome, Failure> {
         if !ended.is_utf8 {
             return Err(Failure::new(
-                "the command returned data that is not UTF-8\n\
+                "the command returned non UTF-8 data\n\
                  hint: encode its output, for example with base64",
             ));
         }
@@ -204,6 +204,6 @@ mod tests {
             expect(json!({"command": "/no/such", "responses": {}})).expect_err("must fail");
         assert_eq!(failure.msg, "The command was not found or was not executable: /no/such.");
         let failure = expect(json!({"command": "printf '\\351'", "responses": {}}));
-        assert!(failure.expect_err("must not be UTF-8").msg.contains("not UTF-8"));
+        assert!(failure.expect_err("must not be UTF-8").msg.contains("non UTF-8"));
     }
 }

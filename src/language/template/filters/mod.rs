@@ -29,8 +29,8 @@ use std::sync::LazyLock;
 
 use minijinja::Environment;
 
+use super::plugins;
 use super::python::call::{Plugin, add_filters};
-use super::{legacy, plugins};
 
 pub(super) use self::regex::{Flags, compile, flags_of, is_match};
 
@@ -73,6 +73,4 @@ pub(super) static NAMES: LazyLock<HashSet<&'static str>> = LazyLock::new(|| {
 pub(super) fn register(environment: &mut Environment<'static>) {
     FAMILIES.iter().for_each(|family| add_filters(environment, family));
     add_filters(environment, plugins::FILTERS);
-    environment.add_filter("escape", legacy::escape);
-    environment.add_filter("e", legacy::escape);
 }
