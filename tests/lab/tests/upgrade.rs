@@ -280,6 +280,9 @@ fn upgrade_completes_after_lost_connection() {
     // drain has ended, the run would wait for the node's pods to terminate.
     let hook = "- shell: echo {{ moment }} {{ inventory_hostname }} >> {{ hooks_dir }}/log\n  \
                 delegate_to: localhost\n  become: false\n";
+    // Holds the drained w2 the first time, until it is disconnected.
+    let node_tasks = "- command: touch /root/node-tasks creates=/root/node-tasks\n  register: touched\n\
+                      - wait_for: timeout=600\n  when: touched is changed and inventory_hostname == 'w2'\n";
     let backup = format!(
         r#"{{"at": "", "uid": "{}", "version": "v1.20.0", "nodes": [], "served": []}}"#,
         lab.uid()
@@ -287,7 +290,7 @@ fn upgrade_completes_after_lost_connection() {
     let user = ["before_upgrade", "before_node", "after_node", "after_upgrade", "on_failure"]
         .iter()
         .fold(Lab::user(), |user, moment| user.file(&format!("hooks/{moment}.yml"), hook))
-        .file("node.yml", "- command: touch /root/node-tasks\n")
+        .file("node.yml", node_tasks)
         .file("password", "fish\n")
         .file("backups/20200101T000000Z/resources/cluster.json", &backup)
         .file("backups/20210101T000000Z/resources/cluster.json", &backup);
@@ -314,7 +317,7 @@ fn upgrade_completes_after_lost_connection() {
     assert_ne!(repositories(), repositories_before);
 
     let lost = lab.run_with_lost_host("w2", &upgrade, |lab| {
-        lab.is_cordoned("w2") && !lab.pods("w2").contains("coredns")
+        !lab.ssh("w2", "ls /root/node-tasks 2>/dev/null || true").is_empty()
     });
     assert_eq!(lost.code, Some(4), "{lost}");
     assert_eq!(lab.cordoned(), Vec::<String>::new());
