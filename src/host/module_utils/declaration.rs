@@ -117,6 +117,8 @@ impl Part {
 /// Behaviour and wording that Ansible has only for certain modules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Quirks {
+    /// Argument whose string may carry bytes that are not UTF-8.
+    pub binary: Option<&'static str>,
     /// In `NAME=yes` after the module's name, the value is a boolean.
     pub boolean_words: bool,
     /// The error about unknown arguments calls them options.
@@ -147,6 +149,7 @@ pub struct Quirks {
 
 impl Quirks {
     pub const NONE: Self = Self {
+        binary: None,
         boolean_words: false,
         calls_arguments_options: false,
         command_arguments: None,

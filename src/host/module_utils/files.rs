@@ -1,7 +1,7 @@
 //! Writes files atomically, with owner, group and mode.
 
 use std::fs;
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
@@ -17,6 +17,9 @@ use super::changes::Changes;
 use super::mode::Mode;
 use super::users::{Database, lookup_id, name_of};
 use super::{Failure, Outcome};
+
+/// Bytes that are read at a time.
+const CHUNK: usize = 128 * 1024;
 
 /// Owner, group and mode of a file, as all file modules accept them.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
@@ -279,13 +282,9 @@ pub fn checksum(path: &Path) -> io::Result<String> {
 
 /// Computes a digest of a file in chunks; returns it in hexadecimal.
 pub fn digest_of<D: Digest>(path: &Path) -> io::Result<String> {
-    // Reading a pipe would block.
-    if !fs::metadata(path)?.is_file() {
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, "not a regular file"));
-    }
-    let mut file = fs::File::open(path)?;
+    let mut file = open_regular(path)?;
     let mut digest = D::new();
-    let mut buffer = vec![0; 128 * 1024];
+    let mut buffer = vec![0; CHUNK];
     loop {
         let read = file.read(&mut buffer)?;
         if read == 0 {
@@ -293,6 +292,29 @@ pub fn digest_of<D: Digest>(path: &Path) -> io::Result<String> {
         }
         digest.update(buffer.get(..read).unwrap_or_default());
     }
+}
+
+/// Compares two files, which is several times faster than a digest. Their sizes prove nothing in `/proc`.
+pub fn has_same_content(first: &Path, second: &Path) -> io::Result<bool> {
+    let open = |path| open_regular(path).map(|file| io::BufReader::with_capacity(CHUNK, file));
+    let (mut first, mut second) = (open(first)?, open(second)?);
+    loop {
+        let (one, other) = (first.fill_buf()?, second.fill_buf()?);
+        let length = one.len().min(other.len());
+        if length == 0 || one.get(..length) != other.get(..length) {
+            return Ok(one == other);
+        }
+        first.consume(length);
+        second.consume(length);
+    }
+}
+
+fn open_regular(path: &Path) -> io::Result<fs::File> {
+    // Reading a pipe would block.
+    if !fs::metadata(path)?.is_file() {
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, "not a regular file"));
+    }
+    fs::File::open(path)
 }
 
 pub fn hex(bytes: &[u8]) -> String {
@@ -352,6 +374,19 @@ pub fn failed(what: &str, path: &Path, error: &io::Error) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn contents_differ_by_last_byte_and_by_length() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let (first, second) = (dir.path().join("first"), dir.path().join("second"));
+        let start = "x".repeat(CHUNK);
+        fs::write(&first, format!("{start}a")).expect("a file");
+        assert!(has_same_content(&first, &second).is_err());
+        for (end, is_same) in [("a", true), ("b", false), ("", false), ("aa", false)] {
+            fs::write(&second, format!("{start}{end}")).expect("a file");
+            assert_eq!(has_same_content(&first, &second).ok(), Some(is_same), "{end}");
+        }
+    }
 
     #[test]
     fn write_keeps_the_old_file_when_validation_fails() {

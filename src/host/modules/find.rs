@@ -140,6 +140,9 @@ impl Module for Find {
 /// The parsed criteria of a search, and its results.
 struct Search<'a> {
     find: &'a Find,
+    /// As in Ansible, an invalid pattern fails only if there is a name to compare.
+    patterns: Result<Names<'a>, Failure>,
+    excludes: Result<Names<'a>, Failure>,
     contains: Option<Regex>,
     age: Option<i64>,
     size: Option<i64>,
@@ -157,6 +160,8 @@ impl<'a> Search<'a> {
         let limit = find.limit.map_or(usize::MAX, |limit| limit.0.try_into().unwrap_or_default());
         Ok(Self {
             find,
+            patterns: Names::new(&find.patterns, find.use_regex.0),
+            excludes: Names::new(&find.excludes, find.use_regex.0),
             contains: find.contains.as_ref().map(pattern).transpose()?,
             age: amount(find.age.as_ref(), AGES, "age")?,
             size: amount(find.size.as_ref(), SIZES, "size")?,
@@ -197,7 +202,7 @@ impl<'a> Search<'a> {
             let Ok(metadata) = metadata else {
                 continue;
             };
-            if self.find.named(&name)? && self.is_match(&path, &metadata)? {
+            if self.is_named(&name)? && self.is_match(&path, &metadata)? {
                 self.files.push(self.describe(&path, &metadata));
             }
             if metadata.is_dir() && self.find.recurse.0 {
@@ -205,6 +210,13 @@ impl<'a> Search<'a> {
             }
         }
         Ok(())
+    }
+
+    fn is_named(&self, name: &str) -> Result<bool, Failure> {
+        let is_in = |names: &Result<Names, Failure>| {
+            names.as_ref().map(|names| names.contains(name)).map_err(Failure::clone)
+        };
+        Ok((self.find.patterns.0.is_empty() || is_in(&self.patterns)?) && !is_in(&self.excludes)?)
     }
 
     fn is_match(&mut self, path: &Path, metadata: &fs::Metadata) -> Result<bool, Failure> {
@@ -319,24 +331,29 @@ fn reaches(value: i64, limit: Option<i64>) -> bool {
     }
 }
 
-impl Find {
-    fn named(&self, name: &str) -> Result<bool, Failure> {
-        let any = |patterns: &TextList| -> Result<bool, Failure> {
-            for pattern in &patterns.0 {
-                let matched = if self.use_regex.0 {
-                    let regex = Regex::new(&format!("^(?:{pattern})"))
-                        .map_err(|error| Failure::new(format!("'{pattern}': {error}")))?;
-                    regex.is_match(name).unwrap_or(false)
-                } else {
-                    glob::matches(pattern, name)
-                };
-                if matched {
-                    return Ok(true);
-                }
-            }
-            Ok(false)
+/// Patterns for the names of files.
+enum Names<'a> {
+    Globs(&'a [String]),
+    Regexes(Vec<Regex>),
+}
+
+impl<'a> Names<'a> {
+    fn new(patterns: &'a TextList, use_regex: bool) -> Result<Self, Failure> {
+        let compile = |pattern| {
+            Regex::new(&format!("^(?:{pattern})"))
+                .map_err(|error| Failure::new(format!("'{pattern}': {error}")))
         };
-        Ok((self.patterns.0.is_empty() || any(&self.patterns)?) && !any(&self.excludes)?)
+        match use_regex {
+            true => patterns.0.iter().map(compile).collect::<Result<_, _>>().map(Self::Regexes),
+            false => Ok(Self::Globs(&patterns.0)),
+        }
+    }
+
+    fn contains(&self, name: &str) -> bool {
+        match self {
+            Self::Globs(globs) => globs.iter().any(|pattern| glob::matches(pattern, name)),
+            Self::Regexes(all) => all.iter().any(|regex| regex.is_match(name).unwrap_or(false)),
+        }
     }
 }
 

@@ -121,7 +121,7 @@ fn units(
     }
     let others: Vec<_> =
         files.into_iter().filter(|(name, _)| !services.contains_key(*name)).collect();
-    let states = active_states(context, &others)?;
+    let states = active_states(context, &others, output.success())?;
     for ((name, status), state) in others.into_iter().zip(states) {
         let entry = json!({"name": name, "state": state, "status": status, "source": "systemd"});
         services.insert(name.to_owned(), entry);
@@ -153,22 +153,37 @@ fn unit_files(listing: &str) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// Returns the states of units that are missing from the listing, with a single call.
-fn active_states(context: &Context, units: &[(&str, &str)]) -> Result<Vec<String>, Failure> {
-    let unknown = || vec!["unknown".to_owned(); units.len()];
-    // systemctl refuses to show template units.
-    let shown: Vec<_> = units.iter().map(|(name, _)| *name).filter(|n| !n.contains("@.")).collect();
-    if shown.is_empty() {
-        return Ok(unknown());
+/// Returns the states of units that are missing from the listing, with a single call. `is_listed` is false if the
+/// listing has failed.
+fn active_states(
+    context: &Context,
+    units: &[(&str, &str)],
+    is_listed: bool,
+) -> Result<Vec<String>, Failure> {
+    let known = known_states(units, is_listed);
+    let shown = units.iter().zip(&known).filter(|(_, state)| state.is_none());
+    let shown: Vec<_> = shown.map(|((name, _), _)| *name).collect();
+    let mut output = Output::default();
+    if !shown.is_empty() {
+        let command = commands::command(context, "systemctl")?.arg("show").args(&shown);
+        output = command.arg("--property=ActiveState").run()?;
     }
-    let command = commands::command(context, "systemctl")?.arg("show").args(&shown);
-    let output = command.arg("--property=ActiveState").run()?;
     let mut states = output.stdout.lines().filter_map(|line| line.strip_prefix("ActiveState="));
-    let state = |(name, _): &(&str, &str)| match name.contains("@.") {
-        true => "unknown".to_owned(),
-        false => states.next().unwrap_or("unknown").to_owned(),
+    let state = |known: Option<_>| known.or_else(|| states.next()).unwrap_or("unknown").to_owned();
+    Ok(known.into_iter().map(state).collect())
+}
+
+/// Returns the states for which systemd need not load the units, which is slow. A unit that is not loaded is inactive,
+/// unless it is an alias: versions before 246 do not tell that.
+fn known_states(units: &[(&str, &str)], is_listed: bool) -> Vec<Option<&'static str>> {
+    let is_certain = is_listed && units.iter().any(|(_, status)| *status == "alias");
+    let state = |(name, status): &(&str, &str)| match *status {
+        // systemctl refuses to show template units.
+        _ if name.contains("@.") => Some("unknown"),
+        "static" | "disabled" | "masked" if is_certain && !name.contains('@') => Some("inactive"),
+        _ => None,
     };
-    Ok(units.iter().map(state).collect())
+    units.iter().map(state).collect()
 }
 
 #[cfg(test)]
@@ -194,6 +209,14 @@ mod tests {
             unit_files("a.service enabled enabled\n\n1 unit files\n").next(),
             Some(("a.service", "enabled"))
         );
+    }
+
+    #[test]
+    fn unit_is_asked_if_it_may_be_an_alias() {
+        let units = [("a.service", "static"), ("b@.service", "static"), ("sshd.service", "alias")];
+        assert_eq!(known_states(&units, true), [Some("inactive"), Some("unknown"), None]);
+        assert_eq!(known_states(&units, false), [None, Some("unknown"), None]);
+        assert_eq!(known_states(&units[..1], true), [None]);
     }
 
     #[test]

@@ -95,7 +95,7 @@ impl<'de> Deserialize<'de> for CopyMode {
 impl Module for Copy {
     const DECLARATION: Declaration =
         Declaration::new("copy", Repeat::Converges, Locking::None, ClusterEffect::None)
-            .with_quirks(Quirks { lists_diffs: true, ..Quirks::NONE });
+            .with_quirks(Quirks { binary: Some("content"), lists_diffs: true, ..Quirks::NONE });
     const WRITES_FILES: bool = true;
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
@@ -138,9 +138,12 @@ impl Copy {
         if dest.is_dir() {
             return Err(Failure::new(format!("{} is a directory", dest.display())));
         }
-        let old = files::checksum(&dest).ok();
+        let is_same = match &self.src {
+            Some(src) if self.remote_src.0 => files::has_same_content(src, &dest).ok(),
+            _ => files::checksum(&dest).ok().map(|old| old == wanted),
+        };
         // A link that is not followed is replaced by a file, whatever its target contains.
-        let differs = old.as_deref() != Some(wanted.as_str()) || dest.is_symlink();
+        let differs = is_same != Some(true) || dest.is_symlink();
         let replace = differs && (self.force.0 || dest.symlink_metadata().is_err());
         let mut outcome = Outcome::changed(replace);
         if replace {
@@ -150,7 +153,7 @@ impl Copy {
             if context.diff {
                 outcome = outcome.with_diff(self.diff(src, &dest));
             }
-            outcome = self.place(src, &dest, outcome, old.is_some(), context)?;
+            outcome = self.place(src, &dest, outcome, is_same.is_some(), context)?;
             if context.check && !self.remote_src.0 {
                 // Ansible does not describe a file that would be transferred from the controller.
                 return Ok(outcome);
