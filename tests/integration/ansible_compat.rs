@@ -100,3 +100,19 @@ fn vars_file_can_be_a_list_of_mappings() {
     let test = Test::new().file("site.yml", play).file("vars.yml", "- port: 80\n- port: 443\n");
     assert!(test.compare_with_ansible("site.yml").contains("443"));
 }
+
+#[test]
+fn repeated_named_argument_fails() {
+    let run = "run localhost -m debug -a";
+    let test = Test::new().args(run).arg("msg={{ dict(port=80, port=443) }}");
+    test.code(2).stdout_contains("keyword argument repeated").run();
+}
+
+#[test]
+fn other_schemes_of_password_hash_come_from_passlib() {
+    let play = "- hosts: localhost\n  gather_facts: false\n  tasks:
+    - debug: msg=\"{{ 'secret' | password_hash('apr_md5_crypt', 'salt') }}\"\n";
+    assert!(
+        Test::new().file("site.yml", play).compare_with_ansible("site.yml").contains("$apr1$salt$")
+    );
+}

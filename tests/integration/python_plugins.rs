@@ -172,3 +172,20 @@ fn built_in_module_takes_precedence_over_one_that_needs_library() {
         .stderr_contains("the built-in module ping is used instead of")
         .run();
 }
+
+#[test]
+fn warning_of_plugin_is_shown() {
+    let filter = "from ansible.utils.display import Display\ndef own(host):\n    Display().warning('own is old')\n    return host";
+    play(USE, filter).with_ansible().stderr_contains("[WARNING]: own is old").run();
+}
+
+#[test]
+fn module_is_unpacked_once_and_removed_with_the_agent() {
+    let module = "from ansible.module_utils import basic\nbasic.AnsibleModule().exit_json(file=basic.__file__)\n";
+    let tasks = "    - {place: {}, register: first}
+    - {place: {}, register: second, failed_when: second.file != first.file or first.file is not file}
+    - copy: {content: '{{ first.file }}', dest: ./place}\n";
+    let test = with_library(&play(tasks, "")).file("library/place.py", module);
+    test.run();
+    assert!(!std::path::Path::new(&test.read("place")).exists());
+}

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 
 use super::process::{Message, Process};
-use super::{PACKING, Plugins, names, variable};
+use super::{Notes, PACKING, Plugins, names, variable};
 use crate::template::context::Context;
 use crate::template::{Scope, Templar};
 
@@ -55,7 +55,7 @@ impl Plugins {
             return Ok(None);
         }
         let request = json!({"kind": "find_action", "name": name});
-        let path = self.request(&request, PACKING, &mut None, &|_| Json::Null)?;
+        let path = self.request(&request, PACKING, &mut Notes::default(), &|_| Json::Null)?;
         Ok(path.as_str().map(PathBuf::from))
     }
 }
@@ -87,6 +87,10 @@ impl ActionCall {
                 None | Some(Message::File(_)) => continue,
                 Some(Message::Printed(text)) => {
                     host.print(text);
+                    continue;
+                }
+                Some(Message::Warning(text)) => {
+                    templar.warn(text);
                     continue;
                 }
                 Some(Message::Result(result)) => break Ok(result),

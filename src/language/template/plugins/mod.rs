@@ -76,6 +76,14 @@ fn decoded<'de, D: serde::Deserializer<'de>>(text: D) -> Result<Vec<u8>, D::Erro
     BASE64_STANDARD.decode(String::deserialize(text)?).map_err(serde::de::Error::custom)
 }
 
+/// Messages of the process before its result or error.
+#[derive(Default)]
+struct Notes {
+    /// File of the plugin.
+    file: Option<PathBuf>,
+    warnings: Vec<String>,
+}
+
 thread_local! {
     /// The process whose plugin waits for a variable that this thread renders. The variable may need a plugin, too.
     static WAITING: RefCell<Option<Process>> = const { RefCell::new(None) };
@@ -158,12 +166,15 @@ impl Plugins {
             "options": options.collect::<Result<serde_json::Map<_, _>, TemplateError>>()?,
             "directories": self.directories_of(role),
         });
-        let mut file = None;
-        let result = self.request(&request, self.options.timeout, &mut file, &|name| match name {
+        let mut notes = Notes::default();
+        let result = self.request(&request, self.options.timeout, &mut notes, &|name| match name {
             Some(name) => variable(context, name),
             None => names(context),
         });
-        let place = file.map(|file| format!(" ({})", file.display())).unwrap_or_default();
+        for warning in notes.warnings {
+            context.templar.warn(warning);
+        }
+        let place = notes.file.map(|file| format!(" ({})", file.display())).unwrap_or_default();
         let result = result
             .map_err(|error| TemplateError::new(format!("the {role} '{name}'{place}: {error}")))?;
         if let Some(note) = self.announcement(&format!("the {role} '{name}'{place}")) {
@@ -203,7 +214,9 @@ impl Plugins {
         let directories = self.directories("module_utils", &self.options.module_utils);
         let request =
             json!({"kind": "module", "name": name, "path": path, "directories": directories});
-        let packed = self.request(&request, PACKING, &mut None, &|_| Json::Null).map_err(error)?;
+        let packed = self
+            .request(&request, PACKING, &mut Notes::default(), &|_| Json::Null)
+            .map_err(error)?;
         let packed: Option<PackedModule> =
             serde_json::from_value(packed).map_err(|invalid| error(invalid.to_string()))?;
         let packed = packed.map(Arc::new);
@@ -222,17 +235,16 @@ impl Plugins {
         })
     }
 
-    /// Sends a request to the process and answers its questions about variables. Sets the plugin's file as soon as it is
-    /// known.
+    /// Sends a request to the process and answers its questions about variables.
     fn request(
         &self,
         request: &Json,
         limit: Duration,
-        file: &mut Option<PathBuf>,
+        notes: &mut Notes,
         answer: &dyn Fn(Option<&str>) -> Json,
     ) -> Result<Json, String> {
         if let Some(process) = WAITING.take() {
-            let (process, result) = converse(process, request, limit, file, answer);
+            let (process, result) = converse(process, request, limit, notes, answer);
             WAITING.set(process);
             return result;
         }
@@ -241,7 +253,7 @@ impl Plugins {
             Some(process) => process,
             None => Process::start(&self.options.playbook_directory)?,
         };
-        let (process, result) = converse(process, request, limit, file, answer);
+        let (process, result) = converse(process, request, limit, notes, answer);
         *idle = process;
         result
     }
@@ -252,7 +264,7 @@ fn converse(
     mut process: Process,
     request: &Json,
     limit: Duration,
-    file: &mut Option<PathBuf>,
+    notes: &mut Notes,
     answer: &dyn Fn(Option<&str>) -> Json,
 ) -> (Option<Process>, Result<Json, String>) {
     let mut sent = process.send(request);
@@ -261,7 +273,12 @@ fn converse(
             Ok(Message::Result(result)) => return (Some(process), Ok(result)),
             Ok(Message::Error(error)) => return (Some(process), Err(error)),
             Ok(Message::File(path)) => {
-                *file = Some(path);
+                notes.file = Some(path);
+                sent = Ok(());
+                continue;
+            }
+            Ok(Message::Warning(text)) => {
+                notes.warnings.push(text);
                 sent = Ok(());
                 continue;
             }
@@ -330,7 +347,8 @@ pub(super) fn filter_of_ansible(call: &Call) -> Result<Option<Value>, TemplateEr
     let options = call.named().map(|(name, value)| Ok((name.to_owned(), to_json(value)?)));
     let options = options.collect::<Result<serde_json::Map<_, _>, TemplateError>>()?;
     let request = json!({"kind": "filter", "name": name, "arguments": [], "options": options, "directories": []});
-    let result = plugins.request(&request, plugins.options.timeout, &mut None, &|_| Json::Null);
+    let result =
+        plugins.request(&request, plugins.options.timeout, &mut Notes::default(), &|_| Json::Null);
     if let Some(note) = plugins.announcement(&format!("the filter '{name}'")) {
         templar.warn(note);
     }

@@ -2,6 +2,7 @@
 
 import ast
 import base64
+import hashlib
 import io
 import os
 import zipfile
@@ -10,14 +11,32 @@ import zipfile
 MAIN = """\
 import io
 import json
+import os
 import runpy
 import sys
+
+with io.open(sys.argv[1], encoding="utf-8") as file:
+    given = json.load(file)["ANSIBLE_MODULE_ARGS"]
+
+# Python keeps compiled code only next to real files. The parent of the task's directory is private, and is removed when
+# the agent ends.
+own = os.path.join(given["_ansible_tmpdir"], "unpacked")
+unpacked = os.path.join(os.path.dirname(given["_ansible_tmpdir"]), "python.%(digest)s")
+try:
+    if not os.path.isdir(unpacked):
+        import zipfile
+
+        with zipfile.ZipFile(sys.path[0]) as archive:
+            archive.extractall(own)
+        os.rename(own, unpacked)
+    sys.path[0] = unpacked
+except EnvironmentError:
+    # Another task was faster, or the disk is full: the archive itself is imported.
+    pass
 
 from ansible.module_utils import basic
 
 # Each version of the library refuses the options of others.
-with io.open(sys.argv[1], encoding="utf-8") as file:
-    given = json.load(file)["ANSIBLE_MODULE_ARGS"]
 known = ["_ansible_" + name for name in basic.PASS_VARS]
 given = dict((key, given[key]) for key in given if key in known or not key.startswith("_ansible_"))
 basic._ANSIBLE_ARGS = json.dumps({"ANSIBLE_MODULE_ARGS": given}).encode("utf-8")
@@ -85,9 +104,10 @@ class Archive:
 
     def zip(self, name):
         self.files["ansible"] = ((PACKAGE % self.version).encode(), True)
+        digest = hashlib.sha256(repr(sorted(self.files.items())).encode()).hexdigest()
         packed = io.BytesIO()
         with zipfile.ZipFile(packed, "w", zipfile.ZIP_DEFLATED) as archive:
-            archive.writestr(entry("__main__.py"), MAIN % {"name": name})
+            archive.writestr(entry("__main__.py"), MAIN % {"name": name, "digest": digest})
             for module, (source, is_package) in sorted(self.files.items()):
                 path = module.replace(".", "/") + ("/__init__.py" if is_package else ".py")
                 archive.writestr(entry(path), source)

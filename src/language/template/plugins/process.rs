@@ -41,6 +41,8 @@ pub(super) enum Message {
     Module(ModuleCall),
     /// Output of an action.
     Printed(String),
+    /// A warning of a filter, test or lookup, or about its file.
+    Warning(String),
     Result(Json),
     Error(String),
 }

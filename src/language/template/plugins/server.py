@@ -46,6 +46,13 @@ def ask(question):
         respond(message)
 
 
+def forward_warnings():
+    """Sends the warnings of Ansible's library to kup-play, if a plugin has imported it."""
+    display = sys.modules.get("ansible.utils.display")
+    if display:
+        display.Display.warning = lambda _, msg, *rest, **options: write({"warning": str(msg)})
+
+
 def unsafe(value):
     """Keeps Ansible from rendering a value again: it may come from a host. From 2.19 on, that needs no mark."""
     marks = sys.modules.get("ansible.utils.unsafe_proxy")
@@ -100,6 +107,7 @@ def plugins(kind, path):
     module = importlib.util.module_from_spec(spec)
     sys.modules[name] = module
     spec.loader.exec_module(module)
+    forward_warnings()
     found = getattr(module, CLASSES[kind], None)
     return getattr(found(), kind + "s")() if found else {}
 
@@ -129,6 +137,7 @@ def prepare_ansible():
     from ansible.plugins.loader import init_plugin_loader
     from ansible.utils.collection_loader import AnsibleCollectionConfig
 
+    forward_warnings()
     init_plugin_loader()
     AnsibleCollectionConfig.playbook_paths = [playbook_directory]
 
