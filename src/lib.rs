@@ -22,5 +22,5 @@ pub mod transport;
 pub mod vars;
 
 pub(crate) use kup_kubernetes as kubernetes;
-pub(crate) use kup_language::{collections, encoding};
+pub(crate) use kup_language::{binary, collections, encoding};
 pub use kup_language::{secret, source, template, vault};

@@ -11,7 +11,7 @@ use sha1::{Digest, Sha1};
 use super::{Action, Context, Declaration, Error, HostCall, Outcome, files};
 use crate::template::{self, JsonStyle};
 use crate::transport::FileSource;
-use crate::vault;
+use crate::{binary, vault};
 use kup_host::module_utils::Module;
 use kup_host::module_utils::dir_entries::{self, Entry, Kind};
 use kup_host::module_utils::files::{checksum, hex};
@@ -165,7 +165,7 @@ impl Copy {
                 Ok(Work::OnHost(arguments))
             }
             (None, Some(content)) => {
-                let source = text_of(content)?.into_bytes().into();
+                let source = binary::to_bytes(text_of(content)?).into();
                 let mut extra = Map::new();
                 self.add_common(&mut extra);
                 let put = Put { placement: self.placement.clone(), source, extra };

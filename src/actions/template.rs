@@ -11,8 +11,8 @@ use super::{
     Action, ClusterEffect, Context, Declaration, Error, HostCall, Locking, Outcome, Quirks,
     ReadFile, Repeat, files,
 };
-use crate::source;
 use crate::template::{Charset, Delimiters, FileOptions};
+use crate::{binary, source};
 use kup_host::module_utils::args::Flag;
 
 /// Renders a template and writes the result to the host.
@@ -86,7 +86,7 @@ impl Template {
 
     fn encoded(&self, text: String) -> Result<Vec<u8>, Error> {
         let name = self.output_encoding.as_ref().filter(|name| !name.is_empty());
-        let Some(name) = name else { return Ok(text.into_bytes()) };
+        let Some(name) = name else { return Ok(binary::to_bytes(text)) };
         let bytes = Charset::named(name)?.encode(&text);
         bytes.ok_or_else(|| {
             Error::failed(format!(

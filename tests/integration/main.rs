@@ -7,6 +7,7 @@ mod api_paths;
 mod backups;
 mod batches;
 mod before_first_host;
+mod binary_data;
 mod closed_output;
 mod clusters;
 mod commands;

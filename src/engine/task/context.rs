@@ -89,6 +89,10 @@ impl HostTask<'_> {
                 Json::Array(layers) => layers,
                 one => vec![one],
             };
+            if layers.iter().any(crate::binary::has_binary) {
+                let error = node.span.error("'environment' has bytes that are not UTF-8");
+                return Err(Failure::new(error.to_string()));
+            }
             for layer in layers {
                 let Json::Object(variables) = layer else {
                     let error = node.span.error("'environment' must be a mapping of variables");

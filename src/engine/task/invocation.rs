@@ -11,6 +11,7 @@ use super::connection::text_variable;
 use super::fact_modules::FactModules;
 use super::skipped_result;
 use crate::actions::{self, Context, Failure, OnController, Runner};
+use crate::binary;
 use crate::engine::catalogue;
 use crate::engine::interrupt::Interrupt;
 use crate::engine::result::{self, Result as TaskResult};
@@ -20,7 +21,7 @@ use crate::playbook::{Statement, Task, normalise};
 use crate::source::{Node, Yaml};
 use crate::template::{self, PackedModule, Scope, Templar, TemplateError, Value};
 use crate::transport::FileSource;
-use kup_host::module_utils::{Declaration, Spec};
+use kup_host::module_utils::{Declaration, Repeat, Spec};
 
 /// Key in the result of a task whose arguments use an undefined variable.
 pub(super) const UNDEFINED_ARGUMENT: &str = "_ansible_undefined_argument";
@@ -102,6 +103,7 @@ impl Invocation {
         let spec = found.run_by(());
         let (mut arguments, rendered) = render_arguments(task, &spec, templar, scope)?;
         check_arguments(task, &spec, &arguments)?;
+        check_no_binary(&spec.declaration, &arguments)?;
         Ok(match found.run {
             Runner::Statement(Statement::IncludeTasks) => {
                 let file = arguments.get("file").or_else(|| arguments.get("_raw_params"));
@@ -307,6 +309,23 @@ fn check_arguments(task: &Task, spec: &Spec, arguments: &Map<String, Json>) -> R
         unknown.join(", "),
         supported.join(", ")
     )))
+}
+
+/// Refuses bytes that are not UTF-8 where the module would write other ones.
+fn check_no_binary(module: &Declaration, arguments: &Map<String, Json>) -> Result<(), Failure> {
+    if module.repeat == Repeat::InRun || module.quirks.sets_variables {
+        return Ok(());
+    }
+    let is_taken =
+        |name: &str, value: &Json| module.quirks.binary == Some(name) && value.is_string();
+    match arguments.iter().find(|(name, value)| !is_taken(name, value) && binary::has_binary(value))
+    {
+        None => Ok(()),
+        Some((name, _)) => Err(Failure::new(format!(
+            "cannot pass the argument '{name}': it has bytes that are not UTF-8\n\
+             hint: write them with copy or template, or leave them in Base64"
+        ))),
+    }
 }
 
 /// Creates the failure of an argument that cannot be rendered, in Ansible's words. The explanation

@@ -59,11 +59,11 @@ pub(super) fn tagged(tag: &str, text: &str) -> Option<Yaml> {
     }
 }
 
-/// Decodes base64 data that is UTF-8. The result is never rendered as a template.
+/// Decodes base64 data. The result is never rendered as a template.
 fn binary(text: &str) -> Option<Yaml> {
     let digits: String = text.split_whitespace().collect();
     let bytes = STANDARD.decode(digits).ok()?;
-    String::from_utf8(bytes).ok().map(Yaml::Unsafe)
+    Some(Yaml::Unsafe(crate::binary::to_string(&bytes)))
 }
 
 fn split_sign(text: &str) -> (i64, String) {
@@ -117,7 +117,7 @@ mod tests {
     #[test]
     fn binary_scalar_is_decoded_when_it_is_utf8() {
         assert_eq!(tagged("binary", "aGVs\n bG8=\n"), Some(Yaml::Unsafe("hello".to_owned())));
-        assert_eq!(tagged("binary", "R0lGODlhDAAMAIQAAP//9w=="), None);
+        assert_eq!(tagged("binary", "/w=="), Some(Yaml::Unsafe(crate::binary::to_string(b"\xff"))));
         assert_eq!(tagged("binary", "no base64!"), None);
     }
 

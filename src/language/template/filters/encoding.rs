@@ -9,6 +9,7 @@ use sha1::Sha1;
 use sha2::digest::Digest;
 use sha2::{Sha224, Sha256, Sha384, Sha512};
 
+use crate::binary;
 use crate::template::python::call::{Call, Plugin};
 use crate::template::python::charset::Charset;
 use crate::template::{TemplateError, Value, python};
@@ -48,16 +49,7 @@ fn b64encode(call: &mut Call) -> Result<Value, TemplateError> {
 
 fn b64decode(call: &mut Call) -> Result<Value, TemplateError> {
     let charset = charset(call)?;
-    // Python ignores line endings, other characters outside of the alphabet, and everything after
-    // the padding.
-    let text = python::text(call.value()?);
-    let digits: String =
-        text.chars().filter(|c| c.is_ascii_alphanumeric() || "+/=".contains(*c)).collect();
-    let digits = match digits.find('=') {
-        // Encoded data ends with a group of four characters.
-        Some(padding) => digits.get(..padding.next_multiple_of(4)).unwrap_or(&digits),
-        None => &digits,
-    };
+    let digits = base64_digits(&python::text(call.value()?));
     let config = GeneralPurposeConfig::new()
         .with_decode_allow_trailing_bits(true)
         .with_decode_padding_mode(DecodePaddingMode::RequireCanonical);
@@ -70,6 +62,24 @@ fn b64decode(call: &mut Call) -> Result<Value, TemplateError> {
         .ok_or_else(|| call.error(format!("the decoded data is not valid {charset}")))
 }
 
+/// Removes what Python ignores: characters outside of the alphabet, padding that does not complete a group of four, and
+/// everything after padding that does.
+fn base64_digits(text: &str) -> String {
+    let (mut digits, mut padding) = (String::new(), 0);
+    for character in text.chars() {
+        if character.is_ascii_alphanumeric() || "+/".contains(character) {
+            digits.push(character);
+            padding = 0;
+        } else if character == '=' && digits.len() % 4 >= 2 {
+            padding += 1;
+            if digits.len() % 4 + padding == 4 {
+                return digits + &"=".repeat(padding);
+            }
+        }
+    }
+    digits
+}
+
 fn hash(call: &mut Call) -> Result<Value, TemplateError> {
     let kind = call.text_or("hashtype", "sha1");
     hashed_subject(call, &kind)
@@ -77,7 +87,7 @@ fn hash(call: &mut Call) -> Result<Value, TemplateError> {
 
 fn hashed_subject(call: &mut Call, kind: &str) -> Result<Value, TemplateError> {
     let text = python::text(call.value()?);
-    hashed(kind, text.as_bytes())
+    hashed(kind, &binary::to_bytes(text))
         .map(Value::from)
         .ok_or_else(|| TemplateError::new(format!("unsupported hash type {kind}")))
 }
@@ -110,7 +120,7 @@ fn to_uuid(call: &mut Call) -> Result<Value, TemplateError> {
             ))
         })?;
     let mut data = number.to_be_bytes().to_vec();
-    data.extend(python::text(call.value()?).into_bytes());
+    data.extend(binary::to_bytes(python::text(call.value()?)));
     let mut bytes: Vec<u8> = Sha1::digest(&data).iter().copied().take(16).collect();
     if let Some(byte) = bytes.get_mut(6) {
         *byte = (*byte & 0x0f) | 0x50;
@@ -126,7 +136,7 @@ fn to_uuid(call: &mut Call) -> Result<Value, TemplateError> {
 
 fn percent_encoded(text: &str, keep: &str, plus: bool) -> String {
     let mut out = String::new();
-    for byte in text.bytes() {
+    for byte in binary::to_bytes(text.to_owned()) {
         let character = char::from(byte);
         if character.is_ascii_alphanumeric()
             || "_.-~".contains(character)

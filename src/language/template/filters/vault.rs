@@ -1,5 +1,6 @@
 //! The filters `vault` and `unvault`.
 
+use crate::binary;
 use crate::secret::Secret;
 use crate::template::python::call::{Call, Plugin};
 use crate::template::{TemplateError, Value, python};
@@ -21,7 +22,7 @@ fn vault(call: &mut Call) -> Result<Value, TemplateError> {
     let text = python::text(call.value()?);
     let salt = call.some("salt").map(python::text);
     let salt = salt.as_ref().map(String::as_bytes);
-    let envelope = Envelope::seal(text.as_bytes(), &secret, Some(&id_of(call)), salt);
+    let envelope = Envelope::seal(&binary::to_bytes(text), &secret, Some(&id_of(call)), salt);
     Ok(Value::from(envelope.to_string()))
 }
 

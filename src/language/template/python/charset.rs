@@ -4,6 +4,7 @@ use std::fmt;
 
 use encoding_rs::Encoding;
 
+use crate::binary;
 use crate::template::TemplateError;
 
 /// A text encoding.
@@ -35,9 +36,12 @@ impl Charset {
             .ok_or_else(|| TemplateError::new(format!("unknown encoding: {name}")))
     }
 
-    /// Decodes the bytes. Returns `None` if they are not valid.
+    /// Decodes the bytes. Returns `None` if they are not valid; in UTF-8, the string carries such bytes.
     pub fn decode(self, bytes: &[u8]) -> Option<String> {
         match self {
+            Self::Other(encoding) if encoding == encoding_rs::UTF_8 => {
+                Some(binary::to_string(bytes))
+            }
             Self::Other(encoding) => encoding
                 .decode_without_bom_handling_and_without_replacement(bytes)
                 .map(String::from),
@@ -56,6 +60,10 @@ impl Charset {
     /// Encodes the text. Returns `None` if the encoding lacks a character.
     pub fn encode(self, text: &str) -> Option<Vec<u8>> {
         match self {
+            Self::Other(encoding) if encoding == encoding_rs::UTF_8 => {
+                Some(binary::to_bytes(text.to_owned()))
+            }
+            _ if binary::is_binary(text) => None,
             Self::Other(encoding) => {
                 let (bytes, _, replaced) = encoding.encode(text);
                 (!replaced).then(|| bytes.into_owned())
@@ -101,7 +109,7 @@ mod tests {
     fn text_outside_of_the_encoding_is_rejected() {
         let latin = Charset::named("latin_1").expect("known");
         assert_eq!(latin.encode("日"), None);
-        assert_eq!(Charset::named("utf-8").expect("known").decode(&[0xff]), None);
+        assert_eq!(Charset::named("utf-16").expect("known").decode(&[0xff]), None);
         assert!(Charset::named("klingon").is_err());
     }
 }
