@@ -113,3 +113,11 @@ fn interrupted_upgrade_of_several_clusters_waits_for_running_tasks() {
     assert_eq!(test.read("log"), "begun\nended\n", "{output}");
     assert!(output.contains("not started: two"), "{output}");
 }
+
+#[test]
+fn timeout_is_reported_instead_of_the_terminated_command() {
+    let play = "- hosts: all\n  gather_facts: false\n  tasks:
+    - {command: sleep 600, timeout: 1, register: slept, ignore_errors: true}
+    - assert: {that: slept is timedout}\n";
+    Test::new().file("site.yml", play).args("site.yml -c local -f 20 -i w[1:20],").run();
+}

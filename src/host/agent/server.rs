@@ -105,9 +105,17 @@ impl Agent {
 
     /// Sends the response unless the request already has one.
     fn answer(&self, id: u64, reply: Option<Reply>) {
-        if !lock(&self.active).remove(&id) {
-            return;
+        if self.claim(id) {
+            self.respond(id, reply);
         }
+    }
+
+    /// Returns whether the caller is the one that responds to a request.
+    fn claim(&self, id: u64) -> bool {
+        lock(&self.active).remove(&id)
+    }
+
+    fn respond(&self, id: u64, reply: Option<Reply>) {
         let frame = json_frame(Kind::Response, &Response { id, reply }).or_else(|_| {
             let limit = MAX_DATA / 1024 / 1024;
             let failure = Failure::new(format!("the result is larger than {limit} MiB"));
@@ -358,9 +366,12 @@ fn limit(agent: Arc<Agent>, id: u64, seconds: u64, late: Failure) -> Sender<()> 
     let (finished, wait): (Sender<()>, Receiver<()>) = channel();
     // If no thread can be started, the task has no limit.
     let _ = thread::Builder::new().spawn(move || {
-        if wait.recv_timeout(Duration::from_secs(seconds)) == Err(RecvTimeoutError::Timeout) {
+        let is_late =
+            wait.recv_timeout(Duration::from_secs(seconds)) == Err(RecvTimeoutError::Timeout);
+        // Claimed first, or the task could respond with the end of its terminated command.
+        if is_late && agent.claim(id) {
             process::stop_task(id);
-            agent.answer(id, Some(Err(late)));
+            agent.respond(id, Some(Err(late)));
         }
     });
     finished
