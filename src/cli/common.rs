@@ -73,7 +73,8 @@ pub(super) struct Common {
     #[arg(short = 'M', long, value_name = "PATHS")]
     pub module_path: Vec<String>,
 
-    /// Whether plugins and modules of Ansible may use the Python of this machine: auto or never
+    /// Whether plugins and modules of Ansible may use the Python of this machine: auto, never, or first to let
+    /// your own modules, filters and tests override built-in ones
     #[arg(long, value_name = "WHEN")]
     #[serde(default)]
     pub python_plugins: Option<PythonPlugins>,
@@ -134,6 +135,7 @@ pub(super) struct Common {
 #[serde(rename_all = "lowercase")]
 pub(super) enum PythonPlugins {
     Auto,
+    First,
     Never,
 }
 
@@ -206,6 +208,7 @@ impl Common {
             roles_path: config.paths("DEFAULT_ROLES_PATH"),
             module_path,
             no_python_plugins: self.python_plugins(config)? == PythonPlugins::Never,
+            prefers_python: self.python_plugins(config)? == PythonPlugins::First,
             gathering: gathering(config)?,
             facts_modules: config.list("FACTS_MODULES"),
             fact_cache: fact_cache(config)?,
@@ -223,7 +226,7 @@ impl Common {
         let word = config.text("PYTHON_PLUGINS").unwrap_or_default();
         let configured = PythonPlugins::from_str(&word, false).map_err(|_| {
             LoadError::new(format!(
-                "Invalid value '{word}' for PYTHON_PLUGINS: expected auto or never"
+                "Invalid value '{word}' for PYTHON_PLUGINS: expected auto, first or never"
             ))
         });
         self.python_plugins.map_or(configured, Ok)

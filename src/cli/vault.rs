@@ -246,7 +246,7 @@ fn edit(options: &EditOptions, config: &Config) -> Result<(), Failure> {
     let vault = load_vault(&options.vault, config)?;
     for path in &options.files {
         let (before, id, password) = decrypt_file(&vault, path)?;
-        let after = edit_content(&before)?;
+        let after = edit_content(&before, config)?;
         if after != before {
             let envelope = encrypt_bytes(config, &after, &password, id.as_deref());
             write(path, envelope.to_string().as_bytes())?;
@@ -265,7 +265,7 @@ fn create(options: &EditOptions, config: &Config) -> Result<(), Failure> {
     }
     let (id, password) =
         encryption_key(config, options.vault.sources(config), options.encrypt_vault_id.as_deref())?;
-    let envelope = encrypt_bytes(config, &edit_content(b"")?, &password, Some(&id));
+    let envelope = encrypt_bytes(config, &edit_content(b"", config)?, &password, Some(&id));
     write(path, envelope.to_string().as_bytes())
 }
 
@@ -338,9 +338,10 @@ fn decrypt_file(vault: &Vault, path: &Path) -> Result<(Vec<u8>, Option<String>, 
 }
 
 /// Lets the user edit the content in $EDITOR, by way of a private temporary file.
-fn edit_content(text: &[u8]) -> Result<Vec<u8>, Failure> {
+fn edit_content(text: &[u8], config: &Config) -> Result<Vec<u8>, Failure> {
     let failed = |error: std::io::Error| Failure::from(format!("cannot edit the content: {error}"));
-    let mut file = tempfile::NamedTempFile::new().map_err(failed)?;
+    let directory = config.path("DEFAULT_LOCAL_TMP").unwrap_or_else(std::env::temp_dir);
+    let mut file = tempfile::NamedTempFile::new_in(directory).map_err(failed)?;
     file.write_all(text).map_err(failed)?;
     let editor = std::env::var("ANSIBLE_EDITOR").or_else(|_| std::env::var("EDITOR"));
     let words = editor.ok().and_then(|text| shlex::split(&text)).unwrap_or_default();

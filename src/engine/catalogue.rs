@@ -25,6 +25,8 @@ pub(crate) struct Catalogue {
     configured: BTreeMap<String, PathBuf>,
     /// Modules that playbooks must not use.
     rejected: BTreeSet<String>,
+    /// Whether modules that need Ansible's library override built-in ones too.
+    prefers_python: bool,
 }
 
 impl Default for Catalogue {
@@ -36,6 +38,7 @@ impl Default for Catalogue {
             replaced: RwLock::default(),
             configured: BTreeMap::new(),
             rejected: BTreeSet::new(),
+            prefers_python: false,
         }
     }
 }
@@ -47,15 +50,17 @@ impl Catalogue {
         directories: &[PathBuf],
         configured: &[PathBuf],
         rejected: BTreeSet<String>,
+        prefers_python: bool,
     ) -> Self {
         let found = configured.iter().rev().flat_map(|directory| executables(directory));
-        let catalogue = Self { configured: found.collect(), rejected, ..Self::default() };
+        let catalogue =
+            Self { configured: found.collect(), rejected, prefers_python, ..Self::default() };
         directories.iter().for_each(|directory| catalogue.add(directory));
         catalogue
     }
 
-    /// Adds the executables of a directory; existing modules take precedence, and built-in ones over those that need
-    /// Ansible's library.
+    /// Adds the executables of a directory; existing modules take precedence, and by default built-in ones over those that
+    /// need Ansible's library.
     pub(crate) fn add(&self, directory: &Path) {
         let found = executables(directory);
         let mut external = self.external.write().unwrap_or_else(PoisonError::into_inner);
@@ -63,7 +68,7 @@ impl Catalogue {
         let mut actions = self.actions.write().unwrap_or_else(PoisonError::into_inner);
         for (name, path) in found {
             let is_built_in = find(&self.built_in, &name).is_some();
-            if is_built_in && (is_action(&path) || needs_library(&path)) {
+            if is_built_in && (is_action(&path) || !self.prefers_python && needs_library(&path)) {
                 replaced.entry(name).or_insert(path);
             } else if is_action(&path) {
                 actions.entry(name).or_insert(path);

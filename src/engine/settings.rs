@@ -92,6 +92,8 @@ pub struct Settings {
     pub module_path: Vec<PathBuf>,
     /// Filters, tests, lookups and Ansible's library for modules never run in Python.
     pub no_python_plugins: bool,
+    /// The user's modules, filters and tests in Python override built-in ones.
+    pub prefers_python: bool,
     pub gathering: Gathering,
     /// Modules that gather facts; `smart` chooses the one for the host.
     pub facts_modules: Vec<String>,

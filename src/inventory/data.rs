@@ -8,6 +8,7 @@ use indexmap::{IndexMap, IndexSet};
 
 use super::ancestry::Ancestry;
 use super::change::Change;
+use super::locked::LockedFile;
 use super::settings::{GroupNames, Mismatch, plain};
 use super::vars_files::VarsDirectories;
 use crate::source::{Error, Node, Yaml};
@@ -85,13 +86,16 @@ pub(crate) struct VariableSources {
     pub inventory: Arc<Layer>,
     /// Variables in group_vars/ or host_vars/ next to the playbook.
     pub playbook: Arc<Layer>,
+    /// One of these files, if it cannot be decrypted.
+    pub locked: Option<Arc<LockedFile>>,
     /// Set when the files have been read.
     pub files_read: bool,
 }
 
 impl VariableSources {
     pub(super) fn has_any(&self) -> bool {
-        [&self.inline, &self.inventory, &self.playbook].iter().any(|layer| !layer.is_empty())
+        self.locked.is_some()
+            || [&self.inline, &self.inventory, &self.playbook].iter().any(|layer| !layer.is_empty())
     }
 }
 

@@ -15,6 +15,7 @@ mod ini;
 mod kube_groups;
 mod layers;
 mod load;
+mod locked;
 mod options;
 mod pattern;
 mod range;

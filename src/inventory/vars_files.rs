@@ -7,6 +7,7 @@ use indexmap::{IndexMap, IndexSet};
 
 use super::data::{LOCALHOST, VariableSources};
 use super::load::is_host_list;
+use super::locked::LockedFile;
 use super::{Inventory, cluster};
 use crate::source::{self, Error, Yaml};
 use crate::template::{Layer, Variable, stacked};
@@ -27,7 +28,8 @@ pub(crate) struct VarsDirectories {
     /// All other variables take precedence over group_vars/all next to the playbook.
     pub playbook_is_built_in: bool,
     /// Variables in host_vars/ of hosts that need no source.
-    localhost: IndexMap<String, VariableSources>,
+    pub(super) localhost: IndexMap<String, VariableSources>,
+    pub(super) first_locked: Option<Arc<LockedFile>>,
 }
 
 impl VarsDirectories {
@@ -57,8 +59,9 @@ impl VarsDirectories {
         (sources.inventory, sources.playbook)
     }
 
+    /// Reads the files of a group or host once. A file that cannot be decrypted is not an error yet.
     fn fill(
-        &self,
+        &mut self,
         sources: &mut VariableSources,
         directory: &str,
         name: &str,
@@ -68,6 +71,25 @@ impl VarsDirectories {
             return Ok(());
         }
         sources.files_read = true;
+        let Err(error) = self.read_all(sources, directory, name, merge) else { return Ok(()) };
+        let places = self.inventory.iter().chain(&self.playbook);
+        let mut paths =
+            places.flat_map(|place| files(&place.join(directory), name).unwrap_or_default());
+        let locked = paths.find_map(|path| LockedFile::from_path(&path));
+        let locked =
+            Arc::new(locked.filter(|file| file.error.message == error.message).ok_or(error)?);
+        self.first_locked.get_or_insert_with(|| locked.clone());
+        sources.locked = Some(locked);
+        Ok(())
+    }
+
+    fn read_all(
+        &self,
+        sources: &mut VariableSources,
+        directory: &str,
+        name: &str,
+        merge: bool,
+    ) -> Result<(), Error> {
         let places = self.inventory.iter();
         let layers = places.map(|place| read(&place.join(directory), name, merge).map(Arc::new));
         sources.inventory = Arc::new(stacked(&layers.collect::<Result<Vec<_>, _>>()?, merge));

@@ -158,6 +158,11 @@ impl Loader<'_> {
         if let Some(module) = self.names.module(&action.module) {
             return Ok(module);
         }
+        if self.names.is_rejected(&action.module) {
+            return Err(self
+                .unknown_module(key, action)
+                .with_help("the file in PLUGIN_FILTERS_CFG rejects it"));
+        }
         let external = Spec { free_form: Some("_raw_params"), ..Spec::EXTERNAL };
         let directory = key.span.path().parent().unwrap_or(Path::new(""));
         let full_name = full_name(action);
@@ -235,13 +240,16 @@ fn named(key: &str, module: &str, value: &Node) -> Action {
 /// Parses `action: command ls` or `action: {module: command, …}`.
 fn action_keyword(key: &Node, name: &str, value: &Node) -> Result<Action, Error> {
     match &value.value {
-        Yaml::Str(text) => {
+        Yaml::Unsafe(text) if first_word(text).0.contains('{') => Err(value
+            .span
+            .error(format!("the module in '{name}' cannot be a template with !unsafe"))),
+        Yaml::Str(text) | Yaml::Unsafe(text) => {
             let (module, rest) = first_word(text);
             let rest = match rest.trim() {
-                "" => Yaml::Null,
-                rest => Yaml::Str(rest.to_owned()),
+                "" => Node::new(Yaml::Null, value.span.clone()),
+                rest => part_of(value, rest.to_owned()),
             };
-            Ok(named(name, module.trim(), &Node::new(rest, value.span.clone())))
+            Ok(named(name, module.trim(), &rest))
         }
         Yaml::Map(entries) => {
             let Some(module) = value.get("module").and_then(Node::as_str) else {
@@ -261,6 +269,13 @@ fn action_keyword(key: &Node, name: &str, value: &Node) -> Result<Action, Error>
             .span
             .error(format!("'{name}' must be a module and its arguments, not {}", value.kind()))),
     }
+}
+
+/// Returns a part of a string, which is not a template if the whole is `!unsafe`.
+fn part_of(whole: &Node, text: String) -> Node {
+    let value =
+        if matches!(whole.value, Yaml::Unsafe(_)) { Yaml::Unsafe(text) } else { Yaml::Str(text) };
+    Node::new(value, whole.span.clone())
 }
 
 /// Splits the text after the name of the module, which can be a template.
@@ -358,7 +373,7 @@ fn split_templated(action: &mut Action) {
     let Some(node) = action.free_form.take() else { return };
     let Some(text) = node.as_str() else { return };
     let split = key_value::split_free_form(text, false);
-    let string = |text: String| Node::new(Yaml::Str(text), node.span.clone());
+    let string = |text: String| part_of(&node, text);
     let pairs = split.pairs.into_iter().map(|(key, text)| (string(key), string(text)));
     let pairs: Vec<_> = pairs.collect();
     if !pairs.is_empty() {
@@ -397,7 +412,7 @@ fn split_free_form(action: &mut Action, module: &Spec, deferred: bool) -> Result
             action.written, split.rest
         )));
     }
-    let string = |text: String| Node::new(Yaml::Str(text), node.span.clone());
+    let string = |text: String| part_of(&node, text);
     if !split.pairs.is_empty() {
         let has_booleans = module.declaration.quirks.boolean_words;
         let value = |text: String| match boolean::parse(&text) {

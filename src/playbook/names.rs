@@ -13,6 +13,11 @@ pub trait Names: Sync {
     /// Returns the module with this short name.
     fn module(&self, name: &str) -> Option<Spec>;
 
+    /// Returns whether playbooks must not use a module.
+    fn is_rejected(&self, _name: &str) -> bool {
+        false
+    }
+
     /// Returns the names of all modules, for suggestions.
     fn modules(&self) -> Vec<String>;
 

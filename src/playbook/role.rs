@@ -344,6 +344,7 @@ impl Loader<'_> {
             let shown: Vec<_> = searched.iter().map(|path| path.display().to_string()).collect();
             let error =
                 node.span.error(format!("the role '{name}' was not found in {}", shown.join(":")));
+            let error = Error { is_missing_role: true, ..error };
             match files::nearest(name, &searched) {
                 Some(nearest) => error.with_help(format!("did you mean '{nearest}'?")),
                 None => error,

@@ -379,6 +379,15 @@ pub(super) static ENTRIES: &[Entry] = &[
         "False",
     ),
     entry(
+        "DEFAULT_LOCAL_TMP",
+        "Directory for the decrypted file of `vault edit` and `vault create`; it is created if it is missing. Unset, the \
+         system's temporary directory.",
+        &["ANSIBLE_LOCAL_TEMP"],
+        &[("defaults", "local_tmp")],
+        Kind::Path,
+        "",
+    ),
+    entry(
         "DEFAULT_LOG_PATH",
         "File that the output is also appended to. Unset, nothing is logged.",
         &["ANSIBLE_LOG_PATH"],
@@ -900,7 +909,7 @@ pub(super) static ENTRIES: &[Entry] = &[
     ),
     entry(
         "PYTHON_PLUGINS",
-        "Whether filters, tests, lookups and modules of Ansible that are not built in may use the Python of this machine: `auto` or `never`.",
+        "Whether filters, tests, lookups and modules of Ansible that are not built in may use the Python of this machine: `auto` or `never`. With `first`, your own modules, filters and tests also override built-in ones.",
         &["KUP_PLAY_PYTHON_PLUGINS"],
         &[("kup_play", "python_plugins")],
         Kind::Text,

@@ -5,6 +5,7 @@ mod entries;
 mod entry;
 mod ini;
 
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use entries::ENTRIES;
@@ -61,6 +62,10 @@ impl Config {
             config.warnings.push(format!(
                 "{PRECEDENCE} has no effect: variables of groups keep their usual precedence"
             ));
+        }
+        if let Some(directory) = config.path("DEFAULT_LOCAL_TMP") {
+            // Only a command that needs the directory fails without it.
+            let _ = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory);
         }
         if let Some(word) = config.text("DUPLICATE_YAML_DICT_KEY") {
             source::set_duplicates(word.parse().map_err(Error::new)?);

@@ -21,6 +21,8 @@ pub struct TaskScope {
     locals: Arc<Layer>,
     place: Arc<TaskPlace>,
     layers: Vec<Arc<Layer>>,
+    /// Replaces all variables of the layers if a file of the host cannot be decrypted.
+    locked: Option<Variable>,
     /// Scope of the host that the task is delegated to.
     delegate: Option<Arc<Self>>,
 }
@@ -44,8 +46,9 @@ impl TaskScope {
         layers: Vec<Arc<Layer>>,
     ) -> Self {
         let place = Arc::new(place);
+        let locked = manager.inventory().locked_file(host).map(|file| file.variable.clone());
         let (host, locals) = (Arc::from(host), Arc::default());
-        Self { manager, host, batch, locals, place, layers, delegate: None }
+        Self { manager, host, batch, locals, place, layers, locked, delegate: None }
     }
 
     /// Returns the scope of a task that is delegated to the host of `to`, whose variables are added
@@ -117,6 +120,9 @@ impl TaskScope {
         }
         if let Some(value) = magic::lookup(self, name) {
             return Some(Variable::Data(value));
+        }
+        if self.locked.is_some() {
+            return self.locked.clone();
         }
         let mut found = self.layers.iter().filter_map(|layer| layer.get(name));
         let first = found.next()?.clone();

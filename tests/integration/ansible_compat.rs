@@ -116,3 +116,47 @@ fn other_schemes_of_password_hash_come_from_passlib() {
         Test::new().file("site.yml", play).compare_with_ansible("site.yml").contains("$apr1$salt$")
     );
 }
+
+#[test]
+fn shuffle_returns_what_is_not_a_list() {
+    let play = "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - debug: var=[22|shuffle,true|shuffle]\n";
+    assert!(Test::new().file("site.yml", play).compare_with_ansible("site.yml").contains("22,"));
+}
+
+/// Creates a play for this machine with these tasks.
+fn play(tasks: &str) -> Test {
+    Test::new().file(
+        "site.yml",
+        format!("- hosts: localhost\n  gather_facts: false\n  tasks: [{tasks}]\n"),
+    )
+}
+
+#[test]
+fn rejected_module_is_refused_before_the_first_task() {
+    let test = play("{ping: }, {tempfile: }")
+        .file("ansible.cfg", "[defaults]\nplugin_filters_cfg = filters.yml\n")
+        .file("filters.yml", "filter_version: '1.0'\nmodule_rejectlist: [tempfile]\n");
+    test.args("site.yml").code(4).stdout("").stderr_contains("rejects it").run();
+}
+
+#[test]
+fn unsafe_action_is_not_rendered() {
+    for task in ["{action: !unsafe 'debug msg={{.Id}}'}", "{command: !unsafe 'echo {{.Id}}'}"] {
+        play(task).args("site.yml -v").stdout_contains("{{.Id}}").run();
+    }
+}
+
+#[test]
+fn variable_chooses_the_package_manager() {
+    let test =
+        play("{package: {name: tar}}").args("site.yml --check -e ansible_package_use=pacman");
+    test.code(2).stdout_contains("pacman").run();
+}
+
+#[test]
+fn missing_file_of_an_included_role_ends_the_run() {
+    let test = play("{include_role: {name: web, tasks_from: missing}}")
+        .file("roles/web/tasks/main.yml", "- ping:\n");
+    test.with_ansible().program("ansible-playbook").args("site.yml").code(4).run();
+    test.args("site.yml").env(SETTING, "2.18").code(4).run();
+}

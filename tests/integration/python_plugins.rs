@@ -189,3 +189,28 @@ fn module_is_unpacked_once_and_removed_with_the_agent() {
     test.run();
     assert!(!std::path::Path::new(&test.read("place")).exists());
 }
+
+#[test]
+fn own_module_overrides_built_in_one_if_python_is_first() {
+    with_library(&play("    - ping: {name: w1}\n", ""))
+        .file("library/ping.py", MODULE)
+        .file("module_utils/greeting.py", GREETING)
+        .args("--python-plugins=first -v")
+        .stdout_contains("hello w1")
+        .run();
+}
+
+#[test]
+fn own_filter_overrides_built_in_one_if_python_is_first() {
+    let tasks = "    - debug:
+        msg: \"ä {{ 'a' | quote | upper }} {{ 'b' | ansible.builtin.quote }} {{ ['c'] | map('quote') | first }} {{ lookup('template', 'd.j2') }}\"\n";
+    let filter =
+        "class FilterModule:\n    def filters(self):\n        return {'quote': '<{}>'.format}\n";
+    let test = Test::new()
+        .file("site.yml", format!("- hosts: localhost\n  gather_facts: false\n  tasks:\n{tasks}"))
+        .file("filter_plugins/own.py", filter)
+        .file("d.j2", "{{ 'd' | quote }}");
+    test.args("site.yml").stdout_contains("A b c d").run();
+    let printed = test.env("KUP_PLAY_PYTHON_PLUGINS", "first").compare_with_ansible("site.yml");
+    assert!(printed.contains("<A> b <c> <d>"), "{printed}");
+}

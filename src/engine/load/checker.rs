@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::reachable::Problems;
-use crate::engine::catalogue::Catalogue;
+use crate::engine::catalogue::{Catalogue, is_action};
 use crate::engine::settings::Settings;
 use crate::playbook::Names;
 use crate::source::{self, Node};
@@ -69,12 +69,18 @@ impl<'a> Checker<'a> {
 impl Names for Checker<'_> {
     fn module(&self, name: &str) -> Option<Spec> {
         if let Some(path) = self.catalogue.take_replaced(name) {
+            let hint =
+                if is_action(&path) { "" } else { "; --python-plugins=first prefers that file" };
             self.warn(source::Error::new(format!(
-                "the built-in module {name} is used instead of {}",
+                "the built-in module {name} is used instead of {}{hint}",
                 path.display()
             )));
         }
         self.catalogue.find(name).map(|spec| spec.run_by(()))
+    }
+
+    fn is_rejected(&self, name: &str) -> bool {
+        self.catalogue.is_rejected(name)
     }
 
     fn add_plugins(&self, place: &Path) {

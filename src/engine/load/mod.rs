@@ -3,6 +3,7 @@
 mod ansible_version;
 mod checker;
 mod dependencies;
+mod locked_files;
 mod module_filter;
 pub(super) mod play;
 mod reachable;
@@ -188,7 +189,12 @@ impl Prepared {
     ) -> Result<Self, LoadError> {
         let directories = module_directories(directory.as_deref());
         let rejected = module_filter::modules(&settings.config)?;
-        let catalogue = Arc::new(Catalogue::load(&directories, &settings.module_path, rejected));
+        let catalogue = Arc::new(Catalogue::load(
+            &directories,
+            &settings.module_path,
+            rejected,
+            settings.prefers_python,
+        ));
         let shared: SharedInventory = Arc::default();
         let before_2_19 = Arc::new(AtomicBool::default());
         let templar = Templar::new(template::Settings {
@@ -260,6 +266,7 @@ impl Prepared {
             recording,
             catalogue,
         };
+        locked_files::check(&prepared)?;
         before_2_19.store(ansible_version::is_before_2_19(&prepared)?, Ordering::Relaxed);
         prepared.check_variables()?;
         Ok(prepared)
@@ -335,6 +342,7 @@ fn plugins(settings: &Settings, directory: Option<&Path>) -> Plugins {
     let timeout = timeout.and_then(|seconds| u64::try_from(seconds).ok()).unwrap_or(60);
     let plugins = Plugins::new(PluginOptions {
         allowed: !settings.no_python_plugins,
+        is_first: settings.prefers_python,
         timeout: Duration::from_secs(timeout),
         playbook_directory: directory.map(PathBuf::from).unwrap_or_default(),
         filters: paths("DEFAULT_FILTER_PLUGIN_PATH"),

@@ -63,7 +63,7 @@ impl Batch<'_> {
                     ready.push((include, hosts, content));
                 }
                 Err(error)
-                    if is_in_included_file(&error, task)
+                    if is_in_included_content(&error, task, &include.target)
                         && self.run.services.templar().settings().is_before_2_19() =>
                 {
                     return Err(Stop::Parse(error.in_result()));
@@ -169,8 +169,10 @@ impl Batch<'_> {
 }
 
 /// Returns whether the error is about the content of what a task includes, and not that it is missing.
-fn is_in_included_file(error: &Error, task: &Task) -> bool {
-    !error.refused && error.span.as_ref().is_some_and(|span| span.path() != task.span.path())
+fn is_in_included_content(error: &Error, task: &Task, target: &Target) -> bool {
+    let is_in_role = target.file().is_none() && !error.is_missing_role;
+    !error.refused
+        && error.span.as_ref().is_some_and(|span| is_in_role || span.path() != task.span.path())
 }
 
 impl TaskOutcome {

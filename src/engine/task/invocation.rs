@@ -145,11 +145,11 @@ impl Invocation {
                 if !spec.null_is_meant {
                     arguments.retain(|_, value| !value.is_null());
                 }
-                if spec.declaration.quirks.reads_job
-                    && let Some(directory) =
-                        text_variable(templar, target_scope, &["ansible_async_dir"])?
+                if let Some((argument, variable)) = spec.declaration.quirks.argument_from_variable
+                    && arguments.get(argument).is_none_or(|given| given == "auto")
+                    && let Some(value) = text_variable(templar, target_scope, &[variable])?
                 {
-                    arguments.insert("_async_dir".to_owned(), json!(directory));
+                    arguments.insert(argument.to_owned(), json!(value));
                 }
                 Self::Module { spec, arguments }
             }

@@ -99,9 +99,10 @@ pub(super) fn to_boolean(name: &str, value: &Value) -> Result<Option<bool>, Fail
         _ => None,
     };
     truth.map(Some).ok_or_else(|| {
+        let shown = python_text(value);
         Failure::new(format!(
-            "the field '{name}' has an invalid value ({}), and could not be converted to bool",
-            python_text(value)
+            "the field '{name}' has an invalid value ({shown}), and could not be converted to bool.. {}",
+            boolean::invalid(&shown)
         ))
     })
 }

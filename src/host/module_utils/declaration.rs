@@ -117,6 +117,8 @@ impl Part {
 /// Behaviour and wording that Ansible has only for certain modules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Quirks {
+    /// An argument, and the host's variable that sets it if it is missing or `auto`.
+    pub argument_from_variable: Option<(&'static str, &'static str)>,
     /// Argument whose string may carry bytes that are not UTF-8.
     pub binary: Option<&'static str>,
     /// In `NAME=yes` after the module's name, the value is a boolean.
@@ -149,6 +151,7 @@ pub struct Quirks {
 
 impl Quirks {
     pub const NONE: Self = Self {
+        argument_from_variable: None,
         binary: None,
         boolean_words: false,
         calls_arguments_options: false,

@@ -49,7 +49,11 @@ pub fn directory(named: Option<&str>) -> PathBuf {
 impl Module for AsyncStatus {
     const DECLARATION: Declaration =
         Declaration::new("async_status", Repeat::Reads, Locking::None, ClusterEffect::None)
-            .with_quirks(Quirks { reads_job: true, ..Quirks::NONE });
+            .with_quirks(Quirks {
+                argument_from_variable: Some(("_async_dir", "ansible_async_dir")),
+                reads_job: true,
+                ..Quirks::NONE
+            });
 
     fn run(self, _: &Context) -> Result<Outcome, Failure> {
         // The ID must not lead out of the directory.

@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json, json};
 use crate::module_utils::args::{Flag, Text, TextList};
 use crate::module_utils::packages::{self, PackageManager};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Quirks, Repeat,
 };
 
 /// Installs, upgrades and removes packages with the module of the host's package manager.
@@ -18,7 +18,8 @@ pub(super) struct Package {
     name: Option<TextList>,
     /// Desired state: `present`, `absent`, `latest`, or another one of the package manager's module. Default: `present`.
     state: Option<Text>,
-    /// Module to use: `apt`, `dnf`, `zypper`, or `auto` to detect the package manager. Default: `auto`.
+    /// Module to use: `apt`, `dnf`, `zypper`, or `auto` for the variable `ansible_package_use`, or else to detect the
+    /// package manager. Default: `auto`.
     #[serde(default = "auto", rename = "use")]
     use_: Text,
     /// Update the package lists first.
@@ -40,7 +41,11 @@ const MODULES: [&str; 3] = ["apt", "dnf", "zypper"];
 impl Module for Package {
     const DECLARATION: Declaration =
         Declaration::new("package", Repeat::Converges, Locking::None, ClusterEffect::None)
-            .with_part(Part::Packages);
+            .with_part(Part::Packages)
+            .with_quirks(Quirks {
+                argument_from_variable: Some(("use", "ansible_package_use")),
+                ..Quirks::NONE
+            });
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let manager = match self.use_.0.as_str() {

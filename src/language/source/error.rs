@@ -22,11 +22,19 @@ pub struct Error {
     /// Set if the file is valid but asks for something that is rejected. Ansible then uses another
     /// exit code.
     pub refused: bool,
+    /// Set if a role does not exist, which Ansible does not count as a mistake in a file.
+    pub is_missing_role: bool,
 }
 
 impl Error {
     pub fn new(message: impl Into<String>) -> Self {
-        Self { message: message.into(), span: None, help: None, refused: false }
+        Self {
+            message: message.into(),
+            span: None,
+            help: None,
+            refused: false,
+            is_missing_role: false,
+        }
     }
 
     pub fn at(span: Span, message: impl Into<String>) -> Self {

@@ -12,7 +12,7 @@ use super::syntax::line_statements::with_line_statements;
 use super::syntax::rewrite::rewrite_template;
 use super::syntax::scan::{Delimiters, Kind, scan};
 use super::templar::{Mode, Templar};
-use super::{Scope, TemplateError, Value, file_vars, legacy, python};
+use super::{Plugins, Scope, TemplateError, Value, file_vars, legacy, python};
 use crate::source::{self, SourceFile, Span};
 
 /// Start of a template file that sets its own options.
@@ -149,12 +149,13 @@ impl FileOptions {
     }
 
     /// Converts the text to the syntax of minijinja.
-    fn prepared(&self, text: &str) -> Result<String, TemplateError> {
+    fn prepared(&self, text: &str, plugins: &Plugins) -> Result<String, TemplateError> {
         let text = with_line_ends(text, &self.delimiters, &self.newline_sequence);
         let (statement, comment) =
             (self.line_statement_prefix.as_deref(), self.line_comment_prefix.as_deref());
         let text = with_line_statements(text, &self.delimiters, statement, comment);
-        let rewritten = rewrite_template(&text, &self.delimiters, false);
+        let rewritten =
+            plugins.with_overrides(&text, |text| rewrite_template(text, &self.delimiters, false));
         rewritten.checked().map(str::to_owned)
     }
 
@@ -230,7 +231,9 @@ impl Templar {
         };
         let piece = Piece {
             environment: &environment,
-            code: &options.prepared(body).map_err(|error| error.at(Some(&span)))?,
+            code: &options
+                .prepared(body, &self.settings().plugins)
+                .map_err(|error| error.at(Some(&span)))?,
             text: body,
             delimiters: &options.delimiters,
             span: Some(&span),
@@ -252,12 +255,13 @@ impl Templar {
         let mut environment = self.environment().clone();
         environment.set_syntax(options.syntax()?);
         let (directories, options) = (options.directories(), options.clone());
+        let plugins = self.settings().plugins.clone();
         environment.set_loader(move |name| {
             let Some(path) = found_in(&directories, name) else { return Ok(None) };
             let text = source::read_text(&path).map_err(|error| {
                 TemplateError::new(format!("cannot read {}: {error}", path.display()))
             })?;
-            Ok(Some(options.prepared(&text)?))
+            Ok(Some(options.prepared(&text, &plugins)?))
         });
         Ok(environment)
     }

@@ -367,7 +367,7 @@ impl Templar {
         let segments = scan(text, &self.0.delimiters);
         if let Some(code) = only_expression(text, &segments) {
             let code = &text[code];
-            let rewritten = self.rewrite(code, Mode::Expression, true);
+            let rewritten = self.rewrite_to_run(code, Mode::Expression, true);
             let mut value = self.run(&rewritten, text, span, context, Mode::Expression)?;
             if is_legacy && !legacy::is_plain_variable(code, context) {
                 value = legacy::converted(value);
@@ -378,7 +378,7 @@ impl Templar {
                 ends => legacy::map_text(value, |result| result + &"\n".repeat(ends)),
             });
         }
-        let rewritten = self.rewrite(text, Mode::Template, true);
+        let rewritten = self.rewrite_to_run(text, Mode::Template, true);
         let rendered = self.run(&rewritten, text, span, context, Mode::Template)?;
         let rendered = if is_legacy { legacy::converted(rendered) } else { rendered };
         Ok(legacy::map_text(rendered, |result| with_trailing_lines(result, text, "\n")))
@@ -411,8 +411,13 @@ impl Templar {
         span: Option<&Span>,
         context: &Arc<Context>,
     ) -> Result<Value, TemplateError> {
-        let rewritten = self.rewrite(expression, Mode::Expression, false);
+        let rewritten = self.rewrite_to_run(expression, Mode::Expression, false);
         self.run(&rewritten, expression, span, context, Mode::Expression)
+    }
+
+    /// Like [`Self::rewrite`], but may ask Python which filters and tests it overrides.
+    fn rewrite_to_run(&self, text: &str, mode: Mode, literal: bool) -> Rewritten {
+        self.settings().plugins.with_overrides(text, |text| self.rewrite(text, mode, literal))
     }
 
     /// Rewrites the text for minijinja. With `literal`, backslashes in the strings of `{{ }}` are

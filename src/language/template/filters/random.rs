@@ -52,7 +52,11 @@ fn random(call: &mut Call) -> Result<Value, TemplateError> {
 
 fn shuffle(call: &mut Call) -> Result<Value, TemplateError> {
     let mut source = Source::from_seed(call.some("seed").filter(|seed| seed.is_true()));
-    let mut items = python::items(call.value()?)?;
+    let value = call.value()?;
+    if value.is_number() || value.is_none() || value.kind() == minijinja::value::ValueKind::Bool {
+        return Ok(value.clone());
+    }
+    let mut items = python::items(value)?;
     for last in (1..items.len()).rev() {
         let other = usize::try_from(source.below(last as u64 + 1)).unwrap_or_default();
         items.swap(last, other);

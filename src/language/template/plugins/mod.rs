@@ -2,6 +2,7 @@
 //! plugins and packs the modules. It is started when the first one is needed. Actions have processes of their own.
 
 mod action;
+mod overrides;
 mod process;
 
 use std::cell::RefCell;
@@ -41,6 +42,8 @@ const PACKING: Duration = Duration::from_secs(120);
 pub struct PluginOptions {
     /// If false, a task that needs a plugin in Python fails.
     pub allowed: bool,
+    /// Whether the user's filters and tests override built-in ones.
+    pub is_first: bool,
     /// Time that a plugin may take.
     pub timeout: Duration,
     pub playbook_directory: PathBuf,
@@ -61,6 +64,7 @@ pub struct Plugins {
     /// Processes that have run an action, and wait for the next one.
     idle: Mutex<Vec<Process>>,
     modules: Mutex<HashMap<String, Arc<PackedModule>>>,
+    names: overrides::Names,
     announced: AtomicBool,
 }
 
@@ -328,7 +332,13 @@ fn run(call: &mut Call, role: Role) -> Result<Value, TemplateError> {
     arguments.extend(call.rest.iter().cloned());
     let context = call.context()?;
     let plugins = &context.templar.settings().plugins;
-    let result = plugins.call(role, &name, &arguments, &call.keywords, &context)?;
+    let result = plugins.call(
+        role,
+        name.trim_start_matches(overrides::OWN),
+        &arguments,
+        &call.keywords,
+        &context,
+    )?;
     Ok(match role {
         Role::Test => Value::from(from_json(&result).is_true()),
         _ => from_json(&result),

@@ -112,18 +112,26 @@ def plugins(kind, path):
     return getattr(found(), kind + "s")() if found else {}
 
 
-def find(kind, name, directories):
-    """Returns a filter or test with its file."""
-    broken = []
+def loaded(kind, directories, broken):
+    """Yields each file with its filters or tests, and adds the errors of the others to `broken`."""
     for directory in directories:
         for path in sorted(glob.glob(os.path.join(glob.escape(directory), "*.py"))):
             try:
-                found = plugins(kind, path).get(name)
+                yield path, dict(plugins(kind, path))
             except Exception as error:
                 broken.append(f"{path}: {explained(error)}")
-                continue
-            if found:
-                return found, path
+
+
+def names(request):
+    return [name for _, found in loaded(request["of"], request["directories"], []) for name in found]
+
+
+def find(kind, name, directories):
+    """Returns a filter or test with its file."""
+    broken = []
+    for path, found in loaded(kind, directories, broken):
+        if found.get(name):
+            return found[name], path
     if name.count(".") > 1:
         return find_in_collection(kind, name)
     if broken:
@@ -224,7 +232,8 @@ def explained(error):
 
 
 def respond(request):
-    run = {"lookup": lookup, "module": module, "action": action, "find_action": find_action}.get(request["kind"], call)
+    kinds = {"lookup": lookup, "module": module, "names": names, "action": action, "find_action": find_action}
+    run = kinds.get(request["kind"], call)
     printed = io.TextIOWrapper(io.BytesIO(), encoding="utf-8", write_through=True)
     try:
         with contextlib.redirect_stdout(printed):

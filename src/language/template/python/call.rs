@@ -255,7 +255,7 @@ impl Call<'_, '_, '_> {
         name: &str,
         arguments: &[Value],
     ) -> Result<Value, TemplateError> {
-        let (name, arguments) = target(Role::Filter, name, arguments);
+        let (name, arguments) = target(self.state, Role::Filter, name, arguments);
         self.state.apply_filter(name, &arguments).map_err(|error| match error.kind() {
             minijinja::ErrorKind::UndefinedError => self.undefined(),
             _ => python::convert_error(&error),
@@ -264,7 +264,7 @@ impl Call<'_, '_, '_> {
 
     /// Calls a test.
     pub(crate) fn test(&mut self, name: &str, arguments: &[Value]) -> Result<bool, TemplateError> {
-        let (name, arguments) = target(Role::Test, name, arguments);
+        let (name, arguments) = target(self.state, Role::Test, name, arguments);
         self.state.perform_test(name, &arguments).map_err(|error| python::convert_error(&error))
     }
 
@@ -276,8 +276,15 @@ impl Call<'_, '_, '_> {
 }
 
 /// Returns the name and arguments with which the templates' engine knows a filter or test.
-fn target<'a>(role: Role, name: &'a str, arguments: &'a [Value]) -> (&'a str, Cow<'a, [Value]>) {
-    if role.has(name) {
+fn target<'a>(
+    state: &State<'_, '_>,
+    role: Role,
+    name: &'a str,
+    arguments: &'a [Value],
+) -> (&'a str, Cow<'a, [Value]>) {
+    let is_own = Context::from_state(state)
+        .is_some_and(|context| context.templar.settings().plugins.overrides(role, name));
+    if role.has(name) && !is_own {
         return (short_name(name), Cow::Borrowed(arguments));
     }
     let mut arguments = arguments.to_vec();

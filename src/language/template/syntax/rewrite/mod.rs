@@ -49,7 +49,7 @@ const COLLECTIONS: [&str; 8] = [
 ];
 
 /// Kind of a name in a template.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Role {
     Filter,
     Test,
