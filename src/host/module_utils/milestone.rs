@@ -121,6 +121,9 @@ pub struct Drained {
 /// Origin of a pod.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Origin {
+    /// Namespace and name of the pod.
+    #[serde(default)]
+    pub pod: String,
     /// UID of its controller.
     pub controller: String,
     /// Time at which the pod was created, in RFC 3339 format.

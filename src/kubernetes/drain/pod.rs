@@ -35,5 +35,5 @@ pub(super) fn origin(pod: &Json) -> Option<Origin> {
         |owner: &&Json| owner.get("controller").and_then(Json::as_bool) == Some(true);
     let controller = owners.iter().find(is_controller)?.get("uid")?.as_str()?.to_owned();
     let created = pod.pointer("/metadata/creationTimestamp")?.as_str()?.to_owned();
-    Some(Origin { controller, created })
+    Some(Origin { pod: name(pod), controller, created })
 }

@@ -7,7 +7,7 @@ use minijinja::value::Serde;
 use minijinja::{Error, Value, context};
 
 use super::text::duration;
-use super::{RunReport, Span, Task, markup};
+use super::{RunReport, Span, Task, markup, moves};
 use kup_host::module_utils::Part;
 
 /// Tasks shorter than this are not visible in the timeline.
@@ -50,10 +50,16 @@ impl RunReport {
         let nodes = self.nodes.iter().map(|node| {
             context! { seconds => node.seconds(), ..Value::from(Serde(node)) }
         });
+        let pods = self
+            .pods
+            .iter()
+            .map(|pod| context! { name => pod.name.as_str(), moves => pod.describe() });
         environment.get_template("report.html")?.render(context! {
             title => self.headline(),
             state => self.state(),
             api => self.api_outage(),
+            moves => moves::describe(&self.moves),
+            pods => pods.collect::<Vec<_>>(),
             marks => marks(whole),
             nodes => nodes.collect::<Vec<_>>(),
             hosts => hosts.collect::<Vec<_>>(),

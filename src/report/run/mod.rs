@@ -23,7 +23,7 @@ use super::cause::Cause;
 use crate::events::Status;
 use crate::journal::{History, Key, NotedFailure, Record, Start, State, Summary};
 use kup_host::module_utils::{Milestone, Part};
-use moves::Moves;
+use moves::{MovedPod, Moves};
 use nodes::Nodes;
 use rollback::Rollback;
 
@@ -86,6 +86,9 @@ pub(crate) struct RunReport {
     /// Number of pods by how often they moved.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub moves: BTreeMap<usize, usize>,
+    /// Pods that were evicted and replaced, those that moved most often first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pods: Vec<MovedPod>,
     /// Seconds for which the API server of a control plane was away, by host.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub api_outages: BTreeMap<String, f64>,
@@ -553,7 +556,8 @@ impl Reader {
         self.report.unrecorded.extend(failures.iter().map(text::failure));
         self.report.tasks.extend(failures);
         self.report.nodes = self.nodes.finish(now, &ended);
-        self.report.moves = self.moves.finish();
+        self.report.pods = self.moves.finish();
+        self.report.moves = moves::count(&self.report.pods);
         // Tasks that were interrupted may have changed something.
         self.report.has_changes |= self.open.values().any(|open| open.from.is_some());
         if let Some((version, missing)) = self.rollback.next() {

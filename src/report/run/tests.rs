@@ -119,6 +119,27 @@ fn summary_has_the_longest_outage_of_an_api_server() {
 }
 
 #[test]
+fn report_names_the_moves_of_each_pod() {
+    let mut records = upgrade();
+    for (second, node, pod, created) in
+        [(20, "w1", "web-a", "2025-01-01T00:00:00Z"), (30, "w2", "web-b", "2026-01-01T00:00:15Z")]
+    {
+        let mut record = ended(second, node, "Drain", "kubectl_drain", json!({"changed": true}));
+        let origin = json!({"pod": pod, "controller": "web", "created": created});
+        record["milestones"] = json!([{"milestone": "drained", "node": node, "evicted": [pod],
+            "blocked": {}, "waited": {}, "origins": [origin]}]);
+        records.push(record);
+    }
+    let report = report(&records, State::Finished);
+    for text in [report.text(), report.html().expect("a page")] {
+        assert!(text.contains("1 pod moved twice"), "{text}");
+        assert!(text.contains("web-a moved twice: from w1, as web-b from w2"), "{text}");
+    }
+    let evictions = json!([{"pod": "web-a", "node": "w1"}, {"pod": "web-b", "node": "w2"}]);
+    assert_eq!(json!(report)["pods"], json!([{"name": "web-a", "evictions": evictions}]));
+}
+
+#[test]
 fn node_whose_kubelet_was_installed_after_a_kill_has_its_versions() {
     let mut records = upgrade();
     let installed = json!({"changed": false, "before": {"kubelet": "1.34.2-1.1"}, "after": {"kubelet": "1.34.2-1.1"}});

@@ -191,6 +191,9 @@ impl RunReport {
                 let _ = writeln!(text, "{}: {pod} {why}", node.name);
             }
         }
+        for pod in &self.pods {
+            let _ = writeln!(text, "pod {} {}", pod.name, pod.describe());
+        }
         for note in &self.notes {
             let _ = writeln!(text, "{note}");
         }
