@@ -13,7 +13,7 @@ use kup_host::module_utils::args::Text;
 use kup_host::version::Version;
 
 /// Name of the marks in cleanup messages.
-const MARKS: &str = "the nodes that wait for their upgrade";
+const MARKS: &str = "the taints of the nodes that wait for their upgrade";
 
 /// Gives the workers of the play whose kubelet does not have the version yet a taint with the effect PreferNoSchedule.
 /// Evicted pods then prefer nodes where they can stay. `kubectl_drain` removes the taint when it restores a node, and the
@@ -46,24 +46,33 @@ impl Action for AwaitingNodes {
             .ok_or_else(|| Error::failed(format!("invalid version '{}'", self.version.0)))?;
         let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
         let api = cluster::persistent_api(context, kubeconfig, kube_context).await?;
+        if !context.check {
+            // Removes the marks of earlier runs, so it comes before the nodes are read.
+            guard::enter(context, kubeconfig, kube_context).await?;
+        }
         let hosts = cluster::hosts_in(context, "ansible_play_hosts_all");
         let nodes = node::all(&api).await?;
-        let names = nodes.iter().filter(|node| precheck::kubelet(node) != Some(version));
-        let names = names.filter_map(|node| node.pointer("/metadata/name")?.as_str());
-        let names: Vec<_> = names.filter(|name| hosts.iter().any(|host| host == name)).collect();
+        let nodes = nodes.iter().filter(|node| precheck::kubelet(node) != Some(version));
+        let nodes =
+            nodes.filter_map(|node| Some((node.pointer("/metadata/name")?.as_str()?, node)));
+        let nodes: Vec<_> =
+            nodes.filter(|(name, _)| hosts.iter().any(|host| host == name)).collect();
+        let names: Vec<_> = nodes.iter().map(|(name, _)| *name).collect();
         if context.check || names.is_empty() {
             return Ok(Outcome::default().with("nodes", names));
         }
-        guard::enter(context, kubeconfig, kube_context).await?;
         let cleanup = api.clone();
-        context.session.undo.register(MARKS, move || {
+        context.session.undo.register_temporary(MARKS, move || {
             async move { node::unmark_all(&cleanup).await.map_err(|error| error.to_string()) }
                 .boxed()
         });
-        let mut changed = false;
-        for name in &names {
-            changed |= node::set_awaits_upgrade(&api, name, true).await?;
-        }
+        let unmarked = nodes.iter().filter(|(_, node)| !node::awaits_upgrade(node));
+        let unmarked: Vec<_> = unmarked.map(|(name, _)| (*name).to_owned()).collect();
+        let changed = !unmarked.is_empty();
+        let mark = async move { node::set_all_await_upgrade(&api, &unmarked, true).await };
+        let marked = context.session.undo.complete(mark).await;
+        marked
+            .ok_or_else(|| Error::failed("cannot taint the nodes: the task was interrupted"))??;
         Ok(Outcome::changed(changed).with("nodes", names))
     }
 }

@@ -16,6 +16,8 @@ type Step = Box<dyn FnOnce() -> BoxFuture<'static, Result<(), String>> + Send>;
 #[derive(Default)]
 pub(crate) struct Undo {
     steps: Mutex<IndexMap<String, Step>>,
+    /// Steps that are due after a successful run too.
+    temporary: Mutex<IndexMap<String, Step>>,
     under_way: Mutex<Vec<JoinHandle<()>>>,
 }
 
@@ -30,9 +32,27 @@ impl Undo {
         self.steps().entry(what.into()).or_insert_with(|| Box::new(step));
     }
 
-    /// Registers a change that continues when its task is interrupted; cleanup starts after it.
-    pub(crate) fn wait_for(&self, change: JoinHandle<()>) {
+    /// Registers the removal of something that only exists for the time of the run, however that ends.
+    pub(crate) fn register_temporary(
+        &self,
+        what: impl Into<String>,
+        step: impl FnOnce() -> BoxFuture<'static, Result<(), String>> + Send + 'static,
+    ) {
+        self.temporary().entry(what.into()).or_insert_with(|| Box::new(step));
+    }
+
+    /// Makes a change that continues when its task is interrupted; cleanup starts after it. If it were cancelled, it could
+    /// take effect after the cleanup. Returns `None` if the program ends before.
+    pub(crate) async fn complete<T: Send + 'static>(
+        &self,
+        change: impl Future<Output = T> + Send + 'static,
+    ) -> Option<T> {
+        let (report, reported) = tokio::sync::oneshot::channel();
+        let change = tokio::spawn(async move {
+            let _ = report.send(change.await);
+        });
         self.under_way.lock().unwrap_or_else(PoisonError::into_inner).push(change);
+        reported.await.ok()
     }
 
     /// Removes the step for a resource that the playbook has restored itself.
@@ -40,9 +60,15 @@ impl Undo {
         self.steps().shift_remove(what);
     }
 
-    /// Removes all steps after a successful run.
+    /// Removes the steps that restore a previous state, after a successful run.
     pub(crate) fn forget(&self) {
         self.steps().clear();
+    }
+
+    /// Removes all steps, because another run works on the same resources.
+    pub(crate) fn abandon(&self) {
+        self.forget();
+        self.temporary().clear();
     }
 
     /// Runs all due steps, latest first, and reports their results.
@@ -53,7 +79,7 @@ impl Undo {
         let _ = futures::future::join_all(under_way).await;
         loop {
             let Some((what, step)) = self.steps().pop() else {
-                return;
+                break;
             };
             let text = match step().await {
                 Ok(()) => format!("the run was interrupted: restored the previous state of {what}"),
@@ -65,6 +91,16 @@ impl Undo {
             };
             events.emit(Event::Warning { text });
         }
+        let temporary = std::mem::take(&mut *self.temporary());
+        for (what, step) in temporary {
+            if let Err(error) = step().await {
+                events.emit(Event::Warning { text: format!("cannot remove {what}: {error}") });
+            }
+        }
+    }
+
+    fn temporary(&self) -> std::sync::MutexGuard<'_, IndexMap<String, Step>> {
+        self.temporary.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn steps(&self) -> std::sync::MutexGuard<'_, IndexMap<String, Step>> {

@@ -1,5 +1,6 @@
 //! Nodes: cordoning, and restoring their scheduling state.
 
+use futures::{StreamExt, stream};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value as Json, json};
 
@@ -16,6 +17,8 @@ pub const CORDONED_BEFORE: &str = "kup-play.dev/cordoned-before";
 pub const AWAITS_UPGRADE: &str = "kup-play.dev/awaits-upgrade";
 /// Number of attempts to change the taints of a node that others change too.
 const TRIES: usize = 5;
+/// Number of nodes that are changed at the same time.
+const CONCURRENT: usize = 16;
 
 static NODES: CollectionPath = CollectionPath::fixed("/api/v1/nodes");
 
@@ -93,10 +96,23 @@ fn annotations(before: Option<bool>) -> Json {
 pub async fn unmark_all(api: &Api) -> Result<(), ApiError> {
     let marked = api.list(&NODES, &Query::default().with_labels(AWAITS_UPGRADE)).await?;
     let names = marked.iter().filter_map(|node| node.pointer("/metadata/name")?.as_str());
-    for name in names {
-        set_awaits_upgrade(api, name, false).await?;
-    }
-    Ok(())
+    set_all_await_upgrade(api, &names.map(str::to_owned).collect::<Vec<_>>(), false).await
+}
+
+/// Marks nodes that wait for their upgrade, or removes their marks. The error of one node does not keep the others unchanged.
+pub async fn set_all_await_upgrade(
+    api: &Api,
+    names: &[String],
+    awaits: bool,
+) -> Result<(), ApiError> {
+    let changes: Vec<_> = names.iter().map(|name| set_awaits_upgrade(api, name, awaits)).collect();
+    let results: Vec<_> = stream::iter(changes).buffer_unordered(CONCURRENT).collect().await;
+    results.into_iter().try_for_each(|result| result.map(drop))
+}
+
+/// Returns true if the node has the mark of those that wait for their upgrade.
+pub fn awaits_upgrade(node: &Json) -> bool {
+    awaits_upgrade_patch(node, true).is_none()
 }
 
 /// Marks a node that waits for its upgrade, or removes the mark; returns true if that changes the node.

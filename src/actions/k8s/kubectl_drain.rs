@@ -215,15 +215,10 @@ async fn cordon(api: &Api, name: &str, cluster: &str, context: &Context) -> Resu
         guard.undo_cordon(api, cluster, name, context);
     }
     let (api, name, check) = (api.clone(), name.to_owned(), context.check);
-    let (report, reported) = tokio::sync::oneshot::channel();
-    // If this request were cancelled, the cordon might take effect after the node has been
-    // restored.
-    context.session.undo.wait_for(tokio::spawn(async move {
-        let _ = report.send(node::cordon(&api, &name, check).await);
-    }));
-    match reported.await {
-        Ok(cordoned) => Ok(cordoned?),
-        Err(_) => Err(Error::failed("cannot cordon the node: the task was interrupted")),
+    let cordon = async move { node::cordon(&api, &name, check).await };
+    match context.session.undo.complete(cordon).await {
+        Some(cordoned) => Ok(cordoned?),
+        None => Err(Error::failed("cannot cordon the node: the task was interrupted")),
     }
 }
 

@@ -108,7 +108,9 @@ pub async fn run(prepared: Prepared, events: Events) -> u8 {
     }
     // Cordons stay if the run succeeded (a playbook may cordon a node on purpose), or if another
     // run holds the lock and may be working on the same nodes.
-    if ended.is_ok() && run.lost().is_empty() || session.guard.has_lost() {
+    if session.guard.has_lost() {
+        session.undo.abandon();
+    } else if ended.is_ok() && run.lost().is_empty() {
         session.undo.forget();
     }
     session.undo.run(events).await;

@@ -93,6 +93,23 @@ fn drain_waits_for_jobs_then_groups_then_volumes() {
 }
 
 #[test]
+fn taints_of_waiting_nodes_end_with_a_successful_run() {
+    let lab = Lab::new("workers", 1, 2);
+    let user = Lab::user().playbook(
+        "- hosts: kube_node\n  gather_facts: false\n  tasks:\n    \
+         - {awaiting_nodes: {version: 1.99.0}, register: first}\n    \
+         - {awaiting_nodes: {version: 1.99.0}, register: second}\n    \
+         - k8s_info: {kind: Node, name: '{{ inventory_hostname }}'}\n      register: node\n    \
+         - assert: {that: [first is changed, second is not changed, \"'PreferNoSchedule' in node | string\"]}\n",
+    );
+    let run = lab.play(&user).run();
+    assert!(!run.contains("WARNING"), "{run}");
+    let nodes = lab.kubectl(&["get", "nodes", "-o", "jsonpath={..spec}{..labels}"]);
+    assert!(!nodes.contains("awaits-upgrade"), "{nodes}");
+    lab.release();
+}
+
+#[test]
 fn prepared_package_is_installed_without_apt_unless_packages_have_changed() {
     let lab = Lab::new("workers", 1, 2);
     let user = Lab::user().playbook(
