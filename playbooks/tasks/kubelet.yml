@@ -105,6 +105,13 @@
             daemon_reload: true
           when: not (drained.node_skipped | default(false))
 
+        - name: Wait until the control plane runs with the new kubelet
+          kubelet_status:
+            settle: true
+          when:
+            - inventory_hostname in groups['kube_control_plane']
+            - not ansible_check_mode and not (drained.node_skipped | default(false))
+
         - name: Wait until the node is Ready with the new version
           k8s_info:
             api_version: v1

@@ -9,9 +9,8 @@ use futures::future::join_all;
 use serde_json::{Map, Value as Json};
 
 use super::{Context, Error, cluster};
+use kup_host::modules::kubelet_status::SETTLED;
 
-/// Seconds after which a new kubelet has restarted the pods that it restarts.
-const SETTLED: u64 = 10;
 /// Seconds during which the restarted pods may not be ready yet.
 const RECENT: u64 = 120;
 

@@ -47,7 +47,7 @@ mod kube_packages;
 mod kube_repository;
 mod kube_versions;
 mod kubeadm;
-mod kubelet_status;
+pub mod kubelet_status;
 mod lineinfile;
 mod locale_gen;
 mod lvg;

@@ -33,7 +33,7 @@ use crate::module_utils::{
 };
 pub(super) use crate::version::Version;
 pub(super) use configuration::at_version;
-pub(super) use outage::replace_manifests;
+pub(super) use outage::{await_api_server, replace_manifests};
 pub(super) use readiness::Probe;
 pub(super) use state::{component_images, component_tags, kubelet_version, program_version};
 

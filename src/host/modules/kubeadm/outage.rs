@@ -14,10 +14,12 @@
 //!
 //! Today's kubelets also start each of the two pods only 10 to 15 seconds after its manifest has changed. They are
 //! restarted when the old process has ended: then they start the pod at once. With etcd, the API server is ended first,
-//! because it would name the mirror pod from its cache.
+//! because it would name the mirror pod from its cache, and because a stopping etcd waits seven seconds for its clients.
+//! The controller manager and the scheduler are left to wait: a restart while the API answers would take the node's
+//! pods out of their Services until their next probe.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -26,10 +28,12 @@ use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value as Json;
 
 use super::kubelet;
-use super::readiness::Probe;
+use super::readiness::{self, Probe};
 use crate::module_utils::{Milestone, connections, processes};
 use crate::modules::precheck_host;
 
+const SETTINGS: &str = "/etc/kubernetes";
+const API_SERVER: &str = "manifests/kube-apiserver.yaml";
 const PAUSE: Duration = Duration::from_millis(100);
 /// Each further end would double the time after which the kubelet starts the API server again.
 const ENDS_WITHOUT_ETCD: usize = 2;
@@ -52,6 +56,18 @@ pub(crate) fn replace_manifests<T>(replace: impl FnOnce() -> T) -> (T, Option<Mi
     Host::new().follow(replace, TIME_TO_START)
 }
 
+/// Waits until the API server of this host is ready after a time in which a new kubelet can restart it, or until that takes
+/// too long. Returns how long it was away.
+pub(crate) fn await_api_server(time: Duration) -> Option<Milestone> {
+    let probe = probe(&fs::read_to_string(Path::new(SETTINGS).join(API_SERVER)).ok()?)?;
+    let earliest = Instant::now() + time;
+    milestone(readiness::wait(|| probe.is_ready(), earliest, earliest + TIME_TO_START))
+}
+
+fn milestone(outage: Duration) -> Option<Milestone> {
+    (!outage.is_zero()).then_some(Milestone::ApiOutage { seconds: outage.as_secs_f64() })
+}
+
 struct Host {
     /// Directory of the settings that kubeadm writes.
     settings: PathBuf,
@@ -69,7 +85,7 @@ struct Host {
 impl Host {
     fn new() -> Self {
         Self {
-            settings: PathBuf::from("/etc/kubernetes"),
+            settings: PathBuf::from(SETTINGS),
             time_to_ask: Duration::from_secs(3),
             time_to_answer: Duration::from_secs(5),
             delays_pods: kubelet::delays_pods(),
@@ -100,8 +116,7 @@ impl Host {
             }
             drop(upgrade_is_running);
             drop(measuring);
-            let outage = outage.join().ok().flatten().filter(|outage| !outage.is_zero());
-            (result, outage.map(|outage| Milestone::ApiOutage { seconds: outage.as_secs_f64() }))
+            (result, outage.join().ok().flatten().and_then(milestone))
         })
     }
 
@@ -117,13 +132,16 @@ impl Host {
             }
             if etcd.as_ref().is_none_or(|etcd| is_running(etcd.process)) {
                 asked = Instant::now();
+                if can_restart
+                    && ended.is_empty()
+                    && etcd.as_ref().is_some_and(Pod::is_stopping_etcd)
+                {
+                    ended.extend(api_server.kill());
+                }
             } else if let Some(new) = Pod::read(self.etcd()) {
                 etcd = Some(new);
             } else if can_restart && etcd.as_ref().is_some_and(Pod::is_replaced) {
-                if let Some(process) = find(&api_server.command) {
-                    let _ = kill_process(process, Signal::KILL);
-                    ended.push(process);
-                }
+                ended.extend(api_server.kill());
                 (self.restart_kubelet)();
                 (can_restart, asked) = (false, Instant::now() + TIME_TO_RESTART);
             } else if releases < RELEASES && asked.elapsed() >= self.time_to_ask {
@@ -194,7 +212,7 @@ impl Host {
     }
 
     fn api_server(&self) -> PathBuf {
-        self.settings.join("manifests/kube-apiserver.yaml")
+        self.settings.join(API_SERVER)
     }
 }
 
@@ -215,6 +233,20 @@ impl Pod {
 
     fn is_replaced(&self) -> bool {
         fs::read_to_string(&self.path).is_ok_and(|new| new != self.manifest)
+    }
+
+    /// Returns whether this is an etcd that was replaced, and accepts no more clients.
+    fn is_stopping_etcd(&self) -> bool {
+        let urls = self.command.iter().find_map(|word| word.strip_prefix("--listen-client-urls="));
+        let port = urls.and_then(|urls| urls.rsplit(':').next()?.parse().ok());
+        self.is_replaced() && port.is_some_and(|port| !connections::is_listening(port))
+    }
+
+    /// Ends the pod's current process, which the kubelet may have started again, and returns it.
+    fn kill(&self) -> Option<Pid> {
+        find(&self.command).inspect(|process| {
+            let _ = kill_process(*process, Signal::KILL);
+        })
     }
 
     fn port(&self) -> u16 {
@@ -361,6 +393,29 @@ mod tests {
         };
         host.follow(upgrade, Duration::ZERO);
         assert!(restarts.try_recv().is_err());
+    }
+
+    #[test]
+    fn api_server_ends_when_replaced_etcd_accepts_no_more_clients() {
+        // The kernel gives this port to no other test.
+        let listener = TcpListener::bind(("127.0.0.1", 62_379)).expect("bind a port");
+        let (_directory, host) = host(1);
+        let host = Host { delays_pods: true, ..host };
+        let manifest = fs::read_to_string(host.etcd()).expect("a manifest");
+        let manifest = manifest.replace("'etcd'", "'--listen-client-urls=https://127.0.0.1:62379'");
+        fs::write(host.etcd(), &manifest).expect("write the manifest");
+        let mut etcd = start(&host, "etcd.yaml");
+        let mut api_server = start(&host, "kube-apiserver.yaml");
+        let upgrade = || {
+            fs::write(host.etcd(), format!("{manifest}\n# a new version"))
+                .expect("write the manifest");
+            thread::sleep(3 * PAUSE);
+            assert_eq!(api_server.try_wait().expect("a status"), None, "etcd still answers");
+            drop(listener);
+            assert!(!api_server.wait().expect("a status").success());
+        };
+        host.follow(upgrade, Duration::ZERO);
+        assert_eq!(etcd.try_wait().expect("a status"), None, "etcd ends by itself");
     }
 
     #[test]

@@ -3,10 +3,12 @@
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::module_utils::Context;
 use crate::module_utils::http::{self, Request};
+use crate::module_utils::process::stop_requested;
 
 const PORT: u16 = 6443;
 /// Time for an answer. Without etcd, an API server does not answer.
@@ -41,6 +43,7 @@ impl Probe {
     pub(crate) fn is_ready(&self) -> bool {
         http::fetch(&self.request, &Context::default()).status == Some(200)
     }
+
     /// Returns for how long the API server is not ready, until the channel closes. An outage counts when it has ended.
     pub(super) fn measure_outage(&self, end: &Receiver<()>) -> Duration {
         let (mut total, mut since) = (Duration::ZERO, None);
@@ -55,5 +58,57 @@ impl Probe {
             }
         }
         total
+    }
+}
+
+/// Waits until a server is ready at `earliest` or later, but not beyond `latest`. Returns for how long it was not ready. Does not
+/// wait for one that is not ready at first, because it may not listen on this address.
+pub(super) fn wait(
+    mut is_ready: impl FnMut() -> bool,
+    earliest: Instant,
+    latest: Instant,
+) -> Duration {
+    let mut outage = Duration::ZERO;
+    if !is_ready() {
+        return outage;
+    }
+    loop {
+        let (asked, is_ready) = (Instant::now(), is_ready());
+        if is_ready && asked >= earliest || asked >= latest || stop_requested() {
+            return outage;
+        }
+        thread::sleep(PAUSE);
+        if !is_ready {
+            outage += asked.elapsed();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the outage, and the number of answers that were not asked for.
+    fn waited(answers: &[bool], earliest: Duration, latest: Duration) -> (Duration, usize) {
+        let (mut answers, now) = (answers.iter(), Instant::now());
+        let outage = wait(|| *answers.next().unwrap_or(&true), now + earliest, now + latest);
+        (outage, answers.len())
+    }
+
+    #[test]
+    fn wait_ends_when_the_server_is_back() {
+        let long = Duration::from_secs(600);
+        let (outage, left) = waited(&[true, false, false, true, false], Duration::ZERO, long);
+        assert!(outage >= 2 * PAUSE && left == 1, "{outage:?} {left}");
+        let began = Instant::now();
+        assert_eq!(waited(&[], 2 * PAUSE, long).0, Duration::ZERO);
+        assert!(began.elapsed() >= 2 * PAUSE, "the server may still be restarted");
+    }
+
+    #[test]
+    fn wait_gives_up_on_a_server_that_does_not_answer() {
+        let long = Duration::from_secs(600);
+        assert_eq!(waited(&[false, false], long, long), (Duration::ZERO, 1));
+        assert_eq!(waited(&[true, false, false], Duration::ZERO, Duration::ZERO).1, 1);
     }
 }
