@@ -76,6 +76,13 @@
   become: true
   gather_facts: false
   tasks:
+    - name: Let evicted pods prefer restored nodes
+      awaiting_nodes:
+        version: "{{ rollback.kubelet_version }}"
+      # The rollback works without it.
+      failed_when: false
+      when: rollback.case != 'nothing' and rollback.api and rollback.hosts[inventory_hostname].kubelet
+
     - name: Roll back the host
       include_tasks: tasks/rollback-kubelet.yml
       when: rollback.case != 'nothing'

@@ -43,11 +43,18 @@
   when: inventory_hostname == groups['kube_control_plane'][0] and not ansible_check_mode
   changed_when: false
 
+# A resumed run begins here, while the kubelet may still wait for the API server that kubeadm has replaced.
 - name: Upgrade the control plane components
   kubeadm:
     command: "{{ 'apply' if inventory_hostname == groups['kube_control_plane'][0] else 'node' }}"
     version: "{{ kube_version }}"
     ignore_preflight_errors: "{{ kubeadm_ignore_preflight_errors }}"
+  register: applied
+  until: applied is succeeded or applied_errors != ['ControlPlaneNodesReady']
+  retries: "{{ (ready_timeout | int / 10) | int }}"
+  delay: 10
+  vars:
+    applied_errors: "{{ applied.preflight | default([]) | selectattr('severity', 'equalto', 'error') | map(attribute='id') | list }}"
 
 # kubeadm copies the database of etcd at each upgrade, and never deletes the copies.
 - name: Delete kubeadm's old backups
