@@ -231,6 +231,7 @@ impl Templar {
         };
         let piece = Piece {
             environment: &environment,
+            program: None,
             code: &options
                 .prepared(body, &self.settings().plugins)
                 .map_err(|error| error.at(Some(&span)))?,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use minijinja::{Environment, ErrorKind};
 
+use super::compiled::Program;
 use super::context::Context;
 use super::output::{self, finished};
 use super::syntax::position::{locate, name_in_code, name_in_template};
@@ -23,6 +24,8 @@ pub struct Piece<'a> {
     pub environment: &'a Environment<'static>,
     /// Text rewritten for minijinja.
     pub code: &'a str,
+    /// The compiled code, if it is known.
+    pub program: Option<&'a Program>,
     /// Original text.
     pub text: &'a str,
     pub delimiters: &'a Delimiters,
@@ -37,7 +40,7 @@ pub struct Piece<'a> {
 const MAX_RESULT: usize = MAX_DATA;
 
 /// Name of the main template in minijinja.
-const MAIN: &str = "<template>";
+pub(super) const MAIN: &str = "<template>";
 
 impl Templar {
     pub fn run_piece(
@@ -46,12 +49,13 @@ impl Templar {
         context: &Arc<Context>,
     ) -> Result<Value, TemplateError> {
         let mark = context.mark();
-        let result = match piece.mode {
-            Mode::Expression => piece
+        let result = match (piece.program, piece.mode) {
+            (Some(Program::Expression(compiled)), _) => compiled.eval(context.as_value()),
+            (_, Mode::Expression) => piece
                 .environment
                 .compile_expression_owned(piece.code.to_owned())
                 .and_then(|compiled| compiled.eval(context.as_value())),
-            Mode::Template => piece.written(context),
+            (_, Mode::Template) => piece.written(context),
         };
         let miss = context.take_undefined(mark);
         let result = match result {
@@ -164,7 +168,10 @@ impl io::Write for Written {
 impl Piece<'_> {
     /// Renders a template to a string. If it prints nothing but a single value, returns that value.
     fn written(&self, context: &Arc<Context>) -> Result<Value, minijinja::Error> {
-        let template = self.environment.template_from_named_str(MAIN, self.code)?;
+        let template = match self.program {
+            Some(Program::Template(owner)) => owner.get_template(MAIN)?,
+            _ => self.environment.template_from_named_str(MAIN, self.code)?,
+        };
         let mut written = Written::default();
         let (rendered, only) = output::only_value(|| {
             template.render_captured_to(context.as_value(), &mut written).map(drop)

@@ -10,6 +10,7 @@ use minijinja::{AutoEscape, Environment, UndefinedBehavior};
 use regex::Regex;
 use serde_json::Value as Json;
 
+use super::compiled::{Cache, Compiled};
 use super::context::{Context, LazyMap};
 use super::file::with_trailing_lines;
 use super::output::format_value;
@@ -62,11 +63,36 @@ const FUEL: u64 = 8_000_000;
 #[derive(Clone)]
 pub struct Templar(Arc<Inner>);
 
-struct Inner {
+/// The environment of minijinja and the names of its functions, which do not depend on settings.
+struct Language {
     environment: Environment<'static>,
+    globals: HashSet<String>,
+}
+
+static LANGUAGE: LazyLock<Language> = LazyLock::new(|| {
+    let mut environment = Environment::new();
+    environment.set_undefined_behavior(UndefinedBehavior::Strict);
+    environment.set_auto_escape_callback(|_| AutoEscape::None);
+    environment.set_debug(false);
+    environment.set_fuel(Some(FUEL));
+    environment.set_syntax(syntax());
+    environment.set_formatter(format_value);
+    environment.set_unknown_method_callback(methods::call);
+    access::register(&mut environment);
+    filters::register(&mut environment);
+    tests::register(&mut environment);
+    let globals = globals::register(&mut environment);
+    Language { environment, globals }
+});
+
+struct Inner {
     delimiters: Delimiters,
     settings: Settings,
-    globals: HashSet<String>,
+    templates: Cache,
+    /// Expressions in `{{ }}`, whose strings keep their backslashes.
+    tags: Cache,
+    /// Bare expressions.
+    expressions: Cache,
     warnings: Mutex<Warnings>,
 }
 
@@ -92,23 +118,12 @@ pub enum Mode {
 
 impl Templar {
     pub fn new(settings: Settings) -> Self {
-        let mut environment = Environment::new();
-        environment.set_undefined_behavior(UndefinedBehavior::Strict);
-        environment.set_auto_escape_callback(|_| AutoEscape::None);
-        environment.set_debug(false);
-        environment.set_fuel(Some(FUEL));
-        environment.set_syntax(syntax());
-        environment.set_formatter(format_value);
-        environment.set_unknown_method_callback(methods::call);
-        access::register(&mut environment);
-        filters::register(&mut environment);
-        tests::register(&mut environment);
-        let globals = globals::register(&mut environment);
         Self(Arc::new(Inner {
-            environment,
             delimiters: Delimiters::default(),
             settings,
-            globals,
+            templates: Cache::default(),
+            tags: Cache::default(),
+            expressions: Cache::default(),
             warnings: Mutex::default(),
         }))
     }
@@ -305,11 +320,11 @@ impl Templar {
     }
 
     pub fn environment(&self) -> &Environment<'static> {
-        &self.0.environment
+        &LANGUAGE.environment
     }
 
     pub fn is_global(&self, name: &str) -> bool {
-        self.0.globals.contains(name)
+        LANGUAGE.globals.contains(name)
     }
 
     /// Returns whether the text contains tags.
@@ -367,8 +382,8 @@ impl Templar {
         let segments = scan(text, &self.0.delimiters);
         if let Some(code) = only_expression(text, &segments) {
             let code = &text[code];
-            let rewritten = self.rewrite_to_run(code, Mode::Expression, true);
-            let mut value = self.run(&rewritten, text, span, context, Mode::Expression)?;
+            let compiled = self.compiled(code, Mode::Expression, true);
+            let mut value = self.run(&compiled, text, span, context, Mode::Expression)?;
             if is_legacy && !legacy::is_plain_variable(code, context) {
                 value = legacy::converted(value);
             }
@@ -378,8 +393,8 @@ impl Templar {
                 ends => legacy::map_text(value, |result| result + &"\n".repeat(ends)),
             });
         }
-        let rewritten = self.rewrite_to_run(text, Mode::Template, true);
-        let rendered = self.run(&rewritten, text, span, context, Mode::Template)?;
+        let compiled = self.compiled(text, Mode::Template, true);
+        let rendered = self.run(&compiled, text, span, context, Mode::Template)?;
         let rendered = if is_legacy { legacy::converted(rendered) } else { rendered };
         Ok(legacy::map_text(rendered, |result| with_trailing_lines(result, text, "\n")))
     }
@@ -387,15 +402,16 @@ impl Templar {
     /// Renders a template or expression from a playbook.
     fn run(
         &self,
-        rewritten: &Rewritten,
+        compiled: &Compiled,
         text: &str,
         span: Option<&Span>,
         context: &Arc<Context>,
         mode: Mode,
     ) -> Result<Value, TemplateError> {
         let piece = Piece {
-            environment: &self.0.environment,
-            code: rewritten.checked().map_err(|error| error.at(span))?,
+            environment: &LANGUAGE.environment,
+            code: compiled.rewritten.checked().map_err(|error| error.at(span))?,
+            program: compiled.program(&LANGUAGE.environment),
             text,
             delimiters: &self.0.delimiters,
             span,
@@ -411,13 +427,25 @@ impl Templar {
         span: Option<&Span>,
         context: &Arc<Context>,
     ) -> Result<Value, TemplateError> {
-        let rewritten = self.rewrite_to_run(expression, Mode::Expression, false);
-        self.run(&rewritten, expression, span, context, Mode::Expression)
+        let compiled = self.compiled(expression, Mode::Expression, false);
+        self.run(&compiled, expression, span, context, Mode::Expression)
     }
 
-    /// Like [`Self::rewrite`], but may ask Python which filters and tests it overrides.
-    fn rewrite_to_run(&self, text: &str, mode: Mode, literal: bool) -> Rewritten {
-        self.settings().plugins.with_overrides(text, |text| self.rewrite(text, mode, literal))
+    /// Returns the text, rewritten like [`Self::rewrite`]. May ask Python which filters and tests it overrides.
+    fn compiled(&self, text: &str, mode: Mode, literal: bool) -> Arc<Compiled> {
+        let cache = match (mode, literal) {
+            (Mode::Template, _) => &self.0.templates,
+            (Mode::Expression, true) => &self.0.tags,
+            (Mode::Expression, false) => &self.0.expressions,
+        };
+        let rewrite = |text: &str| self.rewrite(text, mode, literal);
+        let compiled = cache.get(text, || Compiled::new(rewrite(text), mode));
+        // Not cached, because a role that is included later may override a filter.
+        let plugins = &self.settings().plugins;
+        if compiled.rewritten.uses.iter().any(|used| plugins.overrides(used.role, &used.name)) {
+            return Arc::new(Compiled::new(plugins.with_overrides(text, rewrite), mode));
+        }
+        compiled
     }
 
     /// Rewrites the text for minijinja. With `literal`, backslashes in the strings of `{{ }}` are
