@@ -33,7 +33,9 @@ impl Module for ServiceFacts {
             && Path::new("/run/systemd/system").exists();
         // Both take most of a second.
         let files = std::thread::scope(|scope| {
-            let files = has_systemd.then(|| scope.spawn(|| list(context, "list-unit-files", &[])));
+            // With `--type` alone, systemd determines the state of all other unit files, too.
+            let files = || list(context, "list-unit-files", &["*.service"]);
+            let files = has_systemd.then(|| scope.spawn(files));
             init_scripts(context, &mut services, &mut warnings)?;
             files
                 .map(|files| files.join().unwrap_or_else(|_| Err(Failure::new("a thread failed"))))
