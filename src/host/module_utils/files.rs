@@ -1,7 +1,7 @@
 //! Writes files atomically, with owner, group and mode.
 
 use std::fs;
-use std::io::{self, BufRead, Read, Write};
+use std::io::{self, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
@@ -294,18 +294,28 @@ pub fn digest_of<D: Digest>(path: &Path) -> io::Result<String> {
     }
 }
 
-/// Compares two files, which is several times faster than a digest. Their sizes prove nothing in `/proc`.
-pub fn has_same_content(first: &Path, second: &Path) -> io::Result<bool> {
-    let open = |path| open_regular(path).map(|file| io::BufReader::with_capacity(CHUNK, file));
-    let (mut first, mut second) = (open(first)?, open(second)?);
+/// Returns the [`checksum`] of a file, and whether `other` has the same content, or `None` if that cannot be read.
+///
+/// Both files are read once. Comparing is several times faster than a second digest, and sizes prove nothing in `/proc`.
+pub fn checksum_and_compare(path: &Path, other: &Path) -> io::Result<(String, Option<bool>)> {
+    let (mut file, mut other) = (open_regular(path)?, open_regular(other).ok());
+    let mut is_same = other.is_some();
+    let mut digest = Sha1::new();
+    let (mut buffer, mut others) = (vec![0; CHUNK], vec![0; CHUNK]);
     loop {
-        let (one, other) = (first.fill_buf()?, second.fill_buf()?);
-        let length = one.len().min(other.len());
-        if length == 0 || one.get(..length) != other.get(..length) {
-            return Ok(one == other);
+        let read = file.read(&mut buffer)?;
+        let part = buffer.get(..read).unwrap_or_default();
+        digest.update(part);
+        if let Some(other) = other.as_mut().filter(|_| is_same) {
+            let counterpart = others.get_mut(..read).unwrap_or_default();
+            is_same = match read {
+                0 => matches!(other.read(&mut [0]), Ok(0)),
+                _ => other.read_exact(counterpart).is_ok() && counterpart == part,
+            };
         }
-        first.consume(length);
-        second.consume(length);
+        if read == 0 {
+            return Ok((hex(&digest.finalize()), other.map(|_| is_same)));
+        }
     }
 }
 
@@ -381,10 +391,12 @@ mod tests {
         let (first, second) = (dir.path().join("first"), dir.path().join("second"));
         let start = "x".repeat(CHUNK);
         fs::write(&first, format!("{start}a")).expect("a file");
-        assert!(has_same_content(&first, &second).is_err());
+        let digest = checksum(&first).expect("a digest");
+        let compare = || checksum_and_compare(&first, &second).expect("readable");
+        assert_eq!(compare(), (digest.clone(), None));
         for (end, is_same) in [("a", true), ("b", false), ("", false), ("aa", false)] {
             fs::write(&second, format!("{start}{end}")).expect("a file");
-            assert_eq!(has_same_content(&first, &second).ok(), Some(is_same), "{end}");
+            assert_eq!(compare(), (digest.clone(), Some(is_same)), "{end}");
         }
     }
 

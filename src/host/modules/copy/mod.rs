@@ -110,8 +110,12 @@ impl Module for Copy {
 
 impl Copy {
     fn copy_file(&self, context: &Context) -> Result<Outcome, Failure> {
-        let wanted = match (&self.source_checksum, &self.src) {
-            (Some(checksum), _) => checksum.clone(),
+        let dest = self.destination();
+        let compared = dest.as_deref().unwrap_or(&self.dest);
+        let (wanted, is_same) = match (&self.source_checksum, &self.src) {
+            (Some(checksum), _) => {
+                (checksum.clone(), files::checksum(compared).ok().map(|old| old == *checksum))
+            }
             (None, Some(src)) if !src.exists() => {
                 return Err(Failure::new(format!("Source {} not found", src.display())));
             }
@@ -122,9 +126,8 @@ impl Copy {
                     "Cannot copy invalid source '{src}': not a file"
                 )));
             }
-            (None, Some(src)) => {
-                files::checksum(src).map_err(|error| files::cannot("read", src, &error))?
-            }
+            (None, Some(src)) => files::checksum_and_compare(src, compared)
+                .map_err(|error| files::cannot("read", src, &error))?,
             (None, None) => return Err(Failure::new("src (or content) is required")),
         };
         if self.checksum.as_ref().is_some_and(|checksum| *checksum != wanted) {
@@ -134,18 +137,15 @@ impl Copy {
             .with("checksum", wanted)
             .with("expected_checksum", self.checksum.clone()));
         }
-        let dest = self.destination()?;
+        let dest = dest?;
         if dest.is_dir() {
             return Err(Failure::new(format!("{} is a directory", dest.display())));
         }
-        let is_same = match &self.src {
-            Some(src) if self.remote_src.0 => files::has_same_content(src, &dest).ok(),
-            _ => files::checksum(&dest).ok().map(|old| old == wanted),
-        };
         // A link that is not followed is replaced by a file, whatever its target contains.
         let differs = is_same != Some(true) || dest.is_symlink();
         let replace = differs && (self.force.0 || dest.symlink_metadata().is_err());
         let mut outcome = Outcome::changed(replace);
+        let mut md5 = None;
         if replace {
             let Some(src) = &self.src else {
                 return Ok(Outcome::default().with("needs_source", true));
@@ -153,7 +153,13 @@ impl Copy {
             if context.diff {
                 outcome = outcome.with_diff(self.diff(src, &dest));
             }
-            outcome = self.place(src, &dest, outcome, is_same.is_some(), context)?;
+            // For a large file, the digest takes as long as writing it.
+            (outcome, md5) = std::thread::scope(|scope| {
+                let digest = || files::digest_of::<md5::Md5>(src).ok();
+                let digest = (!context.check).then(|| scope.spawn(digest));
+                let placed = self.place(src, &dest, outcome, is_same.is_some(), context);
+                placed.map(|placed| (placed, digest.and_then(|digest| digest.join().ok()?)))
+            })?;
             if context.check && !self.remote_src.0 {
                 // Ansible does not describe a file that would be transferred from the controller.
                 return Ok(outcome);
@@ -171,9 +177,7 @@ impl Copy {
         outcome = outcome.with("dest", dest.display().to_string()).with("checksum", wanted);
         if !replace {
             outcome = outcome.with("path", dest.display().to_string());
-        } else if !context.check
-            && let Ok(digest) = files::digest_of::<md5::Md5>(&dest)
-        {
+        } else if let Some(digest) = md5 {
             outcome = outcome.with("md5sum", digest);
             outcome = outcome.with("src", self.src.as_ref().map(|src| src.display().to_string()));
         }
@@ -341,7 +345,9 @@ mod tests {
         fs::write(&src, "new").expect("write file");
         let arguments = json!({"src": src, "dest": dest, "mode": "0600"});
         let context = Context::default();
-        assert!(copy(arguments.clone(), &context).expect("copy").changed);
+        let first = copy(arguments.clone(), &context).expect("copy");
+        assert!(first.changed);
+        assert_eq!(first.result["md5sum"], "22af645d1859cb5ca6da0c484f1f37ea");
         assert!(!copy(arguments.clone(), &context).expect("copy").changed);
         fs::write(&dest, "other").expect("write file");
         let check = Context { check: true, diff: true, ..Context::default() };
