@@ -1,5 +1,6 @@
 //! `unarchive`: extracts archives with the host's tar or unzip.
 
+mod comparisons;
 mod tar;
 mod zip;
 
@@ -357,6 +358,34 @@ mod tests {
     fn tar_archive_is_extracted_only_once() {
         twice("tar czf ../a.tgz .", "a.tgz", "TgzArchive");
         twice("tar cf ../a.tar .", "a.tar", "TarArchive");
+    }
+
+    #[test]
+    fn repeated_comparison_notices_each_change() {
+        let changes = [
+            "echo b > out/f && touch -r in/f out/f",
+            "chmod 600 out/f",
+            "rm out/f",
+            "echo c > in/g && tar czf a.tgz -C in f g",
+            "echo c > in/g && tar czf b.tgz -C in f g && ln -sf b.tgz link",
+        ];
+        let dirs = changes.map(|_| tempfile::tempdir().expect("create temporary directory"));
+        let is_changed = |base: &Path| {
+            let arguments =
+                json!({"src": base.join("link"), "dest": base.join("out"), "remote_src": true});
+            unarchive(arguments, base).expect("unpack").changed
+        };
+        for dir in &dirs {
+            shell(dir.path(), "mkdir in out && echo a > in/f && chmod 644 in/f");
+            shell(dir.path(), "tar czf a.tgz -C in f && ln -s a.tgz link");
+            assert!(is_changed(dir.path()));
+        }
+        std::thread::sleep(comparisons::RESOLUTION.mul_f32(1.1));
+        for (dir, change) in dirs.iter().zip(changes) {
+            assert!(!is_changed(dir.path()) && !is_changed(dir.path()));
+            shell(dir.path(), change);
+            assert!(is_changed(dir.path()), "{change}");
+        }
     }
 
     #[test]

@@ -2,15 +2,22 @@
 
 use std::fs::File;
 use std::io::BufReader;
+use std::path::{Component, Path, PathBuf};
+use std::time::SystemTime;
 
 use flate2::read::MultiGzDecoder;
 
+use super::comparisons::{Comparisons, Key};
 use super::{Difference, Job, text};
 use crate::module_utils::process::{Input, Output, Process};
 use crate::module_utils::{Context, Failure, commands, glob};
 
 /// Bytes that are decompressed at a time.
 const BUFFER: usize = 256 * 1024;
+/// Options with which tar compares and lists the files.
+const COMPARE: &[&str] = &["--diff", "--verbose"];
+
+static COMPARISONS: Comparisons = Comparisons::new();
 
 /// Compression of an archive.
 #[derive(Debug)]
@@ -121,9 +128,28 @@ impl Tar {
         self.run(job, &["--extract"], true, None)
     }
 
-    /// Compares the archive with the directory. gzip's format is decompressed here, which is several times faster.
+    /// Compares the archive with the directory, unless neither has changed since they were last compared.
     fn compare(&self, job: &Job) -> Result<Output, Failure> {
-        let run = |input| Ok(self.run(job, &["--diff", "--verbose"], true, input)?.1);
+        let archive = std::fs::canonicalize(&job.src).unwrap_or_else(|_| job.src.clone());
+        let mut command = self.command(job, COMPARE, true, false);
+        command.push(text(&archive));
+        let key = Key { command, environment: job.context.environment.clone() };
+        if let Some(output) = COMPARISONS.get(&key) {
+            return Ok(output);
+        }
+        let began = SystemTime::now();
+        let output = self.compare_files(job)?;
+        if let Some(mut paths) = compared_paths(job, &output) {
+            // tar looks up the names of owners.
+            paths.extend([archive, "/etc/passwd".into(), "/etc/group".into()]);
+            COMPARISONS.insert(key, paths, began, &output);
+        }
+        Ok(output)
+    }
+
+    /// Runs the comparison. gzip's format is decompressed here, which is several times faster.
+    fn compare_files(&self, job: &Job) -> Result<Output, Failure> {
+        let run = |input| Ok(self.run(job, COMPARE, true, input)?.1);
         let file = File::open(&job.src).ok().filter(|_| self.kind.option == Some("-z"));
         if let Some(decoder) =
             file.map(MultiGzDecoder::new).filter(|decoder| decoder.header().is_some())
@@ -146,11 +172,18 @@ impl Tar {
         as_wanted: bool,
         plain: Option<Input>,
     ) -> Result<(Vec<String>, Output), Failure> {
+        let command = self.command(job, to, as_wanted, plain.is_some());
+        let output = process(job.context, &command)?.cwd(&job.dest).run_with(plain)?;
+        Ok((command, output))
+    }
+
+    /// Returns the command line for [`Self::run`].
+    fn command(&self, job: &Job, to: &[&str], as_wanted: bool, is_plain: bool) -> Vec<String> {
         let task = &job.task;
         let mut command = vec![self.program.clone()];
         command.extend(to.iter().map(|&option| option.to_owned()));
         command.extend(["-C".to_owned(), text(&job.dest)]);
-        command.extend(self.kind.option.filter(|_| plain.is_none()).map(str::to_owned));
+        command.extend(self.kind.option.filter(|_| !is_plain).map(str::to_owned));
         if !task.extra_opts.0.is_empty() {
             command.push("--show-transformed-names".to_owned());
             command.extend(task.extra_opts.0.clone());
@@ -163,13 +196,9 @@ impl Tar {
         }
         let excluded = task.exclude.0.iter();
         command.extend(excluded.map(|path| format!("--exclude={}", path.trim_end_matches('/'))));
-        command.extend([
-            "-f".to_owned(),
-            if plain.is_some() { "-".to_owned() } else { text(&job.src) },
-        ]);
+        command.extend(["-f".to_owned(), if is_plain { "-".to_owned() } else { text(&job.src) }]);
         command.extend(task.include.0.clone());
-        let output = process(job.context, &command)?.cwd(&job.dest).run_with(plain)?;
-        Ok((command, output))
+        command
     }
 }
 
@@ -177,6 +206,20 @@ impl Tar {
 pub(super) fn process(context: &Context, command: &[String]) -> Result<Process, Failure> {
     let (program, arguments) = command.split_first().ok_or_else(|| Failure::new("no command"))?;
     Ok(commands::command(context, program)?.args(arguments).env("LANG", "C.UTF-8"))
+}
+
+/// Returns the files that a comparison has read in the directory, or `None` if it may have read others.
+fn compared_paths(job: &Job, output: &Output) -> Option<Vec<PathBuf>> {
+    let has_options = job.task.extra_opts.0.iter().any(|option| !option.starts_with("--strip"))
+        || job.context.environment.contains_key("TAR_OPTIONS");
+    if has_options || !matches!(output.rc, 0 | 1) || !output.stderr.is_empty() {
+        return None;
+    }
+    let path = |name: String| {
+        let is_below = |part| matches!(part, Component::Normal(_) | Component::CurDir);
+        Path::new(&name).components().all(is_below).then(|| job.dest.join(name))
+    };
+    compared(&output.stdout).into_iter().map(path).collect()
 }
 
 /// Returns the names in the output of `tar --diff --verbose`. After each name, lines of the form `NAME: Size differs` tell its
