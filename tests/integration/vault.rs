@@ -90,6 +90,9 @@ fn host_with_locked_file_is_not_used_without_its_variables() {
         "copy: dest=./out content={{ hostvars.p1.word }}",
         "copy: dest=./out content={{ hostvars.p1.other | default('guess') }}",
         "copy: dest=./out content={{ hostvars.p1 | to_json }}",
+        "copy: {dest: ./out, content: 'all: {{ hostvars.p1 }}'}",
+        "copy: {dest: ./out, content: '{{ hostvars.p1 | string }}'}",
+        "copy: {dest: ./out, content: '{{ 1 ~ [hostvars.p1] }}'}",
         "{command: touch out, delegate_to: p1}",
         "group_by: key=prod\n    - command: touch out",
     ] {

@@ -319,6 +319,11 @@ impl Object for LazyMap {
         let names = scope.names().into_iter().filter(there);
         Enumerator::Values(names.map(Value::from).collect())
     }
+
+    /// minijinja would print the error of a variable as its value, for example with `~`.
+    fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&super::python::repr(&Value::from_dyn_object(self.clone())))
+    }
 }
 
 /// A variable that is being rendered.

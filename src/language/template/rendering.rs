@@ -49,14 +49,14 @@ impl Templar {
         context: &Arc<Context>,
     ) -> Result<Value, TemplateError> {
         let mark = context.mark();
-        let result = match (piece.program, piece.mode) {
+        let result = python::with_complete_texts(|| match (piece.program, piece.mode) {
             (Some(Program::Expression(compiled)), _) => compiled.eval(context.as_value()),
             (_, Mode::Expression) => piece
                 .environment
                 .compile_expression_owned(piece.code.to_owned())
                 .and_then(|compiled| compiled.eval(context.as_value())),
             (_, Mode::Template) => piece.written(context),
-        };
+        });
         let miss = context.take_undefined(mark);
         let result = match result {
             // An inline `if` without `else` is undefined, but no undefined value was recorded.

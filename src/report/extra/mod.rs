@@ -41,6 +41,8 @@ impl ExtraCallbacks {
                 "profile_tasks" => Extra::Profile(tasks(setting)?),
                 "profile_roles" => Extra::Profile(roles(setting)),
                 "junit" | "ansible.builtin.junit" => Extra::Junit(junit(setting)),
+                // Only `stdout_callback` chooses among these.
+                _ if super::Callback::from_name(name).is_ok() => continue,
                 _ => {
                     let text = format!("Skipping callback plugin '{name}', unable to load");
                     enabled.warnings.push(text);
@@ -125,6 +127,14 @@ mod tests {
     fn callback_is_enabled_once_when_named_twice() {
         let enabled = read(&["timer", "ansible.posix.timer"], &[]).expect("callbacks");
         assert_eq!(enabled.extras, [Extra::Timer]);
+    }
+
+    #[test]
+    fn stdout_callback_is_ignored() {
+        assert_eq!(
+            read(&["default", "ansible.builtin.minimal"], &[]),
+            Ok(ExtraCallbacks::default())
+        );
     }
 
     #[test]

@@ -9,6 +9,7 @@ pub(super) mod json;
 pub(super) mod methods;
 pub(super) mod mutable;
 
+use std::cell::RefCell;
 use std::cmp::Ordering;
 use std::path::Path;
 use std::sync::Arc;
@@ -94,6 +95,29 @@ pub fn repr(value: &Value) -> String {
     out
 }
 
+thread_local! {
+    /// First error of a lazy value, such as the variables of a host, that the innermost template on this thread has converted
+    /// to a string.
+    static UNREADABLE: RefCell<Option<TemplateError>> = const { RefCell::new(None) };
+}
+
+/// Runs a template, and fails if it has converted a value to a string that has lost its content to an error.
+pub(super) fn with_complete_texts(
+    run: impl FnOnce() -> Result<Value, minijinja::Error>,
+) -> Result<Value, minijinja::Error> {
+    let outer = UNREADABLE.take();
+    let result = run();
+    UNREADABLE.replace(outer).map_or(result, |error| Err(error.into()))
+}
+
+/// Returns the content of a value, or nothing and an error for [`with_complete_texts`].
+fn readable<T>(content: Result<Vec<T>, TemplateError>) -> Vec<T> {
+    content.unwrap_or_else(|error| {
+        UNREADABLE.with_borrow_mut(|first| *first = first.take().or(Some(error)));
+        Vec::new()
+    })
+}
+
 fn write_repr(value: &Value, out: &mut String, depth: usize) {
     // Only objects that contain themselves are nested this deeply.
     if depth > 100 {
@@ -102,7 +126,7 @@ fn write_repr(value: &Value, out: &mut String, depth: usize) {
     }
     let list = |out: &mut String, open: &str, close: &str| {
         out.push_str(open);
-        let items = items(value).unwrap_or_default();
+        let items = readable(items(value));
         for (index, item) in items.iter().enumerate() {
             if index > 0 {
                 out.push_str(", ");
@@ -122,7 +146,7 @@ fn write_repr(value: &Value, out: &mut String, depth: usize) {
         ValueKind::Seq | ValueKind::Iterable => list(out, "[", "]"),
         ValueKind::Map => {
             out.push('{');
-            for (index, (key, item)) in entries(value).unwrap_or_default().iter().enumerate() {
+            for (index, (key, item)) in readable(entries(value)).iter().enumerate() {
                 if index > 0 {
                     out.push_str(", ");
                 }
