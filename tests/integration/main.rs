@@ -4,6 +4,7 @@ mod action_plugins;
 mod alerts;
 mod ansible_compat;
 mod api_paths;
+mod async_tasks;
 mod backups;
 mod batches;
 mod before_first_host;

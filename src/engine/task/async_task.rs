@@ -1,6 +1,6 @@
 //! Tasks with `async`: starts a job on the host and polls it until it has finished.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Map, Value as Json, json};
 
@@ -12,6 +12,7 @@ use crate::actions::{Context, Error, Failure};
 use crate::engine::result::{self, Result as TaskResult};
 use crate::events::Event;
 use kup_host::agent::protocol::Job;
+use kup_host::deadline;
 use kup_host::module_utils::Module;
 use kup_host::modules::async_status::AsyncStatus;
 
@@ -84,7 +85,7 @@ impl HostTask<'_> {
         match ended {
             Some(result) if is_done(&result) => {
                 // The host no longer needs the job's files, because the result has arrived.
-                self.job_status(context, options, &id, "cleanup").await;
+                self.job_status(context, options, &id, [("mode", json!("cleanup"))]).await;
                 Ok(result)
             }
             other => {
@@ -108,8 +109,7 @@ impl HostTask<'_> {
         let mut left = options.limit as f64;
         let mut last = None;
         while left > 0.0 {
-            tokio::time::sleep(Duration::try_from_secs_f64(options.poll).unwrap_or_default()).await;
-            let result = self.job_status(context, options, id, "status").await;
+            let result = self.poll_once(options, context, id).await;
             let finished = is_done(&result);
             let lost = result::flag(&result, "unreachable");
             last = Some(result).filter(|_| !lost).or(last);
@@ -122,16 +122,29 @@ impl HostTask<'_> {
         last
     }
 
-    async fn job_status(
+    /// Returns the status of the job when it has finished, or else after the interval of `poll`.
+    async fn poll_once(&self, options: &AsyncOptions, context: &Context, id: &str) -> TaskResult {
+        let due = deadline::after(Duration::try_from_secs_f64(options.poll).unwrap_or_default());
+        let result = self.job_status(context, options, id, [("_wait", json!(options.poll))]).await;
+        let is_answer = result.contains_key("finished");
+        if is_done(&result) || is_answer && Instant::now() >= due {
+            return result;
+        }
+        // The job may have interrupted the connection, for example by restarting the network.
+        tokio::time::sleep_until(due.into()).await;
+        self.job_status(context, options, id, []).await
+    }
+
+    async fn job_status<const N: usize>(
         &self,
         context: &Context,
         options: &AsyncOptions,
         id: &str,
-        mode: &str,
+        more: [(&str, Json); N],
     ) -> TaskResult {
         let mut arguments = Map::new();
         arguments.insert("jid".to_owned(), json!(id));
-        arguments.insert("mode".to_owned(), json!(mode));
+        arguments.extend(more.map(|(name, value)| (name.to_owned(), value)));
         if let Some(directory) = &options.directory {
             arguments.insert("_async_dir".to_owned(), json!(directory));
         }

@@ -2,15 +2,21 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
+use crate::deadline;
+use crate::module_utils::process::stop_requested;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Milestone, Module, Outcome, Quirks,
     Repeat,
 };
+
+/// Interval at which the result of a running job is read.
+const PAUSE: Duration = Duration::from_millis(20);
 
 /// Reads the result of an asynchronous task, or removes it.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -23,6 +29,9 @@ pub struct AsyncStatus {
     mode: Mode,
     /// Set by the engine from `ansible_async_dir`.
     _async_dir: Option<String>,
+    /// Set by the engine from `poll`: seconds to wait for the end of the job.
+    #[serde(default)]
+    _wait: f64,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -82,7 +91,8 @@ impl Module for AsyncStatus {
                 .with("stdout", "")
                 .with("stderr", ""));
         }
-        let result = read(&path).map_err(|reason| {
+        let wait = Duration::try_from_secs_f64(self._wait).unwrap_or_default();
+        let result = read_finished(&path, deadline::after(wait)).map_err(|reason| {
             Failure::new("Could not parse job output")
                 .with("ansible_job_id", self.jid.as_str())
                 .with("results_file", shown.as_str())
@@ -94,6 +104,22 @@ impl Module for AsyncStatus {
     }
 }
 
+/// Reads the result as soon as the job has finished, or else at the deadline.
+fn read_finished(path: &Path, deadline: Instant) -> Result<Map<String, Json>, String> {
+    loop {
+        let result = read(path)?;
+        let left = deadline.saturating_duration_since(Instant::now());
+        if !is_running(&result) || left.is_zero() || stop_requested() {
+            return Ok(result);
+        }
+        std::thread::sleep(left.min(PAUSE));
+    }
+}
+
+fn is_running(result: &Map<String, Json>) -> bool {
+    result.get("finished") == Some(&json!(0))
+}
+
 fn read(path: &Path) -> Result<Map<String, Json>, String> {
     let text = fs::read(path).map_err(|error| error.to_string())?;
     serde_json::from_slice(&text).map_err(|error| error.to_string())
@@ -101,7 +127,7 @@ fn read(path: &Path) -> Result<Map<String, Json>, String> {
 
 /// Returns the job's own result, marked as finished or not.
 fn status(mut result: Map<String, Json>, jid: &str, path: String) -> Result<Outcome, Failure> {
-    let running = result.get("finished") == Some(&json!(0));
+    let running = is_running(&result);
     result.insert("ansible_job_id".to_owned(), json!(jid));
     result.insert("results_file".to_owned(), json!(path));
     result.insert("started".to_owned(), json!(1));
@@ -129,9 +155,28 @@ mod tests {
     use super::*;
 
     fn run(jid: &str, dir: &Path) -> Result<Outcome, Failure> {
-        let dir = Some(dir.display().to_string());
-        let module = AsyncStatus { jid: jid.to_owned(), mode: Mode::Status, _async_dir: dir };
+        wait(jid, dir, 0.0)
+    }
+
+    fn wait(jid: &str, dir: &Path, seconds: f64) -> Result<Outcome, Failure> {
+        let arguments = json!({"jid": jid, "_async_dir": dir, "_wait": seconds});
+        let module: AsyncStatus = serde_json::from_value(arguments).expect("arguments");
         module.run(&Context::default())
+    }
+
+    #[test]
+    fn wait_ends_with_the_job_or_at_its_limit() {
+        let dir = tempfile::tempdir().unwrap();
+        let (job, new) = (dir.path().join("j1.2"), dir.path().join("new"));
+        fs::write(&job, r#"{"started": 1, "finished": 0}"#).unwrap();
+        fs::write(&new, r#"{"rc": 0}"#).unwrap();
+        assert_eq!(wait("j1.2", dir.path(), 0.05).unwrap().result["finished"], 0);
+        std::thread::scope(|scope| {
+            let waiting = scope.spawn(|| wait("j1.2", dir.path(), 3600.0));
+            std::thread::sleep(3 * PAUSE);
+            fs::rename(&new, &job).unwrap();
+            assert_eq!(waiting.join().unwrap().unwrap().result["finished"], 1);
+        });
     }
 
     #[test]
