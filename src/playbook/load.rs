@@ -1,6 +1,7 @@
 //! Loading of playbooks. Reports every error that can be found before a host is changed.
 
 use std::cell::RefCell;
+use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -21,6 +22,8 @@ pub(crate) const MAX_IMPORTS: usize = 64;
 pub struct Loader<'a> {
     pub(crate) names: &'a dyn Names,
     pub(crate) found: RefCell<RoleParts>,
+    /// Variables of roles by their file: many plays and roles can depend on the same role.
+    pub(crate) role_variables: RefCell<HashMap<PathBuf, Layer>>,
 }
 
 /// Parts of roles that belong to the surrounding play.
@@ -62,7 +65,7 @@ pub(crate) struct Context {
 
 impl<'a> Loader<'a> {
     pub fn new(names: &'a dyn Names) -> Self {
-        Self { names, found: RefCell::default() }
+        Self { names, found: RefCell::default(), role_variables: RefCell::default() }
     }
 }
 

@@ -307,21 +307,28 @@ impl Loader<'_> {
     ) -> Result<Layer, Error> {
         let mut layer = Layer::new();
         for file in files::all(path, directory, name, node)? {
-            let document = self.document(&file)?;
-            match document.value {
-                Yaml::Null => {}
-                Yaml::Map(_) => layer.extend(layer_of(&document)),
-                _ => {
-                    return Err(document.span.error(format!(
-                        "the {directory} of a role must be specified as a dictionary, not {}",
-                        document.kind()
-                    )));
-                }
-            }
+            layer.extend(self.variables_in(file, directory)?);
         }
         for text in reserved::warnings(layer.keys().map(String::as_str)) {
             self.names.warn(Error::new(text));
         }
+        Ok(layer)
+    }
+
+    /// Returns the variables in a file of a role's `directory`. Each file is read only once.
+    fn variables_in(&self, file: PathBuf, directory: &str) -> Result<Layer, Error> {
+        if let Some(known) = self.role_variables.borrow().get(&file) {
+            return Ok(known.clone());
+        }
+        let document = self.document(&file)?;
+        if !matches!(document.value, Yaml::Null | Yaml::Map(_)) {
+            return Err(document.span.error(format!(
+                "the {directory} of a role must be specified as a dictionary, not {}",
+                document.kind()
+            )));
+        }
+        let layer = layer_of(&document);
+        self.role_variables.borrow_mut().insert(file, layer.clone());
         Ok(layer)
     }
 

@@ -2,6 +2,8 @@
 
 /// Maximum length of a compared name, because the time grows with both lengths.
 const MAX_LENGTH: usize = 100;
+/// Jaro-Winkler similarity above which a name is suggested, however many mistakes it has.
+const ALIKE: f64 = 0.9;
 
 /// Returns the candidate that is most similar to `name`, if any is similar enough. Names that start
 /// with `_` are internal and never suggested.
@@ -17,11 +19,13 @@ pub fn suggest<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>) ->
         .into_iter()
         .filter(|candidate| !candidate.starts_with('_') && *candidate != name)
         .filter(|candidate| candidate.len() <= MAX_LENGTH)
-        .map(|candidate| {
-            let distance = strsim::osa_distance(name, candidate);
-            (distance, strsim::jaro_winkler(name, candidate), candidate)
+        .map(|candidate| (strsim::jaro_winkler(name, candidate), candidate))
+        // The distance is slow to compute, and at least the difference of the lengths.
+        .filter(|(likeness, candidate)| {
+            *likeness > ALIKE || candidate.chars().count().abs_diff(length) <= slips
         })
-        .filter(|(distance, likeness, _)| *distance <= slips || *likeness > 0.9)
+        .map(|(likeness, candidate)| (strsim::osa_distance(name, candidate), likeness, candidate))
+        .filter(|(distance, likeness, _)| *distance <= slips || *likeness > ALIKE)
         .min_by(|a, b| a.0.cmp(&b.0).then(b.1.total_cmp(&a.1)))
         .map(|(_, _, candidate)| candidate)
 }

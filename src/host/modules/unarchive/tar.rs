@@ -14,6 +14,8 @@ use crate::module_utils::{Context, Failure, commands, glob};
 
 /// Bytes that are decompressed at a time.
 const BUFFER: usize = 256 * 1024;
+/// Lets tar read as much from a pipe at a time, instead of 10 KiB.
+const LARGE_READS: &str = "--record-size=262144";
 /// Options with which tar compares and lists the files.
 const COMPARE: &[&str] = &["--diff", "--verbose"];
 
@@ -131,7 +133,11 @@ impl Tar {
     /// Compares the archive with the directory, unless neither has changed since they were last compared.
     fn compare(&self, job: &Job) -> Result<Output, Failure> {
         let archive = std::fs::canonicalize(&job.src).unwrap_or_else(|_| job.src.clone());
-        let mut command = self.command(job, COMPARE, true, false);
+        // Neither the wanted owner nor a slash after the directory changes what tar compares.
+        let mut command = self.command(job, COMPARE, false, false);
+        if let Some(dest) = command.iter_mut().find(|word| **word == text(&job.dest)) {
+            *dest = text(job.dest.components().as_path());
+        }
         command.push(text(&archive));
         let key = Key { command, environment: job.context.environment.clone() };
         if let Some(output) = COMPARISONS.get(&key) {
@@ -183,7 +189,8 @@ impl Tar {
         let mut command = vec![self.program.clone()];
         command.extend(to.iter().map(|&option| option.to_owned()));
         command.extend(["-C".to_owned(), text(&job.dest)]);
-        command.extend(self.kind.option.filter(|_| !is_plain).map(str::to_owned));
+        command
+            .extend(if is_plain { Some(LARGE_READS) } else { self.kind.option }.map(str::to_owned));
         if !task.extra_opts.0.is_empty() {
             command.push("--show-transformed-names".to_owned());
             command.extend(task.extra_opts.0.clone());

@@ -121,9 +121,17 @@ def entry(path):
     return info
 
 
+def statements(parent):
+    """Yields all nested statements. ast.walk would also visit expressions, which is several times slower."""
+    for field in ("body", "handlers", "orelse", "finalbody", "cases"):
+        for node in getattr(parent, field, ()):
+            yield node
+            yield from statements(node)
+
+
 def imports(source, package):
     """Yields the dotted names in the import statements. The last part may be a function."""
-    for node in ast.walk(ast.parse(source)):
+    for node in statements(ast.parse(source)):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
