@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde_json::{Map, Value as Json};
 
-use super::text;
 use kup_host::module_utils::Milestone;
 use kup_host::version::Version;
 
@@ -66,7 +65,8 @@ impl Rollback {
 
     /// Takes the variables that a task has set.
     pub(super) fn variables(&mut self, variables: &Map<String, Json>) {
-        self.restored = text(variables, RESTORED).or(self.restored.take());
+        let restored = variables.get(RESTORED).and_then(Json::as_str).map(str::to_owned);
+        self.restored = restored.or(self.restored.take());
     }
 
     fn reach(&mut self, version: Option<Version>) {
