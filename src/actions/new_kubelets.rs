@@ -13,6 +13,8 @@ use kup_host::modules::kubelet_status::SETTLED;
 
 /// Seconds during which the restarted pods may not be ready yet.
 const RECENT: u64 = 120;
+/// Seconds during which the restarted controller manager and scheduler may be waiting for their Leases.
+const ELECTING: u64 = 60;
 
 /// Control planes with a new kubelet.
 #[derive(Debug, Default, PartialEq)]
@@ -21,6 +23,8 @@ pub(super) struct NewKubelets {
     pub unsettled: Vec<String>,
     /// Their pods may have been restarted.
     pub recent: BTreeSet<String>,
+    /// The controller manager and the scheduler may be without a leader.
+    pub may_be_electing: bool,
 }
 
 impl NewKubelets {
@@ -39,6 +43,7 @@ impl NewKubelets {
             if seconds < SETTLED {
                 kubelets.unsettled.push(host.clone());
             }
+            kubelets.may_be_electing |= seconds < ELECTING;
             if seconds < RECENT {
                 kubelets.recent.insert(host);
             }
@@ -71,5 +76,7 @@ mod tests {
         assert_eq!(kubelets.unsettled, ["cp1"]);
         assert_eq!(kubelets.recent, BTreeSet::from(["cp1", "cp2"].map(str::to_owned)));
         assert!(kubelets.reasons().all(|reason| reason.contains("on cp1 has just started")));
+        assert!(kubelets.may_be_electing);
+        assert!(!NewKubelets::new([("cp1".to_owned(), ELECTING)]).may_be_electing);
     }
 }

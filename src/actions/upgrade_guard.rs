@@ -12,6 +12,7 @@ use super::{
     cluster, guard,
 };
 use crate::kubernetes::drain::pod;
+use crate::kubernetes::leaders::Leaders;
 use crate::kubernetes::{Api, is_ready, node};
 use crate::playbook::serial;
 use crate::precheck;
@@ -103,6 +104,7 @@ impl Action for UpgradeGuard {
         let deadline = deadline::after(Duration::from_secs(seconds));
         let api = api.with_end(deadline);
         let began = Instant::now();
+        let mut leaders = Leaders::default();
         loop {
             let new = NewKubelets::find(context, &planes).await;
             let mut reasons: Vec<_> = new.reasons().collect();
@@ -139,6 +141,13 @@ impl Action for UpgradeGuard {
                     return Err(self.unknown_role(host));
                 }
                 reasons.extend(availability_problem(&nodes, &workers, &batch, limit));
+                // Without leaders, evicted pods are only replaced later, which is not worth a failure.
+                if new.may_be_electing && Instant::now() + 2 * PAUSE < deadline {
+                    let missing = leaders.missing(&api).await.into_iter();
+                    reasons.extend(
+                        missing.map(|name| format!("{name} has not renewed its Lease yet")),
+                    );
+                }
             }
             if let Some(url) = self.prometheus_url.as_ref().filter(|url| !url.0.is_empty()) {
                 reasons.extend(alerts::reasons(context, &url.0, &self.prometheus_query.0).await);

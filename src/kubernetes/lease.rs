@@ -67,7 +67,7 @@ pub struct Observer {
 }
 
 impl Observer {
-    fn observe(&mut self, lease: &Json, now: Instant) -> Heartbeat {
+    pub(crate) fn observe(&mut self, lease: &Json, now: Instant) -> Heartbeat {
         let spec = &lease["spec"];
         match &self.seen {
             Some((seen, since)) if seen == spec => {

@@ -12,6 +12,7 @@ pub mod drain;
 pub mod export;
 pub mod health;
 pub mod helm;
+pub mod leaders;
 pub mod lease;
 mod list;
 pub mod node;
