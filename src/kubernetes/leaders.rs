@@ -65,7 +65,10 @@ mod tests {
     #[tokio::test]
     async fn component_without_readable_lease_is_not_missing() {
         for code in [403, 404] {
-            let api = api(move |_, _| refusal(code, "no"));
+            let api = api(move |request, _| match request.contains("/readyz") {
+                true => Some((200, json!("ok"))),
+                false => refusal(code, "no"),
+            });
             assert!(Leaders::default().missing(&api).await.is_empty());
         }
     }
