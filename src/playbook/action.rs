@@ -98,10 +98,8 @@ impl Loader<'_> {
         add_args(task, &mut action)?;
         let deferred = defers_errors(task, context);
         split_free_form(&mut action, &module, deferred)?;
-        if let Some(own) = task.get("module_defaults") {
-            add_defaults(&mut action, &parse_defaults(own)?);
-        }
-        add_defaults(&mut action, &context.keywords.module_defaults);
+        let own = task.get("module_defaults").map(parse_defaults).transpose()?.unwrap_or_default();
+        add_defaults(&mut action, context.keywords.module_defaults.iter().chain(&own));
         self.check_arguments(task, key, &action, &module, deferred)?;
         Ok(action)
     }
@@ -341,15 +339,14 @@ fn add_missing(action: &mut Action, more: &[(Node, Node)], position: &Node) {
 
 /// Adds arguments from `module_defaults`. The innermost defaults of a module replace all others for
 /// it. The defaults of its group have a lower precedence.
-fn add_defaults(action: &mut Action, defaults: &[Node]) {
+fn add_defaults<'a>(action: &mut Action, defaults: impl Iterator<Item = &'a Node>) {
     if action.arguments.as_ref().is_some_and(|arguments| arguments.as_map().is_none()) {
         return;
     }
     let declaration = action.declaration;
+    let entries: Vec<_> = defaults.flat_map(|node| node.as_map().unwrap_or_default()).collect();
     let last = |is_wanted: &dyn Fn(&str) -> bool| {
-        let mut entries =
-            defaults.iter().flat_map(|defaults| defaults.as_map().unwrap_or_default());
-        entries.rfind(|(key, _)| key.as_str().is_some_and(is_wanted))
+        entries.iter().rfind(|(key, _)| key.as_str().is_some_and(is_wanted))
     };
     let own = last(&|name| normalise(name) == action.module);
     let others = declaration.quirks.takes_defaults_of;

@@ -10,6 +10,10 @@
         - debug: msg="{{ here.stdout == playbook_dir }}"
       module_defaults:
         command: {creates: /nowhere-else}
+    - name: so does what a task has itself
+      command: pwd
+      module_defaults:
+        command: {creates: /nowhere-else}
     - name: the name that comes last counts
       block:
         - command: cat
