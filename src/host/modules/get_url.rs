@@ -313,7 +313,13 @@ impl GetUrl {
         context: &Context,
     ) -> Result<Outcome, Failure> {
         let dest = self.destination(answer);
-        let new = files::digest_of::<Sha1>(temporary).ok();
+        // MD5 takes about as long as the others together.
+        let (md5, new, found) = std::thread::scope(|scope| {
+            let md5 = scope.spawn(|| files::digest_of::<Md5>(temporary).ok());
+            let new = files::digest_of::<Sha1>(temporary).ok();
+            let found = checksum.map(|checksum| digest(&checksum.algorithm, temporary));
+            (md5.join().ok().flatten(), new, found)
+        });
         let mut result =
             result.with("dest", dest.display().to_string()).with("checksum_src", new.clone());
         let refuse = |result: &Outcome, what: String| {
@@ -345,16 +351,15 @@ impl GetUrl {
             result.changed = new != old;
             return Ok(files::describe_existing(result.with("msg", answer.msg.clone()), &dest));
         }
-        if let Some(checksum) = checksum {
-            let found = digest(&checksum.algorithm, temporary)?;
-            if found != checksum.digest {
-                let what = format!(
-                    "The checksum for {} did not match {}; it was {found}.",
-                    temporary.display(),
-                    checksum.digest
-                );
-                return refuse(&result, what);
-            }
+        if let Some((checksum, found)) = checksum.zip(found.transpose()?)
+            && found != checksum.digest
+        {
+            let what = format!(
+                "The checksum for {} did not match {}; it was {found}.",
+                temporary.display(),
+                checksum.digest
+            );
+            return refuse(&result, what);
         }
         if new != old {
             if self.backup.0 && dest.exists() {
@@ -367,7 +372,6 @@ impl GetUrl {
             result.changed = true;
         }
         result.changed |= self.attributes().apply(&dest, false, false)?;
-        let md5 = files::digest_of::<Md5>(&dest).ok();
         let result = result
             .with("md5sum", md5)
             .with("msg", answer.msg.clone())

@@ -1,6 +1,7 @@
 //! `unarchive`: extracts archives with the host's tar or unzip.
 
 mod comparisons;
+mod gzip;
 mod tar;
 mod zip;
 
@@ -394,6 +395,23 @@ mod tests {
             // zip records modes that may differ from the task's, which `mode` is compared with.
             twice("zip -qr ../a.zip .", "a.zip", "ZipArchive");
         }
+    }
+
+    #[test]
+    fn extraction_fails_when_the_checksum_is_wrong() {
+        let dir = tempfile::tempdir().expect("create temporary directory");
+        let base = dir.path();
+        shell(base, "mkdir out && echo a > f && tar czf a.tgz f");
+        let mut bytes = fs::read(base.join("a.tgz")).expect("read");
+        let checksum = bytes.len() - 8;
+        bytes[checksum] ^= 1;
+        fs::write(base.join("b.tgz"), bytes).expect("write file");
+        let arguments =
+            |name| json!({"src": base.join(name), "dest": base.join("out"), "remote_src": true});
+        let failure = unarchive(arguments("b.tgz"), base).expect_err("must fail");
+        assert!(failure.result["extract_results"]["err"].to_string().contains("crc error"));
+        fs::remove_file(base.join("out/f")).expect("remove");
+        assert!(unarchive(arguments("a.tgz"), base).expect("unpack").changed);
     }
 
     #[test]

@@ -1,19 +1,13 @@
 //! Archives handled by GNU tar.
 
-use std::fs::File;
-use std::io::BufReader;
 use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
-use flate2::read::MultiGzDecoder;
-
 use super::comparisons::{Comparisons, Key};
-use super::{Difference, Job, text};
-use crate::module_utils::process::{Input, Output, Process};
+use super::{Difference, Job, gzip, text};
+use crate::module_utils::process::{Input, Output, Process, stop_requested};
 use crate::module_utils::{Context, Failure, commands, glob};
 
-/// Bytes that are decompressed at a time.
-const BUFFER: usize = 256 * 1024;
 /// Lets tar read as much from a pipe at a time, instead of 10 KiB.
 const LARGE_READS: &str = "--record-size=262144";
 /// Options with which tar compares and lists the files.
@@ -127,7 +121,25 @@ impl Tar {
     }
 
     pub(super) fn unpack(&self, job: &Job) -> Result<(Vec<String>, Output), Failure> {
-        self.run(job, &["--extract"], true, None)
+        let extract = &["--extract"];
+        // After a failure, tar runs again with gzip, which has the message. Other options may not allow that.
+        if let Some((plain, verdict)) = self.decompressed(job).filter(|_| !has_options(job)) {
+            let (_, output) = self.run(job, extract, true, Some(plain))?;
+            if output.success() && verdict.is_intact() {
+                return Ok((self.command(job, extract, true, false), output));
+            }
+            if stop_requested() {
+                return Err(Failure::new(format!(
+                    "cannot unpack {}: the task was stopped",
+                    job.src.display()
+                )));
+            }
+        }
+        self.run(job, extract, true, None)
+    }
+
+    fn decompressed(&self, job: &Job) -> Option<(Input, gzip::Verdict)> {
+        (self.kind.option == Some("-z")).then(|| gzip::open(&job.src))?
     }
 
     /// Compares the archive with the directory, unless neither has changed since they were last compared.
@@ -153,15 +165,10 @@ impl Tar {
         Ok(output)
     }
 
-    /// Runs the comparison. gzip's format is decompressed here, which is several times faster.
     fn compare_files(&self, job: &Job) -> Result<Output, Failure> {
         let run = |input| Ok(self.run(job, COMPARE, true, input)?.1);
-        let file = File::open(&job.src).ok().filter(|_| self.kind.option == Some("-z"));
-        if let Some(decoder) =
-            file.map(MultiGzDecoder::new).filter(|decoder| decoder.header().is_some())
-        {
-            let output: Output =
-                run(Some(Box::new(BufReader::with_capacity(BUFFER, decoder)) as Input))?;
+        if let Some((plain, _)) = self.decompressed(job) {
+            let output: Output = run(Some(plain))?;
             if matches!(output.rc, 0 | 1) {
                 return Ok(output);
             }
@@ -215,11 +222,15 @@ pub(super) fn process(context: &Context, command: &[String]) -> Result<Process, 
     Ok(commands::command(context, program)?.args(arguments).env("LANG", "C.UTF-8"))
 }
 
+/// Returns whether tar gets options whose effect is not known here.
+fn has_options(job: &Job) -> bool {
+    job.task.extra_opts.0.iter().any(|option| !option.starts_with("--strip"))
+        || job.context.environment.contains_key("TAR_OPTIONS")
+}
+
 /// Returns the files that a comparison has read in the directory, or `None` if it may have read others.
 fn compared_paths(job: &Job, output: &Output) -> Option<Vec<PathBuf>> {
-    let has_options = job.task.extra_opts.0.iter().any(|option| !option.starts_with("--strip"))
-        || job.context.environment.contains_key("TAR_OPTIONS");
-    if has_options || !matches!(output.rc, 0 | 1) || !output.stderr.is_empty() {
+    if has_options(job) || !matches!(output.rc, 0 | 1) || !output.stderr.is_empty() {
         return None;
     }
     let path = |name: String| {
