@@ -1,23 +1,21 @@
 //! `x509_certificate`: certificates that are self-signed, or signed by an authority on the host.
 
-use std::fmt::Write as _;
-
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::{Key, READS_PASSPHRASE, Target, openssl, temporary, with_diff};
-use crate::module_utils::args::{Flag, HostPath, Text};
-use crate::module_utils::certificate::{self, Content};
-use crate::module_utils::files::{self, Attributes};
+use super::issuer::{Issuer, KeyIdentifier};
+use super::program::{self, Key};
+use super::target::{self, Change, State, Target};
+use super::{exclusive, validity};
+use crate::module_utils::args::{Flag, HostPath, Number, Text};
+use crate::module_utils::certificate::{Document, TIME};
+use crate::module_utils::files::Attributes;
 use crate::module_utils::mode::Mode;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
-
-const SUBJECT_KEY: &str = "2.5.29.14";
-const AUTHORITY_KEY: &str = "2.5.29.35";
 
 /// Creates a certificate for a request. Needs the program `openssl` on the host, but neither Python nor cryptography.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -43,9 +41,19 @@ pub(in crate::modules) struct X509Certificate {
     /// Digest of the signature of `selfsigned`. Default: `sha256`.
     #[serde(default = "sha256")]
     selfsigned_digest: Text,
-    /// End of the validity of `selfsigned` in whole days or weeks from now. Default: `+3650d`.
+    /// Start of the validity of `selfsigned`: a time such as `20300101000000Z`, or one from now such as `-1d12h`.
+    /// Default: `+0s`.
+    #[serde(default = "now", alias = "selfsigned_notBefore")]
+    selfsigned_not_before: Text,
+    /// End of the validity of `selfsigned`. Default: `+3650d`.
     #[serde(default = "ten_years", alias = "selfsigned_notAfter")]
     selfsigned_not_after: Text,
+    /// Identifier of the key with `selfsigned`: `create_if_not_provided` by the request, `always_create` or
+    /// `never_create`. Default: `create_if_not_provided`.
+    #[serde(default)]
+    selfsigned_create_subject_key_identifier: KeyIdentifier,
+    /// Version of a certificate of `selfsigned`. Only `3` is supported.
+    selfsigned_version: Option<Number>,
     /// Path of the authority's certificate.
     ownca_path: Option<HostPath>,
     /// The authority's certificate itself, instead of its path.
@@ -59,9 +67,23 @@ pub(in crate::modules) struct X509Certificate {
     /// Digest of the signature of `ownca`. Default: `sha256`.
     #[serde(default = "sha256")]
     ownca_digest: Text,
-    /// End of the validity of `ownca` in whole days or weeks from now. Default: `+3650d`.
+    /// Start of the validity of `ownca`. Default: `+0s`.
+    #[serde(default = "now")]
+    ownca_not_before: Text,
+    /// End of the validity of `ownca`. Default: `+3650d`.
     #[serde(default = "ten_years")]
     ownca_not_after: Text,
+    /// Identifier of the key with `ownca`. Default: `create_if_not_provided`.
+    #[serde(default)]
+    ownca_create_subject_key_identifier: KeyIdentifier,
+    /// Adds the identifier of the authority's key. Default: `true`.
+    #[serde(default = "Flag::yes")]
+    ownca_create_authority_key_identifier: Flag,
+    /// Version of a certificate of `ownca`. Only `3` is supported.
+    ownca_version: Option<Number>,
+    /// Keeps a certificate with another validity, also an expired one. Default: `true`.
+    #[serde(default = "Flag::yes")]
+    ignore_timestamps: Flag,
     /// Creates a new certificate even if there is one.
     #[serde(default)]
     force: Flag,
@@ -77,19 +99,9 @@ pub(in crate::modules) struct X509Certificate {
     group: Option<Text>,
     /// Permissions of the file.
     mode: Option<Mode>,
-    // Accepted for compatibility: the validity begins now and is not compared.
-    #[serde(default, rename = "ignore_timestamps")]
-    _ignore_timestamps: Json,
+    // Accepted for compatibility: there is only openssl.
     #[serde(default, rename = "select_crypto_backend")]
     _select_crypto_backend: Json,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum State {
-    #[default]
-    Present,
-    Absent,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -107,13 +119,8 @@ fn ten_years() -> Text {
     Text("+3650d".to_owned())
 }
 
-/// The signer of a certificate.
-struct Signer<'a> {
-    key: Key<'a>,
-    /// Path and text of the authority's certificate; None for a self-signed one.
-    authority: Option<(String, String)>,
-    digest: &'a str,
-    days: u32,
+fn now() -> Text {
+    Text("+0s".to_owned())
 }
 
 impl Module for X509Certificate {
@@ -133,197 +140,152 @@ impl Module for X509Certificate {
             group: self.group.clone(),
             mode: self.mode.clone(),
         };
-        let target = Target { path: &self.path, backup: self.backup, attributes, mode: 0o644 };
-        if self.state == State::Absent {
-            return target.remove(context);
-        }
-        let signer = self.signer(context)?;
-        let request = self.request(&signer, context)?;
-        let content = Content::from_pem(&request).map_err(Failure::new)?;
-        let old = files::read_text_or_empty(&self.path)?;
-        let is_current = !self.force.0 && signer.has_signed(&old, &content, context);
-        let new = match is_current {
-            true => None,
-            false => Some(signer.sign(&request, &content, context)?),
+        let target = Target { path: &self.path, backup: self.backup, attributes };
+        self.check_arguments()?;
+        let (outcome, text) = match (self.state, self.provider) {
+            (State::Absent, _) => (target.remove(context)?, None),
+            (State::Present, Some(provider)) => self.issue(provider, &target, context)?,
+            (State::Present, None) => {
+                return Err(Failure::new(
+                    "state is present but all of the following are missing: provider",
+                ));
+            }
         };
-        let text = new.as_ref().unwrap_or(&old);
-        let mut outcome = target.write(new.as_deref(), context)?;
-        outcome = with_diff(outcome, &self.path, &old, text, context);
-        if self.return_content.0 {
-            outcome = outcome.with("certificate", text.clone());
-        }
-        let info = certificate::info(text).map_err(Failure::new)?;
-        let path = |path: &Option<HostPath>| path.as_ref().map(|path| path.display().to_string());
-        for (name, property) in [
-            ("notBefore", "not_before"),
-            ("notAfter", "not_after"),
-            ("serial_number", "serial_number"),
-        ] {
-            outcome = outcome.with(name, info[property].clone());
-        }
-        if signer.authority.is_some() {
-            outcome = outcome
-                .with("ca_cert", path(&self.ownca_path))
-                .with("ca_privatekey", path(&self.ownca_privatekey_path));
-        }
-        Ok(outcome
-            .with("privatekey", path(&self.privatekey_path))
-            .with("csr", path(&self.csr_path)))
+        let outcome = outcome
+            .with("privatekey", shown(self.privatekey_path.as_ref()))
+            .with("csr", shown(self.csr_path.as_ref()));
+        Ok(if self.return_content.0 { outcome.with("certificate", text) } else { outcome })
     }
+}
+
+fn shown(path: Option<&HostPath>) -> Option<String> {
+    path.map(|path| path.display().to_string())
 }
 
 impl X509Certificate {
-    fn signer(&self, context: &Context) -> Result<Signer<'_>, Failure> {
-        let missing =
-            |names: &str| Failure::new(format!("one of the following is required: {names}"));
-        match self.provider {
-            None => {
-                Err(Failure::new("state is present but all of the following are missing: provider"))
-            }
-            Some(Provider::Selfsigned) => {
-                let (path, content) =
-                    (self.privatekey_path.as_ref(), self.privatekey_content.as_ref());
-                let key = Key::new(path, content, self.privatekey_passphrase.as_ref(), context)?;
-                let key = key.ok_or_else(|| missing("privatekey_path, privatekey_content"))?;
-                let days = days(&self.selfsigned_not_after.0)?;
-                Ok(Signer { key, authority: None, digest: &self.selfsigned_digest.0, days })
-            }
-            Some(Provider::Ownca) => {
-                let path = self.ownca_privatekey_path.as_ref();
-                let content = self.ownca_privatekey_content.as_ref();
-                let passphrase = self.ownca_privatekey_passphrase.as_ref();
-                let key = Key::new(path, content, passphrase, context)?
-                    .ok_or_else(|| missing("ownca_privatekey_path, ownca_privatekey_content"))?;
-                let authority = match (&self.ownca_path, &self.ownca_content) {
-                    (Some(path), _) if path.exists() => {
-                        (path.display().to_string(), files::read_text_or_empty(path)?)
-                    }
-                    (Some(path), _) => {
-                        let path = path.display();
-                        return Err(Failure::new(format!(
-                            "The CA certificate {path} does not exist"
-                        )));
-                    }
-                    (None, Some(content)) => {
-                        (temporary(context, "ca.crt", &content.0)?, content.0.clone())
-                    }
-                    (None, None) => return Err(missing("ownca_path, ownca_content")),
-                };
-                let days = days(&self.ownca_not_after.0)?;
-                Ok(Signer { key, authority: Some(authority), digest: &self.ownca_digest.0, days })
-            }
+    fn check_arguments(&self) -> Result<(), Failure> {
+        for (name, path, content) in [
+            ("csr", &self.csr_path, &self.csr_content),
+            ("privatekey", &self.privatekey_path, &self.privatekey_content),
+            ("ownca", &self.ownca_path, &self.ownca_content),
+            ("ownca_privatekey", &self.ownca_privatekey_path, &self.ownca_privatekey_content),
+        ] {
+            exclusive(&format!("{name}_path|{name}_content"), path.is_some(), content.is_some())?;
+        }
+        match [self.selfsigned_version, self.ownca_version]
+            .iter()
+            .flatten()
+            .find(|found| found.0 != 3)
+        {
+            Some(Number(version)) => Err(Failure::new(format!(
+                "cannot create a certificate of version {version}: expected 3"
+            ))),
+            None => Ok(()),
         }
     }
 
-    /// Returns the request in PEM; without one, an empty one for the key.
-    fn request(&self, signer: &Signer<'_>, context: &Context) -> Result<String, Failure> {
-        match (&self.csr_path, &self.csr_content) {
-            (Some(path), _) if path.exists() => files::read_text_or_empty(path),
-            (Some(path), _) => {
-                let path = path.display();
-                let msg = format!("The certificate signing request file {path} does not exist");
-                Err(Failure::new(msg))
+    /// Creates the certificate unless it exists; returns its text too.
+    fn issue(
+        &self,
+        provider: Provider,
+        target: &Target,
+        context: &Context,
+    ) -> Result<(Outcome, Option<String>), Failure> {
+        let old_text = target.read()?;
+        let (path, content) = (self.csr_path.as_ref(), self.csr_content.as_ref());
+        let request = program::text_of("certificate signing request", path, content)?;
+        let request =
+            request.map(|text| Document::request(&text)).transpose().map_err(Failure::new)?;
+        let issuer = match provider {
+            Provider::Selfsigned => self.selfsigned(context)?,
+            Provider::Ownca if request.is_some() => self.ownca(context)?,
+            Provider::Ownca => {
+                return Err(Failure::new("csr_path or csr_content is required for ownca provider"));
             }
-            (None, Some(content)) => Ok(content.0.clone()),
-            (None, None) if signer.authority.is_none() => {
-                let text = "[req]\nprompt = no\ndistinguished_name = subject\n[subject]\n";
-                let configuration = temporary(context, "csr.cnf", text)?;
-                let words = [
-                    "req",
-                    "-new",
-                    "-config",
-                    &configuration,
-                    "-subj",
-                    "/",
-                    "-key",
-                    &signer.key.path,
-                ];
-                let words = words.into_iter().chain(READS_PASSPHRASE);
-                openssl(context, words, signer.key.passphrase, None)
+        };
+        let draft = issuer.draft(request.as_ref())?;
+        let old = old_text.as_deref().map(|text| Document::certificate(text).ok());
+        let times = issuer.validity.map(|time| Json::from(time.strftime(TIME).to_string()));
+        let has_times =
+            |old: &Document| [old.get("not_before"), old.get("not_after")] == times.each_ref();
+        let is_current = match &old {
+            Some(Some(old)) if !self.force.0 && (self.ignore_timestamps.0 || has_times(old)) => {
+                draft.equals(old, context)?
             }
-            (None, None) => {
-                Err(Failure::new("one of the following is required: csr_path, csr_content"))
+            _ => false,
+        };
+        let change = Change::new(!is_current, context, || draft.sign(context))?;
+        let text = change.text(old_text.as_deref());
+        let new = text.map(|text| Document::certificate(text).ok());
+        let mut outcome = target.write(&change, context)?;
+        let [not_before, not_after, serial_number] = match (&change, &new) {
+            (Change::None | Change::Text(_), Some(Some(new))) => {
+                ["not_before", "not_after", "serial_number"].map(|name| new.get(name).clone())
             }
+            _ => [times[0].clone(), times[1].clone(), Json::Null],
+        };
+        if provider == Provider::Ownca {
+            outcome = outcome
+                .with("ca_cert", shown(self.ownca_path.as_ref()))
+                .with("ca_privatekey", shown(self.ownca_privatekey_path.as_ref()));
         }
+        let [before, after] = [old, new].map(|file| Some(file?.map(|found| found.properties)));
+        let outcome = outcome
+            .with_diff(target::diff("can_parse_certificate", before, after))
+            .with("notBefore", not_before)
+            .with("notAfter", not_after)
+            .with("serial_number", serial_number);
+        Ok((outcome, text.map(str::to_owned)))
+    }
+
+    fn selfsigned(&self, context: &Context) -> Result<Issuer<'_>, Failure> {
+        let (path, content) = (self.privatekey_path.as_ref(), self.privatekey_content.as_ref());
+        let key =
+            required("privatekey", "selfsigned", program::text_of("private key", path, content)?)?;
+        let now = Timestamp::now();
+        Ok(Issuer {
+            key: Key::parse(&key, self.privatekey_passphrase.as_ref(), context)??,
+            authority: None,
+            digest: &self.selfsigned_digest.0,
+            validity: [
+                validity::time("selfsigned_not_before", &self.selfsigned_not_before.0, now)?,
+                validity::time("selfsigned_not_after", &self.selfsigned_not_after.0, now)?,
+            ],
+            subject_key: self.selfsigned_create_subject_key_identifier,
+            names_authority_key: false,
+        })
+    }
+
+    fn ownca(&self, context: &Context) -> Result<Issuer<'_>, Failure> {
+        let (path, content) = (self.ownca_path.as_ref(), self.ownca_content.as_ref());
+        let authority =
+            required("ownca", "ownca", program::text_of("CA certificate", path, content)?)?;
+        let (path, content) =
+            (self.ownca_privatekey_path.as_ref(), self.ownca_privatekey_content.as_ref());
+        let key = required(
+            "ownca_privatekey",
+            "ownca",
+            program::text_of("CA private key", path, content)?,
+        )?;
+        let now = Timestamp::now();
+        Ok(Issuer {
+            key: Key::parse(&key, self.ownca_privatekey_passphrase.as_ref(), context)??,
+            authority: Some(Document::certificate(&authority).map_err(Failure::new)?),
+            digest: &self.ownca_digest.0,
+            validity: [
+                validity::time("ownca_not_before", &self.ownca_not_before.0, now)?,
+                validity::time("ownca_not_after", &self.ownca_not_after.0, now)?,
+            ],
+            subject_key: self.ownca_create_subject_key_identifier,
+            names_authority_key: self.ownca_create_authority_key_identifier.0,
+        })
     }
 }
 
-impl Signer<'_> {
-    /// Returns whether the certificate is one of this signer for the request. An expired one also counts, as in Ansible.
-    fn has_signed(&self, text: &str, request: &Content, context: &Context) -> bool {
-        let Ok(old) = Content::from_pem(text) else { return false };
-        // The signer adds the identifiers of the keys.
-        let own = |content: &Content| {
-            let mut extensions = content.extensions.clone();
-            extensions.remove(AUTHORITY_KEY);
-            if !request.extensions.contains_key(SUBJECT_KEY) {
-                extensions.remove(SUBJECT_KEY);
-            }
-            extensions
-        };
-        let issuer = self.authority.as_ref().map_or(text, |(_, authority)| authority);
-        let name = |text: &str, property: &str| {
-            certificate::info(text).ok().and_then(|info| info.get(property).cloned())
-        };
-        let issued = name(text, "issuer_ordered") == name(issuer, "subject_ordered");
-        let key = self.key.info(context).map(|key| key.der);
-        let signed =
-            Content::from_pem(issuer).is_ok_and(|issuer| key.is_ok_and(|key| key == issuer.key));
-        old.subject == request.subject
-            && old.key == request.key
-            && own(&old) == own(request)
-            && issued
-            && signed
-    }
-
-    /// Returns a new certificate in PEM.
-    fn sign(&self, request: &str, content: &Content, context: &Context) -> Result<String, Failure> {
-        let mut extensions = "[extensions]\n".to_owned();
-        for (oid, (critical, value)) in &content.extensions {
-            let critical = if *critical { "critical," } else { "" };
-            let _ = writeln!(extensions, "{oid} = {critical}DER:{}", files::hex(value));
-        }
-        if !content.extensions.contains_key(SUBJECT_KEY) {
-            extensions.push_str("subjectKeyIdentifier = hash\n");
-        }
-        if self.authority.is_some() && !content.extensions.contains_key(AUTHORITY_KEY) {
-            extensions.push_str("authorityKeyIdentifier = keyid\n");
-        }
-        let configuration = temporary(context, "extensions.cnf", &extensions)?;
-        let (digest, days) = (format!("-{}", self.digest), self.days.to_string());
-        // 159 random bits, as cryptography has them.
-        let serial: [u8; 20] = rand::random();
-        let serial = format!("0x{:02x}{}", serial[0] & 0x7f, files::hex(&serial[1..]));
-        let mut words = vec!["x509", "-req", &digest, "-days", &days, "-set_serial", &serial];
-        words.extend(["-extfile", &configuration, "-extensions", "extensions"]);
-        match &self.authority {
-            None => words.extend(["-signkey", &self.key.path]),
-            Some((path, _)) => words.extend(["-CA", path, "-CAkey", &self.key.path]),
-        }
-        words.extend(READS_PASSPHRASE);
-        openssl(context, words, self.key.passphrase, Some(request))
-    }
-}
-
-/// Returns the number of days until a time such as `+52w`, `+90d` or `20300101000000Z`.
-fn days(text: &str) -> Result<u32, Failure> {
-    let relative = text.strip_prefix('+').and_then(|rest| {
-        let (number, unit) = rest.split_at_checked(rest.len().checked_sub(1)?)?;
-        let factor = match unit {
-            "w" => 7,
-            "d" => 1,
-            _ => return None,
-        };
-        number.parse::<u32>().ok()?.checked_mul(factor)
-    });
-    let absolute = || {
-        let end = jiff::civil::DateTime::strptime("%Y%m%d%H%M%SZ", text).ok()?;
-        let end = jiff::tz::TimeZone::UTC.to_timestamp(end).ok()?;
-        u32::try_from((end.as_second() - Timestamp::now().as_second()) / 86_400).ok()
-    };
-    relative.or_else(absolute).ok_or_else(|| {
+fn required(name: &str, provider: &str, text: Option<String>) -> Result<String, Failure> {
+    text.ok_or_else(|| {
         Failure::new(format!(
-            "invalid time '{text}': expected whole days or weeks from now, such as +90d"
+            "One of {name}_path and {name}_content must be specified for the {provider} provider."
         ))
     })
 }

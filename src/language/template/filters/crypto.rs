@@ -1,6 +1,6 @@
 //! Filters for certificates.
 
-use kup_host::module_utils::certificate;
+use kup_host::module_utils::certificate::Document;
 use serde_json::Value as Json;
 
 use crate::template::python::call::{Call, Plugin};
@@ -18,5 +18,6 @@ fn x509_certificate_info(call: &mut Call) -> Result<Value, TemplateError> {
             python::type_name(value)
         )));
     };
-    certificate::info(text).map(|info| from_json(&Json::Object(info))).map_err(TemplateError::new)
+    let certificate = Document::certificate(text).map_err(TemplateError::new)?;
+    Ok(from_json(&Json::Object(certificate.properties)))
 }
