@@ -43,7 +43,7 @@ test: deps
 # KUP_CHAOS_KILLS: number of kills. KUP_CHAOS_SEED: seed for their times, random by default.
 chaos: export KUP_CHAOS_KILLS ?= 40
 chaos: deps
-	tests/run --profile chaos --run-ignored only -E 'binary(lab)'
+	tests/run --profile chaos --run-ignored only -E 'binary(lab) | binary(conformance)'
 	KUP_LAB_TO=1.22.2 tests/run --profile chaos --run-ignored only -E 'binary(lab) & test(nodes_are_drained)'
 
 # FROM and TO choose versions of the directory; TESTS is a filter of cargo-nextest.

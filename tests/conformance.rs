@@ -19,13 +19,20 @@ mod support;
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
     let (differences, pending) = (lists::read("differences.yml"), lists::read("pending.yml"));
-    let mut trials: Vec<_> = case::names()
-        .into_iter()
-        .map(|name| {
-            let expectation = lists::expectation(&name, &differences, &pending);
-            Trial::test(name.clone(), move || Ok(expectation.check(case::run(&name))?))
-        })
-        .collect();
+    let mut trials = Vec::new();
+    for name in case::names() {
+        // Cases that install packages are long, and a part of `make chaos`.
+        let is_long = case::has(&name, "packages");
+        if case::has(&name, "diff") {
+            let name = name.clone();
+            let trial =
+                Trial::test(format!("{name}_shows_diffs"), move || Ok(case::show_diffs(&name)?));
+            trials.push(trial.with_ignored_flag(is_long));
+        }
+        let expectation = lists::expectation(&name, &differences, &pending);
+        let trial = Trial::test(name.clone(), move || Ok(expectation.check(case::run(&name))?));
+        trials.push(trial.with_ignored_flag(is_long));
+    }
     let listed = differences.clone();
     trials.push(Trial::test("lists_name_only_existing_cases", move || {
         Ok(lists::all_exist(&[&differences, &pending], &case::names())?)

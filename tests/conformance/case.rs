@@ -3,9 +3,12 @@
 use std::fs;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{Command, Stdio};
+
+use similar::TextDiff;
 
 use crate::compare::{self, Mode};
+use crate::events;
 use crate::support::run::Output;
 use crate::support::test::Test;
 
@@ -28,9 +31,29 @@ pub(crate) fn run(name: &str) -> Result<(), String> {
         .ok_or_else(|| format!("nothing is recorded: tests/conformance/record {name}"))?;
     let new = recording("current", name);
     let source = directory().join("cases").join(name);
-    let ours = play(&source).map_err(|error| format!("kup-play cannot be run: {error}"))?;
+    let ours = play(&source, &[]).map_err(|error| format!("kup-play cannot be run: {error}"))?;
     let mode = Mode::read(text(&source.join("compare")).trim());
     compare::outputs(mode, &ours, &old, new.as_ref())
+}
+
+/// Returns whether a case has this file.
+pub(crate) fn has(name: &str, file: &str) -> bool {
+    directory().join("cases").join(name).join(file).exists()
+}
+
+/// Compares the diffs of modules that have none in Ansible with the case's file `diff`, or writes
+/// that file if `KUP_UPDATE_DOCS` is set.
+pub(crate) fn show_diffs(name: &str) -> Result<(), String> {
+    let source = directory().join("cases").join(name);
+    let output = play(&source, &["--diff"]).map_err(|error| error.to_string())?;
+    let lines = output.stdout.split_inclusive('\n').filter(|line| line.starts_with(['-', '+']));
+    let shown = events::without_times(&lines.collect::<String>());
+    if std::env::var_os("KUP_UPDATE_DOCS").is_some() {
+        return fs::write(source.join("diff"), shown).map_err(|error| error.to_string());
+    }
+    let difference =
+        TextDiff::from_lines(text(&source.join("diff")), shown).unified_diff().to_string();
+    if difference.is_empty() { Ok(()) } else { Err(difference) }
 }
 
 fn text(file: &Path) -> String {
@@ -46,7 +69,7 @@ fn recording(reference: &str, name: &str) -> Option<Output> {
     Some(Output { code, stdout: stdout.to_owned(), stderr: stderr.to_owned() })
 }
 
-fn play(source: &Path) -> std::io::Result<Output> {
+fn play(source: &Path, options: &[&str]) -> std::io::Result<Output> {
     let mut test = Test::new();
     copy(source, &test.directory())?;
     // The environment that `record` gives to Ansible.
@@ -64,12 +87,12 @@ fn play(source: &Path) -> std::io::Result<Output> {
         Ok(file) => Stdio::from(file),
         Err(_) => Stdio::null(),
     };
-    let output = test
-        .command()
-        .arg0(program(&test).unwrap_or_else(|| "kup-play".to_owned()))
-        .args(arguments(&test))
-        .stdin(stdin)
-        .output()?;
+    let mut command = test.command();
+    command.arg0(program(&test).unwrap_or_else(|| "kup-play".to_owned()));
+    if test.path("packages").exists() {
+        command = on_own_host(&command, &test.directory());
+    }
+    let output = command.args(options).args(arguments(&test)).stdin(stdin).output()?;
     let masked = |bytes: &[u8]| {
         String::from_utf8_lossy(bytes)
             .replace(&*test.directory().to_string_lossy(), "$DIR")
@@ -81,6 +104,14 @@ fn play(source: &Path) -> std::io::Result<Output> {
         stdout: masked(&output.stdout),
         stderr: masked(&output.stderr),
     })
+}
+
+/// Returns the command in a root of its own, with the packages of the case.
+fn on_own_host(command: &Command, work: &Path) -> Command {
+    let mut host = Command::new(directory().join("host"));
+    host.arg(command.get_program()).args(command.get_args()).current_dir(work).env_clear();
+    host.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    host
 }
 
 /// The program of Ansible that the case runs; none for ansible-playbook.

@@ -1,4 +1,4 @@
-//! Changes of a path for `diff`: two mappings with the same keys.
+//! Changes of properties for `diff`: two mappings with the same keys.
 
 use serde_json::{Map, Value as Json};
 
@@ -19,6 +19,15 @@ impl Changes {
     /// Records a key that only the previous state has.
     pub fn record_removal(&mut self, key: &str, before: impl Into<Json>) {
         self.before.insert(key.to_owned(), before.into());
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.before.is_empty()
+    }
+
+    /// Returns the difference with the name of what has changed.
+    pub fn into_diff_of(self, header: impl Into<String>) -> Diff {
+        Diff::of(header, self.before, self.after)
     }
 
     pub fn into_diff(self) -> Diff {

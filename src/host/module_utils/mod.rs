@@ -13,6 +13,7 @@ pub mod declaration;
 pub mod dir_entries;
 pub mod dpkg;
 pub mod file_args;
+pub mod file_diff;
 pub mod files;
 pub mod glob;
 pub mod http;

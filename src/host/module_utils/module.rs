@@ -120,6 +120,21 @@ pub struct SkippedDiff {
     pub src_larger: Option<u64>,
 }
 
+impl Diff {
+    /// Creates the difference between two states of what `header` names.
+    pub fn of(header: impl Into<String>, before: impl Into<Json>, after: impl Into<Json>) -> Self {
+        let header = header.into();
+        let (before, after) = (before.into(), after.into());
+        Self {
+            before_header: header.clone(),
+            after_header: header,
+            before,
+            after,
+            ..Self::default()
+        }
+    }
+}
+
 impl Outcome {
     pub fn changed(changed: bool) -> Self {
         Self { changed, ..Self::default() }
@@ -133,6 +148,11 @@ impl Outcome {
     pub fn with_diff(mut self, diff: Diff) -> Self {
         self.diff.push(diff);
         self
+    }
+
+    /// Adds the difference if the task changes something and runs with `--diff`.
+    pub fn with_shown_diff(self, context: &Context, diff: impl FnOnce() -> Diff) -> Self {
+        if self.changed && context.diff { self.with_diff(diff()) } else { self }
     }
 
     pub fn with_milestones(mut self, milestones: impl IntoIterator<Item = Milestone>) -> Self {

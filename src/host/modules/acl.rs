@@ -2,10 +2,11 @@
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::json;
 
 use crate::module_utils::args::{Flag, HostPath, Text};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
+    ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
 /// Sets, removes or reads entries in the access control list of a file.
@@ -86,6 +87,8 @@ impl Module for Acl {
             return Err(Failure::new("Path not found or not accessible."));
         }
         let entry = self.entry()?;
+        let diff = entry.as_ref().filter(|_| context.diff).map(|entry| self.diff(entry, context));
+        let diff = diff.transpose()?;
         let (changed, msg, default) = match (&entry, self.state) {
             (Some(entry), State::Present) => {
                 let permissions = entry.permissions.iter().filter(|text| !text.is_empty());
@@ -103,7 +106,10 @@ impl Module for Acl {
         let mut words = vec!["--absolute-names", "--omit-header"];
         words.extend(self.recursive.0.then_some("--recursive"));
         let listed = commands::must(context, "getfacl", self.words(words, default))?;
-        Ok(Outcome::changed(changed).with("msg", msg).with("acl", lines(&listed)))
+        Ok(Outcome::changed(changed)
+            .with("msg", msg)
+            .with("acl", lines(&listed))
+            .with_shown_diff(context, || diff.unwrap_or_default()))
     }
 }
 
@@ -172,6 +178,17 @@ impl Acl {
         })
     }
 
+    /// Returns the permissions that the path itself has in the entry, and those that it gets.
+    fn diff(&self, entry: &Entry, context: &Context) -> Result<Diff, Failure> {
+        let words = self.words(vec!["--absolute-names", "--omit-header"], entry.default);
+        let listed = commands::must(context, "getfacl", words)?;
+        let name = &entry.name;
+        let before =
+            listed.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':')?.get(..3));
+        let after = entry.permissions.as_ref().filter(|_| self.state == State::Present);
+        Ok(Diff::of(self.path.display().to_string(), json!({name: before}), json!({name: after})))
+    }
+
     /// Changes the list unless that has no effect, and returns whether it has one.
     fn change(
         &self,
@@ -191,7 +208,7 @@ impl Acl {
         let test = std::iter::once("--test").chain(words.iter().map(String::as_str));
         let tested = commands::must(context, "setfacl", test)?;
         // A line ends with this if neither its list nor the one for new files changes.
-        if lines(&tested).iter().any(|line| line.ends_with("*,*")) {
+        if lines(&tested).iter().all(|line| line.ends_with("*,*")) {
             return Ok(false);
         }
         if !context.check {

@@ -5,10 +5,11 @@ use std::os::unix::fs::FileTypeExt;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::{Value as Json, json};
 
 use crate::module_utils::args::{Flag, HostPath, Text};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
+    ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
 /// Creates, grows or removes a file system.
@@ -174,7 +175,8 @@ impl Module for Filesystem {
             if !current.is_empty() && !context.check {
                 commands::must(context, "wipefs", ["--all", &dev])?;
             }
-            return Ok(Outcome::changed(!current.is_empty()));
+            return Ok(Outcome::changed(!current.is_empty())
+                .with_shown_diff(context, || self.diff("fstype", current, Json::Null)));
         }
         let Some(fstype) = self.fstype else {
             return Err(Failure::new(
@@ -196,7 +198,13 @@ impl Module for Filesystem {
                 return self.grow(fstype, context);
             }
             if let Some(uuid) = &self.uuid {
-                return self.set_uuid(&uuid.0, &programs, context);
+                let words = ["-c", "/dev/null", "-o", "value", "-s", "UUID", &dev];
+                let old =
+                    context.diff.then(|| commands::run(context, "blkid", words)).transpose()?;
+                let diff = || self.diff("uuid", old.unwrap_or_default().stdout.trim(), &*uuid.0);
+                return Ok(self
+                    .set_uuid(&uuid.0, &programs, context)?
+                    .with_shown_diff(context, diff));
             }
             if !self.force.0 {
                 return Ok(Outcome::changed(false));
@@ -211,11 +219,22 @@ impl Module for Filesystem {
         if !context.check {
             self.create(&programs, context)?;
         }
-        Ok(Outcome::changed(true))
+        let old = Some(current).filter(|name| !name.is_empty());
+        // The same type is created anew with `force`.
+        let new = format!("{}, empty", programs.name);
+        Ok(Outcome::changed(true).with_shown_diff(context, || self.diff("fstype", old, new)))
     }
 }
 
 impl Filesystem {
+    fn diff(&self, name: &str, before: impl Into<Json>, after: impl Into<Json>) -> Diff {
+        Diff::of(
+            self.dev.display().to_string(),
+            json!({name: before.into()}),
+            json!({name: after.into()}),
+        )
+    }
+
     fn create(&self, programs: &Programs, context: &Context) -> Result<(), Failure> {
         let Some((program, options)) = programs.create.split_first() else { return Ok(()) };
         let mut words: Vec<&str> = options.to_vec();
@@ -293,17 +312,22 @@ impl Filesystem {
         let size = size.ok_or_else(|| {
             Failure::new(format!("cannot read the size of the {name} filesystem on {dev}"))
         })?;
-        if size >= self.size(context)? {
+        let room = self.size(context)?;
+        let grown = |msg: String| {
+            Outcome::changed(true)
+                .with("msg", msg)
+                .with_shown_diff(context, || self.diff("size", size, room))
+        };
+        if size >= room {
             let msg = format!("{} filesystem is using the whole device {dev}", programs.title);
             return Ok(Outcome::changed(false).with("msg", msg));
         }
         if context.check {
             let msg = format!("resizing filesystem {} on device {dev}", programs.title);
-            return Ok(Outcome::changed(true).with("msg", msg));
+            return Ok(grown(msg));
         }
         let words = options.iter().copied().chain([target.ok_or_else(unmounted)?]);
-        let msg = commands::must(context, program, words)?;
-        Ok(Outcome::changed(true).with("msg", msg))
+        Ok(grown(commands::must(context, program, words)?))
     }
 
     /// Returns the size of the device in bytes.

@@ -10,8 +10,8 @@ use serde_json::Value as Json;
 use crate::module_utils::args::{Flag, HostPath, Text};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Group, Locking, Module, Outcome, Repeat,
-    commands, files, kubectl,
+    ClusterEffect, Context, Declaration, Diff, Failure, Group, Locking, Module, Outcome, Repeat,
+    commands, file_diff, files, kubectl,
 };
 
 /// Copies files or directories to a container, or from it. Needs the program `kubectl` on the host, and `tar` in the
@@ -83,6 +83,15 @@ impl Module for K8sCp {
             }
         }
     }
+}
+
+fn copied(result: String, diffs: impl IntoIterator<Item = Diff>) -> Outcome {
+    diffs.into_iter().fold(Outcome::changed(true).with("result", result), Outcome::with_diff)
+}
+
+fn diff(name: &str, before: &[u8], after: &[u8]) -> Diff {
+    let diff = file_diff::between(before, after, file_diff::LIMIT);
+    Diff { before_header: name.to_owned(), after_header: name.to_owned(), ..diff }
 }
 
 /// The container of a task.
@@ -157,6 +166,9 @@ impl Container<'_> {
         {
             to = format!("{to}/{}", name.to_string_lossy());
         }
+        let is_shown = self.context.diff && from.is_file();
+        let local = || file_diff::beginning(from, file_diff::LIMIT);
+        let diff = is_shown.then(|| Ok(diff(&to, &self.beginning(&to)?, &local()))).transpose()?;
         if !self.context.check {
             self.send(&to, |path| {
                 let copied = commands::run(
@@ -172,7 +184,7 @@ impl Container<'_> {
         }
         let from = from.display();
         let result = format!("{from} successfully copied into remote Pod into {remote}");
-        Ok(Outcome::changed(true).with("result", result))
+        Ok(copied(result, diff))
     }
 
     fn copy_text(&self, text: &str) -> Result<Outcome, Failure> {
@@ -182,11 +194,20 @@ impl Container<'_> {
                 "When content is specified, remote path should not be an existing directory",
             ));
         }
+        let shown = || Ok(diff(remote, &self.beginning(remote)?, text.as_bytes()));
+        let diff = self.context.diff.then(shown).transpose()?;
         if !self.context.check {
             self.send(remote, |path| files::write_private(path, &mut text.as_bytes()))?;
         }
         let result = format!("Content successfully copied into {remote} on remote Pod");
-        Ok(Outcome::changed(true).with("result", result))
+        Ok(copied(result, diff))
+    }
+
+    /// Returns as much of a file in the container as a diff needs; a missing file is empty.
+    fn beginning(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        let text = self.run(&["head", "-c", &(file_diff::LIMIT + 1).to_string(), path])?.stdout;
+        // Bytes that are not UTF-8 have been replaced.
+        Ok(text.replace(char::REPLACEMENT_CHARACTER, "\0").into_bytes())
     }
 
     /// Copies a file to this path in the container. `create` creates it in a directory of this host.
@@ -241,6 +262,7 @@ impl Container<'_> {
             let msg = format!("{remote} does not exist in remote pod filesystem");
             return Err(Failure::new(msg));
         }
+        let mut diffs = Vec::new();
         if self.run(&["test", "-d", remote])?.success() {
             let found = self.run(&["find", remote, "-type", "f"])?;
             if !found.success() {
@@ -256,16 +278,20 @@ impl Container<'_> {
             let root = if to.is_dir() { root.parent().unwrap_or(root) } else { root };
             for file in all {
                 let name = Path::new(file).strip_prefix(root).unwrap_or(Path::new(file));
-                self.fetch(file, &to.join(name))?;
+                self.fetch(file, &to.join(name), &mut diffs)?;
             }
         } else {
-            self.fetch(remote, to)?;
+            self.fetch(remote, to, &mut diffs)?;
         }
         let result = format!("{remote} successfully copied locally into {}", to.display());
-        Ok(Outcome::changed(true).with("result", result))
+        Ok(copied(result, diffs))
     }
 
-    fn fetch(&self, file: &str, to: &Path) -> Result<(), Failure> {
+    fn fetch(&self, file: &str, to: &Path, diffs: &mut Vec<Diff>) -> Result<(), Failure> {
+        if self.context.diff {
+            let before = file_diff::beginning(to, file_diff::LIMIT);
+            diffs.push(diff(&to.display().to_string(), &before, &self.beginning(file)?));
+        }
         if self.context.check {
             return Ok(());
         }
@@ -311,6 +337,7 @@ shift
 case "$1" in
 test) exec /usr/bin/test "$2" "$POD$3" ;;
 find) cd "$POD" && /usr/bin/find ".$2" -type f | /usr/bin/sed 's/^[.]//' ;;
+head) exec /usr/bin/head -c "$3" "$POD$4" ;;
 cat) exec /bin/cat "$POD$2" ;;
 tar) exec /bin/tar -xmf - -C "$POD" ;;
 esac"#;
@@ -365,6 +392,22 @@ esac"#;
         }
         let missing = from(&new, "/none").expect_err("must fail");
         assert_eq!(missing.msg, "/none does not exist in remote pod filesystem");
+    }
+
+    #[test]
+    fn diff_shows_text_files_in_check_mode() {
+        let mut host = host();
+        (host.context.check, host.context.diff) = (true, true);
+        fs::write(host.path("pod/etc/b"), "one").expect("write a file");
+        let diff = |arguments| run(&host, arguments).expect("checked").diff.remove(0);
+        let sent = diff(json!({"content": "two", "remote_path": "/etc/b"}));
+        assert_eq!(sent, Diff::of("/etc/b", "one", "two"));
+        let from = |remote| {
+            diff(json!({"state": "from_pod", "local_path": host.path("b"), "remote_path": remote}))
+        };
+        assert_eq!(from("/etc/b").after, "one");
+        assert_eq!(from("/etc/app").skipped.src_binary, Some(1));
+        assert!(!host.path("b").exists());
     }
 
     #[test]

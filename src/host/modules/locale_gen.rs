@@ -51,11 +51,8 @@ impl LocaleGen {
                 file.display()
             )));
         }
-        let generated = commands::must(context, "locale", ["-a"])?;
-        let generated: Vec<String> = generated.lines().map(uniform).collect();
         let names = &self.name.0;
-        let missing = names.iter().filter(|name| !generated.contains(&uniform(name)));
-        let missing: Vec<&str> = missing.map(String::as_str).collect();
+        let missing = self.missing(context)?;
         let supported = files::read_text_or_empty(supported)?;
         let is_supported =
             |name: &str| supported.lines().any(|line| line.split(' ').next() == Some(name));
@@ -67,36 +64,49 @@ impl LocaleGen {
                 unknown.join(", ")
             )));
         }
-        let changed = missing.is_empty() != (self.state == State::Present);
+        let is_wanted = |missing: &[&str]| missing.is_empty() == (self.state == State::Present);
+        let mut changed = !is_wanted(&missing);
         let before = files::read_text_or_empty(file)?;
-        let after = self.edited(&before)?;
+        let after = self.edited(&before, &supported)?;
         if changed && !context.check {
             files::write(file, &mut after.as_bytes(), None, context.unsafe_writes)?;
-            commands::must(context, "locale-gen", [""; 0])?;
+            // It removes all locales first.
+            let output = commands::command(context, "locale-gen")?.uninterrupted().run()?;
+            if !output.success() {
+                return Err(Failure::new("locale-gen failed").with_output(&output));
+            }
+            // Some locales, such as C.UTF-8, cannot be removed.
+            changed = is_wanted(&self.missing(context)?) || after != before;
         }
-        let mut outcome = Outcome::changed(changed)
+        Ok(Outcome::changed(changed)
             .with("name", names.clone())
             .with("mechanism", "glibc")
-            .with("ubuntu_mode", false);
-        if changed && context.diff {
-            let header = file.display().to_string();
-            outcome = outcome.with_diff(Diff {
-                before_header: header.clone(),
-                after_header: header,
-                before: before.into(),
-                after: after.into(),
-                ..Diff::default()
-            });
-        }
-        Ok(outcome)
+            .with("ubuntu_mode", false)
+            .with_shown_diff(context, || Diff::of(file.display().to_string(), before, after)))
+    }
+
+    /// Returns the names of the locales that are not generated.
+    fn missing(&self, context: &Context) -> Result<Vec<&str>, Failure> {
+        let generated = commands::must(context, "locale", ["-a"])?;
+        let generated: Vec<String> = generated.lines().map(uniform).collect();
+        let missing = self.name.0.iter().filter(|name| !generated.contains(&uniform(name)));
+        Ok(missing.map(String::as_str).collect())
     }
 
     /// Returns the file with the lines of the locales enabled or commented out.
-    fn edited(&self, text: &str) -> Result<String, Failure> {
+    fn edited(&self, text: &str, supported: &str) -> Result<String, Failure> {
         let mut text = text.to_owned();
         for name in &self.name.0 {
             let pattern = format!(r"(?m)^#?[ \t]*{} (.+)$", regex::escape(name));
             let pattern = Regex::new(&pattern).map_err(|error| Failure::new(error.to_string()))?;
+            // locale-gen only generates what the file names.
+            if let Some(line) = pattern.find(supported)
+                && self.state == State::Present
+                && !pattern.is_match(&text)
+            {
+                let end = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
+                text = format!("{text}{end}{}\n", line.as_str());
+            }
             let mark = if self.state == State::Present { "" } else { "# " };
             text = pattern.replace_all(&text, format!("{mark}{name} ${{1}}")).into_owned();
         }
@@ -139,5 +149,13 @@ mod tests {
         let (outcome, _) = set("xx_XX.UTF-8", "present");
         assert!(outcome.expect_err("must fail").msg.ends_with("on your system: xx_XX.UTF-8"));
         assert_eq!(host.log().iter().filter(|line| *line == "locale-gen").count(), 1);
+    }
+
+    #[test]
+    fn locale_is_added_when_the_file_lacks_it() {
+        let module: LocaleGen =
+            serde_json::from_value(json!({"name": "fr_FR"})).expect("arguments");
+        let text = module.edited("en_US.UTF-8 UTF-8", "fr_FR.UTF-8 UTF-8\nfr_FR ISO-8859-1\n");
+        assert_eq!(text.expect("edit"), "en_US.UTF-8 UTF-8\nfr_FR ISO-8859-1\n");
     }
 }

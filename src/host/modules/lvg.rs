@@ -5,10 +5,12 @@ use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::json;
 
 use crate::module_utils::args::{Flag, Text, TextList};
+use crate::module_utils::changes::Changes;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
+    ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
 /// Creates, extends, reduces or removes a volume group.
@@ -95,49 +97,69 @@ impl Module for Lvg {
             if !context.check {
                 self.create(&devices, context)?;
             }
-            return Ok(Outcome::changed(true));
+            let created = json!({"state": "present", "pvs": devices});
+            let diff = || Diff::of(vg, json!({"state": "absent"}), created);
+            return Ok(Outcome::changed(true).with_shown_diff(context, diff));
         }
-        let mut changed = match self.state {
-            State::Active => self.activate(true, context)?,
-            State::Inactive => self.activate(false, context)?,
-            _ => false,
-        };
+        let mut changes = Changes::default();
+        let active = self.state == State::Active;
+        if matches!(self.state, State::Active | State::Inactive)
+            && self.activate(active, context)?
+        {
+            changes.note("active", !active, active);
+        }
         if self.reset_vg_uuid.0 {
-            changed = true;
+            changes.note("uuid", "old", "new");
             self.change(context, "vgchange", &["-u", vg])?;
         }
-        if devices.is_empty() {
-            return Ok(Outcome::changed(changed));
+        if !devices.is_empty() {
+            self.set_members(&devices, &members, &mut changes, context)?;
         }
-        for device in &members {
-            changed |= self.pvresize.0 && self.resize(device, context)?;
+        let changed = !changes.is_empty();
+        Ok(Outcome::changed(changed).with_shown_diff(context, || changes.into_diff_of(vg)))
+    }
+}
+
+impl Lvg {
+    fn set_members(
+        &self,
+        devices: &[String],
+        members: &[String],
+        changes: &mut Changes,
+        context: &Context,
+    ) -> Result<(), Failure> {
+        let vg = &self.vg.0;
+        for device in members {
+            if self.pvresize.0 && self.resize(device, context)? {
+                changes.note(&format!("size of {device}"), "part of the device", "whole device");
+            }
             if self.reset_pv_uuid.0 {
-                changed = true;
+                changes.note(&format!("uuid of {device}"), "old", "new");
                 self.change(context, "pvchange", &["-u", device])?;
             }
         }
         let new = devices.iter().filter(|device| !members.contains(device));
         let new: Vec<&str> = new.map(String::as_str).collect();
         if !new.is_empty() {
-            changed = true;
             self.create_physical(&new, context)?;
             let words: Vec<&str> = [vg.as_str()].into_iter().chain(new.iter().copied()).collect();
             let msg = format!("Unable to extend {vg} by {}.", new.join(" "));
             self.change_or(context, "vgextend", &words, msg)?;
         }
-        let extra = members.iter().filter(|device| !devices.contains(device));
-        let extra: Vec<&str> = extra.map(String::as_str).collect();
-        if !extra.is_empty() && self.remove_extra_pvs.0 {
-            changed = true;
+        let is_extra = |device: &&String| self.remove_extra_pvs.0 && !devices.contains(device);
+        let extra: Vec<&str> = members.iter().filter(is_extra).map(String::as_str).collect();
+        if !extra.is_empty() {
             let words = ["--force", vg].into_iter().chain(extra.iter().copied());
             let msg = format!("Unable to reduce {vg} by {}.", extra.join(" "));
             self.change_or(context, "vgreduce", &words.collect::<Vec<_>>(), msg)?;
         }
-        Ok(Outcome::changed(changed))
+        if !new.is_empty() || !extra.is_empty() {
+            let kept = members.iter().filter(|device| !is_extra(device)).map(String::as_str);
+            changes.note("pvs", members, kept.chain(new).collect::<Vec<_>>());
+        }
+        Ok(())
     }
-}
 
-impl Lvg {
     fn remove(&self, is_empty: bool, context: &Context) -> Result<Outcome, Failure> {
         let vg = &self.vg.0;
         if !is_empty && !self.force.0 && !context.check {
@@ -147,7 +169,8 @@ impl Lvg {
         }
         let msg = format!("Failed to remove volume group {vg}");
         self.change_or(context, "vgremove", &["--force", vg], msg)?;
-        Ok(Outcome::changed(true))
+        let diff = || Diff::of(vg, json!({"state": "present"}), json!({"state": "absent"}));
+        Ok(Outcome::changed(true).with_shown_diff(context, diff))
     }
 
     /// Returns the paths of the devices, without links.

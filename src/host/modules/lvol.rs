@@ -2,10 +2,12 @@
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::json;
 
 use crate::module_utils::args::{Flag, Text, TextList};
+use crate::module_utils::changes::Changes;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
+    ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, commands,
     shell_words,
 };
 
@@ -113,24 +115,43 @@ impl Module for Lvol {
         let found = volumes.iter().find(|volume| volume.name == named || volume.name == short);
         match (found, self.state) {
             (None, State::Absent) => Ok(Outcome::changed(false).with("msg", "")),
-            (None, State::Present) => self.create(size, &volumes, context),
-            (Some(volume), State::Absent) => self.remove(volume, context),
+            (None, State::Present) => {
+                let created =
+                    json!({"state": "present", "size": self.size.as_ref().map(|size| &size.0)});
+                let diff = || Diff::of(self.path(named), json!({"state": "absent"}), created);
+                Ok(self.create(size, &volumes, context)?.with_shown_diff(context, diff))
+            }
+            (Some(volume), State::Absent) => {
+                let removed = json!({"state": "present", "size": format!("{}{unit}", volume.size)});
+                let diff = || Diff::of(self.path(named), removed, json!({"state": "absent"}));
+                Ok(self.remove(volume, context)?.with_shown_diff(context, diff))
+            }
             (Some(volume), State::Present) => {
-                let resized = match size {
-                    Some(size) => self.resize(volume, &size, &groups, context)?,
-                    None => false,
-                };
-                let switched = volume.has(4, b'a') != self.active.0;
+                let mut changes = Changes::default();
+                if let Some(size) = size
+                    && let Some(wanted) = self.target(volume, &size, &groups)
+                    && self.resize(volume, &size, wanted, &groups, context)?
+                {
+                    changes.note(
+                        "size",
+                        format!("{}{unit}", volume.size),
+                        format!("{wanted}{unit}"),
+                    );
+                }
+                if volume.has(4, b'a') != self.active.0 {
+                    changes.note("active", !self.active.0, self.active.0);
+                }
                 if !context.check {
                     let option = if self.active.0 { "-ay" } else { "-an" };
                     let verb = if self.active.0 { "activate" } else { "deactivate" };
                     let msg = format!("Failed to {verb} logical volume {}", volume.name);
                     run(context, "lvchange", &[option, &self.path(&volume.name)], msg)?;
                 }
-                Ok(Outcome::changed(resized || switched)
+                Ok(Outcome::changed(!changes.is_empty())
                     .with("vg", vg.clone())
                     .with("lv", volume.name.clone())
-                    .with("size", volume.size))
+                    .with("size", volume.size)
+                    .with_shown_diff(context, || changes.into_diff_of(self.path(named))))
             }
         }
     }
@@ -325,10 +346,10 @@ impl Lvol {
         &self,
         volume: &Volume,
         size: &Size,
+        wanted: f64,
         room: &Room,
         context: &Context,
     ) -> Result<bool, Failure> {
-        let Some(wanted) = self.target(volume, size, room) else { return Ok(false) };
         let (name, unit) = (&volume.name, size.unit);
         let program = if wanted > volume.size {
             let missing = wanted - volume.size;

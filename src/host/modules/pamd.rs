@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use crate::module_utils::args::{Flag, HostPath, Text, TextList};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, files,
+    ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, files,
 };
 
 /// Start of the comment that Ansible leaves in the second line of a changed file.
@@ -134,15 +134,18 @@ impl Module for Pamd {
         let changes = self.change(&mut lines, new)?;
         lines.iter().try_for_each(Line::validate)?;
         let mut backup = String::new();
+        let after = marked(&lines);
         if changes > 0 && !context.check {
             if self.backup.0 {
                 backup = files::back_up(&file)?.display().to_string();
             }
-            let target = fs::canonicalize(&file).unwrap_or(file);
-            let text = marked(&lines);
-            files::write(&target, &mut text.as_bytes(), None, context.unsafe_writes)?;
+            let target = fs::canonicalize(&file).unwrap_or_else(|_| file.clone());
+            files::write(&target, &mut after.as_bytes(), None, context.unsafe_writes)?;
         }
-        Ok(Outcome::changed(changes > 0).with("change_count", changes).with("backupdest", backup))
+        Ok(Outcome::changed(changes > 0)
+            .with("change_count", changes)
+            .with("backupdest", backup)
+            .with_shown_diff(context, || Diff::of(file.display().to_string(), text, after)))
     }
 }
 

@@ -3,11 +3,11 @@
 use regex::Regex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value as Json, json};
 
 use crate::module_utils::args::{Flag, Number, Text, TextList};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
+    ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, commands,
     shell_words,
 };
 
@@ -178,8 +178,11 @@ impl Module for Parted {
             (State::Present, Some(number)) => self.create(number, &disk, context)?,
         };
         let changed = self.state != State::Info && !script.is_empty();
+        let before = layout(&disk);
         let disk = if changed && !context.check { self.disk(context)? } else { disk };
+        let after = || if context.check { self.planned(&disk) } else { layout(&disk) };
         Ok(Outcome::changed(changed)
+            .with_shown_diff(context, || Diff::of(&self.device.0, before, after()))
             .with("script", script)
             .with("partitions", json!(disk.partitions))
             .with(
@@ -193,7 +196,46 @@ impl Module for Parted {
     }
 }
 
+/// Returns the table and the partitions of a disk, for a diff.
+fn layout(disk: &Disk) -> Json {
+    let partitions = disk.partitions.iter().map(|found| {
+        let [begin, end] = [found.begin, found.end].map(|place| format!("{place}{}", found.unit));
+        (
+            found.num.to_string(),
+            json!({"begin": begin, "end": end, "name": found.name, "flags": found.flags}),
+        )
+    });
+    json!({"table": disk.table, "partitions": partitions.collect::<Json>()})
+}
+
 impl Parted {
+    /// Returns the [`layout`] that the arguments ask for, with their sizes as they are written.
+    fn planned(&self, disk: &Disk) -> Json {
+        let mut all = layout(disk);
+        let number = self.number.map_or(0, |number| number.0).to_string();
+        if self.state == State::Absent {
+            all["partitions"].as_object_mut().and_then(|all| all.shift_remove(&number));
+            return all;
+        }
+        if disk.table != self.label.0 {
+            all = json!({"table": self.label.0, "partitions": {}});
+        }
+        let partition = &mut all["partitions"][&number];
+        if partition.is_null() || self.resize.0 {
+            partition["end"] = json!(self.part_end.0);
+        }
+        if partition["begin"].is_null() {
+            partition["begin"] = json!(self.part_start.0);
+        }
+        if let Some(name) = &self.name {
+            partition["name"] = json!(name.0);
+        }
+        if !self.flags.0.is_empty() {
+            partition["flags"] = json!(self.flags.0);
+        }
+        all
+    }
+
     fn disk(&self, context: &Context) -> Result<Disk, Failure> {
         let (device, unit) = (&self.device.0, &self.unit.0);
         let words = ["-s", "-m", device, "--", "unit", unit, "print"];

@@ -5,10 +5,12 @@ use std::path::Path;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::json;
 
+use super::selinux;
 use crate::module_utils::args::{Flag, Text};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
+    ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
 /// Sets a boolean of the SELinux policy.
@@ -27,8 +29,8 @@ pub(super) struct Seboolean {
     ignore_selinux_state: Flag,
 }
 
-/// Directories with the booleans that were set persistently, by policy.
-const POLICIES: [&str; 2] = ["/var/lib/selinux", "/etc/selinux"];
+/// Directories with the stores of policies.
+const STORES: [&str; 2] = ["/var/lib/selinux", selinux::DIRECTORY];
 
 impl Module for Seboolean {
     const DECLARATION: Declaration =
@@ -40,28 +42,50 @@ impl Module for Seboolean {
         if !enabled && !self.ignore_selinux_state.0 {
             return Err(Failure::new("SELinux is disabled on this host."));
         }
-        let is_active = match enabled {
-            true => Some(self.active(context)?),
-            false => None,
+        let wanted = self.state.0;
+        let current = match (self.persistent.0, enabled) {
+            (true, _) => self.persistent_value(context)?,
+            (false, true) => Some(self.active(context)?),
+            (false, false) => Some(wanted),
         };
-        let is_set = match self.persistent.0 {
-            true => local_value(name, &POLICIES.map(Path::new)).or(is_active),
-            false => is_active,
-        };
-        let changed = is_set != Some(self.state.0) && (self.persistent.0 || enabled);
+        let changed = current != Some(wanted);
         if changed && !context.check {
-            let value = if self.state.0 { "1" } else { "0" };
             let persistent = self.persistent.0.then_some("-P");
-            commands::must(context, "setsebool", persistent.into_iter().chain([name, value]))?;
+            let words =
+                persistent.into_iter().chain([name.as_str(), if wanted { "1" } else { "0" }]);
+            commands::must(context, "setsebool", words)?;
         }
         Ok(Outcome::changed(changed)
             .with("name", name.clone())
             .with("persistent", self.persistent.0)
-            .with("state", self.state.0))
+            .with("state", wanted)
+            .with_shown_diff(context, || {
+                Diff::of(name, json!({"state": current}), json!({"state": wanted}))
+            }))
     }
 }
 
 impl Seboolean {
+    /// Returns the value after a reboot; None if it is the policy's default and `semanage` is missing. The active value
+    /// does not tell it, because it may have been set without `persistent`.
+    fn persistent_value(&self, context: &Context) -> Result<Option<bool>, Failure> {
+        let policy = selinux::policy()?;
+        let renamed = Path::new(selinux::DIRECTORY).join(&policy).join("booleans.subs_dist");
+        let name = value_in(&renamed, &self.name.0, ' ').unwrap_or_else(|| self.name.0.clone());
+        let stores =
+            STORES.map(|store| Path::new(store).join(&policy).join("active/booleans.local"));
+        if let Some(value) = stores.iter().find_map(|file| value_in(file, &name, '=')) {
+            return Ok(Some(value == "1"));
+        }
+        if commands::find(context, "semanage").is_none() {
+            return Ok(None);
+        }
+        let listed = commands::must(context, "semanage", ["boolean", "--list"])?;
+        let missing =
+            || Failure::new(format!("SELinux boolean {name} is not defined in persistent policy"));
+        default_in(&listed, &name).ok_or_else(missing).map(Some)
+    }
+
     fn active(&self, context: &Context) -> Result<bool, Failure> {
         let name = &self.name.0;
         let output = commands::run(context, "getsebool", [name])?;
@@ -69,21 +93,23 @@ impl Seboolean {
             Some((_, value)) if output.success() => Ok(value == "on"),
             _ => {
                 let msg = format!("Failed to determine current state for boolean {name}");
-                Err(Failure::new(msg).with_output(&output))
+                Err(Failure::new(msg))
             }
         }
     }
 }
 
-/// Returns the value that was set persistently; None if the policy's default applies.
-fn local_value(name: &str, places: &[&Path]) -> Option<bool> {
-    let policies = places.iter().flat_map(|place| fs::read_dir(place).into_iter().flatten());
-    let mut files = policies.flatten().map(|policy| policy.path().join("active/booleans.local"));
-    files.find_map(|file| {
-        let text = fs::read_to_string(file).ok()?;
-        let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))?;
-        Some(value.trim() == "1")
-    })
+/// Returns what follows a name in a line of a file.
+fn value_in(file: &Path, name: &str, separator: char) -> Option<String> {
+    let text = fs::read_to_string(file).ok()?;
+    let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(separator))?;
+    Some(value.trim().to_owned())
+}
+
+/// Returns the second value in the line `name   (on   ,  off)  description`.
+fn default_in(listed: &str, name: &str) -> Option<bool> {
+    let line = listed.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '))?;
+    Some(line.split_once(',')?.1.split_once(')')?.0.trim() == "on")
 }
 
 #[cfg(test)]
@@ -93,33 +119,32 @@ mod tests {
     use super::*;
     use crate::module_utils::testing::FakeHost;
 
-    #[test]
-    fn boolean_is_set_unless_it_has_the_value() {
-        let host = FakeHost::new()
-            .program("getenforce", "echo Enforcing")
-            .program("getsebool", "echo \"$1 --> off\"")
-            .program("setsebool", "");
-        let set = |state: bool, persistent: bool| {
-            let arguments =
-                json!({"name": "kup_play_test", "state": state, "persistent": persistent});
-            let module: Seboolean = serde_json::from_value(arguments).expect("arguments");
-            module.run(&host.context).expect("run").changed
-        };
-        assert!(!set(false, false) && !set(false, true));
-        assert!(set(true, false) && set(true, true));
-        let log = host.log();
-        let commands = log.iter().filter(|line| line.starts_with("setsebool"));
-        let commands: Vec<_> = commands.collect();
-        assert_eq!(commands, ["setsebool kup_play_test 1", "setsebool -P kup_play_test 1"]);
+    fn set(host: &FakeHost, state: bool, persistent: bool) -> bool {
+        let arguments = json!({"name": "kup_play_test", "state": state, "persistent": persistent});
+        let module: Seboolean = serde_json::from_value(arguments).expect("arguments");
+        module.run(&host.context).expect("run").changed
     }
 
     #[test]
-    fn persistent_value_is_read_from_the_policy() {
+    fn active_boolean_is_made_persistent() {
+        let host = FakeHost::new()
+            .program("getenforce", "echo Enforcing")
+            .program("getsebool", "echo \"$1 --> on\"")
+            .program("semanage", "echo 'kup_play_test   (on   ,  off)  Allow (all), or not'")
+            .program("setsebool", "");
+        assert!(!set(&host, true, false) && !set(&host, false, true));
+        assert!(set(&host, true, true));
+        let mut log = host.log();
+        log.retain(|line| line.starts_with("setsebool"));
+        assert_eq!(log, ["setsebool -P kup_play_test 1"]);
+    }
+
+    #[test]
+    fn value_is_found_by_its_whole_name() {
         let directory = tempfile::tempdir().expect("create temporary directory");
-        let active = directory.path().join("targeted/active");
-        fs::create_dir_all(&active).expect("create directory");
-        fs::write(active.join("booleans.local"), "# local\na=1\nb=0\n").expect("write file");
-        let value = |name| local_value(name, &[directory.path()]);
-        assert_eq!([value("a"), value("b"), value("c")], [Some(true), Some(false), None]);
+        let file = directory.path().join("booleans.local");
+        fs::write(&file, "# local\nab=1\na=0\n").expect("write file");
+        assert_eq!(value_in(&file, "a", '=').as_deref(), Some("0"));
+        assert_eq!(value_in(&file, "b", '='), None);
     }
 }

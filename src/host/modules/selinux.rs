@@ -1,6 +1,6 @@
 //! `selinux`: state and policy of SELinux, now and after a reboot.
 
-use std::path::PathBuf;
+use std::path::Path;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,6 +10,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, commands,
     files,
 };
+
+pub(super) const DIRECTORY: &str = "/etc/selinux";
 
 /// Sets the state and the policy of SELinux.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -46,7 +48,7 @@ impl State {
 }
 
 fn config() -> HostPath {
-    HostPath(PathBuf::from("/etc/selinux/config"))
+    HostPath(Path::new(DIRECTORY).join("config"))
 }
 
 impl Module for Selinux {
@@ -69,17 +71,21 @@ impl Module for Selinux {
         let mut messages = Vec::new();
         let mut warnings = Vec::new();
         let path = self.configfile.display();
+        let mut after = before.clone();
         if policy != old_policy {
-            if !self.configfile.with_file_name(&policy).join("policy").is_dir() {
-                let msg = format!("Policy {policy} does not exist in /etc/selinux/");
-                return Err(Failure::new(msg));
+            if !Path::new(DIRECTORY).join(&policy).join("policy").exists() {
+                return Err(Failure::new(format!(
+                    "Policy {policy} does not exist in {DIRECTORY}/"
+                )));
             }
+            after = with_value(&after, "SELINUXTYPE", &policy);
             messages
                 .push(format!("Running SELinux policy changed from '{old_policy}' to '{policy}'"));
             messages.push(format!(
                 "SELinux policy configuration in '{path}' changed from '{old_policy}' to '{policy}'"
             ));
         }
+        let kernel = self.update_kernel_param.0.then(|| kernel_state(context)).transpose()?;
         let state = self.state.name();
         let mut changed = !messages.is_empty();
         let mut reboot = false;
@@ -106,30 +112,22 @@ impl Module for Selinux {
             }
         }
         if old_state != state {
+            after = with_value(&after, "SELINUX", state);
             messages.push(format!("Config SELinux state changed from '{old_state}' to '{state}'"));
         }
-        messages.extend(self.kernel(context)?);
-        let after = with_value(&with_value(&before, "SELINUXTYPE", &policy), "SELINUX", state);
-        let is_configured = policy == old_policy && state == old_state;
-        if !is_configured && !context.check {
+        if after != before && !context.check {
             files::write(&self.configfile, &mut after.as_bytes(), None, context.unsafe_writes)?;
+        }
+        if let Some(current) = kernel {
+            messages.extend(self.set_kernel(current, context)?);
         }
         let mut outcome = Outcome::changed(changed || !messages.is_empty())
             .with("msg", messages.join(", "))
             .with("configfile", path.to_string())
             .with("policy", policy)
             .with("state", state)
-            .with("reboot_required", reboot);
-        if context.diff && !is_configured {
-            let header = path.to_string();
-            outcome = outcome.with_diff(Diff {
-                before_header: header.clone(),
-                after_header: header,
-                before: before.into(),
-                after: after.into(),
-                ..Diff::default()
-            });
-        }
+            .with("reboot_required", reboot)
+            .with_shown_diff(context, || Diff::of(path.to_string(), before, after));
         if !warnings.is_empty() {
             outcome = outcome.with("warnings", warnings);
         }
@@ -147,24 +145,8 @@ impl Selinux {
     }
 
     /// Sets the kernel's command line, and returns the message about a change.
-    fn kernel(&self, context: &Context) -> Result<Option<String>, Failure> {
-        if !self.update_kernel_param.0 {
-            return Ok(None);
-        }
-        if commands::find(context, "grubby").is_none() {
-            return Err(Failure::new("'grubby' command not found on host"));
-        }
-        let listed = commands::must(context, "grubby", ["--info=ALL"])?;
-        let arguments = listed.lines().filter_map(|line| line.strip_prefix("args=\""));
-        let disabled: Vec<bool> = arguments
-            .map(|line| line.trim_end_matches('"').split(' ').any(|word| word == "selinux=0"))
-            .collect();
+    fn set_kernel(&self, current: &str, context: &Context) -> Result<Option<String>, Failure> {
         let enable = self.state != State::Disabled;
-        let current = match (disabled.contains(&true), disabled.contains(&false)) {
-            (true, false) => "disabled",
-            (false, true) => "enabled",
-            _ => "<inconsistent>",
-        };
         let wanted = if enable { "enabled" } else { "disabled" };
         if current == wanted {
             return Ok(None);
@@ -175,6 +157,29 @@ impl Selinux {
         }
         Ok(Some(format!("Kernel SELinux state changed from '{current}' to '{wanted}'")))
     }
+}
+
+/// Returns whether the command lines of the kernels enable SELinux.
+fn kernel_state(context: &Context) -> Result<&'static str, Failure> {
+    if commands::find(context, "grubby").is_none() {
+        return Err(Failure::new("'grubby' command not found on host"));
+    }
+    let listed = commands::must(context, "grubby", ["--info=ALL"])?;
+    let arguments = listed.lines().filter_map(|line| line.strip_prefix("args=\""));
+    let disabled: Vec<bool> = arguments
+        .map(|line| line.trim_end_matches('"').split(' ').any(|word| word == "selinux=0"))
+        .collect();
+    Ok(match (disabled.contains(&true), disabled.contains(&false)) {
+        (true, false) => "disabled",
+        (false, true) => "enabled",
+        _ => "<inconsistent>",
+    })
+}
+
+/// Returns the name of the policy that the host loads.
+pub(super) fn policy() -> Result<String, Failure> {
+    let name = value(&files::read_text_or_empty(&config())?, "SELINUXTYPE");
+    Ok(if name.is_empty() { "targeted".to_owned() } else { name })
 }
 
 /// Returns a value of the configuration file.

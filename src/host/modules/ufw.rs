@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::module_utils::args::{Flag, Number, Text};
+use crate::module_utils::changes::Changes;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
     shell_words,
@@ -170,14 +171,21 @@ impl Module for Ufw {
             changed |= set_logging(&logging.0, &state, &mut firewall)?;
         }
         if context.check {
-            return Ok(Outcome::changed(changed).with("commands", firewall.commands));
+            let outcome = Outcome::changed(changed).with("commands", firewall.commands);
+            return Ok(outcome.with_shown_diff(context, || firewall.changes.into_diff_of("ufw")));
         }
         let new_state = firewall.ufw("status verbose")?;
         if !changed {
             changed = firewall.rules()? != rules || new_state != state;
         }
+        let commands = firewall.commands.clone();
+        if changed && context.diff {
+            let new_rules = firewall.rules()?;
+            firewall.note_rules(rules.lines(), new_rules.lines());
+        }
         Ok(Outcome::changed(changed)
-            .with("commands", firewall.commands)
+            .with_shown_diff(context, || firewall.changes.into_diff_of("ufw"))
+            .with("commands", commands)
             .with("msg", new_state.trim_end()))
     }
 }
@@ -231,16 +239,17 @@ impl Ufw {
         firewall: &mut Firewall,
     ) -> Result<bool, Failure> {
         let direction = self.direction.map(Direction::name);
-        if !firewall.context.check {
-            let words = ["default", policy.name()].into_iter().chain(direction);
-            firewall.ufw(&words.collect::<Vec<_>>().join(" "))?;
-            return Ok(false);
-        }
         // Default: deny (incoming), allow (outgoing), disabled (routed)
         let line = state.lines().find_map(|line| line.strip_prefix("Default: "));
         let suffix = format!(" ({})", direction.unwrap_or("incoming"));
         let current =
             line.and_then(|line| line.split(", ").find_map(|part| part.strip_suffix(&suffix)));
+        firewall.changes.note(&format!("default{suffix}"), current, policy.name());
+        if !firewall.context.check {
+            let words = ["default", policy.name()].into_iter().chain(direction);
+            firewall.ufw(&words.collect::<Vec<_>>().join(" "))?;
+            return Ok(false);
+        }
         Ok(current.is_none_or(|current| current != policy.name() && current != "disabled"))
     }
 
@@ -294,13 +303,18 @@ impl Ufw {
         let planned: String =
             planned.split_inclusive('\n').filter(|line| line.starts_with("### tuple")).collect();
         let addresses = [&self.from_ip.0, &self.to_ip.0];
-        Ok(if addresses.iter().any(|ip| address(ip).parse::<Ipv4Addr>().is_ok()) {
-            lines_with::<Ipv4Addr>(rules) != lines_with::<Ipv4Addr>(&planned)
-        } else if addresses.iter().any(|ip| address(ip).parse::<Ipv6Addr>().is_ok()) {
-            lines_with::<Ipv6Addr>(rules) != lines_with::<Ipv6Addr>(&planned)
-        } else {
-            *rules != planned
-        })
+        let [before, after] = [rules, &planned].map(|rules| {
+            if addresses.iter().any(|ip| address(ip).parse::<Ipv4Addr>().is_ok()) {
+                lines_with::<Ipv4Addr>(rules)
+            } else if addresses.iter().any(|ip| address(ip).parse::<Ipv6Addr>().is_ok()) {
+                lines_with::<Ipv6Addr>(rules)
+            } else {
+                rules.lines().collect()
+            }
+        });
+        let changed = before != after;
+        firewall.note_rules(before.into_iter(), after.into_iter());
+        Ok(changed)
     }
 
     /// Returns the number of the rule to insert before; None to append the rule.
@@ -334,12 +348,32 @@ struct Firewall<'a> {
     ufw: String,
     grep: String,
     commands: Vec<String>,
+    changes: Changes,
 }
 
 impl<'a> Firewall<'a> {
     fn new(context: &'a Context) -> Result<Self, Failure> {
         let program = |name| Ok(commands::program(context, name)?.display().to_string());
-        Ok(Self { context, ufw: program("ufw")?, grep: program("grep")?, commands: Vec::new() })
+        Ok(Self {
+            context,
+            ufw: program("ufw")?,
+            grep: program("grep")?,
+            commands: Vec::new(),
+            changes: Changes::default(),
+        })
+    }
+
+    fn note_rules<'t>(
+        &mut self,
+        before: impl Iterator<Item = &'t str>,
+        after: impl Iterator<Item = &'t str>,
+    ) {
+        let rule = |line: &'t str| line.trim_start_matches("### tuple ### ");
+        self.changes.note(
+            "rules",
+            before.map(rule).collect::<Vec<_>>(),
+            after.map(rule).collect::<Vec<_>>(),
+        );
     }
 
     fn ufw(&mut self, words: &str) -> Result<String, Failure> {
@@ -378,17 +412,18 @@ impl<'a> Firewall<'a> {
 }
 
 fn set_state(wanted: State, state: &str, firewall: &mut Firewall) -> Result<bool, Failure> {
-    let word = match wanted {
-        State::Enabled => "enable",
-        State::Disabled => "disable",
-        State::Reloaded => "reload",
-        State::Reset => "reset",
+    let (word, name) = match wanted {
+        State::Enabled => ("enable", "enabled"),
+        State::Disabled => ("disable", "disabled"),
+        State::Reloaded => ("reload", "reloaded"),
+        State::Reset => ("reset", "reset"),
     };
+    let is_active = state.contains(" active");
+    firewall.changes.note("state", if is_active { "enabled" } else { "disabled" }, name);
     if !firewall.context.check {
         firewall.ufw(&format!("-f {word}"))?;
         return Ok(matches!(wanted, State::Reloaded | State::Reset));
     }
-    let is_active = state.contains(" active");
     Ok(match wanted {
         State::Enabled => !is_active,
         State::Disabled => is_active,
@@ -401,9 +436,9 @@ fn set_logging(level: &str, state: &str, firewall: &mut Firewall) -> Result<bool
         firewall.ufw(&format!("logging {level}"))?;
     }
     // Logging: on (low)
-    let Some(current) = state.lines().find_map(|line| line.strip_prefix("Logging: ")) else {
-        return Ok(true);
-    };
+    let current = state.lines().find_map(|line| line.strip_prefix("Logging: "));
+    firewall.changes.note("logging", current, level);
+    let Some(current) = current else { return Ok(true) };
     let (switch, current) = current.split_once(" (").unwrap_or((current, ""));
     Ok(match level {
         "off" => switch != "off",

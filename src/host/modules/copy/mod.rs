@@ -18,7 +18,7 @@ use crate::module_utils::files::{self, Attributes};
 use crate::module_utils::mode::Mode;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Quirks, Repeat,
-    validation,
+    file_diff, validation,
 };
 
 /// Copies a file to the managed host if its contents differ.
@@ -287,42 +287,14 @@ impl Copy {
     }
 
     fn diff(&self, src: &Path, dest: &Path) -> Diff {
-        let after = self.diff_header.clone();
-        let mut diff = Diff {
-            before_header: if dest.exists() { dest.display().to_string() } else { String::new() },
-            after_header: after.unwrap_or_else(|| dest.display().to_string()),
-            ..Diff::default()
-        };
-        match self.diff_text(dest) {
-            Ok(text) => diff.before = text.into(),
-            Err(Unshown::Large) => diff.skipped.dst_larger = Some(self.diff_limit),
-            Err(Unshown::Binary) => diff.skipped.dst_binary = Some(1),
-        }
-        match self.diff_text(src) {
-            Ok(text) => diff.after = text.into(),
-            Err(Unshown::Large) => diff.skipped.src_larger = Some(self.diff_limit),
-            Err(Unshown::Binary) => diff.skipped.src_binary = Some(1),
-        }
-        diff
-    }
-
-    /// Returns the text of a file for a diff; a missing file is empty.
-    fn diff_text(&self, path: &Path) -> Result<String, Unshown> {
-        match fs::metadata(path) {
-            Err(_) => Ok(String::new()),
-            Ok(metadata) if metadata.len() > self.diff_limit => Err(Unshown::Large),
-            Ok(_) => match fs::read_to_string(path) {
-                Ok(text) if !text.contains('\0') => Ok(text),
-                _ => Err(Unshown::Binary),
-            },
+        let [before, after] = [dest, src].map(|path| file_diff::beginning(path, self.diff_limit));
+        let name = dest.display().to_string();
+        Diff {
+            before_header: if dest.exists() { name.clone() } else { String::new() },
+            after_header: self.diff_header.clone().unwrap_or(name),
+            ..file_diff::between(&before, &after, self.diff_limit)
         }
     }
-}
-
-/// Reason why a file is not shown in a diff.
-enum Unshown {
-    Large,
-    Binary,
 }
 
 fn no_limit() -> u64 {

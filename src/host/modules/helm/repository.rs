@@ -2,11 +2,12 @@
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use crate::module_utils::args::{Flag, HostPath, Text};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Group, Locking, Module, Outcome, Repeat, commands,
+    ClusterEffect, Context, Declaration, Diff, Failure, Group, Locking, Module, Outcome, Repeat,
+    commands,
 };
 
 /// Adds or removes a repository of charts. Needs the program `helm` on the host, but neither Python nor PyYAML.
@@ -73,29 +74,36 @@ impl Module for HelmRepository {
         let helm = self.binary_path.as_ref().map(|path| path.display().to_string());
         let helm = commands::program(context, helm.as_deref().unwrap_or("helm"))?;
         let helm = helm.display().to_string();
-        let known = self.known_url(&helm, context)?;
-        let (words, password) = match (self.repo_state, &known, &self.repo_url) {
-            (State::Absent, None, _) => return Ok(Outcome::changed(false)),
-            (State::Absent, Some(_), _) => (vec!["repo", "rm", name], None),
-            (State::Present, _, None) => {
+        let url = self.repo_url.as_ref().map(|url| url.0.as_str());
+        let addition = match (self.repo_state, url) {
+            (State::Absent, _) => None,
+            (State::Present, Some(url)) => Some(self.addition(url)?),
+            (State::Present, None) => {
                 return Err(Failure::new(
                     "repo_state is present but all of the following are missing: repo_url",
                 ));
             }
-            (State::Present, Some(known), Some(url)) if !self.force_update.0 => {
-                if *known != url.0 {
-                    return Err(Failure::new(format!(
-                        "Repository already have a repository named {name}"
-                    )));
-                }
+        };
+        let known = self.known_url(&helm, context)?;
+        let wanted = url.filter(|_| addition.is_some());
+        let diff = || Diff::of(name, json!({"url": known}), json!({"url": wanted}));
+        let (words, password) = match (addition, &known) {
+            (None, Some(_)) => (vec!["repo", "rm", name], None),
+            (Some(addition), _) if known.is_none() || self.force_update.0 => addition,
+            (Some(_), _) if known.as_deref() != url => {
+                return Err(Failure::new(format!(
+                    "Repository already have a repository named {name}"
+                )));
+            }
+            _ if context.check => return Ok(Outcome::changed(false)),
+            _ => {
                 return Ok(Outcome::changed(false)
                     .with("repo_name", name.clone())
-                    .with("repo_url", url.0.clone()));
+                    .with("repo_url", url));
             }
-            (State::Present, _, Some(url)) => self.addition(&url.0)?,
         };
         if context.check {
-            return Ok(Outcome::changed(true));
+            return Ok(Outcome::changed(true).with_shown_diff(context, diff));
         }
         let mut process = commands::command(context, &helm)?.args(&words);
         if let Some(password) = password {
@@ -108,12 +116,14 @@ impl Module for HelmRepository {
             let msg = format!(
                 "Failure when executing Helm command. Exited {rc}.\nstdout: {stdout}\nstderr: {stderr}"
             );
-            return Err(Failure::new(msg).with("command", command));
+            let failure = Failure::new(msg).with("command", command);
+            return Err(failure.with("stdout", output.stdout).with("stderr", output.stderr));
         }
         Ok(Outcome::changed(true)
             .with("command", command)
             .with("stdout", output.stdout)
-            .with("stderr", output.stderr))
+            .with("stderr", output.stderr)
+            .with_shown_diff(context, diff))
     }
 }
 
