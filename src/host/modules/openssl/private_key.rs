@@ -298,3 +298,29 @@ impl OpensslPrivatekey {
         program::must(context, &words, passphrase, pem)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::module_utils::testing::FakeHost;
+
+    #[test]
+    fn key_is_kept_when_openssl_is_killed_while_reading_it() {
+        let host =
+            FakeHost::new().program("openssl", "case $* in *-pubout*) kill -9 $$;; esac; echo new");
+        let path = host.path("key");
+        fs::write(&path, "old").expect("write file");
+        let module: OpensslPrivatekey =
+            serde_json::from_value(json!({"path": path})).expect("arguments");
+        assert!(
+            module
+                .run(&host.context)
+                .expect_err("must fail")
+                .msg
+                .starts_with("openssl has ended with -9")
+        );
+        assert_eq!(fs::read_to_string(path).expect("read"), "old");
+    }
+}

@@ -13,7 +13,8 @@ const VARIABLE: &str = "KUP_PLAY_PASSPHRASE";
 /// Value of the options of openssl that read a passphrase.
 pub(super) const PASSPHRASE: &str = "env:KUP_PLAY_PASSPHRASE";
 
-/// Runs openssl and returns its output, whatever its exit code is.
+/// Runs openssl and returns its output, also if it refuses. Fails if it was killed: that says nothing about a key or a
+/// certificate, which must not be replaced for it.
 pub(super) fn run(
     context: &Context,
     words: &[&str],
@@ -21,7 +22,13 @@ pub(super) fn run(
     input: &str,
 ) -> Result<Output, Failure> {
     let process = commands::command(context, "openssl")?.args(words);
-    process.env(VARIABLE, passphrase.unwrap_or_default()).stdin(input).run()
+    let output = process.env(VARIABLE, passphrase.unwrap_or_default()).stdin(input).run()?;
+    if matches!(output.rc, 0 | 1) { Ok(output) } else { Err(failure(&output)) }
+}
+
+fn failure(output: &Output) -> Failure {
+    let (rc, reason) = (output.rc, output.stderr.trim());
+    Failure::new(format!("openssl has ended with {rc}: {reason}")).with("rc", rc)
 }
 
 /// Runs openssl and returns its stdout.
@@ -32,12 +39,7 @@ pub(super) fn must(
     input: &str,
 ) -> Result<String, Failure> {
     let output = run(context, words, passphrase, input)?;
-    match output.success() {
-        true => Ok(output.stdout),
-        false => {
-            Err(Failure::new(format!("openssl: {}", output.stderr.trim())).with("rc", output.rc))
-        }
-    }
+    if output.success() { Ok(output.stdout) } else { Err(failure(&output)) }
 }
 
 /// Writes a file that is deleted with the task, and returns its path.
@@ -90,11 +92,6 @@ impl Key {
         let passphrase = passphrase.map(|text| text.0.as_str()).filter(|text| !text.is_empty());
         let words = ["pkey", "-pubout", "-passin", PASSPHRASE];
         let output = run(context, &words, passphrase, pem)?;
-        // An openssl that was killed says nothing about the key, which must not be replaced for that.
-        if !matches!(output.rc, 0 | 1) {
-            let msg = format!("cannot read the private key: openssl ended with {}", output.rc);
-            return Err(Failure::new(msg).with("stderr", output.stderr));
-        }
         let is_encrypted = pem.contains("ENCRYPTED PRIVATE KEY") || pem.contains("4,ENCRYPTED");
         if !output.success() || is_encrypted != passphrase.is_some() {
             let wrong =
