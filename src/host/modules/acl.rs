@@ -256,3 +256,21 @@ fn lines(text: &str) -> Vec<String> {
     }
     lines
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::module_utils::testing::FakeHost;
+
+    #[test]
+    fn entry_is_set_when_only_some_files_have_it() {
+        let tested = "case $1 in --test) echo 'd: *,*'; echo 'd/f: u::rw-,u:joe:r--,*';; esac";
+        let host = FakeHost::new().program("setfacl", tested).program("getfacl", "");
+        let arguments = json!({"path": host.path(""), "entry": "u:joe:r", "state": "present", "recursive": true});
+        let module: Acl = serde_json::from_value(arguments).expect("arguments");
+        assert!(module.run(&host.context).expect("run").changed);
+        assert!(
+            host.log().iter().any(|line| line.starts_with("setfacl -m user:joe:r --recursive"))
+        );
+    }
+}
