@@ -146,13 +146,7 @@ fn outcome(put: &[ObjectResult], shows: bool) -> Result<Outcome, Error> {
                 if shows {
                     let text =
                         |object: &Option<Json>| object.as_ref().map(shown).unwrap_or_default();
-                    outcome = outcome.with_diff(Diff {
-                        before_header: name.clone(),
-                        after_header: name.clone(),
-                        before: text(before).into(),
-                        after: text(after).into(),
-                        ..Diff::default()
-                    });
+                    outcome = outcome.with_diff(Diff::of(name.clone(), text(before), text(after)));
                 }
             }
         }

@@ -142,13 +142,7 @@ impl Module for IniFile {
         }
         let header = format!("{} (content)", self.path.display());
         let shown = |text: String| if context.diff { text } else { String::new() };
-        outcome = outcome.with_diff(Diff {
-            before_header: header.clone(),
-            after_header: header,
-            before: shown(before).into(),
-            after: shown(edit.text).into(),
-            ..Diff::default()
-        });
+        outcome = outcome.with_diff(Diff::of(header, shown(before), shown(edit.text)));
         if !context.check && self.path.exists() {
             let (owner, group, mode) = (self.owner.clone(), self.group.clone(), self.mode.clone());
             outcome.changed |= Attributes { owner, group, mode }.apply(&self.path, false, false)?;

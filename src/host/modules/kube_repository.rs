@@ -85,13 +85,7 @@ impl Module for KubeRepository {
         for Change { old, new } in changes {
             let path = format!("/{}", new.path.display());
             if context.diff {
-                outcome = outcome.with_diff(Diff {
-                    before_header: path.clone(),
-                    after_header: path.clone(),
-                    before: old.text.into(),
-                    after: new.text.into(),
-                    ..Diff::default()
-                });
+                outcome = outcome.with_diff(Diff::of(path.clone(), old.text, new.text));
             }
             files.push(path);
         }

@@ -153,13 +153,8 @@ impl Module for Cron {
             }
             if context.diff {
                 let header = table.title();
-                outcome = outcome.with_diff(Diff {
-                    before_header: header.clone(),
-                    after_header: header,
-                    before: table.existing.clone().into(),
-                    after: table.render().into(),
-                    ..Diff::default()
-                });
+                outcome =
+                    outcome.with_diff(Diff::of(header, table.existing.clone(), table.render()));
             }
         }
         if let Some(path) = backup {

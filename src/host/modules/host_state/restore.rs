@@ -155,13 +155,7 @@ impl Restore<'_> {
             Part::Pki | Part::Config if bytes.is_empty() => String::new(),
             Part::Pki | Part::Config => "(not shown)\n".to_owned(),
         };
-        Diff {
-            before_header: shown.clone(),
-            after_header: shown,
-            before: text(before).into(),
-            after: text(after).into(),
-            ..Diff::default()
-        }
+        Diff::of(shown, text(before), text(after))
     }
 }
 

@@ -100,13 +100,7 @@ fn with_diffs(
     for (path, new) in after {
         let old = before.get(path).cloned().unwrap_or_default();
         if old != *new {
-            outcome = outcome.with_diff(Diff {
-                before_header: path.clone(),
-                after_header: path.clone(),
-                before: old.into(),
-                after: new.clone().into(),
-                ..Diff::default()
-            });
+            outcome = outcome.with_diff(Diff::of(path.clone(), old, new.clone()));
         }
     }
     outcome
