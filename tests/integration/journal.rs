@@ -125,7 +125,8 @@ fn resume_repeats_no_command_when_killed_at_any_moment() {
             // The log shows whether the command has run.
             let journal = read_journal(&test);
             let is_ended = |line: &&str| line.contains("\"ended\"") && line.contains("\"shell\"");
-            let ended = journal.lines().filter(is_ended).count();
+            let has_run = |line: &&str| !line.contains("\"skipped\":true");
+            let ended = journal.lines().filter(is_ended).filter(has_run).count();
             let choice = if log(&test).len() > ended { "skip" } else { "run" };
             resumed = test.args("resume --in-doubt").arg(choice).start().end();
         }
