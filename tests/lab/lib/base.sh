@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The root file system that all hosts share; each host stores its changes in an overlay.
 
-BASE_PACKAGES=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps,ca-certificates,containerd,containernetworking-plugins,iptables,conntrack,ethtool,socat,kmod,iputils-ping
+BASE_PACKAGES=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps,ca-certificates,containerd,containernetworking-plugins,iptables,conntrack,ethtool,socat,kmod,iputils-ping,keepalived
 
 # Path of the current version of the root. A lab keeps the version that it was created with.
 current_base() {
@@ -51,15 +51,11 @@ require_space() {
     ((free >= $1)) || die "$LAB_CACHE has $free GB free; the lab needs $1 GB (KUP_LAB_DIR names another directory)"
 }
 
-# Uses the mirror from this machine's apt sources.
 ensure_debian() {
     local mirror root
     root=$(debian_root)
     [[ -d $root ]] && return
-    # shellcheck disable=SC2016 # apt's own variables
-    mirror=$(apt-get indextargets --format '$(CODENAME) $(REPO_URI)' 'Created-By: Packages' |
-        awk '$1 == "bookworm" { print $2; exit }')
-    [[ $mirror ]] || die "cannot find a Debian bookworm mirror in the apt sources: run apt-get update"
+    mirror=$(debian_mirror)
     say "debootstrap (a minute or two, once on a machine)"
     rm -rf "$LAB_CACHE"/debian*
     quietly debootstrap --variant=minbase --include="$BASE_PACKAGES" bookworm "$root.tmp" "$mirror"
@@ -96,6 +92,7 @@ configure_base() {
         ln -sf /dev/null "$base/etc/systemd/system/${unit%.timer}.$([[ $unit == *.timer ]] && echo timer || echo service)"
     done
     chroot "$base" systemctl enable ssh containerd kubelet >/dev/null 2>&1
+    chroot "$base" systemctl disable keepalived >/dev/null 2>&1
     printf '%s\n' '[Journal]' 'Storage=volatile' >"$base/etc/systemd/journald.conf"
 }
 

@@ -6,7 +6,9 @@ workers() { lab_hosts | grep '^w' || true; }
 
 # Clusters with several control planes have haproxy on the bridge as their endpoint.
 endpoint() {
-    if (($(control_planes | wc -l) > 1)); then
+    if has_trait keepalived; then
+        printf '%s:6443' "$(moving_address)"
+    elif (($(control_planes | wc -l) > 1)); then
         printf '%s:6443' "$(lab_gateway)"
     else
         printf '%s:6443' "$(host_address cp1)"
@@ -14,7 +16,7 @@ endpoint() {
 }
 
 proxy_start() {
-    (($(control_planes | wc -l) > 1)) || return 0
+    (($(control_planes | wc -l) > 1)) && ! has_trait keepalived || return 0
     proxy_running && return
     {
         cat <<CONFIG
@@ -85,7 +87,7 @@ $kubelet
 syncFrequency: 10s
 enforceNodeAllocatable: []
 evictionHard: {nodefs.available: "1%", imagefs.available: "1%", memory.available: "50Mi"}
-# A removed image cannot be pulled again, because there is no registry.
+# A removed image cannot be pulled again without a registry.
 imageGCHighThresholdPercent: 100
 imageGCLowThresholdPercent: 99
 ---
@@ -144,9 +146,6 @@ write_access() {
         echo "    ansible_user: root"
         echo "    ansible_ssh_private_key_file: $LAB/id_ed25519"
         echo "    ansible_ssh_common_args: -o UserKnownHostsFile=$LAB/known_hosts"
-        echo "    verify_image: $APP_IMAGE"
-        # Takes longer than the rest of most tests.
-        echo "    trial: false"
         ! has_programs || echo "    kube_programs: {url: \"http://$(mirror_address)/release/v{version}/bin/linux/{arch}/{program}\"}"
         echo "  children:"
         echo "    kube_control_plane:"

@@ -6,17 +6,19 @@ usage() {
 usage: lab COMMAND [--name NAME] …
 
   up [--control-planes N] [--workers N] [--no-etcdctl] [--programs]
-     [--to VERSION] [--kubernetes DIR [--from VERSION]]
+     [--furnish TRAIT,…] [--to VERSION] [--kubernetes DIR [--from VERSION]]
                      create the cluster, by default with 1 control plane and
                      2 workers; --no-etcdctl omits etcdctl on the control planes;
                      --programs makes one without packages, with etcd as a service;
+                     --furnish gives it traits of real clusters;
                      --to adds later versions to v1.20.2 and v1.21.2, and
                      --kubernetes uses the programs in DIR instead: see README.md
   down               remove the cluster
   reset              restore the cluster's first state
   build              build everything that `up` needs
-  download           download the two newest minor versions, and print their
-                     directory for --kubernetes
+  furnish TRAIT…     give the cluster more traits, until the next reset
+  download [--minors N]  get the newest minor versions, two by default, and
+                     print their directory for --kubernetes
   status             show hosts and nodes
   versions           print the versions of Kubernetes in the lab, the oldest first
   list               list all labs
@@ -34,12 +36,12 @@ USAGE
 }
 
 main() {
-    local command=${1:-} name=lab cps=1 ws=2 etcdctl=yes programs=no words=()
+    local command=${1:-} name=lab cps=1 ws=2 etcdctl=yes programs=no minors=2 traits=() words=()
     local kubernetes=${KUP_LAB_KUBERNETES:-} from=${KUP_LAB_FROM:-} to=${KUP_LAB_TO:-}
     (($#)) && shift
     while (($#)); do
         case $1 in
-        --name | --control-planes | --workers | --kubernetes | --from | --to)
+        --name | --control-planes | --workers | --kubernetes | --from | --to | --furnish | --minors)
             (($# > 1)) || die "$1 requires a value"
             case $1 in
             --name) name=$2 ;;
@@ -48,6 +50,8 @@ main() {
             --kubernetes) kubernetes=$2 ;;
             --from) from=${2#v} ;;
             --to) to=${2#v} ;;
+            --furnish) IFS=, read -ra traits <<<"$2" ;;
+            --minors) minors=$2 ;;
             esac
             shift 2
             ;;
@@ -63,11 +67,13 @@ main() {
     ssh | cut | heal | kill | start | stop)
         ((${#words[@]})) || die "'$command' requires a host"
         ;;
+    furnish) ((${#words[@]})) || die "'furnish' requires a trait" ;;
     '' | help | -h | --help | kubectl | path) ;;
     *) die "unknown command '$command'; see lab help" ;;
     esac
     [[ $name =~ ^[a-z][a-z0-9-]{0,15}$ ]] || die "invalid name '$name': use lowercase letters, digits and dashes"
     [[ $cps =~ ^[1-9]$ && $ws =~ ^[0-9]$ ]] || die "a lab has 1 to 9 control planes and 0 to 9 workers"
+    [[ $minors =~ ^[23]$ ]] || die "--minors is 2 or 3"
     LAB=$LAB_CACHE/labs/$name
     choose_versions "$kubernetes" "$from" "$to"
     if [[ -e $LAB/hosts.list ]]; then
@@ -82,8 +88,8 @@ main() {
     list) list_labs ;;
     versions) printf '%s\n' "${VERSIONS[@]}" ;;
     build) as_root; prepare ;;
-    download) as_root; download ;;
-    up) as_root; prepare; alone; up "$cps" "$ws" "$etcdctl" "$programs" ;;
+    download) as_root; download "$minors" ;;
+    up) as_root; check_traits "${traits[@]}"; prepare; alone; up "$cps" "$ws" "$etcdctl" "$programs" "${traits[*]}" ;;
     *)
         as_root
         if [[ ! -e $LAB/hosts.list ]]; then
@@ -101,6 +107,7 @@ on_lab() {
     case $command in
     down) alone; down ;;
     reset) alone; reset ;;
+    furnish) alone; furnish_later "$@" ;;
     status) status ;;
     path) path "$host" ;;
     kubectl) host_ssh cp1 kubectl --kubeconfig /etc/kubernetes/admin.conf "$@" ;;
@@ -162,6 +169,9 @@ up() {
     if [[ -e $LAB/programs && $(cat "$LAB/programs") != "$4" ]]; then
         die "this lab was created with$([[ $4 == no ]] || echo out) --programs; lab down removes it"
     fi
+    if [[ -e $LAB/hosts.list && $(lab_traits | xargs) != "$5" ]]; then
+        die "this lab has other traits ($(lab_traits | xargs)); lab down removes it"
+    fi
     require_space 3
     mkdir -p "$LAB/hosts"
     claim_index
@@ -169,6 +179,7 @@ up() {
     [[ ! ${KUP_LAB_OWNER:-} ]] || echo "$KUP_LAB_OWNER" >"$LAB/owner"
     echo "$3" >"$LAB/etcdctl"
     echo "$4" >"$LAB/programs"
+    xargs -r -n 1 <<<"$5" >"$LAB/traits"
     [[ $STORE == "$LAB_CACHE" ]] ||
         printf '%s\n' "$KUBERNETES" "${KUBERNETES:+${VERSIONS[0]}}" "${VERSIONS[-1]}" >"$LAB/kubernetes"
     if [[ -e $LAB/ready ]]; then
@@ -190,12 +201,15 @@ create() {
     current_base >"$LAB/base"
     [[ -e $LAB/id_ed25519 ]] || ssh-keygen -q -t ed25519 -N '' -C lab -f "$LAB/id_ed25519"
     bridge_up
-    local host
+    local host traits
     for host in $(lab_hosts); do
         mkdir -p "$(host_dir "$host")"
     done
+    mapfile -t traits < <(lab_traits)
     start_all
+    run_traits before_init "${traits[@]}"
     cluster_init
+    furnish "${traits[@]}"
     write_access
 }
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Downloads the released programs of the two newest minor versions of Kubernetes, and the etcd and CoreDNS that they
+# Downloads the released programs of the newest minor versions of Kubernetes, and the etcd and CoreDNS that they
 # ask for. A file gets its name after its checksum was compared, so an interrupted download continues with the next one.
 
 # Mirrors have the same paths below these addresses.
@@ -8,7 +8,8 @@ ETCD_URL=${KUP_LAB_ETCD_URL:-https://github.com/etcd-io/etcd/releases/download}
 COREDNS_URL=${KUP_LAB_COREDNS_URL:-https://github.com/coredns/coredns/releases/download}
 HAS_MIRROR=${KUP_LAB_KUBERNETES_URL:-}${KUP_LAB_ETCD_URL:-}${KUP_LAB_COREDNS_URL:-}
 
-# Prints the directory for --kubernetes. Without a network, that is the last complete one, or nothing.
+# download MINORS: prints the directory for --kubernetes. If the released programs cannot be downloaded, that is the last
+# complete download, or else conda-forge's builds, or else nothing.
 download() {
     local last
     DOWNLOADS=$LAB_CACHE/downloads
@@ -16,7 +17,7 @@ download() {
     exec 9>"$DOWNLOADS/lock"
     flock -n 9 || { say "waiting for another download"; flock 9; }
     ensure_packages curl
-    if download_newest; then
+    if download_newest "$1"; then
         remove_downloads
         echo "$KUBERNETES"
         return
@@ -24,23 +25,32 @@ download() {
     [[ ! $HAS_MIRROR ]] ||
         die "cannot download $FAILURE; the mirrors are KUP_LAB_KUBERNETES_URL, KUP_LAB_ETCD_URL and KUP_LAB_COREDNS_URL"
     last=$(find "$DOWNLOADS" -mindepth 2 -maxdepth 2 -name .complete -printf '%h\n' | sort -V | tail -n 1)
-    say "cannot download $FAILURE: using ${last:+an earlier download of }Kubernetes $(
-        if [[ $last ]]; then basename "$last"; else (IFS=- && echo "${DEBIAN_VERSIONS[*]}"); fi | sed 's/-/ and /'
-    )"
-    [[ ! $last ]] || echo "$last"
+    if [[ $last ]]; then
+        say "cannot download $FAILURE: using an earlier download of Kubernetes $(basename "$last" | sed 's/-/ to /')"
+        echo "$last"
+    elif command -v micromamba >/dev/null; then
+        conda_directory "$1"
+        say "cannot download $FAILURE: using conda-forge's Kubernetes $(basename "$KUBERNETES" | sed 's/-/ to /')"
+        echo "$KUBERNETES"
+    else
+        say "cannot download $FAILURE, and micromamba is not installed: using Debian's Kubernetes" \
+            "${DEBIAN_VERSIONS[0]}, also under the number ${DEBIAN_VERSIONS[1]}, without DNS"
+    fi
 }
 
-# Sets KUBERNETES, or FAILURE.
+# download_newest MINORS: sets KUBERNETES, or FAILURE.
 download_newest() {
-    local newest previous version
+    local versions version
     read_url "$KUBERNETES_URL/release/stable.txt" '^v(1\.[0-9]+\.[0-9]+)$' || return
-    newest=$TEXT
-    read_url "$KUBERNETES_URL/release/stable-1.$(($(minor "$newest") - 1)).txt" '^v(1\.[0-9]+\.[0-9]+)$' || return
-    previous=$TEXT
-    KUBERNETES=$DOWNLOADS/$previous-$newest
+    versions=("$TEXT")
+    while ((${#versions[@]} < $1)); do
+        read_url "$KUBERNETES_URL/release/stable-1.$(($(minor "${versions[0]}") - 1)).txt" '^v(1\.[0-9]+\.[0-9]+)$' || return
+        versions=("$TEXT" "${versions[@]}")
+    done
+    KUBERNETES=$DOWNLOADS/${versions[0]}-${versions[-1]}
     [[ ! -e $KUBERNETES/.complete ]] || return 0
     require_space 9
-    for version in "$previous" "$newest"; do
+    for version in "${versions[@]}"; do
         say "downloading Kubernetes $version"
         download_version "$version" || return
     done
@@ -109,12 +119,12 @@ fetch_archive() {
     rm "$KUBERNETES/$name"
 }
 
-# Removes earlier downloads, and what was built from them, unless a lab uses them.
+# Removes downloads up to an earlier version, and what was built from them, unless a lab uses them.
 remove_downloads() {
     local directory name
     for directory in "$DOWNLOADS"/*-*/; do
         name=$(basename "$directory")
-        [[ $DOWNLOADS/$name != "$KUBERNETES" ]] || continue
+        [[ ${name#*-} != "${KUBERNETES##*-}" ]] || continue
         grep -qsF -e "$DOWNLOADS/$name" -e "/versions/$name/" "$LAB_CACHE"/labs/*/{kubernetes,base} ||
             rm -rf "$directory" "$LAB_CACHE/versions/$name"
     done

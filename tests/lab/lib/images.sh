@@ -126,7 +126,7 @@ dns_image() {
     local tree=$STORE/images.tmp/pause
     if [[ $KUBERNETES ]]; then
         tree=$STORE/images.tmp/dns
-        install -D "$(released coredns "$2")/coredns" "$tree/coredns"
+        install -D -t "$tree" "$(released coredns "$2")"/coredns*
     fi
     image "$1" "$tree"
     rm -rf "$STORE/images.tmp/dns"

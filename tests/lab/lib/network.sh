@@ -5,6 +5,7 @@ lab_index() { cat "$LAB/index"; }
 lab_subnet() { printf '10.77.%s' "$(lab_index)"; }
 lab_bridge() { printf 'kup%s' "$(lab_index)"; }
 lab_gateway() { printf '%s.1' "$(lab_subnet)"; }
+moving_address() { printf '%s.10' "$(lab_subnet)"; }
 
 # Prints the last part of a host's address: cp1 is .11, cp2 .12, w1 .21.
 host_number() {

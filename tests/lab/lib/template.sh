@@ -4,8 +4,8 @@
 
 template() {
     printf '%s/templates/%s-%s%s%s' "$STORE" "$(lab_index)" "$(lab_hosts | tr '\n' '-')" \
-        "$(has_programs && echo programs- || true)" \
-        "$(fingerprint "$LAB_HOME"/{lib,root,image})-$(versions_fingerprint)"
+        "$(has_programs && echo programs- || true)$(lab_traits | tr '\n' -)" \
+        "$(fingerprint "$LAB_HOME"/{lib,root,image,traits})-$(versions_fingerprint)"
 }
 
 template_there() { [[ -d $1/hosts && -d $(cat "$1/base" 2>/dev/null) ]]; }
