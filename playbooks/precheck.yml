@@ -46,6 +46,9 @@
         kubelets: "{{ upgrades_kubelets }}"
         settle: "{{ precheck_settle }}"
         addons: "{{ precheck_addons }}"
+        keep_edits: "{{ keep_edits }}"
+        drop_edits: "{{ drop_edits }}"
+        patches: "{{ kubeadm_patches }}"
         ignore: "{{ precheck_ignore }}"
       register: precheck
 

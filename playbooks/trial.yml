@@ -12,6 +12,9 @@
         repository: "{{ kube_repository }}"
         programs: "{{ kube_programs }}"
         folder: "{{ host_backup_dir }}"
+        keep_edits: "{{ keep_edits }}"
+        drop_edits: "{{ drop_edits }}"
+        patches: "{{ kubeadm_patches }}"
         ignore: "{{ precheck_ignore }}"
       register: tried
       when: trial and upgrade_needed | default(true)

@@ -1,3 +1,5 @@
+- import_playbook: edits.yml
+
 # Upgrades the control planes one at a time: first the components of all of them, then the
 # kubelets. A load balancer can send a kubelet to any apiserver, and no apiserver must be older
 # than the kubelet (kubernetes/kubernetes#127316).

@@ -36,6 +36,8 @@
         moment: before_upgrade
       when: upgrade_needed | default(true)
 
+- import_playbook: edits.yml
+
 - name: Upgrade the control planes unless one fails
   hosts: kube_control_plane
   serial: 1

@@ -1,3 +1,6 @@
+# Again, for edits that were made while the control planes were upgraded.
+- import_playbook: edits.yml
+
 # A kubelet that skips this version gets its configuration nevertheless.
 - name: Prepare the workers for a later version
   hosts: kube_node:!kube_control_plane

@@ -7,6 +7,7 @@ mod terminal;
 
 mod actions;
 pub mod cli;
+mod edits;
 pub mod engine;
 mod events;
 mod exit_code;

@@ -137,6 +137,25 @@ argument_specs:
           Directory with your own tasks: `before_upgrade.yml`, `before_node.yml`, `after_node.yml`, `after_upgrade.yml` and
           `on_failure.yml`. Missing files are skipped.
 
+  edits:
+    short_description: Edits by hand
+    options:
+      keep_edits:
+        type: bool
+        default: true
+        description: >-
+          Keep edits in manifests, in the kubelet's configuration and in add-ons. Without it, the precheck lists what is
+          lost, and stops at edits that protect the cluster or its data.
+      drop_edits:
+        type: list
+        elements: str
+        default: []
+        description: Edits to give up, as patterns of `COMPONENT:NAME`, such as `kube-apiserver:--v` or `kubelet:*`.
+      kubeadm_patches:
+        type: str
+        default: /etc/kubernetes/patches
+        description: Directory on the hosts with patches for kubeadm. The patches that keep edits are added to it.
+
   checks:
     short_description: Checks
     options:

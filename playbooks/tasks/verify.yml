@@ -98,7 +98,7 @@
 
 - name: Show what does not work
   debug:
-    msg: "{{ health_after.unhealthy }}"
+    msg: "{{ health_after.lines }}"
   when: health_after.unhealthy | length > 0
 
 - name: Check your applications

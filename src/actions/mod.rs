@@ -17,6 +17,7 @@ mod context;
 mod copy;
 mod debug;
 mod decrypted_copy;
+mod edit_plan;
 mod etcd_snapshot;
 mod fail;
 mod fetch;
@@ -26,6 +27,7 @@ pub(crate) mod guard;
 mod helm_info;
 mod include_vars;
 mod k8s;
+mod keep_edits;
 mod keyboard;
 mod lock_cluster;
 pub(crate) mod maintenance_window;
@@ -109,6 +111,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<k8s::restore::K8sRestore>(),
     spec::<k8s::kubectl_drain::K8sDrain>(),
     spec::<k8s::kubectl_drain::KubectlDrain>(),
+    spec::<keep_edits::KeepEdits>(),
     spec::<lock_cluster::LockCluster>(),
     spec::<maintenance_window::MaintenanceWindow>(),
     spec::<old_backups::OldBackups>(),

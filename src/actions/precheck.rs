@@ -13,8 +13,9 @@ use serde_json::{Map, Value as Json, json};
 use super::k8s::kubectl_drain::{NamespacePolicy, policies};
 use super::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
-    Repeat, cluster,
+    Repeat, cluster, edit_plan,
 };
+use crate::edits;
 use crate::events::EXPLANATION;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::playbook::serial;
@@ -111,6 +112,15 @@ pub(super) struct Precheck {
     /// precheck knows. Default: none.
     #[serde(default)]
     addons: Addons,
+    /// The upgrade runs the module `keep_edits`. Default: false.
+    #[serde(default)]
+    keep_edits: Flag,
+    /// Patterns of edits that are given up, as `drop` of `keep_edits`. Default: none.
+    #[serde(default)]
+    drop_edits: TextList,
+    /// Directory with kubeadm's patches on the hosts, as in `keep_edits`. Default: its default with `keep_edits`,
+    /// otherwise none.
+    patches: Option<Text>,
     /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
     /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
     /// node.
@@ -160,9 +170,14 @@ impl Action for Precheck {
         })?;
         let ignore = Id::from_names(&self.ignore.0).map_err(Error::failed)?;
         let plan = self.plan(context, self.containerd()?);
-        let (hosts, cluster) =
-            tokio::join!(self.hosts(context, &plan, target), self.cluster(context, target));
-        let mut world = World { target, plan, cluster, hosts, now: Timestamp::now() };
+        let settings =
+            edit_plan::settings(self.keep_edits, &self.drop_edits, self.patches.as_ref())?;
+        let names = names(context, &plan);
+        let (hosts, (cluster, edits)) = tokio::join!(
+            self.hosts(context, &names, target),
+            self.cluster(context, target, Some((&names, &settings)))
+        );
+        let mut world = World { target, plan, cluster, hosts, edits, now: Timestamp::now() };
         self.arrange(&mut world);
         let deadline = deadline::after(Duration::from_secs(self.settle.0.try_into().unwrap_or(0)));
         let mut report = loop {
@@ -172,7 +187,9 @@ impl Action for Precheck {
             }
             context.progress("waiting for nodes and pods to recover");
             tokio::time::sleep(PAUSE).await;
-            world.cluster = self.cluster(context, target).await;
+            let unread = world.edits.is_none().then_some((names.as_slice(), &settings));
+            let (cluster, edits) = self.cluster(context, target, unread).await;
+            (world.cluster, world.edits) = (cluster, world.edits.or(edits));
             self.arrange(&mut world);
         };
         let mut pulled = false;
@@ -267,16 +284,13 @@ impl Precheck {
         world.plan.batches = batches;
     }
 
-    /// Checks all hosts that belong to both the play and the upgrade, in parallel.
+    /// Checks the hosts in parallel.
     async fn hosts(
         &self,
         context: &Context,
-        plan: &Plan,
+        names: &[String],
         target: Version,
     ) -> BTreeMap<String, Host> {
-        let all = plan.control_planes.iter().chain(&plan.workers);
-        let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
-        let named: Vec<_> = all.filter(|host| of_play.contains(host)).cloned().collect();
         let version = self.package_version.clone();
         let version = version.map_or_else(|| format!("{target}-*"), |version| version.0);
         let mut arguments = Map::from_iter([
@@ -289,23 +303,45 @@ impl Precheck {
         if self.repository != keep() {
             arguments.insert("repository".to_owned(), json!(self.repository.0));
         }
-        let asked = named.into_iter().map(|host| {
+        let asked = names.iter().cloned().map(|host| {
             let arguments = arguments.clone();
             async move {
                 let asked = ask(context, &host, arguments).await;
-                let unreachable = |error| Host::Unreachable(message(&error));
+                let unreachable = |error: Error| Host::Unreachable(error.message());
                 (host, asked.unwrap_or_else(unreachable))
             }
         });
         stream::iter(asked).buffer_unordered(CONCURRENCY).collect().await
     }
 
-    async fn cluster(&self, context: &Context, target: Version) -> Result<Cluster, String> {
-        let api = cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref())
-            .await
-            .map_err(|error| message(&error))?;
-        precheck::collect(&api, target.minor).await.map_err(|error| error.to_string())
+    /// Reads the cluster, and the edits of these hosts.
+    async fn cluster(
+        &self,
+        context: &Context,
+        target: Version,
+        edits: Option<(&[String], &edits::Settings)>,
+    ) -> (Result<Cluster, String>, Option<Result<edits::Plan, String>>) {
+        let read = async {
+            let api =
+                cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+            let cluster = precheck::collect(&api, target.minor).await?;
+            let Some((hosts, settings)) = edits else { return Ok((cluster, None)) };
+            let plan =
+                edit_plan::create(context, &api, hosts, target, settings.clone(), &Json::Null);
+            Ok::<_, Error>((cluster, Some(plan.await?)))
+        };
+        read.await.map_or_else(
+            |error| (Err(error.message()), None),
+            |(cluster, edits)| (Ok(cluster), edits),
+        )
     }
+}
+
+/// Returns the hosts that belong to both the play and the upgrade.
+fn names(context: &Context, plan: &Plan) -> Vec<String> {
+    let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
+    let all = plan.control_planes.iter().chain(&plan.workers);
+    all.filter(|host| of_play.contains(host)).cloned().collect()
 }
 
 /// Queries a host, and records the controller's clock before and after.
@@ -340,8 +376,8 @@ async fn pull(context: &Context, world: &mut World, report: &Report) -> bool {
     let answers = wanted.into_iter().map(|(host, images)| async move {
         let answer = pull_on(context, &host, &images).await;
         // If the request to a host fails, none of its images were pulled.
-        let none = |error| {
-            let why = message(&error);
+        let none = |error: Error| {
+            let why = error.message();
             (Vec::new(), images.iter().map(|image| (image.clone(), why.clone())).collect())
         };
         (host, answer.unwrap_or_else(none))
@@ -377,13 +413,6 @@ async fn pull_on(
 /// Returns the current time in seconds since 1970.
 fn now() -> f64 {
     Timestamp::now().as_duration().as_secs_f64()
-}
-
-fn message(error: &Error) -> String {
-    match error {
-        Error::Failed(failure) => failure.msg.clone(),
-        Error::Unreachable(msg) => msg.clone(),
-    }
 }
 
 /// Builds the outcome; findings that prevent the upgrade fail the task.

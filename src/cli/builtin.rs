@@ -30,6 +30,7 @@ pub(super) const FILES: &[File] = files![
     "bluegreen.yml"
     "clean.yml"
     "download.yml"
+    "edits.yml"
     "maintenance.yml"
     "precheck.yml"
     "rehearse.yml"

@@ -6,6 +6,7 @@ use std::fs::{self, FileType};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use crate::edits::record::{APPLIED, PLANNED, PREVIOUS};
 use crate::module_utils::{files, programs};
 use crate::version::Version;
 
@@ -23,6 +24,8 @@ pub enum Stored {
     States,
     /// Snapshots of etcd, and the one that a restore uses.
     Snapshots,
+    /// Records of a host about its edits.
+    Records,
     /// One of the copies that kubeadm makes during an upgrade.
     KubeadmBackup,
     /// A backup on the controller.
@@ -48,6 +51,9 @@ impl Stored {
                 is_version(version) && programs::NAMES.contains(&name.trim_end_matches(".part"))
             }
             (Self::Snapshots, [name], false) => *name == "restore.db" || is_snapshot(name),
+            (Self::Records, [name], false) => {
+                [PLANNED, APPLIED, PREVIOUS].contains(name) || is_temporary(name)
+            }
             (Self::KubeadmBackup, ..) => true,
             (Self::Backup, [_], true) => true,
             (Self::Backup, ["resources", below @ ..], _) => {

@@ -11,6 +11,8 @@ use super::{Api, ApiError, CollectionPath, Query};
 
 /// Maximum number of objects of a page.
 const PAGE: usize = 500;
+/// The same where the server's memory matters: it decodes a whole page, to many times its size.
+const SMALL_PAGE: usize = 50;
 
 /// Format of lists that have only the metadata of objects.
 const METADATA: &str =
@@ -65,7 +67,7 @@ impl Api {
         let mut next = String::new();
         let mut began_anew = false;
         loop {
-            let answer = self.get_bytes(&page(query.clone(), &next).on(path)).await;
+            let answer = self.get_bytes(&page(query.clone(), PAGE, &next).on(path)).await;
             let bytes = match answer {
                 // The continue token has expired: the server keeps it only for minutes, and loses
                 // it in a restart.
@@ -104,7 +106,7 @@ impl Api {
         let mut count = 0;
         let mut next = String::new();
         loop {
-            let uri = page(Query::default(), &next).on(path);
+            let uri = page(Query::default(), SMALL_PAGE, &next).on(path);
             let request = Request::get(uri).header(http::header::ACCEPT, METADATA);
             let request =
                 request.body(Body::empty()).map_err(|error| ApiError::Other(error.to_string()))?;
@@ -123,8 +125,8 @@ impl Api {
 }
 
 /// Returns the query for the page after this continue token; without one, for the first.
-fn page(query: Query, token: &str) -> Query {
-    let query = query.with("limit", &PAGE.to_string());
+fn page(query: Query, size: usize, token: &str) -> Query {
+    let query = query.with("limit", &size.to_string());
     if token.is_empty() { query } else { query.with("continue", token) }
 }
 

@@ -27,6 +27,8 @@ pub(crate) struct World {
     pub cluster: Result<Cluster, String>,
     /// Results of the hosts that were queried, by name.
     pub hosts: BTreeMap<String, Host>,
+    /// Edits of the cluster, or the reason why kubeadm cannot use its configuration. `None` without the API.
+    pub edits: Option<Result<crate::edits::Plan, String>>,
     pub now: Timestamp,
 }
 

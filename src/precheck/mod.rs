@@ -6,6 +6,7 @@ mod budgets;
 mod certificates;
 mod collect;
 mod disk;
+mod edits;
 mod etcd;
 mod finding;
 mod images;
@@ -32,6 +33,7 @@ mod webhooks;
 
 pub(crate) use addons::Addons;
 pub(crate) use collect::collect;
+pub(crate) use edits::check as edit_findings;
 pub(crate) use etcd::slow_writes;
 pub(crate) use finding::{Finding, Id};
 pub(crate) use images::missing as missing_images;
@@ -77,5 +79,9 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
         images::check,
     ];
     found.extend(checks.into_iter().flat_map(|check| check(world)));
+    // Another finding reports a host that is unreachable.
+    let is_reached = |host: &str| !matches!(world.hosts.get(host), Some(Host::Unreachable(_)));
+    let edits = world.edits.iter().flat_map(edits::check);
+    found.extend(edits.filter(|finding| is_reached(&finding.object)));
     found
 }

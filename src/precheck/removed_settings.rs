@@ -9,6 +9,7 @@ use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World, text};
 use super::releases::settings::{REFUSED, Refused};
 use super::releases::{self, WITHOUT_KUBEADM_V1BETA3};
+use kup_host::edits::{ETCD, STATIC_PODS};
 use kup_host::version::Version;
 
 /// File of the kubelet's flags that kubeadm writes, and the only flag that it removes from it in the
@@ -23,15 +24,6 @@ const WRITTEN_BY_KUBEADM: [&str; 4] = [
     "experimental-watch-progress-notify-interval",
 ];
 
-const ETCD: &str = "etcd";
-/// Components of the control plane, with their section in the `ClusterConfiguration`.
-const SECTIONS: [(&str, &str); 4] = [
-    ("kube-apiserver", "apiServer"),
-    ("kube-controller-manager", "controllerManager"),
-    ("kube-scheduler", "scheduler"),
-    (ETCD, "etcd.local"),
-];
-
 const EDIT_CONFIGURATION: &str =
     "change the ClusterConfiguration: kubectl -n kube-system edit configmap kubeadm-config";
 
@@ -41,11 +33,11 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     };
     let upgrade = Upgrade { from: current.minor, to: world.target.minor };
     let mut found: Vec<_> = old_configuration(upgrade, cluster).into_iter().collect();
-    let extra: BTreeMap<_, _> = SECTIONS
+    let extra: BTreeMap<_, _> = STATIC_PODS
         .into_iter()
         .map(|(component, section)| (component, extra_args(&cluster.configuration, section)))
         .collect();
-    for (component, section) in SECTIONS {
+    for (component, section) in STATIC_PODS {
         let problems = upgrade.problems(component, extra.get(component).into_iter().flatten());
         found.extend(problems.findings(
             "kubeadm-config",
@@ -64,7 +56,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     for (host, facts) in world.facts() {
         for (file, options) in &facts.options {
             let name = file.rsplit('/').next().unwrap_or(file);
-            let mut components = SECTIONS.into_iter().map(|(component, _)| component);
+            let mut components = STATIC_PODS.into_iter().map(|(component, _)| component);
             let component = components
                 .find(|component| name.strip_suffix(".yaml") == Some(component))
                 .unwrap_or("kubelet");
@@ -77,12 +69,30 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
                     None => !(file.ends_with(KUBEADM_FLAGS) && name == REMOVED_BY_KUBEADM),
                 }
             });
+            let plan = world.edits.as_ref().and_then(|plan| plan.as_ref().ok());
+            let (staying, leaving): (Vec<_>, Vec<_>) = kept.partition(|option| {
+                configured.is_none()
+                    || plan.is_some_and(|plan| plan.keeps_flag(host, component, flag_name(option)))
+            });
+            let is_refused =
+                |option: &&&String| !upgrade.problems(component, [**option]).certain.is_empty();
+            let refused = staying.iter().filter(is_refused);
+            let ids: Vec<_> =
+                refused.map(|option| format!("'{component}:--{}'", flag_name(option))).collect();
             let fix = match configured {
-                Some(_) => "nothing to do, unless a kubeadm patch adds them",
-                None => "change the file: the new kubelet would not start",
+                Some(_) => format!(
+                    "remove them from the manifest and from its patches, or give up the edits: drop_edits: [{}]",
+                    ids.join(", ")
+                ),
+                None => "change the file: the new kubelet would not start".to_owned(),
             };
-            let problems = upgrade.problems(component, kept);
-            found.extend(problems.findings(host, file, component, configured.is_none(), fix));
+            found.extend(
+                upgrade.problems(component, staying).findings(host, file, component, true, &fix),
+            );
+            let fix = "nothing to do: the upgrade removes them";
+            found.extend(
+                upgrade.problems(component, leaving).findings(host, file, component, false, fix),
+            );
         }
     }
     found

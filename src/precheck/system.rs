@@ -26,7 +26,6 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
         found.extend(foreign(host, facts));
         if world.plan.is_control_plane(host) {
             found.extend(missing(host, facts));
-            found.extend(edited(host, facts));
         }
         if !facts.unread.is_empty() {
             let evidence = format!("some files could not be read: {}", few(&facts.unread));
@@ -127,20 +126,6 @@ fn missing(host: &str, facts: &Facts) -> Option<Finding> {
         let evidence = format!("missing static pod manifests: {}", few(missing));
         Finding::error(Id::ManifestMissing, host, evidence).fix(
             "restore them, or remove the host from the group: kubeadm upgrades only static pods",
-        )
-    })
-}
-
-fn edited(host: &str, facts: &Facts) -> Option<Finding> {
-    (!facts.edited.is_empty()).then(|| {
-        let evidence = format!(
-            "kubeadm would remove manual changes (-) from its manifests and add missing settings \
-             (+): {}",
-            few(&facts.edited)
-        );
-        Finding::warning(Id::ManifestEdited, host, evidence).fix(
-            "move the changes to the ClusterConfiguration (extraArgs, extraVolumes) or to a \
-             directory with kubeadm patches for the upgrade, which regenerates these files",
         )
     })
 }

@@ -27,6 +27,7 @@ pub(crate) fn world(target: &str, control_planes: &[&str], workers: &[&str]) -> 
         },
         cluster: Ok(cluster()),
         hosts: BTreeMap::new(),
+        edits: None,
         now: "2026-01-01T00:00:00Z".parse().expect("a time"),
     }
 }

@@ -10,20 +10,13 @@ use super::input::text;
 use super::removed_apis;
 use crate::kubernetes::discovery::{self, Served};
 use crate::kubernetes::{Api, ApiError, ApiPath, CollectionPath, Query, Resource};
-use kup_host::modules::trial_host::Refusal;
+use kup_host::edits::{self, Edit};
+use kup_host::modules::trial_host::{Refusal, Usage};
 
 /// Number of collections that are read at the same time.
-const CONCURRENCY: usize = 8;
+const CONCURRENCY: usize = 4;
 static SERVICES: CollectionPath =
     CollectionPath::fixed("/apis/apiregistration.k8s.io/v1/apiservices");
-
-/// Components, with their section in the `ClusterConfiguration`.
-const SECTIONS: [(&str, &str); 4] = [
-    ("etcd", "etcd.local"),
-    ("kube-apiserver", "apiServer"),
-    ("kube-controller-manager", "controllerManager"),
-    ("kube-scheduler", "scheduler"),
-];
 
 /// Findings about the new API server, and the number of things that it has read.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -31,13 +24,28 @@ pub(crate) struct Examination {
     pub findings: Vec<Finding>,
     pub kinds: usize,
     pub objects: usize,
+    pub memory: Option<Usage>,
 }
 
 /// Returns the finding for a component that does not start, with the place of its setting.
-pub(crate) fn refused(host: &str, refusal: &Refusal, configuration: &Json) -> Finding {
+pub(crate) fn refused(
+    host: &str,
+    refusal: &Refusal,
+    configuration: &Json,
+    edits: &[Edit],
+) -> Finding {
     let Refusal { component, message, file } = refusal;
     let finding = Finding::error(Id::ComponentRefuses, format!("{host}:{component}"), message);
-    let section = SECTIONS.iter().find(|(name, _)| name == component).map(|(_, section)| *section);
+    let is_named = |edit: &&Edit| {
+        let value = edit.value.as_ref().map(plain_words).unwrap_or_default();
+        edit.component == *component && edit.flag().is_some_and(|flag| names(message, flag, &value))
+    };
+    if let Some(edit) = edits.iter().find(is_named) {
+        let (name, file, id) = (edit.name(), edits::file(component), edit.id());
+        return finding
+            .fix(format!("change {name} in {file}, or give it up: drop_edits: ['{id}']"));
+    }
+    let section = edits::section(component);
     let argument = section
         .and_then(|section| Some((section, named_argument(configuration, section, message)?)));
     match (argument, file) {
@@ -62,12 +70,19 @@ fn named_argument(configuration: &Json, section: &str, message: &str) -> Option<
         }
         _ => return None,
     };
-    let is_named = |(name, value): &&(String, String)| {
-        // A gate or a plugin.
-        let mut parts = value.split([',', '=']).filter(|part| part.len() > 5);
-        message.contains(name.as_str()) || parts.any(|part| message.contains(part))
-    };
-    arguments.iter().find(is_named).map(|(name, _)| name.clone())
+    arguments.into_iter().find(|(name, value)| names(message, name, value)).map(|(name, _)| name)
+}
+
+/// Returns whether a message names a flag, or a gate or a plugin in its value.
+fn names(message: &str, flag: &str, value: &str) -> bool {
+    let words: Vec<_> = message.split(|c: char| !c.is_alphanumeric() && c != '-').collect();
+    let mut parts = value.split([',', '=']).filter(|part| part.len() > 5);
+    words.iter().any(|word| word.trim_start_matches('-') == flag)
+        || parts.any(|part| message.contains(part))
+}
+
+fn plain_words(flag: &Json) -> String {
+    edits::flags::values(flag).collect::<Vec<_>>().join(",")
 }
 
 fn plain(value: &Json) -> String {
@@ -129,6 +144,10 @@ pub(crate) async fn examine(current: &Api, new: &Api) -> Result<Examination, Api
         examination.kinds += 1;
         match count {
             Ok(count) => examination.objects += count,
+            // The copy has ended, or is overloaded.
+            Err(error) if matches!(error.code(), None | Some(429 | 502..=504)) => {
+                return Err(error);
+            }
             Err(error) => examination.findings.extend(unreadable(&resource, &error)),
         }
     }
@@ -181,7 +200,7 @@ mod tests {
             "etcd": {"local": {"extraArgs": {"enable-v2": "false"}}},
         });
         let fix = |component: &str, message: &str| {
-            refused("cp1", &refusal(component, message), &configuration).fix
+            refused("cp1", &refusal(component, message), &configuration, &[]).fix
         };
         let plugin =
             fix("kube-apiserver", "enable-admission-plugins plugin \"Unknown\" is unknown");

@@ -73,7 +73,7 @@ impl Action for K8sHealth {
                 broken.retain(|one| !rollouts.is_advancing(one));
             }
             if broken.is_empty() || Instant::now() + PAUSE > deadline {
-                return outcome(&health, &broken);
+                return outcome(&health, &broken, before.as_ref());
             }
             context.progress(format!("waiting for {}", named(&broken)));
             tokio::time::sleep(deadline::pause(began, PAUSE)).await;
@@ -128,7 +128,29 @@ impl K8sHealth {
     }
 }
 
-fn outcome(health: &Health, broken: &[Unhealthy]) -> Result<Outcome, Error> {
+/// Lists the unhealthy objects, one in each line, below a sentence that tells since when.
+fn lines(health: &Health, before: Option<&Health>) -> Vec<String> {
+    let was_unhealthy = |one: &&Unhealthy| {
+        before.is_some_and(|it| it.unhealthy.iter().any(|old| old.object == one.object))
+    };
+    let (old, new): (Vec<_>, Vec<_>) = health.unhealthy.iter().partition(was_unhealthy);
+    let groups = [
+        ("These objects did not work before the upgrade either:", old),
+        ("These objects do not work:", new),
+    ];
+    let lines =
+        groups.into_iter().filter(|(_, all)| !all.is_empty()).flat_map(|(sentence, all)| {
+            let objects = all.into_iter().map(|one| format!("{}: {}", one.object, one.reason));
+            [sentence.to_owned()].into_iter().chain(objects)
+        });
+    lines.collect()
+}
+
+fn outcome(
+    health: &Health,
+    broken: &[Unhealthy],
+    before: Option<&Health>,
+) -> Result<Outcome, Error> {
     let msg = match (broken.len(), health.unhealthy.len()) {
         (0, 0) => format!("all {} objects are healthy", health.checked),
         (0, count) => format!("{count} of {} objects are unhealthy", health.checked),
@@ -141,7 +163,9 @@ fn outcome(health: &Health, broken: &[Unhealthy]) -> Result<Outcome, Error> {
         return Err(Error::failed("the health is not a mapping"));
     };
     if broken.is_empty() {
-        return Ok(Outcome { result, ..Outcome::default() }.with("msg", msg));
+        return Ok(Outcome { result, ..Outcome::default() }
+            .with("msg", msg)
+            .with("lines", lines(health, before)));
     }
     Err(Failure { msg, changed: false, result, ..Failure::default() }
         .with("broken", json!(broken))

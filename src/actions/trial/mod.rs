@@ -3,7 +3,9 @@
 mod kubeconfig;
 mod manifests;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -11,18 +13,21 @@ use serde_json::{Map, Value as Json, json};
 
 use super::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Remote, Repeat,
-    cluster,
+    cluster, edit_plan,
 };
+use crate::edits::Plan;
 use crate::events::EXPLANATION;
-use crate::kubernetes::{Api, ApiPath, ObjectPath, Source, connect};
-use crate::precheck::{Examination, FINDINGS_WIDTH, Finding, Id, Report, examine, refused};
+use crate::kubernetes::{Api, ApiPath, Source, connect};
+use crate::precheck::{
+    Examination, FINDINGS_WIDTH, Finding, Id, Report, edit_findings, examine, refused,
+};
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
-use kup_host::modules::trial_host::Started;
+use kup_host::modules::trial_host::{Refusal, Started, Usage};
 use kup_host::version::Version;
 
-static KUBEADM_CONFIG: ObjectPath =
-    ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kubeadm-config");
+/// Time for the copy to answer. It does not come back if it was killed.
+const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Starts etcd and the API server of the next version on a copy of the cluster, isolated on the first control plane,
 /// and fails if a component refuses its settings, an object cannot be read, or a manifest is refused. The cluster is
@@ -51,6 +56,14 @@ pub(super) struct Trial {
     /// Keep the copy running until the run is interrupted, and print a kubeconfig for it. Default: `false`.
     #[serde(default)]
     keep: Flag,
+    /// The upgrade runs the module `keep_edits`. Default: false.
+    #[serde(default)]
+    keep_edits: Flag,
+    /// Patterns of edits that are given up, as `drop` of `keep_edits`. Default: none.
+    #[serde(default)]
+    drop_edits: TextList,
+    /// Directory with kubeadm's patches on the hosts, as in `precheck`.
+    patches: Option<Text>,
     /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are in this
     /// inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane node.
     kubeconfig: Option<String>,
@@ -86,40 +99,24 @@ impl Action for Trial {
         let api =
             cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
         let remote = cluster::control_plane_of(context, self.kubeconfig.as_deref())?;
-        let map = api.get(&KUBEADM_CONFIG).await?;
-        let configuration = map.pointer("/data/ClusterConfiguration").and_then(Json::as_str);
-        let configuration = configuration.unwrap_or_default();
-
         let version = api.get(&ApiPath::fixed("/version")).await?;
         let version = version.get("gitVersion").and_then(Json::as_str).map(str::to_owned);
-        context.progress(format!("starting {target} on a copy of the cluster"));
-        let started = match self.start(context, &remote, target, configuration).await {
-            // An upgrade does not depend on the trial.
-            Err(Error::Failed(failure)) => {
-                Started { skipped: Some(failure.msg), ..Started::default() }
-            }
-            started => started?,
-        };
-        let report = |findings: Vec<Finding>| {
-            Report::new(version, target.to_string(), vec![remote.host.clone()], findings, &ignore)
-        };
-        if let Some(reason) = started.skipped {
-            let skipped = Finding::warning(Id::TrialSkipped, &remote.host, reason);
-            return outcome(&report(vec![skipped]), &Examination::default(), 0);
+        let settings =
+            edit_plan::settings(self.keep_edits, &self.drop_edits, self.patches.as_ref())?;
+        let mut planes = cluster::control_plane_names(context);
+        if !planes.contains(&remote.host) {
+            planes = vec![remote.host.clone()];
         }
-        let configuration = serde_yaml::from_str(configuration).unwrap_or(Json::Null);
-        let refusals = started.refusals.iter();
-        let mut findings: Vec<_> =
-            refusals.map(|refusal| refused(&remote.host, refusal, &configuration)).collect();
-        let mut examination = Examination::default();
-        if let Some(port) = started.port {
-            let tried = self.examine(context, &api, &remote, port, &objects).await;
-            let stopped = call(context, &remote, json!({"state": "stopped"})).await;
-            examination = tried?;
-            stopped?;
-            findings.append(&mut examination.findings);
-        }
-        outcome(&report(findings), &examination, objects.len())
+        let examination =
+            match edit_plan::create(context, &api, &planes, target, settings, &Json::Null).await? {
+                Ok(plan) => self.try_version(context, &api, &remote, &plan, &objects).await?,
+                missing => {
+                    Examination { findings: edit_findings(&missing), ..Examination::default() }
+                }
+            };
+        let (hosts, findings) = (vec![remote.host.clone()], examination.findings.clone());
+        let report = Report::new(version, target.to_string(), hosts, findings, &ignore);
+        outcome(&report, &examination, if examination.kinds > 0 { objects.len() } else { 0 })
     }
 }
 
@@ -129,21 +126,86 @@ async fn call(context: &Context, remote: &Remote, arguments: Json) -> Result<Out
     Ok(remote.call(context.request("trial_host", arguments), Vec::new()).await??)
 }
 
+/// Ends the trial, and returns the memory that it has used.
+async fn stop(context: &Context, remote: &Remote) -> Result<Option<Usage>, Error> {
+    let mut result = call(context, remote, json!({"state": "stopped"})).await?.result;
+    Ok(result.shift_remove("memory").and_then(|usage| serde_json::from_value(usage).ok()))
+}
+
 impl Trial {
+    async fn try_version(
+        &self,
+        context: &Context,
+        api: &Api,
+        remote: &Remote,
+        plan: &Plan,
+        objects: &[manifests::Manifest],
+    ) -> Result<Examination, Error> {
+        let skipped = |reason: String| Finding::warning(Id::TrialSkipped, &remote.host, reason);
+        context.progress(format!("starting {} on a copy of the cluster", plan.target));
+        let started = self.start(context, remote, plan, false).await?;
+        let mut examination = Examination::default();
+        if let Some(port) = started.port {
+            let examined = self.examine(context, api, remote, port, objects).await;
+            let memory = stop(context, remote).await?;
+            match (memory.and_then(|memory| memory.problem()), examined) {
+                (Some(reason), _) => examination.findings.push(skipped(reason)),
+                (None, Ok(examined)) => examination = examined,
+                (None, Err(Error::Failed(failure))) => {
+                    examination
+                        .findings
+                        .push(skipped(format!("cannot read the copy: {}", failure.msg)));
+                }
+                (None, Err(error)) => return Err(error),
+            }
+            examination.memory = memory;
+        }
+        examination.findings.extend(started.skipped.map(skipped));
+        let mut current = Started::default();
+        if !started.refusals.iter().all(Refusal::is_certain) {
+            context.progress("starting the current version in the same way");
+            current = self.start(context, remote, plan, true).await?;
+            stop(context, remote).await?;
+        }
+        let host = plan.hosts.get(&remote.host);
+        let edits = host.map(|host| host.edits.as_slice()).unwrap_or_default();
+        for refusal in &started.refusals {
+            let Refusal { component, message, .. } = refusal;
+            // The API server is not started without etcd.
+            let is_same = |own: &Refusal| own.component == *component || own.component == "etcd";
+            let fails_too = current.skipped.is_some() || current.refusals.iter().any(is_same);
+            examination.findings.push(match fails_too && !refusal.is_certain() {
+                true => skipped(format!(
+                    "{component} does not start in a trial, not even the current version: {message}"
+                )),
+                false => refused(&remote.host, refusal, &plan.maps.configuration.cluster, edits),
+            });
+        }
+        Ok(examination)
+    }
+
+    /// Starts the target version, or the current one.
     async fn start(
         &self,
         context: &Context,
         remote: &Remote,
-        target: Version,
-        configuration: &str,
+        plan: &Plan,
+        is_current: bool,
     ) -> Result<Started, Error> {
+        let target = plan.target;
+        let keeping =
+            plan.hosts.get(&remote.host).map(|host| host.keeping.clone()).unwrap_or_default();
+        let patches: BTreeMap<_, _> =
+            keeping.patches_of_user.into_iter().chain(keeping.patches).collect();
         let package = self.package_version.as_ref().map(|version| version.0.clone());
         let mut arguments = json!({
             "state": "started",
             "version": target.to_string(),
             "package_version": package.unwrap_or_else(|| format!("{target}-*")),
             "repository": self.repository.0,
-            "configuration": configuration,
+            "configuration": plan.configuration(),
+            "patches": patches,
+            "current": is_current,
         });
         if let Some(programs) = &self.programs {
             arguments["programs"] = json!(programs);
@@ -151,7 +213,13 @@ impl Trial {
         if let Some(folder) = &self.folder {
             arguments["folder"] = json!(folder);
         }
-        let outcome = call(context, remote, arguments).await?;
+        let outcome = match call(context, remote, arguments).await {
+            // An upgrade does not depend on the trial.
+            Err(Error::Failed(failure)) => {
+                return Ok(Started { skipped: Some(failure.msg), ..Started::default() });
+            }
+            outcome => outcome?,
+        };
         serde_json::from_value(Json::Object(outcome.result)).map_err(|error| {
             Error::failed(format!("cannot parse the response of the host: {error}"))
         })
@@ -169,7 +237,7 @@ impl Trial {
         let address = remote.pool.forward(&remote.endpoint, "127.0.0.1", port).await?;
         let kubeconfig = cluster::admin_conf(remote).await?;
         let source = Source::Tunnel { kubeconfig: kubeconfig.clone(), address: address.clone() };
-        let new = connect(&source).await?;
+        let new = connect(&source).await?.with_patience(PATIENCE);
         context.progress("reading all objects with the new API server");
         let mut examination = examine(current, &new).await?;
         if !objects.is_empty() {
@@ -193,6 +261,7 @@ fn outcome(report: &Report, examination: &Examination, manifests: usize) -> Resu
         ("kinds".to_owned(), json!(examination.kinds)),
         ("objects".to_owned(), json!(examination.objects)),
         ("manifests".to_owned(), json!(manifests)),
+        ("memory".to_owned(), json!(examination.memory)),
     ]
     .into_iter()
     .collect();

@@ -1,9 +1,14 @@
-//! Options of kubectl, for modules that run it on the host.
+//! kubectl, for modules that run it on the host.
 
 use std::path::Path;
+use std::thread;
+use std::time::Duration;
 
-use super::Context;
+use serde_json::Value as Json;
+
 use super::args::{HostPath, Text};
+use super::process::{Output, Process};
+use super::{Context, Failure};
 
 /// Kubeconfig of control plane nodes, which is used if there is no other.
 const ADMIN_CONF: &str = "/etc/kubernetes/admin.conf";
@@ -34,4 +39,58 @@ fn kubeconfig(context: &Context, given: Option<&HostPath>) -> Option<String> {
     let has_own = variable("KUBECONFIG").is_some()
         || variable("HOME").is_some_and(|home| Path::new(&home).join(".kube/config").exists());
     (!has_own && Path::new(ADMIN_CONF).exists()).then(|| ADMIN_CONF.to_owned())
+}
+
+/// kubectl for the namespace kube-system.
+pub struct Kubectl<'a> {
+    context: &'a Context,
+    options: Vec<String>,
+}
+
+impl<'a> Kubectl<'a> {
+    /// Attempts of a request that does not reach the server, and the time between them.
+    const ATTEMPTS: usize = 10;
+    const PAUSE: Duration = Duration::from_secs(2);
+
+    pub fn new(context: &'a Context) -> Self {
+        Self::with_kubeconfig(context, ADMIN_CONF)
+    }
+
+    pub fn with_kubeconfig(context: &'a Context, kubeconfig: &str) -> Self {
+        // It would leave its cache in the home directory.
+        let cache = format!("--cache-dir={}", context.scratch.join("kubectl").display());
+        let fixed = ["--namespace=kube-system", "--request-timeout=10s"].map(str::to_owned);
+        Self { context, options: [[format!("--kubeconfig={kubeconfig}"), cache], fixed].concat() }
+    }
+
+    /// Uses this API server instead of the cluster's endpoint.
+    pub fn with_server(mut self, url: &str) -> Self {
+        self.options.extend([format!("--server={url}"), "--tls-server-name=kubernetes".to_owned()]);
+        self
+    }
+
+    /// Runs a command once. `object` is its standard input.
+    pub fn run(&self, words: &[&str], object: Option<&Json>) -> Result<Output, Failure> {
+        let process =
+            Process::new("kubectl").in_context(self.context).args(&self.options).args(words);
+        process.stdin(object.map(crate::yaml::to_json).unwrap_or_default()).run()
+    }
+
+    /// Returns the output of a command, which is repeated while the server restarts.
+    pub fn must(&self, words: &[&str], object: Option<&Json>) -> Result<String, Failure> {
+        let mut attempt = 0;
+        loop {
+            let output = self.run(words, object)?;
+            if output.success() {
+                return Ok(output.stdout);
+            }
+            attempt += 1;
+            let passing = ["refused", "Unable to connect", "ServiceUnavailable", "Timeout", "EOF"];
+            if attempt == Self::ATTEMPTS || !passing.iter().any(|it| output.stderr.contains(it)) {
+                let (verb, reason) = (words.first().unwrap_or(&""), output.stderr.trim());
+                return Err(Failure::new(format!("kubectl {verb} failed: {reason}")));
+            }
+            thread::sleep(Self::PAUSE);
+        }
+    }
 }

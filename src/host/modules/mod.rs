@@ -20,6 +20,7 @@ mod deb822_repository;
 mod debconf;
 mod dnf;
 mod dpkg_selections;
+mod edits_host;
 mod etcd_downgrade;
 pub mod etcd_snapshot;
 mod etcd_status;
@@ -115,6 +116,7 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<debconf::Debconf>(),
     spec::<dnf::Dnf>(),
     spec::<dpkg_selections::DpkgSelections>(),
+    spec::<edits_host::EditsHost>(),
     spec::<etcd_downgrade::EtcdDowngrade>(),
     spec::<etcd_snapshot::EtcdSnapshot>(),
     spec::<etcd_status::EtcdStatus>(),

@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::deletion::Stored;
+use crate::edits::record;
 use crate::module_utils::args::{HostPath, Number, TextList};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
@@ -25,7 +26,7 @@ const KUBEADM_PREFIXES: [&str; 2] = ["kubeadm-backup-etcd-", "kubeadm-backup-man
 pub(super) struct StoredFiles {
     /// Action: `listed` returns the files, and `absent` deletes them.
     state: State,
-    /// Directory with the saved states of the host. Default: saved states are kept.
+    /// Directory with the saved states of the host. The records about its edits go with them. Default: both are kept.
     states: Option<HostPath>,
     /// Directories with snapshots of etcd. Default: snapshots are kept.
     #[serde(default)]
@@ -79,7 +80,8 @@ impl StoredFiles {
         let states = self.states.iter().map(|path| (Stored::States, path.to_path_buf()));
         let snapshots = self.snapshots.0.iter();
         let snapshots = snapshots.map(|path| (Stored::Snapshots, HostPath::expanded(path).0));
-        states.chain(snapshots).filter(|(_, path)| !path.as_os_str().is_empty())
+        let records = self.states.iter().map(|_| (Stored::Records, record::DIRECTORY.into()));
+        states.chain(records).chain(snapshots).filter(|(_, path)| !path.as_os_str().is_empty())
     }
 }
 

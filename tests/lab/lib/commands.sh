@@ -50,7 +50,7 @@ main() {
             --kubernetes) kubernetes=$2 ;;
             --from) from=${2#v} ;;
             --to) to=${2#v} ;;
-            --furnish) IFS=, read -ra traits <<<"$2" ;;
+            --furnish) mapfile -t traits < <(tr , '\n' <<<"$2" | sort -u) ;;
             --minors) minors=$2 ;;
             esac
             shift 2

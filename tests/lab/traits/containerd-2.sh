@@ -9,6 +9,12 @@ before_init() {
     ) 9>"$directory.lock"
     for host in $(lab_hosts); do
         host_ssh "$host" systemctl stop containerd
-        tar -C "$directory" -c usr/bin | host_ssh "$host" 'tar -C / -x && systemctl start containerd'
+        tar -C "$directory" -c usr/bin | host_ssh "$host" tar -C / -x
+        # The conversion of the old format forgets the snapshotter.
+        on "$host" <<'HOST'
+containerd config migrate 2>/dev/null | sed "s/snapshotter = 'overlayfs'/snapshotter = 'native'/; /registry\]$/,+1d" >/root/containerd.toml
+mv /root/containerd.toml /etc/containerd/config.toml
+systemctl start containerd
+HOST
     done
 }

@@ -6,7 +6,8 @@
 ACCOUNT='lab:$2b$04$/7iSgA2YUFWldKigemc/yem7s18PjygBb.Ai6m2K/pmtBs1BnG.nK'
 
 before_init() {
-    local host version image images='' registry
+    local host version image images='' registry plugin=io.containerd.grpc.v1.cri
+    ! has_trait containerd-2 || plugin=io.containerd.cri.v1.images
     registry=$(host_address cp1):5000
     for version in "${VERSIONS[@]:1}"; do images+=" $(image_names "$version" | grep "v$version$" | xargs)"; done
     host_ssh cp1 'install -m 755 /dev/stdin /usr/local/bin/registry' <"$(command -v docker-registry)"
@@ -38,9 +39,9 @@ done
 printf '%s\n' 'server = "http://$registry"' | install -D -m 644 /dev/stdin "/etc/containerd/certs.d/${image%%/*}/hosts.toml"
 cat >>/etc/containerd/config.toml <<CONFIG
 
-[plugins."io.containerd.grpc.v1.cri".registry]
+[plugins."$plugin".registry]
   config_path = "/etc/containerd/certs.d"
-[plugins."io.containerd.grpc.v1.cri".registry.configs."${image%%/*}".auth]
+[plugins."$plugin".registry.configs."${image%%/*}".auth]
   username = "lab"
   password = "labpass"
 CONFIG

@@ -8,6 +8,7 @@ use serde_json::Value as Json;
 
 use super::member::Member;
 use super::tool::parse_version;
+use crate::edits::render;
 use crate::module_utils::files::cannot;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
@@ -165,16 +166,20 @@ fn container(context: &Context) -> Result<Location, Failure> {
         let text = output.ok().filter(Output::success).map(|output| output.stdout);
         text.unwrap_or_default().lines().map(|line| line.trim().to_owned()).collect()
     };
-    let filter = "labels.\"io.kubernetes.container.name\"==etcd";
-    let named = ask("ctr", &["-n", "k8s.io", "containers", "list", "-q", filter]);
+    // Applications have containers of this name too.
+    let pod = format!("etcd-{}", render::node_name(&render::live()));
+    let labels = [("container.name", "etcd"), ("pod.namespace", "kube-system"), ("pod.name", &pod)];
+    let filter =
+        labels.map(|(key, value)| format!("labels.\"io.kubernetes.{key}\"=={value}")).join(",");
+    let named = ask("ctr", &["-n", "k8s.io", "containers", "list", "-q", &filter]);
     if !named.is_empty() {
         let running = ask("ctr", &["-n", "k8s.io", "tasks", "list", "-q"]);
         if let Some(id) = named.into_iter().find(|id| running.contains(id)) {
             return Ok(Location::Ctr(id));
         }
     }
-    let label = "io.kubernetes.container.name=etcd";
-    let listed = ask("crictl", &["ps", "-q", "--label", label, "--state", "Running"]);
+    let [a, b, c] = labels.map(|(key, value)| format!("--label=io.kubernetes.{key}={value}"));
+    let listed = ask("crictl", &["ps", "-q", &a, &b, &c, "--state", "Running"]);
     match listed.into_iter().find(|id| !id.is_empty() && !id.contains(char::is_whitespace)) {
         Some(id) => Ok(Location::Crictl(id)),
         None => Err(Failure::new(

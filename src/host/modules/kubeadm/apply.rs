@@ -15,7 +15,7 @@ impl Kubeadm {
         // Later steps of the upgrade may be missing even if all pods have the target version.
         let cluster = state::cluster_version(context, &self.kubeconfig);
         if before.all_run(target) && cluster == Some(target) {
-            return Ok(Outcome::default().with("versions", json!(before.versions())));
+            return Ok(self.complete(context, target)?.with("versions", json!(before.versions())));
         }
         let program = self.program_version(context)?;
         let mut words = ["upgrade", "apply"].map(str::to_owned).to_vec();

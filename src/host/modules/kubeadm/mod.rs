@@ -11,12 +11,15 @@ mod flags;
 mod fuzz;
 pub(super) mod health_checks;
 mod kubelet;
+mod kubelet_flags;
 mod logs;
+mod mark;
 mod node;
 mod outage;
 mod plan;
 mod preflight;
 mod readiness;
+mod safeguard;
 mod state;
 mod upgrade;
 pub(super) mod upgrade_process;
@@ -26,6 +29,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::edits::record::Record;
 use crate::module_utils::args::{Flag, Number, Text, TextList};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{
@@ -35,6 +39,7 @@ pub(super) use crate::version::Version;
 pub(super) use configuration::at_version;
 pub(super) use outage::{await_api_server, replace_manifests};
 pub(super) use readiness::Probe;
+use safeguard::Safeguard;
 pub(super) use state::{component_images, component_tags, kubelet_version, program_version};
 
 /// Upgrades and inspects clusters that were created with kubeadm.
@@ -49,7 +54,8 @@ pub(super) struct Kubeadm {
     /// Path of a kubeadm configuration file: a ClusterConfiguration up to 1.29, an
     /// UpgradeConfiguration from 1.31 on.
     config: Option<String>,
-    /// Directory with patches for the manifests of static pods.
+    /// Directory with patches for the manifests of static pods. Default: the one that `keep_edits` has
+    /// prepared for this version, if any.
     patches: Option<String>,
     /// Names of preflight checks whose errors are treated as warnings.
     #[serde(default)]
@@ -103,7 +109,10 @@ impl Module for Kubeadm {
         Declaration::new("kubeadm", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
             .with_part(Part::Kubernetes);
 
-    fn run(self, context: &Context) -> Result<Outcome, Failure> {
+    fn run(mut self, context: &Context) -> Result<Outcome, Failure> {
+        if matches!(self.command, Command::Plan | Command::Apply | Command::Node) {
+            self.follow_record()?;
+        }
         match self.command {
             Command::Version => {
                 let version = self.program_version(context)?;
@@ -119,6 +128,29 @@ impl Module for Kubeadm {
 }
 
 impl Kubeadm {
+    /// Adds the arguments that keep the edits of this host.
+    fn follow_record(&mut self) -> Result<(), Failure> {
+        let Some(record) = self.target().ok().map(Record::latest).transpose()?.flatten() else {
+            return Ok(());
+        };
+        if self.config.is_none() && self.patches.is_none() {
+            self.patches = record.patches.map(|path| path.display().to_string());
+        }
+        // kubeadm also checks a Corefile that it leaves alone.
+        let ignored = &mut self.ignore_preflight_errors.0;
+        if record.configuration.cluster["dns"]["disabled"] == true
+            && !ignored.iter().any(|it| it == "all")
+        {
+            ignored.extend(["CoreDNSUnsupportedPlugins", "CoreDNSMigration"].map(str::to_owned));
+        }
+        Ok(())
+    }
+
+    /// Completes the checks of an upgrade whose kubeadm has nothing left to do.
+    fn complete(&self, context: &Context, target: Version) -> Result<Outcome, Failure> {
+        Ok(Outcome::changed(!context.check && Safeguard::new(context, self, target)?.finish()?))
+    }
+
     /// Creates a kubeadm process. It is terminated when its task is stopped; upgrades opt out of
     /// that.
     fn process(&self, context: &Context, words: &[String]) -> Process {

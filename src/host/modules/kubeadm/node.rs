@@ -20,7 +20,7 @@ impl Kubeadm {
         // version, the upgrade is complete.
         let kubelet = state::kubelet_version(context)?;
         if pods_are_done && kubelet == Some(target) {
-            return Ok(Outcome::default().with("kubelet", target.to_string()));
+            return Ok(self.complete(context, target)?.with("kubelet", target.to_string()));
         }
         upgrade::check_kubelet_version(kubelet, target)?;
         let program = self.program_version(context)?;

@@ -29,6 +29,7 @@ use serde_json::Value as Json;
 
 use super::kubelet;
 use super::readiness::{self, Probe};
+use crate::edits::{self, STATIC_PODS};
 use crate::module_utils::{Milestone, connections, processes};
 use crate::modules::precheck_host;
 
@@ -54,6 +55,20 @@ pub(super) fn shorten<T>(upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) 
 /// kubelet uses it, or until it takes too long. Also returns how long the API server was away.
 pub(crate) fn replace_manifests<T>(replace: impl FnOnce() -> T) -> (T, Option<Milestone>) {
     Host::new().follow(replace, TIME_TO_START)
+}
+
+/// Replaces manifests, and ends all components of the control plane at once, also those that stay the same: their caches
+/// can be from other data.
+pub(super) fn restart_control_plane<T>(replace: impl FnOnce() -> T) -> T {
+    let manifests = STATIC_PODS.iter().map(|(name, _)| PathBuf::from(edits::file(name)));
+    let (etcd, others): (Vec<_>, Vec<_>) =
+        manifests.filter_map(Pod::read).partition(|pod| pod.path.ends_with("etcd.yaml"));
+    let replaced = replace();
+    for pod in others.iter().chain(etcd.iter().filter(|etcd| etcd.is_replaced())) {
+        pod.kill();
+    }
+    kubelet::restart();
+    replaced
 }
 
 /// Waits until the API server of this host is ready after a time in which a new kubelet can restart it, or until that takes

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
+use crate::edits::document;
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
 use crate::modules::static_pods;
@@ -119,7 +120,9 @@ pub(super) fn cluster_version(context: &Context, kubeconfig: &str) -> Option<Ver
     let images = "jsonpath={.spec.template.spec.containers[?(@.name==\"kube-proxy\")].image}";
     let proxy = get(&["daemonset", "kube-proxy", "--ignore-not-found", "-o", images])?;
     let proxy = proxy.trim();
-    if !proxy.is_empty() {
+    let parsed = document::read(&configuration).unwrap_or_default();
+    let is_disabled = |addon: &str| parsed[addon]["disabled"] == true;
+    if !proxy.is_empty() && !is_disabled("proxy") {
         return (image_tag(proxy).and_then(Version::parse) == Some(version)).then_some(version);
     }
     // A cluster without kube-proxy has CoreDNS, which is upgraded before it. Its users may have
@@ -127,7 +130,7 @@ pub(super) fn cluster_version(context: &Context, kubeconfig: &str) -> Option<Ver
     let image = "jsonpath={.spec.template.spec.containers[?(@.name==\"coredns\")].image}";
     let dns = get(&["deployment", "coredns", "--ignore-not-found", "-o", image])?;
     let dns = image_tag(dns.trim()).and_then(Version::parse);
-    (dns.is_none() || dns >= dns_version(context, version)).then_some(version)
+    (dns.is_none() || is_disabled("dns") || dns >= dns_version(context, version)).then_some(version)
 }
 
 /// Returns the version of CoreDNS that kubeadm installs with a version of Kubernetes.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::state::{self, ControlPlane};
-use super::{Kubeadm, dry_run, health_checks, outage, preflight};
+use super::{Kubeadm, Safeguard, dry_run, health_checks, outage, preflight};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Diff, Failure, Milestone, Outcome};
 use crate::modules::precheck_host::fail_cgroup_v1;
@@ -46,12 +46,20 @@ impl Kubeadm {
         }
         // If interrupted, it could leave manifests out of place.
         let process = |words: &[String]| self.process(context, words).uninterrupted();
-        let (output, outage) = outage::shorten(|| self.run_upgrade(&words, what, process));
-        let output = output?;
+        let mut safeguard = Safeguard::new(context, self, target)?;
+        words.extend(safeguard.flags().filter(|_| state::is_control_plane()));
+        let (output, outage) = safeguard.run(|| {
+            let (output, outage) = outage::shorten(|| self.run_upgrade(&words, what, process));
+            Ok((output?, outage))
+        })?;
+        let has_changed_addons = safeguard.finish()?;
         let after = state::files();
         let begun = (before != after).then_some(Milestone::Begun);
-        let mut outcome =
-            Outcome::changed(before != after).with_milestones(begun.into_iter().chain(outage));
+        let mut outcome = Outcome::changed(before != after || has_changed_addons)
+            .with_milestones(begun.into_iter().chain(outage));
+        if let Some(warning) = safeguard.warning {
+            outcome = outcome.with("warnings", vec![warning]);
+        }
         if state::is_control_plane() {
             let now = ControlPlane::read()?;
             if !now.all_run(target) {

@@ -3,6 +3,8 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use rustix::process::{Pid, Signal, kill_process};
+
 use crate::deadline;
 use crate::module_utils::Failure;
 use crate::module_utils::process::stop_requested;
@@ -22,6 +24,13 @@ pub(crate) fn wait(seconds: i64) -> Result<(), Failure> {
         thread::sleep(Duration::from_millis(500));
     }
     Ok(())
+}
+
+/// Ends the upgrade that runs on this host.
+pub(super) fn kill() {
+    if let Some(process) = find().and_then(|number| Pid::from_raw(i32::try_from(number).ok()?)) {
+        let _ = kill_process(process, Signal::KILL);
+    }
 }
 
 fn find() -> Option<u32> {

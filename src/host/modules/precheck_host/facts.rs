@@ -28,8 +28,6 @@ pub struct Facts {
     pub certificates: Vec<Certificate>,
     pub disks: Vec<Disk>,
     pub manifests: Vec<Manifest>,
-    /// Lines of kubeadm's manifests that were changed manually, prefixed with their file name.
-    pub edited: Vec<String>,
     pub packages: Option<Packages>,
     /// Status of the etcd cluster, if this host has a member.
     pub etcd: Option<Etcd>,

@@ -2,7 +2,6 @@
 //! nothing.
 
 pub mod certificates;
-mod drift;
 pub mod etcd;
 mod etcd_disk;
 mod facts;
@@ -87,7 +86,6 @@ impl Module for PrecheckHost {
             certificates: certificates::all(Path::new("/")),
             disks: self.disks(context),
             manifests: system::manifests(),
-            edited: drift::collect(context),
             packages,
             etcd: etcd::collect(context),
             images: images::all(context),

@@ -42,14 +42,19 @@ pub(super) fn all(root: &Path) -> BTreeMap<String, Vec<String>> {
     found
 }
 
-/// Returns the file below `root` with an option or a feature gate that a message names.
-pub(in crate::modules) fn file_with(root: &Path, message: &str) -> Option<String> {
+/// Returns the file below `root` with a flag or a feature gate of the kubelet that a message names.
+pub(in crate::modules) fn kubelet_file_with(root: &Path, message: &str) -> Option<String> {
+    let words: Vec<_> = message.split(|c: char| !c.is_alphanumeric() && c != '-').collect();
     let is_named = |option: &String| {
         let (name, value) = option.split_once('=').unwrap_or((option, ""));
-        let gates = value.split([',', '=']).filter(|gate| gate.len() > 5);
-        message.contains(name) || gates.into_iter().any(|gate| message.contains(gate))
+        let mut gates = value.split(',').filter_map(|gate| Some(gate.split_once('=')?.0));
+        match name {
+            "--feature-gates" => gates.any(|gate| words.contains(&gate)),
+            name => words.contains(&name),
+        }
     };
-    all(root).into_iter().find(|(_, options)| options.iter().any(is_named)).map(|(file, _)| file)
+    let mut files = all(root).into_iter().filter(|(file, _)| !file.contains(MANIFESTS));
+    files.find(|(_, options)| options.iter().any(is_named)).map(|(file, _)| file)
 }
 
 fn shown(root: &Path, file: &Path) -> String {
@@ -110,5 +115,12 @@ mod tests {
             .map(|(file, all)| (file.as_str(), all.iter().map(String::as_str).collect::<Vec<_>>()))
             .collect();
         assert_eq!(found, expected);
+        let file = |message| kubelet_file_with(root.path(), message);
+        assert_eq!(file("unknown flag: --node-ip").as_deref(), Some("/etc/default/kubelet"));
+        assert_eq!(file("feature gate: AppArmor").as_deref(), Some("/var/lib/kubelet/config.yaml"));
+        assert_eq!(
+            file("--leader-elect: open /var/lib/kubelet/config.yaml: permission denied"),
+            None
+        );
     }
 }

@@ -11,7 +11,7 @@ use super::manifest::{Component, Flags, isolate_apiserver, isolate_etcd};
 use super::preparation::{self, Preparation};
 use super::restore::Restore;
 use super::root::{Root, Running, must};
-use super::{Refusal, Started, images, kubelet, reason};
+use super::{Refusal, Started, images, kubelet, memory, reason};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, commands};
 use crate::modules::kubeadm::Probe;
@@ -33,7 +33,12 @@ pub(super) fn start(preparation: Preparation) -> Result<Started, Failure> {
     let components = preparation.components.iter().cloned();
     let (servers, others): (Vec<_>, Vec<_>) =
         components.partition(|component| matches!(component.name.as_str(), ETCD | APISERVER));
-    let servers = roots(context, servers)?;
+    let heap = memory::heap(preparation.memory).to_string();
+    let servers = servers.into_iter().map(|mut component| {
+        component.environment.insert("GOMEMLIMIT".to_owned(), heap.clone());
+        component
+    });
+    let servers = roots(context, servers.collect())?;
     // The new API server needs some seconds until it is ready.
     let (checked, started) = thread::scope(|scope| {
         let checks = scope.spawn(|| check_settings(context, &preparation, &servers, others));
@@ -43,7 +48,9 @@ pub(super) fn start(preparation: Preparation) -> Result<Started, Failure> {
     let mut refusals = checked.unwrap_or_else(|_| Err(Failure::new("a thread has panicked")))?;
     let mut port = None;
     match started? {
-        Ok(forwarded) => port = Some(forwarded).filter(|_| refusals.is_empty()),
+        Ok(forwarded) => {
+            port = Some(forwarded).filter(|_| !refusals.iter().any(Refusal::is_certain))
+        }
         // A flag is refused in both.
         Err(refusal) if refusals.iter().any(|known| known.component == refusal.component) => {}
         Err(refusal) => refusals.push(refusal),
@@ -107,14 +114,15 @@ fn start_servers(
     };
     restore.run(context, [&preparation.etcd, &etcd.component.image])?;
     let is_open = || TcpStream::connect((Ipv4Addr::LOCALHOST, CLIENTS)).is_ok();
-    if let Some(refusal) = wait(ETCD, &mut etcd.start(None, &flags)?, is_open) {
+    let mut running = vec![(ETCD, etcd.start(None, &flags)?)];
+    if let Some(refusal) = wait(&mut running, is_open) {
         return Ok(Err(refusal));
     }
     let mut flags = apiserver.component.flags.clone();
     isolate_apiserver(&mut flags, &clients);
     let probe = Probe::new(|name| flags.get(name));
-    if let Some(refusal) = wait(APISERVER, &mut apiserver.start(None, &flags)?, || probe.is_ready())
-    {
+    running.push((APISERVER, apiserver.start(None, &flags)?));
+    if let Some(refusal) = wait(&mut running, || probe.is_ready()) {
         return Ok(Err(refusal));
     }
     Ok(Ok(forward(probe.port)?))
@@ -146,18 +154,21 @@ fn external_etcd(context: &Context, preparation: &Preparation) -> Result<Root, F
     Root::new(component, &program)
 }
 
-/// Waits until a component works. Returns the reason if it ends before, or takes too long.
-fn wait(name: &str, running: &mut Running, works: impl Fn() -> bool + Sync) -> Option<Refusal> {
+/// Waits until the last of the components works. Returns the reason if one of them ends before, or if it takes too long.
+fn wait(running: &mut [(&str, Running)], works: impl Fn() -> bool + Sync) -> Option<Refusal> {
     let deadline = Instant::now() + TIMEOUT;
     loop {
-        if let Some(messages) = running.ended() {
-            return Some(refusal(name, reason::find(&messages)));
+        for (name, process) in &mut *running {
+            if let Some(messages) = process.ended() {
+                return Some(refusal(name, reason::find(&messages)));
+            }
         }
         if in_network(&works).unwrap_or(false) {
             return None;
         }
         if Instant::now() > deadline {
-            let last = reason::find(&running.messages());
+            let (name, process) = running.last()?;
+            let last = reason::find(&process.messages());
             let seconds = TIMEOUT.as_secs();
             return Some(refusal(name, format!("it is not ready after {seconds} seconds: {last}")));
         }

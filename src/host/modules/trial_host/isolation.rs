@@ -51,7 +51,7 @@ pub(super) fn create_network() -> Result<(), Failure> {
 }
 
 /// Hides the contents of a directory behind an empty one in memory.
-pub(super) fn empty(directory: &Path) -> Result<(), Failure> {
+fn empty(directory: &Path) -> Result<(), Failure> {
     mount("trial", directory, "tmpfs", MountFlags::NOSUID, Some(c"mode=0700,size=80%"))
         .map_err(|error| failed(&directory.display().to_string())(error.into()))
 }

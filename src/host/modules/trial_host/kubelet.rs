@@ -6,9 +6,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::Refusal;
-use super::manifest::{Component, Flags, Mount};
+use super::manifest::{Component, Flags};
 use super::reason;
 use super::root::Root;
+use crate::edits::document;
 use crate::module_utils::{Failure, processes};
 use crate::modules::precheck_host::options;
 
@@ -19,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 const PAUSE: Duration = Duration::from_millis(50);
 /// The only flag that kubeadm removes in the same upgrade in which the kubelet drops it.
 const REMOVED_BY_KUBEADM: &str = "pod-infra-container-image";
-const DIRECTORY: &str = "/var/lib/kubelet";
+const CERTIFICATES: &str = "/var/lib/kubelet/pki";
 
 /// Returns the arguments of the running kubelet.
 pub(super) fn arguments() -> Vec<String> {
@@ -44,7 +45,7 @@ pub(super) fn check(program: &Path, arguments: &[String]) -> Result<Option<Refus
         image: String::new(),
         program: "kubelet".to_owned(),
         flags,
-        mounts: vec![Mount { from: "/etc/kubernetes".into(), to: "/etc/kubernetes".into() }],
+        mounts: Vec::new(),
         environment: [].into(),
     };
     let root = Root::new(component, program)?;
@@ -62,23 +63,40 @@ pub(super) fn check(program: &Path, arguments: &[String]) -> Result<Option<Refus
         thread::sleep(PAUSE);
     };
     Ok(refusal(&messages).map(|message| {
-        let file = options::file_with(Path::new("/"), &message);
+        let file = options::kubelet_file_with(Path::new("/"), &message);
         Refusal { component: "kubelet".to_owned(), message, file }
     }))
 }
 
-/// Copies the kubelet's configuration, so that the user without privileges can read it.
+/// Copies the files that the kubelet reads before it logs its version, so that the user without privileges can read them
+/// whatever their modes are. None of them is a key.
 fn copy_configuration(root: &Root) -> Result<(), Failure> {
+    let flags = &root.component.flags;
+    let drop_ins = flags.get("config-dir").map(PathBuf::from);
+    let entries =
+        drop_ins.iter().flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path());
+    let mut files: Vec<_> =
+        flags.get("config").map(PathBuf::from).into_iter().chain(entries).collect();
+    let authorities = files.iter().filter_map(|file| {
+        let configuration = document::read(&fs::read_to_string(file).ok()?).ok()?;
+        let path = configuration["authentication"]["x509"]["clientCAFile"].as_str()?;
+        Some(file.parent()?.join(path))
+    });
+    let authorities: Vec<_> =
+        authorities.chain(flags.get("client-ca-file").map(PathBuf::from)).collect();
+    files.extend(authorities);
     let copy = || -> std::io::Result<()> {
-        let directory = root.inside(Path::new(DIRECTORY));
         // It creates its serving certificate before it checks everything.
-        let certificates = directory.join("pki");
+        let certificates = root.inside(Path::new(flags.get("cert-dir").unwrap_or(CERTIFICATES)));
         fs::create_dir_all(&certificates)?;
         std::os::unix::fs::chown(&certificates, Some(NOBODY), Some(NOBODY))?;
-        for entry in fs::read_dir(DIRECTORY)?.flatten() {
-            let path: PathBuf = entry.path();
-            if path.extension().is_some_and(|end| end == "yaml" || end == "conf") {
-                fs::write(directory.join(entry.file_name()), fs::read(&path)?)?;
+        drop_ins.iter().try_for_each(|directory| fs::create_dir_all(root.inside(directory)))?;
+        for file in files.iter().filter(|file| file.is_file()) {
+            let copy = root.inside(file);
+            // Shared directories of the host are already there.
+            if !copy.exists() {
+                fs::create_dir_all(copy.parent().unwrap_or(&copy))?;
+                fs::write(copy, fs::read(file)?)?;
             }
         }
         Ok(())

@@ -15,6 +15,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::{FdFlags, fcntl_setfd};
 use serde_json::Value as Json;
 
+use super::memory::{Group, Usage};
 use super::{Setup, Started, control_plane, images, isolation, preparation};
 use crate::module_utils::process::stop_requested;
 use crate::module_utils::{Failure, Outcome, Reply};
@@ -31,6 +32,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 struct Trial {
     process: Child,
     input: Option<ChildStdin>,
+    group: Group,
 }
 
 /// The trial of this agent.
@@ -52,6 +54,7 @@ impl Drop for Trial {
             }
             thread::sleep(PAUSE);
         }
+        self.group.remove();
     }
 }
 
@@ -70,7 +73,7 @@ pub(super) fn start(setup: &Setup) -> Result<Outcome, Failure> {
         .spawn()
         .map_err(failed)?;
     let (output, errors) = (process.stdout.take(), process.stderr.take());
-    let mut trial = Trial { input: process.stdin.take(), process };
+    let mut trial = Trial { input: process.stdin.take(), process, group: setup.group.clone() };
     let text = serde_json::to_string(setup).map_err(|error| failed(error.into()))?;
     if let Some(input) = &mut trial.input {
         writeln!(input, "{text}").map_err(failed)?;
@@ -92,6 +95,9 @@ pub(super) fn start(setup: &Setup) -> Result<Outcome, Failure> {
             Err(_) => return Err(Failure::new("the task was stopped")),
         }
     };
+    if let Some(problem) = trial.group.usage().and_then(|usage| usage.problem()) {
+        return Err(Failure::new(problem));
+    }
     let reply: Reply = serde_json::from_str(&line)
         .map_err(|_| failed(io::Error::other(line.trim().to_owned())))?;
     let port = reply.as_ref().ok().and_then(|outcome| outcome.result.get("port"));
@@ -101,9 +107,9 @@ pub(super) fn start(setup: &Setup) -> Result<Outcome, Failure> {
     reply
 }
 
-/// Ends the trial of this agent, if there is one.
-pub(super) fn stop() {
-    drop(current().take());
+/// Ends the trial of this agent, if there is one, and returns the memory that it has used.
+pub(super) fn stop() -> Option<Usage> {
+    current().take()?.group.usage()
 }
 
 /// Runs the process of a trial and returns its exit code. First it prepares everything. Then it starts itself again as the
@@ -146,6 +152,8 @@ fn prepare() -> Result<Started, Failure> {
     io::stdin().read_line(&mut line).map_err(|error| failed("start", &error))?;
     let setup = serde_json::from_str(&line).map_err(|error| failed("start", &error))?;
     isolation::enter()?;
+    // The kubelet runs without privileges, and has to reach its files.
+    rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o022));
     let preparation = match preparation::prepare(setup)? {
         Ok(preparation) => preparation,
         Err(started) => return Ok(started),

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::module_utils::Failure;
 
-/// The parts of a static pod with one container that a trial needs.
+/// The parts of a static pod that a trial needs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Component {
     pub name: String,
@@ -42,6 +42,7 @@ struct Spec {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Container {
+    name: String,
     image: String,
     #[serde(default)]
     command: Vec<String>,
@@ -87,8 +88,8 @@ impl Component {
         };
         let Pod { spec } =
             serde_yaml::from_str(manifest).map_err(|error| wrong(&error.to_string()))?;
-        let container = spec.containers.into_iter().next();
-        let container = container.ok_or_else(|| wrong("it has no container"))?;
+        let container = spec.containers.into_iter().find(|container| container.name == name);
+        let container = container.ok_or_else(|| wrong("it has no container of this name"))?;
         let mut words = container.command.into_iter().chain(container.args);
         let program = words.next().ok_or_else(|| wrong("it has no command"))?;
         let from = |mount: &VolumeMount| {
@@ -141,17 +142,19 @@ fn flag_of(flag: &str) -> (&str, &str) {
 const WEBHOOKS: [&str; 2] = ["MutatingAdmissionWebhook", "ValidatingAdmissionWebhook"];
 
 /// Changes the flags of an API server so that it uses the copy of etcd, and nothing outside of the trial: no audit
-/// log, no webhooks, no tunnels.
+/// log, no webhooks, no tunnels, no address of the host. Its cache would hold every object, decoded.
 pub(super) fn isolate_apiserver(flags: &mut Flags, etcd: &str) {
     flags.remove(|name| {
         name.starts_with("audit-log-")
             || name.starts_with("audit-webhook-")
             || matches!(name, "egress-selector-config-file" | "tracing-config-file")
+            || matches!(name, "bind-address" | "etcd-servers-overrides" | "watch-cache-sizes")
             || etcd.starts_with("http:")
                 && matches!(name, "etcd-cafile" | "etcd-certfile" | "etcd-keyfile")
     });
     flags.set("etcd-servers", etcd);
     flags.set("endpoint-reconciler-type", "none");
+    flags.set("watch-cache", "false");
     let list = |flags: &Flags, name: &str| -> Vec<String> {
         let text = flags.get(name).unwrap_or_default();
         text.split(',').filter(|one| !one.is_empty()).map(str::to_owned).collect()
@@ -183,7 +186,10 @@ pub(super) fn isolate_etcd(flags: &mut Flags, name: &str, data: &str) -> (String
     let clients = format!("{}://127.0.0.1:{CLIENTS}", scheme("listen-client-urls"));
     let member = format!("{}://127.0.0.1:{MEMBERS}", scheme("listen-peer-urls"));
     flags.remove(|name| {
-        name == "wal-dir" || name == "initial-cluster-token" || name.starts_with("discovery")
+        matches!(
+            name,
+            "wal-dir" | "initial-cluster-token" | "listen-metrics-urls" | "listen-client-http-urls"
+        ) || name.starts_with("discovery")
     });
     for (flag, value) in [
         ("name", name),
@@ -215,8 +221,11 @@ spec:
     - --audit-policy-file=/etc/audit/policy.yaml
     - --enable-admission-plugins=NodeRestriction,MutatingAdmissionWebhook
     - --etcd-servers=https://10.0.0.1:2379
+    - --etcd-servers-overrides=/events#https://10.0.0.1:2382
+    - --bind-address=10.0.0.1
     - --secure-port=6443
     image: registry.k8s.io/kube-apiserver:v1.34.9
+    name: kube-apiserver
     volumeMounts:
     - {mountPath: /etc/audit, name: audit}
     - {mountPath: /tmp, name: scratch}
@@ -238,6 +247,7 @@ spec:
             "--secure-port=6443",
             "--etcd-servers=https://127.0.0.1:2379",
             "--endpoint-reconciler-type=none",
+            "--watch-cache=false",
             "--enable-admission-plugins=NodeRestriction",
             "--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook",
         ];
@@ -253,6 +263,7 @@ spec:
             "--client-cert-auth=true",
             "--listen-client-urls=https://127.0.0.1:2379,https://10.0.0.1:2379",
             "--listen-peer-urls=https://10.0.0.1:2380",
+            "--listen-metrics-urls=http://10.0.0.1:2381",
             "--initial-cluster=cp1=https://10.0.0.1:2380,cp2=https://10.0.0.2:2380",
         ];
         let mut flags = Flags(flags.map(str::to_owned).to_vec());

@@ -11,6 +11,7 @@ mod isolation;
 mod kubelet;
 mod launcher;
 mod manifest;
+mod memory;
 mod new_files;
 mod preparation;
 mod reason;
@@ -22,12 +23,15 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::edits::patches::Patches;
+use crate::edits::render::Configuration;
 use crate::module_utils::args::{HostPath, Text};
 use crate::module_utils::programs::Source;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 pub use launcher::{COMMAND, run};
+pub use memory::Usage;
 
 /// Starts or stops a trial of the next version on a control plane.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -45,8 +49,15 @@ pub struct TrialHost {
     programs: Option<Source>,
     /// Directory with the host's saved states, as in `kube_packages`.
     folder: Option<HostPath>,
-    /// The cluster's `ClusterConfiguration`.
-    configuration: Option<String>,
+    /// The configuration with which the cluster will be upgraded.
+    #[serde(default)]
+    configuration: Configuration,
+    /// The patches with which this host will be upgraded.
+    #[serde(default)]
+    patches: Patches,
+    /// Start the programs and manifests that run now instead, to find what fails only because it is in a trial.
+    #[serde(default)]
+    current: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -64,7 +75,10 @@ struct Setup {
     repository: String,
     programs: Option<Source>,
     folder: Option<std::path::PathBuf>,
-    configuration: String,
+    configuration: Configuration,
+    patches: Patches,
+    is_current: bool,
+    group: memory::Group,
     environment: BTreeMap<String, String>,
     /// Arguments of the running kubelet.
     kubelet: Vec<String>,
@@ -79,6 +93,22 @@ pub struct Refusal {
     /// File of the host that has the setting, if it is known.
     #[serde(default)]
     pub file: Option<String>,
+}
+
+impl Refusal {
+    /// Returns whether the message is about a setting. Otherwise the trial itself can be the cause.
+    pub fn is_certain(&self) -> bool {
+        const SETTINGS: [&str; 7] = [
+            "unknown flag",
+            "flag provided but not defined",
+            "invalid argument \"",
+            "feature gate",
+            "\" is unknown",
+            "invalid configuration:",
+            "refuses its input",
+        ];
+        SETTINGS.iter().any(|text| self.message.contains(text))
+    }
 }
 
 /// Result of a trial on the host.
@@ -99,8 +129,7 @@ impl Module for TrialHost {
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         if self.state == State::Stopped {
-            launcher::stop();
-            return Ok(Outcome::default());
+            return Ok(Outcome::default().with("memory", serde_json::json!(launcher::stop())));
         }
         let text = |text: Option<Text>| text.map_or_else(String::new, |text| text.0);
         launcher::start(&Setup {
@@ -109,7 +138,10 @@ impl Module for TrialHost {
             repository: text(self.repository),
             programs: self.programs,
             folder: self.folder.map(|folder| folder.to_path_buf()),
-            configuration: self.configuration.unwrap_or_default(),
+            configuration: self.configuration,
+            patches: self.patches,
+            is_current: self.current,
+            group: memory::Group::new(),
             environment: context.environment.clone(),
             kubelet: kubelet::arguments(),
         })

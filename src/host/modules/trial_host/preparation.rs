@@ -8,18 +8,13 @@ use serde::{Deserialize, Serialize};
 
 use super::isolation::FILES;
 use super::manifest::Component;
-use super::new_files::{self, Node};
-use super::{Setup, Started};
+use super::{Refusal, Setup, Started, memory, new_files};
+use crate::edits::render::{self, Renderer};
+use crate::edits::{API_SERVER, STATIC_PODS};
 use crate::module_utils::files::cannot;
-use crate::module_utils::{Context, Failure};
+use crate::module_utils::{Context, Failure, commands};
 use crate::modules::etcd_snapshot::{Client, LocalMember};
-use crate::modules::static_pods;
-
-/// Memory that the new programs need, in bytes.
-const PROGRAMS: u64 = 700 << 20;
-/// The snapshot and the restored data, as a multiple of the size of etcd's database.
-const COPIES: u64 = 3;
-const APISERVER: &str = "kube-apiserver";
+use crate::version::Version;
 
 /// Files and settings of a trial.
 #[derive(Debug, Serialize, Deserialize)]
@@ -33,6 +28,8 @@ pub(super) struct Preparation {
     pub kubeadm: PathBuf,
     pub kubelet: PathBuf,
     pub components: Vec<Component>,
+    /// Limit of the memory in bytes.
+    pub memory: u64,
 }
 
 /// Returns the context in which the programs of the host run.
@@ -47,56 +44,49 @@ pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Fail
     let context = context(&setup)?;
     let member = LocalMember::find(&context, None, None);
     let client = Client::find(&context, &member)?;
-    if let Some(reason) = missing_memory(client.database_size(&context)?) {
-        return Ok(Err(Started { skipped: Some(reason), ..Started::default() }));
-    }
-    let node = node(&member)?;
-    let snapshot = Path::new(FILES).join("snapshot.db");
-    client.save(&context, &snapshot)?;
-    let [kubeadm, kubelet] = new_files::programs(&context, &setup)?;
-    Ok(match new_files::components(&context, &setup, &kubeadm, &node)? {
-        Ok(components) => Ok(Preparation {
-            setup,
-            etcd: member.image,
-            node: node.name,
-            snapshot,
-            kubeadm,
-            kubelet,
-            components,
-        }),
-        Err(refusal) => Err(Started { refusals: vec![refusal], ..Started::default() }),
-    })
-}
-
-/// Returns the reason if the host has too little free memory for a copy of this database.
-fn missing_memory(database: u64) -> Option<String> {
-    let needed = (PROGRAMS + COPIES * database) >> 20;
-    let text = fs::read_to_string("/proc/meminfo").unwrap_or_default();
-    let available = text.lines().find_map(|line| line.strip_prefix("MemAvailable:"));
-    let available = available?.split_whitespace().next()?.parse::<u64>().ok()? >> 10;
-    (available < needed).then(|| {
-        format!("it needs {needed} MB of memory, and the host has {available} MB available")
-    })
-}
-
-/// Reads the settings of this control plane from the manifests that run now.
-fn node(member: &LocalMember) -> Result<Node, Failure> {
-    let manifest = static_pods::manifest(APISERVER).and_then(|path| fs::read_to_string(path).ok());
-    let manifest = manifest.ok_or_else(|| {
-        Failure::new(
+    let memory = match memory::limit(client.database_size(&context)?) {
+        Ok(limit) => limit,
+        Err(reason) => return Ok(Err(Started { skipped: Some(reason), ..Started::default() })),
+    };
+    setup.group.enter(memory)?;
+    let live = render::live();
+    if !live.contains_key(API_SERVER) {
+        return Err(Failure::new(
             "cannot find the manifest of the API server\n\
              hint: run this task on a control plane that kubeadm has created",
-        )
-    })?;
-    let flags = Component::parse(APISERVER, &manifest)?.flags;
-    let text = |name: &str| flags.get(name).unwrap_or_default().to_owned();
-    let has_etcd = static_pods::manifest("etcd").is_some();
-    let hostname = rustix::system::uname().nodename().to_string_lossy().to_lowercase();
-    Ok(Node {
-        name: if has_etcd { member.name.clone() } else { hostname },
-        address: text("advertise-address"),
-        port: text("secure-port"),
-        has_etcd,
-        runtime: new_files::runtime(),
-    })
+        ));
+    }
+    let snapshot = Path::new(FILES).join("snapshot.db");
+    client.save(&context, &snapshot)?;
+    let [kubeadm, kubelet] = match setup.is_current {
+        true => [commands::program(&context, "kubeadm")?, commands::program(&context, "kubelet")?],
+        false => new_files::programs(&context, &setup)?,
+    };
+    let renderer = Renderer::new(&context, &kubeadm, &live)?;
+    let manifests = match Version::parse(&setup.version).filter(|_| !setup.is_current) {
+        Some(version) => renderer.files(version, &setup.configuration, &setup.patches),
+        None => Ok(live),
+    };
+    let manifests = match manifests {
+        Ok(manifests) => manifests,
+        Err(failure) => {
+            let refusal =
+                Refusal { component: "kubeadm".to_owned(), message: failure.msg, file: None };
+            return Ok(Err(Started { refusals: vec![refusal], ..Started::default() }));
+        }
+    };
+    let components = STATIC_PODS
+        .iter()
+        .filter_map(|(name, _)| Some(Component::parse(name, manifests.get(*name)?)));
+    let (components, node) = (components.collect::<Result<_, _>>()?, renderer.node.name);
+    Ok(Ok(Preparation {
+        setup,
+        etcd: member.image,
+        node,
+        snapshot,
+        kubeadm,
+        kubelet,
+        components,
+        memory,
+    }))
 }

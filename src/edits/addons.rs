@@ -1,0 +1,123 @@
+//! Add-ons that kubeadm has to leave alone.
+
+use serde_json::{Value as Json, json};
+
+/// An add-on of kubeadm.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Addon {
+    /// Name of its workload and of its ConfigMap.
+    pub name: &'static str,
+    /// Resource of its workload.
+    pub plural: &'static str,
+    /// Its section in the `ClusterConfiguration`.
+    pub section: &'static str,
+    /// Value of the label `k8s-app`, which is kubeadm's selector.
+    label: &'static str,
+    /// Field with the number of its pods.
+    pods: &'static str,
+}
+
+pub(crate) static ADDONS: [Addon; 2] = [
+    Addon {
+        name: "coredns",
+        plural: "deployments",
+        section: "dns",
+        label: "kube-dns",
+        pods: "/spec/replicas",
+    },
+    Addon {
+        name: "kube-proxy",
+        plural: "daemonsets",
+        section: "proxy",
+        label: "kube-proxy",
+        pods: "/status/desiredNumberScheduled",
+    },
+];
+
+/// Labels and annotations with which other programs mark their objects.
+const MANAGERS: [(&str, &str); 7] = [
+    ("meta.helm.sh/release-name", "Helm"),
+    ("argocd.argoproj.io/tracking-id", "Argo CD"),
+    ("argocd.argoproj.io/instance", "Argo CD"),
+    ("kustomize.toolkit.fluxcd.io/name", "Flux"),
+    ("helm.toolkit.fluxcd.io/name", "Flux"),
+    ("addonmanager.kubernetes.io/mode", "an add-on manager"),
+    ("app.kubernetes.io/managed-by", "another program"),
+];
+
+/// An add-on that kubeadm would install again or take over.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct LeftAlone {
+    pub addon: &'static Addon,
+    /// Its state, such as `is absent`.
+    pub reason: String,
+    /// Set if the format of the configuration can disable add-ons.
+    pub can_disable: bool,
+}
+
+impl Addon {
+    /// Returns whether kubeadm has to be told to leave the add-on alone, from its workload and ConfigMap.
+    pub(crate) fn left_alone(
+        &'static self,
+        cluster: &Json,
+        workload: Option<&Json>,
+        has_map: bool,
+    ) -> Option<LeftAlone> {
+        let can_disable = super::configuration::has_lists(cluster);
+        // Earlier versions of kubeadm skip an add-on without its ConfigMap.
+        if cluster[self.section]["disabled"] == true || !has_map && !can_disable {
+            return None;
+        }
+        let reason = workload.map_or(Some("is absent".to_owned()), |it| self.reason(it))?;
+        Some(LeftAlone { addon: self, reason, can_disable })
+    }
+
+    fn reason(&self, workload: &Json) -> Option<String> {
+        let metadata = &workload["metadata"];
+        let has = |key: &str| {
+            ["labels", "annotations"].iter().any(|map| metadata[map].get(key).is_some())
+        };
+        let owner = metadata["ownerReferences"][0]["kind"].as_str();
+        let marked = MANAGERS.iter().find(|(key, _)| has(key)).map(|(_, name)| *name);
+        if let Some(manager) = marked.or(owner) {
+            Some(format!("is managed by {manager}"))
+        } else if workload["spec"]["selector"] != json!({"matchLabels": {"k8s-app": self.label}}) {
+            Some("has another selector than kubeadm's".to_owned())
+        } else {
+            workload
+                .pointer(self.pods)
+                .is_some_and(|pods| *pods == 0)
+                .then(|| "is switched off".to_owned())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn reason(api: &str, workload: Option<Json>, has_map: bool) -> Option<String> {
+        let cluster = json!({"apiVersion": format!("kubeadm.k8s.io/{api}")});
+        ADDONS[1].left_alone(&cluster, workload.as_ref(), has_map).map(|it| it.reason)
+    }
+
+    #[test]
+    fn only_kubeadms_running_addon_is_upgraded() {
+        let proxy = |pods: u32, labels: Json| {
+            Some(json!({
+                "metadata": {"labels": labels},
+                "spec": {"selector": {"matchLabels": {"k8s-app": "kube-proxy"}}},
+                "status": {"desiredNumberScheduled": pods},
+            }))
+        };
+        assert_eq!(reason("v1beta4", proxy(2, json!({})), true), None);
+        assert_eq!(
+            reason("v1beta4", proxy(0, json!({})), true).as_deref(),
+            Some("is switched off")
+        );
+        let flux = proxy(2, json!({"kustomize.toolkit.fluxcd.io/name": "x"}));
+        assert_eq!(reason("v1beta4", flux, true).as_deref(), Some("is managed by Flux"));
+        assert_eq!(reason("v1beta3", None, true).as_deref(), Some("is absent"));
+        assert_eq!(reason("v1beta3", None, false), None);
+    }
+}

@@ -1,0 +1,125 @@
+//! Flags of the control plane's components.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Map, Value as Json, json};
+
+/// Flags with a list whose order does not matter. Repeated, they add to it.
+const SETS: [&str; 6] = [
+    "controllers",
+    "disable-admission-plugins",
+    "disabled-metrics",
+    "enable-admission-plugins",
+    "feature-gates",
+    "runtime-config",
+];
+/// Flags with an ordered list. Repeated, they add to it.
+const LISTS: [&str; 16] = [
+    "api-audiences",
+    "authorization-mode",
+    "cors-allowed-origins",
+    "emulated-version",
+    "etcd-servers",
+    "etcd-servers-overrides",
+    "kubelet-preferred-address-types",
+    "oidc-signing-algs",
+    "requestheader-allowed-names",
+    "requestheader-extra-headers-prefix",
+    "requestheader-group-headers",
+    "requestheader-uid-headers",
+    "requestheader-username-headers",
+    "strict-transport-security-directives",
+    "tls-cipher-suites",
+    "watch-cache-sizes",
+];
+/// Flags of which each occurrence counts. Of all others, the last one does.
+const REPEATED: [&str; 4] = [
+    "oidc-required-claim",
+    "service-account-issuer",
+    "service-account-key-file",
+    "tls-sni-cert-key",
+];
+
+fn is_list(name: &str) -> bool {
+    SETS.contains(&name) || LISTS.contains(&name)
+}
+
+/// Splits a command line into its other words, and the values of each flag.
+pub(super) fn parse(words: &[String]) -> (Vec<String>, Map<String, Json>) {
+    let (mut others, mut flags) = (Vec::new(), Map::new());
+    let mut words = words.iter().peekable();
+    while let Some(word) = words.next() {
+        if !word.starts_with('-') {
+            others.push(word.clone());
+            continue;
+        }
+        let word = word.trim_start_matches('-');
+        let (name, value) = word.split_once('=').unwrap_or_else(|| {
+            (word, words.next_if(|next| !next.starts_with('-')).map_or("true", String::as_str))
+        });
+        let mut all: Vec<_> = flags.get(name).into_iter().flat_map(values).collect();
+        all.push(value);
+        let all = if is_list(name) { json!([all.join(",")]) } else { json!(all) };
+        flags.insert(name.to_owned(), all);
+    }
+    (others, flags)
+}
+
+/// Returns the value of each occurrence of a flag.
+pub fn values(flag: &Json) -> impl Iterator<Item = &str> {
+    flag.as_array().into_iter().flatten().filter_map(Json::as_str)
+}
+
+fn items(flag: &Json) -> impl Iterator<Item = &str> {
+    values(flag).flat_map(|value| value.split(','))
+}
+
+/// Returns whether a flag with the values `found` has the effect of one with the values `wanted`.
+pub(super) fn is_in_effect(name: &str, wanted: &Json, found: &Json) -> bool {
+    if SETS.contains(&name) {
+        return items(wanted).collect::<BTreeSet<_>>() == items(found).collect();
+    }
+    let [wanted, found] = [wanted, found].map(|flag| values(flag).collect::<Vec<_>>());
+    if REPEATED.contains(&name) { wanted == found } else { found.ends_with(&wanted) }
+}
+
+/// Returns the values to append to a command line that has `found`, for the effect of `wanted`.
+pub(super) fn missing(name: &str, wanted: &Json, found: Option<&Json>) -> Vec<String> {
+    let found = found.unwrap_or(&Json::Null);
+    if is_list(name) {
+        let missing = items(wanted).filter(|item| items(found).all(|known| known != *item));
+        let missing = missing.collect::<Vec<_>>().join(",");
+        return Vec::from_iter(Some(missing).filter(|missing| !missing.is_empty()));
+    }
+    let [wanted, found] = [wanted, found].map(|flag| values(flag).collect::<Vec<_>>());
+    let rest = wanted.strip_prefix(found.as_slice()).unwrap_or(&wanted);
+    rest.iter().map(|value| (*value).to_owned()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns whether appending the missing values to `found` has the effect of `wanted`.
+    fn can_append(name: &str, found: &[&str], wanted: &[&str]) -> bool {
+        let flag = |values: &[String]| {
+            let words: Vec<_> = values.iter().map(|value| format!("--{name}={value}")).collect();
+            parse(&words).1.remove(name).expect("the flag")
+        };
+        let owned = |values: &[&str]| values.iter().map(|v| (*v).to_owned()).collect::<Vec<_>>();
+        let (found, wanted) = (owned(found), flag(&owned(wanted)));
+        let appended = [found.clone(), missing(name, &wanted, Some(&flag(&found)))].concat();
+        is_in_effect(name, &wanted, &flag(&appended))
+    }
+
+    #[test]
+    fn later_flag_replaces_a_value_but_adds_to_a_list() {
+        assert!(can_append("bind-address", &["127.0.0.1"], &["0.0.0.0"]));
+        assert!(can_append("enable-admission-plugins", &["A"], &["B,A"]));
+        assert!(!can_append("enable-admission-plugins", &["A"], &["B"]));
+        assert!(can_append("authorization-mode", &["Node,RBAC"], &["Node,RBAC,Webhook"]));
+        assert!(!can_append("authorization-mode", &["Node,RBAC"], &["Webhook,Node,RBAC"]));
+        assert!(can_append("service-account-issuer", &["a"], &["a", "b"]));
+        assert!(!can_append("service-account-issuer", &["a"], &["b"]));
+    }
+}

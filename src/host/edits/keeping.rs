@@ -1,0 +1,140 @@
+//! Finds the patches that keep a host's edits with a configuration, proves it with kubeadm, and stores them.
+
+use std::path::{Path, PathBuf};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::patches::{self, COREDNS, Patches};
+use super::record::{self, FORMAT, PLANNED, Record};
+use super::render::{self, Renderer, Texts};
+use super::survey::{Question, running_version};
+use super::{Edit, KUBELET, STATIC_PODS, addons, is_file, units};
+use crate::module_utils::{Context, Failure, commands};
+use crate::version::Version;
+
+/// First minor versions whose kubeadm has patches for the kubelet's configuration, and for CoreDNS.
+const PATCHES_KUBELET: u32 = 25;
+const PATCHES_COREDNS: u32 = 31;
+
+/// The values that a host has to keep.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Wanted {
+    /// Edits in the host's files and in the add-ons.
+    pub edits: Vec<Edit>,
+    /// Other values in its files that are not kubeadm's defaults.
+    pub settings: Vec<Edit>,
+    /// Edited files of the kubelet's unit.
+    pub units: Vec<PathBuf>,
+}
+
+/// How a host keeps its edits.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Keeping {
+    /// Edits for which the configuration is not enough.
+    pub patched: Vec<Edit>,
+    /// Values that kubeadm would not write even with the patches.
+    pub lost: Vec<Edit>,
+    /// kup-play's patches.
+    pub patches: Patches,
+    /// The user's patches.
+    pub patches_of_user: Patches,
+}
+
+impl Wanted {
+    /// Plans with the installed kubeadm. `next` is that of the target, which has to write the values too.
+    pub fn plan(
+        &self,
+        context: &Context,
+        question: &Question,
+        next: Option<&Path>,
+    ) -> Result<Keeping, Failure> {
+        let (texts, directory) = (render::live(), question.directory()?);
+        let renderer = Renderer::new(context, &commands::program(context, "kubeadm")?, &texts)?;
+        let (version, target) = (running_version(&texts, &renderer), question.target()?);
+        let configuration = &question.configuration;
+        let written = renderer.files(version, configuration, &directory.of_user)?;
+        let documents = render::documents(&written)?;
+        let missing = self.edits.iter().filter(|edit| !is_file(edit) || !edit.holds_in(&documents));
+        let patched: Vec<_> = missing.collect();
+        let is_supported = |edit: &&Edit| match edit.component.as_str() {
+            KUBELET => target.minor >= PATCHES_KUBELET,
+            COREDNS => target.minor >= PATCHES_COREDNS && written.contains_key(super::API_SERVER),
+            _ => true,
+        };
+        let supported: Vec<_> = patched.iter().copied().filter(is_supported).collect();
+        let own = patches::create(&supported, &written, &documents)?;
+        let all = directory.with(&own);
+        let kept = match next {
+            Some(program) => {
+                let texts =
+                    Renderer::new(context, program, &texts)?.files(target, configuration, &all)?;
+                check_images(&texts, target)?;
+                render::documents(&texts)?
+            }
+            None if own.is_empty() => documents,
+            None => render::documents(&renderer.files(version, configuration, &all)?)?,
+        };
+        let is_lost = |edit: &&Edit| match is_file(edit) {
+            true => !edit.holds_in(&kept),
+            false => matches!(edit.in_container().as_deref(), Some([] | ["image"])),
+        };
+        Ok(Keeping {
+            lost: self.edits.iter().chain(&self.settings).filter(is_lost).cloned().collect(),
+            patched: patched.into_iter().cloned().collect(),
+            patches: own,
+            patches_of_user: directory.of_user,
+        })
+    }
+
+    /// Stores patches, units, and the record for the checks around kubeadm. Returns whether a patch or a unit has changed.
+    pub fn store(
+        &self,
+        context: &Context,
+        question: &Question,
+        own: &Patches,
+    ) -> Result<bool, Failure> {
+        let directory = question.directory()?;
+        let changed = !self.units.is_empty() || directory.own != *own;
+        if context.check {
+            return Ok(changed);
+        }
+        self.units.iter().try_for_each(|file| units::keep(file))?;
+        if let Some(path) = &question.patches {
+            patches::store(path, own)?;
+        }
+        let has_patches = !directory.with(own).is_empty();
+        let (files, addons): (Vec<_>, _) = self.edits.iter().cloned().partition(is_file);
+        let record = Record {
+            format: FORMAT,
+            version: question.target()?.to_string(),
+            configuration: question.configuration.clone(),
+            patches: question.patches.clone().filter(|_| has_patches),
+            expected: [files, self.settings.clone()].concat(),
+            addons,
+            files: render::live(),
+        };
+        record::write(PLANNED, &record)?;
+        Ok(changed)
+    }
+}
+
+impl Record {
+    /// Returns whether kubeadm would remove edits from kube-proxy.
+    pub fn has_edited_proxy(&self) -> bool {
+        self.addons.iter().any(|edit| addons::is_of_proxy(&edit.component))
+    }
+}
+
+/// Fails if a patch keeps a component from getting the new version.
+fn check_images(texts: &Texts, target: Version) -> Result<(), Failure> {
+    for (component, _) in STATIC_PODS.iter().skip(1).filter(|(name, _)| texts.contains_key(*name)) {
+        if render::version(texts, component) != Some(target) {
+            let image = render::image(texts, component).unwrap_or_default();
+            return Err(Failure::new(format!(
+                "a patch pins the image of {component} to {image}; remove the image from the patch"
+            )));
+        }
+    }
+    Ok(())
+}

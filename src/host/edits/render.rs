@@ -1,0 +1,320 @@
+//! The files that kubeadm would write on this host, for any configuration.
+//!
+//! kubeadm writes them below a root of its own, where it finds no systemctl and no cluster, so it cannot change the host.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+
+use super::document::{self, Documents};
+use super::patches::Patches;
+use super::{API_SERVER, ETCD, KUBELET, STATIC_PODS, defaults, file, flags};
+use crate::module_utils::files::cannot;
+use crate::module_utils::process::Process;
+use crate::module_utils::{Context, Failure};
+use crate::version::Version;
+use crate::yaml;
+
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// First minor version whose kubeadm prints the objects of add-ons.
+const PRINTS_ADDONS: u32 = 25;
+const RESOLVED: &str = "/run/systemd/resolve/resolv.conf";
+const ENDPOINT: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
+
+/// The configuration of a cluster, from its ConfigMaps.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Configuration {
+    /// `ClusterConfiguration`
+    pub cluster: Json,
+    /// `KubeletConfiguration`
+    pub kubelet: Json,
+}
+
+impl Configuration {
+    /// Returns a configuration with only the defaults of kubeadm.
+    pub(super) fn plain(&self) -> Self {
+        let head = |it: &Json| json!({"apiVersion": it["apiVersion"], "kind": it["kind"]});
+        Self { cluster: head(&self.cluster), kubelet: head(&self.kubelet) }
+    }
+}
+
+/// Texts of files or objects, by component.
+pub type Texts = BTreeMap<String, String>;
+
+/// Returns the files of this host that kubeadm writes anew.
+pub fn live() -> Texts {
+    let components = STATIC_PODS.iter().map(|(name, _)| *name).chain([KUBELET]);
+    let read = |name: &str| Some((name.to_owned(), fs::read_to_string(file(name)).ok()?));
+    components.filter_map(read).collect()
+}
+
+pub fn documents(texts: &Texts) -> Result<Documents, Failure> {
+    let parse = |(component, text): (&String, &String)| match document::parse(component, text) {
+        Ok(document) => Ok((component.clone(), document)),
+        Err(error) => Err(Failure::new(format!("cannot parse {}: {error}", file(component)))),
+    };
+    texts.iter().map(parse).collect()
+}
+
+/// Returns the image of a component in its manifest.
+pub fn image(texts: &Texts, component: &str) -> Option<String> {
+    let pod = document::read(texts.get(component)?).ok()?;
+    let containers = pod["spec"]["containers"].as_array()?;
+    let container = containers.iter().find(|container| container["name"] == component)?;
+    container["image"].as_str().map(str::to_owned)
+}
+
+/// Returns the version in the tag of a component's image.
+pub fn version(texts: &Texts, component: &str) -> Option<Version> {
+    Version::parse(image(texts, component)?.split('@').next()?.rsplit(':').next()?)
+}
+
+/// A program of kubeadm, with the settings of this node.
+pub struct Renderer<'a> {
+    context: &'a Context,
+    program: PathBuf,
+    /// Version of the program.
+    pub kubeadm: Version,
+    pub node: Node,
+}
+
+/// Settings that are this node's own.
+pub struct Node {
+    pub name: String,
+    /// Address and port of the API server, on a control plane node.
+    pub endpoint: Option<(String, u16)>,
+    has_etcd: bool,
+    runtime: Option<String>,
+    /// kubeadm points the kubelet to systemd-resolved, if that runs.
+    has_resolved: bool,
+}
+
+impl<'a> Renderer<'a> {
+    pub fn new(context: &'a Context, program: &Path, live: &Texts) -> Result<Self, Failure> {
+        let output = Process::new(program).args(["version", "-o", "short"]).run()?;
+        let kubeadm = Version::parse(output.stdout.trim()).ok_or_else(|| {
+            Failure::new(format!("cannot parse the version of kubeadm: '{}'", output.stdout))
+        })?;
+        Ok(Self { context, program: program.to_owned(), kubeadm, node: Node::read(context, live) })
+    }
+
+    /// Returns the manifests and the kubelet's configuration for a version of Kubernetes.
+    pub fn files(
+        &self,
+        version: Version,
+        configuration: &Configuration,
+        patches: &Patches,
+    ) -> Result<Texts, Failure> {
+        let root = self.root(version, configuration, patches)?;
+        let mut phases = vec!["kubelet-start"];
+        if self.node.endpoint.is_some() {
+            phases.push("control-plane all");
+            if self.node.has_etcd && configuration.cluster["etcd"].get("external").is_none() {
+                phases.push("etcd local");
+            }
+        }
+        for phase in phases {
+            self.run(root.path(), phase, patches)?;
+        }
+        let read = |component: &str| {
+            let text = fs::read_to_string(inside(root.path(), &file(component))).ok()?;
+            Some((component.to_owned(), text))
+        };
+        let components = STATIC_PODS.iter().map(|(name, _)| *name).chain([KUBELET]);
+        let mut texts: Texts = components.filter_map(read).collect();
+        if let Some(text) = texts.get_mut(KUBELET).filter(|_| self.node.has_resolved)
+            && !text.contains("\nresolvConf:")
+        {
+            text.push_str(&format!("resolvConf: {RESOLVED}\n"));
+        }
+        Ok(texts)
+    }
+
+    /// Returns the objects of CoreDNS and kube-proxy, unless kubeadm is too old to print them.
+    pub fn addons(
+        &self,
+        version: Version,
+        configuration: &Configuration,
+        patches: &Patches,
+    ) -> Result<Vec<Json>, Failure> {
+        let mut objects = Vec::new();
+        if self.kubeadm.minor < PRINTS_ADDONS {
+            return Ok(objects);
+        }
+        let root = self.root(version, configuration, patches)?;
+        for (addon, section) in [("coredns", "dns"), ("kube-proxy", "proxy")] {
+            if configuration.cluster[section]["disabled"] != true {
+                let text =
+                    self.run(root.path(), &format!("addon {addon} --print-manifest"), patches)?;
+                let all = text.split("\n---").filter_map(|text| document::read(text).ok());
+                objects.extend(all.filter(|object| object.get("kind").is_some()));
+            }
+        }
+        Ok(objects)
+    }
+
+    /// Creates a root with the input of kubeadm.
+    fn root(
+        &self,
+        version: Version,
+        configuration: &Configuration,
+        patches: &Patches,
+    ) -> Result<tempfile::TempDir, Failure> {
+        let scratch = &self.context.scratch;
+        let input = self.input(version, configuration, !patches.is_empty())?;
+        let create = || {
+            fs::create_dir_all(scratch)?;
+            let root = tempfile::tempdir_in(scratch)?;
+            let directories = defaults::CA_DIRECTORIES.iter().filter(|it| Path::new(it).exists());
+            for directory in directories.chain(&["/patches"]) {
+                fs::create_dir_all(inside(root.path(), directory))?;
+            }
+            for (name, text) in patches {
+                fs::write(root.path().join("patches").join(name), text)?;
+            }
+            fs::write(root.path().join("kubeadm.yaml"), &input)?;
+            Ok(root)
+        };
+        create().map_err(|error| cannot("write to", scratch, &error))
+    }
+
+    /// Returns the configuration of `kubeadm init` for this node.
+    fn input(
+        &self,
+        version: Version,
+        configuration: &Configuration,
+        has_patches: bool,
+    ) -> Result<String, Failure> {
+        let Configuration { mut cluster, kubelet } = configuration.clone();
+        if self.node.endpoint.is_none() {
+            // The kubeadm of a worker may not know the format of the cluster's configuration yet.
+            let api = match self.kubeadm.minor {
+                ..22 => "v1beta2",
+                22..31 => "v1beta3",
+                _ => "v1beta4",
+            };
+            let networking = cluster.get("networking").cloned().unwrap_or_else(|| json!({}));
+            cluster = json!({
+                "apiVersion": format!("kubeadm.k8s.io/{api}"),
+                "kind": "ClusterConfiguration",
+                "networking": networking,
+            });
+        }
+        if !cluster["apiVersion"].is_string() {
+            return Err(Failure::new(
+                "cannot read the ClusterConfiguration in kubeadm-config: it has no apiVersion",
+            ));
+        }
+        cluster["kubernetesVersion"] = json!(format!("v{version}"));
+        // Without an address, kubeadm would look for one in /proc.
+        let (address, port) = self.node.endpoint.clone().unwrap_or(("192.0.2.1".to_owned(), 6443));
+        let runtime =
+            self.node.runtime.as_deref().unwrap_or("unix:///run/containerd/containerd.sock");
+        let mut init = json!({
+            "apiVersion": cluster["apiVersion"],
+            "kind": "InitConfiguration",
+            "localAPIEndpoint": {"advertiseAddress": address, "bindPort": port},
+            "nodeRegistration": {"name": self.node.name, "criSocket": runtime},
+        });
+        if has_patches && !has_patches_flag(&cluster) {
+            init["patches"] = json!({"directory": "/patches"});
+        }
+        let documents = [init, cluster, kubelet].into_iter().filter(|it| it["kind"].is_string());
+        let texts: Result<Vec<_>, _> = documents.map(|it| yaml::to_string(&it)).collect();
+        Ok(texts.map_err(|error| Failure::new(error.to_string()))?.join("---\n"))
+    }
+
+    fn run(&self, root: &Path, phase: &str, patches: &Patches) -> Result<String, Failure> {
+        let mut process =
+            Process::new(&self.program).args(["init", "phase"]).args(phase.split(' '));
+        if self.kubeadm.minor < 22 && !patches.is_empty() && phase != "kubelet-start" {
+            process = process.arg("--experimental-patches=/patches");
+        }
+        let process = process.args(["--config", "/kubeadm.yaml", "--rootfs"]).arg(root);
+        let output = process.in_context(self.context).timeout(TIMEOUT).run()?;
+        if output.success() {
+            return Ok(output.stdout);
+        }
+        let is_reason =
+            |line: &&str| !line.is_empty() && !line.starts_with("To see the stack trace");
+        let is_log = |line: &&str| line.starts_with(['W', 'I']) && line.contains(".go:");
+        let lines = output.stderr.lines().map(str::trim).filter(is_reason).filter(|it| !is_log(it));
+        let reason = lines.collect::<Vec<_>>().join(" ");
+        Err(Failure::new(format!("kubeadm {} refuses its input: {reason}", self.kubeadm)))
+    }
+}
+
+/// Returns whether the configuration is too old to name patches.
+fn has_patches_flag(cluster: &Json) -> bool {
+    cluster["apiVersion"] == "kubeadm.k8s.io/v1beta2"
+}
+
+fn inside(root: &Path, path: &str) -> PathBuf {
+    root.join(path.trim_start_matches('/'))
+}
+
+impl Node {
+    fn read(context: &Context, live: &Texts) -> Self {
+        // An upgrade takes the address from this annotation.
+        let annotated = || {
+            let pod = document::read(live.get(API_SERVER)?).ok()?;
+            let (address, port) =
+                pod["metadata"]["annotations"][ENDPOINT].as_str()?.rsplit_once(':')?;
+            Some((address.trim_matches(['[', ']']).to_owned(), port.parse().ok()?))
+        };
+        let flagged = || {
+            let port = flag(live, API_SERVER, "secure-port").and_then(|port| port.parse().ok());
+            Some((flag(live, API_SERVER, "advertise-address")?, port.unwrap_or(6443)))
+        };
+        let resolved = ["is-active", "--quiet", "systemd-resolved"];
+        let resolved = Process::new("systemctl").args(resolved).in_context(context).run();
+        Self {
+            name: node_name(live),
+            endpoint: annotated().or_else(flagged),
+            has_etcd: live.contains_key(ETCD),
+            runtime: runtime(),
+            has_resolved: resolved.is_ok_and(|output| output.success()),
+        }
+    }
+}
+
+/// Returns the value of a flag in the manifest of a component.
+pub fn flag(texts: &Texts, component: &str, name: &str) -> Option<String> {
+    let pod = document::parse(component, texts.get(component)?).ok()?;
+    flags::values(&pod["spec"]["containers"][component][document::FLAGS][name])
+        .last()
+        .map(str::to_owned)
+}
+
+pub fn node_name(live: &Texts) -> String {
+    let hostname = || rustix::system::uname().nodename().to_string_lossy().to_lowercase();
+    name_of_kubelet().or_else(|| flag(live, ETCD, "name")).unwrap_or_else(hostname)
+}
+
+/// Returns the name of the node in the kubelet's certificate, from where an upgrade takes it.
+fn name_of_kubelet() -> Option<String> {
+    let pem = fs::read("/var/lib/kubelet/pki/kubelet-client-current.pem").ok()?;
+    let (_, pem) = x509_parser::pem::parse_x509_pem(&pem).ok()?;
+    let certificate = pem.parse_x509().ok()?;
+    let name = certificate.subject().iter_common_name().next()?.as_str().ok()?;
+    name.strip_prefix("system:node:").map(str::to_owned)
+}
+
+/// Returns the address of the container runtime in the settings of the kubelet.
+fn runtime() -> Option<String> {
+    let text = |path: &str| fs::read_to_string(path).unwrap_or_default();
+    let flags = text("/var/lib/kubelet/kubeadm-flags.env");
+    let flag = flags.split("--container-runtime-endpoint=").nth(1);
+    let flag = flag.and_then(|rest| rest.split(['"', ' ', '\n']).next());
+    let field = |path: &str| {
+        document::read(&text(path)).ok()?["containerRuntimeEndpoint"].as_str().map(str::to_owned)
+    };
+    let files = ["/var/lib/kubelet/instance-config.yaml", "/var/lib/kubelet/config.yaml"];
+    let found = flag.map(str::to_owned).or_else(|| files.into_iter().find_map(field));
+    found.filter(|address| !address.is_empty())
+}
