@@ -2,7 +2,7 @@
 # make dist          builds the packages of a release in target/dist: docs/releasing.md
 # make demo          creates a cluster of three hosts on this machine and upgrades it to the newest Kubernetes
 # make test          runs all tests except the long ones
-# make chaos         runs the long tests: killed upgrades, lost hosts, power failures
+# make chaos         runs the long tests: killed upgrades, lost hosts, power failures, Kubernetes 1.20
 # make test-versions KUBERNETES=DIR   runs the tests on clusters of other versions: tests/lab/README.md
 # make check         checks formatting, code and wording, as make test does too
 # make lint          also checks the dependencies (advisories, licences, unused ones), and the schemas in an editor
@@ -43,8 +43,10 @@ test: deps
 # KUP_CHAOS_KILLS: number of kills. KUP_CHAOS_SEED: seed for their times, random by default.
 chaos: export KUP_CHAOS_KILLS ?= 40
 chaos: deps
-	tests/run --profile chaos --run-ignored only -E 'binary(lab) | binary(conformance)'
-	KUP_LAB_TO=1.22.2 tests/run --profile chaos --run-ignored only -E 'binary(lab) & test(nodes_are_drained)'
+	KUP_LAB_KUBERNETES= tests/run --profile chaos --run-ignored all -E '(binary(lab) & !test(/^edits::/)) | binary(conformance)'
+	KUP_LAB_KUBERNETES=$$(tests/lab/lab download --minors 3) tests/run --profile chaos --run-ignored all -E 'binary(lab) & test(/^edits::.*furnished/)'
+	tests/run --profile chaos --run-ignored only -E 'binary(lab) & test(/^edits::/) & !test(furnished)'
+	KUP_LAB_KUBERNETES= KUP_LAB_TO=1.22.2 tests/run --profile chaos --run-ignored only -E 'binary(lab) & test(nodes_are_drained)'
 
 # FROM and TO choose versions of the directory; TESTS is a filter of cargo-nextest.
 .PHONY: test-versions

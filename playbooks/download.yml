@@ -8,6 +8,10 @@
     - name: Prepare the host
       when: upgrade_needed | default(true)
       block:
+        - name: Renew the key of the package repository
+          kube_repository_key:
+          when: renew_repository_key
+
         - name: Switch the package repository to this minor version
           kube_repository:
             version: "{{ kube_version }}"
@@ -35,7 +39,12 @@
           image_pull:
             images: "{{ (precheck | default({})).missing_images[inventory_hostname] | default([]) }}"
           register: pulled
-          failed_when: pulled.refused | default({}) | length > 0
+          failed_when: pulled.refused | default({}) | length > 0 and not pulled.kubelet_may_pull
+
+        - name: Show the images that are left to the kubelet
+          debug:
+            msg: "warning: the kubelet has to pull {{ pulled.refused | dict2items | map(attribute='key') | join(', ') }} itself"
+          when: pulled.refused | default({}) | length > 0
 
         - name: Read kubeadm's configuration
           k8s_info:

@@ -46,6 +46,7 @@
         kubelets: "{{ upgrades_kubelets }}"
         settle: "{{ precheck_settle }}"
         addons: "{{ precheck_addons }}"
+        renew_repository_key: "{{ renew_repository_key }}"
         keep_edits: "{{ keep_edits }}"
         drop_edits: "{{ drop_edits }}"
         patches: "{{ kubeadm_patches }}"

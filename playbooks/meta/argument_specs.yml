@@ -27,6 +27,12 @@ argument_specs:
           Package repository. Since 1.24, each minor version has its own: `switch` replaces its `/v1.N/` on each host before
           kubeadm is installed, `keep` changes nothing, and an address replaces the configured one, such as
           `https://mirror.example/v{{ kube_version.split('.')[:2] | join('.') }}/deb/`.
+      renew_repository_key:
+        type: bool
+        default: true
+        description: >-
+          Renew the key of apt's repository if it expires within a month: from the repository's own address, only the key with
+          the same fingerprint.
       kube_programs:
         type: dict
         default: {}

@@ -12,6 +12,12 @@
         parts: [sources]
       register: sources
 
+    # The saved key can have expired since.
+    - name: Renew the key of the package repository
+      kube_repository_key:
+      failed_when: false
+      when: renew_repository_key
+
     # The saved sources can be those of the next version, if they were switched by hand before the backup. They are
     # then switched to the previous one.
     - name: Check that the previous version is available

@@ -112,6 +112,9 @@ pub(super) struct Precheck {
     /// precheck knows. Default: none.
     #[serde(default)]
     addons: Addons,
+    /// The upgrade runs the module `kube_repository_key`. Default: false.
+    #[serde(default)]
+    renew_repository_key: Flag,
     /// The upgrade runs the module `keep_edits`. Default: false.
     #[serde(default)]
     keep_edits: Flag,
@@ -256,6 +259,7 @@ impl Precheck {
             kubelets: self.kubelets.0,
             policies: policies(self.budget_policy, Number(0), &self.budget_policies),
             certificate_days: self.certificate_days.0,
+            renews_key: self.renew_repository_key.0,
             require_images: self.require_images.0,
             backup_here: self.backup_dir.as_deref().and_then(|directory| {
                 disk(

@@ -43,6 +43,7 @@ pub(super) fn run(options: Options) -> u8 {
                 json!({"run": last.id, "seconds": last.seconds, "out_of_service": nodes.collect::<serde_json::Value>()})
             });
             let plan = json!({"from": report.version, "to": report.target, "steps": report.steps,
+                "edits": report.edits().collect::<Vec<_>>(), "renewed_keys": report.renewed_keys,
                 "errors": report.errors, "last_upgrade": last});
             println!("{plan:#}");
         }
@@ -72,6 +73,11 @@ fn text(report: &Report, last: Option<&RunReport>) -> String {
         text += &format!("; the last upgrade took {}", duration(last.seconds));
     }
     text.push('\n');
+    text.extend(report.first_step().map(|step| format!("\n{step}\n")));
+    for (index, finding) in report.edits().enumerate() {
+        let heading = if index == 0 { "\nEdits and patches:\n" } else { "" };
+        text += &format!("{heading}   {}: {}\n", finding.object, finding.evidence);
+    }
     for (line, step) in lines.zip(&report.steps) {
         // Writing to a String cannot fail, here and below.
         let _ = writeln!(text, "\n{line}");

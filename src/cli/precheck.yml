@@ -37,6 +37,7 @@
         pull_images: "{{ precheck_pull_images }}"
         containerd_version: "{{ containerd_version | default(omit, true) }}"
         addons: "{{ precheck_addons }}"
+        renew_repository_key: "{{ renew_repository_key }}"
         keep_edits: "{{ keep_edits }}"
         drop_edits: "{{ drop_edits }}"
         patches: "{{ kubeadm_patches }}"

@@ -130,6 +130,15 @@ fn end_of_unencoded(url: &str, authority: &str) -> Option<usize> {
     url.rfind('@')
 }
 
+/// Returns a URL without its user and password.
+pub fn without_user(url: &str) -> Cow<'_, str> {
+    let parts = url.split_once("://").and_then(|(scheme, rest)| {
+        let at = rest.split('/').next()?.rfind('@')?;
+        Some(format!("{scheme}://{}", &rest[at + 1..]))
+    });
+    parts.map_or(Cow::Borrowed(url), Cow::Owned)
+}
+
 /// Removes the passwords of URLs from all strings and keys of a value; returns true if there were any.
 pub fn hide_in(value: &mut Json) -> bool {
     match value {

@@ -34,6 +34,8 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 const TRIES_OF_WEBHOOK: u32 = 5;
 /// Number of retries after 403 Forbidden from an API server that also refuses to say whether it is ready.
 const TRIES_OF_REFUSED: u32 = 10;
+/// Words of rustls for a certificate that has expired. Waiting does not help, but another server may answer once more.
+const EXPIRED: &str = "certificate expired";
 /// Field manager of changes made by this program.
 const MANAGER: &str = "kup-play";
 
@@ -108,6 +110,11 @@ impl ApiError {
         }
     }
 
+    /// Returns true if the certificate of the server has expired.
+    fn is_of_expiry(&self) -> bool {
+        matches!(self, Self::Unreachable(reason) if reason.contains(EXPIRED))
+    }
+
     /// Returns true if an admission or conversion webhook does not respond.
     fn is_of_webhook(&self) -> bool {
         matches!(self, Self::Status { code: 500, message, .. } if message.contains("webhook"))
@@ -179,6 +186,9 @@ impl Api {
     pub async fn ready(&self) -> Result<(), ApiError> {
         static READYZ: ApiPath = ApiPath::fixed("/readyz");
         match timeout(READY, self.text(&READYZ, &Query::default())).await {
+            Ok(Err(ApiError::Status { code, reason, message, retry_after })) => {
+                Err(ApiError::Status { code, reason, message: failed_checks(message), retry_after })
+            }
             Ok(answer) => answer.map(drop),
             Err(_) => Err(silent(READY)),
         }
@@ -298,7 +308,7 @@ impl Api {
         let began = Instant::now();
         let deadline = began + self.patience.min(self.connection.patience());
         let deadline = self.end.map_or(deadline, |end| deadline.min(end.max(began + LATE)));
-        let mut kept_by_webhook = 0;
+        let (mut kept_by_webhook, mut was_expired) = (0, false);
         let (mut refusals, mut was_ready) = (0, false);
         loop {
             let (way, _) = self.connection.client();
@@ -315,13 +325,16 @@ impl Api {
             refusals += u32::from(error.code() == Some(403));
             let is_starting = error.code() == Some(403) && self.is_starting(refusals).await;
             let pause = match &error {
-                _ if error.code() == Some(403) && !is_starting => Duration::ZERO,
+                _ if error.is_of_expiry() || error.code() == Some(403) && !is_starting => {
+                    Duration::ZERO
+                }
                 ApiError::Status { retry_after: Some(pause), .. } => *pause,
                 _ => PAUSE * kept_by_webhook.max(1),
             };
             let is_passing = match error.code() {
                 // Once more when the server is ready.
                 Some(403) => is_starting || !std::mem::replace(&mut was_ready, true),
+                _ if error.is_of_expiry() => !std::mem::replace(&mut was_expired, true),
                 _ if self.is_unrepeatable && error.is_uncertain() => false,
                 _ => error.is_passing() && kept_by_webhook < TRIES_OF_WEBHOOK,
             };
@@ -382,7 +395,10 @@ impl Api {
             Err(error) => {
                 // Reconnect for the next request; the caller decides whether this one is retried.
                 let _ = self.reconnect(way).await;
-                let causes = causes(&error);
+                let mut causes = causes(&error);
+                if causes.contains(EXPIRED) {
+                    causes += "\nhint: run kubeadm certs renew all on each control plane node, and restart its components";
+                }
                 Err(ApiError::Unreachable(match &self.connection.address {
                     Some(address) => format!("{address}: {causes}"),
                     None => causes,
@@ -422,6 +438,13 @@ impl Connection {
             *self.client.write().unwrap_or_else(PoisonError::into_inner) = (lost + 1, client);
         }
     }
+}
+
+/// Reduces the answer of /readyz, which has a line for each check, to those that fail.
+fn failed_checks(message: String) -> String {
+    let failed = message.split("[-]").skip(1).filter_map(|rest| rest.split(['\n', '\\']).next());
+    let failed: Vec<_> = failed.map(|check| check.trim_end_matches(": reason withheld")).collect();
+    if failed.is_empty() { message } else { failed.join(", ") }
 }
 
 /// Returns an object; null if the response is none.
@@ -491,6 +514,12 @@ mod tests {
     use super::*;
 
     static PODS: CollectionPath = CollectionPath::fixed("/api/v1/pods");
+
+    #[test]
+    fn only_failed_checks_of_readyz_are_shown() {
+        let answer = "500: [+]ping ok\n[-]etcd failed: reason withheld\n[+]log ok\n[-]informer-sync failed: reason withheld\n";
+        assert_eq!(failed_checks(answer.to_owned()), "etcd failed, informer-sync failed");
+    }
 
     #[tokio::test]
     async fn request_fails_early_when_webhook_does_not_respond() {

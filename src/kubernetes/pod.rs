@@ -26,7 +26,9 @@ pub struct Metadata {
     pub labels: Json,
     annotations: Annotations,
     owner_references: Vec<Owner>,
-    deletion_timestamp: Option<IgnoredAny>,
+    /// Time at which its grace period ends.
+    pub deletion_timestamp: Option<String>,
+    pub finalizers: Vec<String>,
 }
 
 impl Metadata {

@@ -15,7 +15,11 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
     let mut found = Vec::new();
     for (host, facts) in world.facts() {
         let refused = &facts.refused_images;
-        found.extend(refused.iter().map(|(image, why)| pull_failed(host, image, why)));
+        found.extend(
+            refused.iter().map(|(image, why)| {
+                pull_failed(host, image, why).error_if(!facts.kubelet_may_pull)
+            }),
+        );
         let mut missing = missing(world, host, facts);
         missing.retain(|image| !refused.contains_key(image));
         if missing.is_empty() {

@@ -55,6 +55,8 @@ pub(crate) struct Plan {
     pub policies: Policies,
     /// Minimum remaining validity of certificates in days.
     pub certificate_days: i64,
+    /// The upgrade renews the key of the package repository.
+    pub renews_key: bool,
     /// Require that the images are already on the hosts.
     pub require_images: bool,
     /// File system of the backup directory on this machine.

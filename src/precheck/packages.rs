@@ -1,9 +1,12 @@
 //! Packages: whether the target version can be installed, and whether the installed packages are
 //! held.
 
+use jiff::Timestamp;
+
 use super::finding::{Finding, Id, few};
 use super::input::World;
-use kup_host::module_utils::packages::{self, KUBERNETES as NAMES, Manual, PackageManager};
+use kup_host::module_utils::dpkg::is_about_key;
+use kup_host::module_utils::packages::{self, Expiry, KUBERNETES as NAMES, Manual, PackageManager};
 use kup_host::modules::precheck_host::Packages;
 use kup_host::version::Version;
 
@@ -12,9 +15,48 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
     for (host, facts) in world.facts() {
         if let Some(packages) = &facts.packages {
             found.extend(host_findings(host, packages, world.target));
+            found.extend(
+                packages.keys.iter().filter_map(|key| expiring_key(host, key, packages, world)),
+            );
         }
     }
     found
+}
+
+/// Returns the hosts on which the upgrade renews the key of the repository.
+pub(super) fn renewing_hosts(world: &World) -> Vec<String> {
+    let keys =
+        world.facts().filter_map(|(host, facts)| Some((host, &facts.packages.as_ref()?.keys)));
+    let renewing = keys
+        .filter(|(_, keys)| world.plan.renews_key && keys.iter().any(|key| key.renewed.is_some()));
+    renewing.map(|(host, _)| host.to_owned()).collect()
+}
+
+fn expiring_key(host: &str, key: &Expiry, packages: &Packages, world: &World) -> Option<Finding> {
+    if packages.refused.as_deref().is_some_and(is_about_key) {
+        // With apt's own words.
+        return None;
+    }
+    let expires = Timestamp::from_second(key.expires).ok()?;
+    let has_expired = expires <= world.now;
+    let evidence = format!(
+        "the key {} in {} {} on {}",
+        key.fingerprint,
+        key.keyring.path.display(),
+        if has_expired { "has expired (EXPKEYSIG)" } else { "expires" },
+        expires.strftime("%F")
+    );
+    let finding = Finding::warning(Id::RepositoryKey, host, evidence);
+    let command = key.keyring.command();
+    Some(match (key.renewed.is_some(), world.plan.renews_key) {
+        (true, true) => finding.fix("nothing to do: the upgrade renews it from the repository"),
+        (true, false) => {
+            finding.error_if(has_expired).fix(format!("download the key again: {command}"))
+        }
+        (false, _) => finding.fix(format!(
+            "the repository has no later copy of it; when it has a new key: {command}"
+        )),
+    })
 }
 
 /// Returns the commands of the host's package manager.
@@ -81,6 +123,11 @@ fn target_of(host: &str, packages: &Packages, target: Version) -> Option<Finding
         let installed = packages.installed.get(name).and_then(|version| Version::parse(version));
         installed == Some(target) || offered(name).contains(&target)
     };
+    if let Some(why) = packages.refused.as_deref().filter(|why| is_about_key(why)) {
+        let general = "download the repository's key again, to the keyring that its source names in signed-by";
+        let (why, fix) = why.split_once("\nhint: ").unwrap_or((why, general));
+        return Some(Finding::error(Id::RepositoryKey, host, why).fix(fix));
+    }
     let without: Vec<_> = NAMES.into_iter().filter(|name| !has(name)).collect();
     if without.is_empty() && !packages.unfitting.is_empty() {
         let evidence = format!(

@@ -2,10 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
+
 use super::finding::{Finding, Id, Severity, few};
 use super::input::{Cluster, World, name, text};
 use crate::kubernetes::Pod;
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
+
+/// Seconds after its grace period from which a pod is stuck. A kubelet can need minutes to unmount volumes.
+const STUCK: i64 = 300;
+const STUCK_ON_FINALIZER: i64 = 60;
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut found = Vec::new();
@@ -14,6 +20,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     for pod in pods_to_drain(world, cluster) {
         let object = pod.name();
         let node = pod.spec.node_name.as_str();
+        found.extend(stuck(world, pod));
         if needs_option(pod, "force") {
             found.push(bare_pod(world, &object, node));
         }
@@ -60,6 +67,36 @@ fn needs_option(pod: &Pod, missing: &str) -> bool {
         force: missing != "force",
     };
     matches!(filters::classify(pod, rules), Kind::Refused { option, .. } if option == missing)
+}
+
+/// Reports a pod whose end the drain would wait for in vain.
+fn stuck(world: &World, pod: &Pod) -> Option<Finding> {
+    let due: Timestamp = pod.metadata.deletion_timestamp.as_ref()?.parse().ok()?;
+    let (seconds, finalizers) = (world.now.duration_since(due).as_secs(), &pod.metadata.finalizers);
+    let rules = Rules { ignore_daemonsets: true, delete_emptydir_data: true, force: true };
+    let limit = if finalizers.is_empty() { STUCK } else { STUCK_ON_FINALIZER };
+    if seconds < limit || !matches!(filters::classify(pod, rules), Kind::Evictable) {
+        return None;
+    }
+    let (node, namespace, name) =
+        (&pod.spec.node_name, &pod.metadata.namespace, &pod.metadata.name);
+    let (cause, fix) = match finalizers.is_empty() {
+        true => (
+            String::new(),
+            format!("read in the kubelet's log on {node} why it cannot end the pod"),
+        ),
+        false => (
+            format!(", with the finalizers {}", few(finalizers)),
+            format!(
+                "repair their controller, or remove them if it is gone: kubectl -n {namespace} patch pod {name} \
+                 --type=json -p '[{{\"op\":\"remove\",\"path\":\"/metadata/finalizers\"}}]'"
+            ),
+        ),
+    };
+    let evidence = format!(
+        "it should have ended at {due}, and is still Terminating{cause}: the drain of {node} would wait for it"
+    );
+    Some(Finding::error(Id::PodStuck, pod.name(), evidence).fix(fix).may_heal_if(seconds < STUCK))
 }
 
 fn bare_pod(world: &World, pod: &str, node: &str) -> Finding {

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::finding::{Finding, Id, Severity, few};
 use super::input::World;
+use super::packages;
 use super::steps::{self, Step};
 use kup_host::module_utils::{self, PlannedStep};
 use kup_host::version::Version;
@@ -31,6 +32,9 @@ pub(crate) struct Report {
     /// True if the steps are those of a later version: for this one, no node is drained.
     #[serde(default)]
     pub is_later: bool,
+    /// Hosts on which the upgrade first renews the key of the package repository.
+    #[serde(default)]
+    pub renewed_keys: Vec<String>,
 }
 
 impl Report {
@@ -39,7 +43,12 @@ impl Report {
         let version = world.cluster.as_ref().ok().map(|cluster| cluster.version.clone());
         let hosts = world.hosts.keys().cloned().collect();
         let report = Self::new(version, world.target.to_string(), hosts, findings, ignore);
-        Self { steps: steps::from_world(world), is_later: !world.plan.kubelets, ..report }
+        Self {
+            steps: steps::from_world(world),
+            is_later: !world.plan.kubelets,
+            renewed_keys: packages::renewing_hosts(world),
+            ..report
+        }
     }
 
     pub(crate) fn new(
@@ -71,6 +80,7 @@ impl Report {
             findings,
             steps: Vec::new(),
             is_later: false,
+            renewed_keys: Vec::new(),
         }
     }
 
@@ -96,7 +106,20 @@ impl Report {
             ignored: ignored.collect(),
             not_restorable: missing.collect(),
             lines: self.plan(),
+            first: self.first_step(),
         }
+    }
+
+    /// Returns the step before those of the nodes, if there is one.
+    pub(crate) fn first_step(&self) -> Option<String> {
+        let hosts = Some(few(&self.renewed_keys)).filter(|hosts| !hosts.is_empty())?;
+        Some(format!("First, the key of the package repository is renewed on {hosts}."))
+    }
+
+    /// Returns the findings about edits, patches and add-ons that do not stop the upgrade.
+    pub(crate) fn edits(&self) -> impl Iterator<Item = &Finding> {
+        let is_edit = |id: Id| (Id::ConfigurationPending..=Id::PatchesFound).contains(&id);
+        self.findings.iter().filter(move |finding| is_edit(finding.id) && !finding.stops())
     }
 
     /// Formats the steps of the upgrade, one line each.

@@ -41,6 +41,7 @@ fn runtime(node: &Json, world: &World) -> Vec<Finding> {
         Some(("docker", version)) => docker(node, version, world).into_iter().collect(),
         Some(("containerd", version)) => Version::parse(version)
             .map_or_else(Vec::new, |version| containerd(name(node), version, world)),
+        Some(("cri-o", version)) => crio(name(node), version, world.target).into_iter().collect(),
         _ => Vec::new(),
     }
 }
@@ -49,12 +50,27 @@ fn docker(node: &Json, version: &str, world: &World) -> Option<Finding> {
     let target = world.target;
     // cri-dockerd reports the same name.
     let socket = "/metadata/annotations/kubeadm.alpha.kubernetes.io~1cri-socket";
-    let refused = target.minor >= WITHOUT_DOCKERSHIM && !text(node, socket).contains("cri-dockerd");
+    // From 1.34 on, kubeadm removes the annotation. A kubelet without dockershim cannot use it anyway.
+    let has_shim = super::kubelet(node).is_none_or(|version| version.minor < WITHOUT_DOCKERSHIM);
+    let refused = target.minor >= WITHOUT_DOCKERSHIM
+        && has_shim
+        && !text(node, socket).contains("cri-dockerd");
     refused.then(|| {
         let evidence =
             format!("the node runs Docker {version}, which v{target} does not support by itself");
         Finding::error(Id::RuntimeUnsupported, name(node), evidence)
             .fix("migrate the node to containerd, or install cri-dockerd")
+    })
+}
+
+/// Each minor version of CRI-O is made for that of Kubernetes. Others usually work.
+fn crio(node: &str, installed: &str, target: Version) -> Option<Finding> {
+    let minor = target.minor;
+    (Version::parse(installed)?.minor != minor).then(|| {
+        let evidence =
+            format!("the node runs CRI-O {installed}; v{target} is supported by CRI-O 1.{minor}");
+        Finding::warning(Id::RuntimeUnsupported, node, evidence)
+            .fix("upgrade CRI-O with the kubelet: name a file with these tasks in node_tasks")
     })
 }
 
@@ -112,6 +128,13 @@ mod tests {
     use kup_host::modules::precheck_host::Facts;
 
     #[test]
+    fn docker_is_accepted_without_annotation_when_kubelet_has_no_dockershim() {
+        let mut node = node("w1", "v1.34.3");
+        node["status"]["nodeInfo"]["containerRuntimeVersion"] = "docker://28.2.2".into();
+        assert_eq!(runtime(&node, &world("1.35.1", &[], &["w1"])), []);
+    }
+
+    #[test]
     fn runtimes_are_refused_from_the_version_that_drops_them() {
         let found = |runtime: &str, socket: &str, target: &str| {
             let mut node = node("w1", "v1.23.1");
@@ -126,6 +149,8 @@ mod tests {
         assert_eq!(found("docker://20.10.7", shim, "1.23.4"), []);
         assert_eq!(found("docker://20.10.7", shim, "1.24.1"), [Id::RuntimeUnsupported]);
         assert_eq!(found("docker://20.10.7", "unix:///run/cri-dockerd.sock", "1.24.1"), []);
+        assert_eq!(found("cri-o://1.33.2", "", "1.33.4"), []);
+        assert_eq!(found("cri-o://1.32.2", "", "1.33.4"), [Id::RuntimeUnsupported]);
         assert_eq!(found("containerd://1.5.9", "", "1.25.1"), []);
         assert_eq!(found("containerd://1.5.9", "", "1.26.1"), [Id::RuntimeUnsupported]);
         assert_eq!(found("containerd://1.6.20~ds1", "", "1.26.1"), []);

@@ -7,7 +7,7 @@ use std::time::Instant;
 use console::measure_text_width;
 use indexmap::IndexMap;
 
-use crate::events::Event;
+use crate::events::{Event, Status};
 use kup_host::module_utils::{Milestone, PlannedStep};
 
 /// Number of hosts that are named.
@@ -25,6 +25,8 @@ pub(super) struct Course {
     steps: Vec<PlannedStep>,
     /// Nodes that run the new version and are in service again.
     done: HashSet<String>,
+    /// Nodes that have failed or were not drained. They are in service again too, but are not done.
+    failed: HashSet<String>,
     /// Start of the current step.
     step_started: Option<Instant>,
 }
@@ -61,6 +63,10 @@ impl Course {
                 self.finished += 1;
                 self.working.shift_remove(&result.host);
                 result.milestones.iter().for_each(|milestone| self.milestone(milestone));
+                if matches!(result.status, Status::Failed | Status::Unreachable) && !result.rescued
+                {
+                    self.failed.insert(result.host.clone());
+                }
             }
             Event::Progress { host, message, verbosity: ..3 } => self.note(host, message.clone()),
             Event::Retrying { host, left, .. } => self.note(host, format!("{left} retries left")),
@@ -78,7 +84,13 @@ impl Course {
         match milestone {
             Milestone::Plan(plan) => self.plan(&plan.steps),
             Milestone::Rollback { steps, .. } => self.plan(steps),
-            Milestone::NodeBack { node } => drop(self.done.insert(node.clone())),
+            Milestone::NodeBack { node } if !self.failed.remove(node) => {
+                self.done.insert(node.clone());
+            }
+            Milestone::Drained(drained) if !drained.blocked.is_empty() => {
+                self.failed.insert(drained.node.clone());
+                return;
+            }
             _ => return,
         }
         self.step_started = Some(Instant::now());
@@ -87,6 +99,7 @@ impl Course {
     fn plan(&mut self, steps: &[PlannedStep]) {
         self.steps = steps.to_vec();
         self.done.clear();
+        self.failed.clear();
     }
 
     /// Returns the planned nodes, and whether they are done.
@@ -197,6 +210,22 @@ mod tests {
             milestones: vec![milestone],
             duration: Duration::ZERO,
         })
+    }
+
+    #[test]
+    fn node_that_failed_is_not_done() {
+        let steps = vec![PlannedStep { nodes: vec!["w1".to_owned()], ..PlannedStep::default() }];
+        let mut course = Course::new(&[Milestone::Plan(Plan { steps, ..Plan::default() })]);
+        let Event::HostFinished(result) = reached(Milestone::Begun) else {
+            panic!("another event")
+        };
+        let (host, status) = ("w1".to_owned(), Status::Failed);
+        course.event(&Event::HostFinished(HostResult { host, status, ..result }));
+        // The second time, a resumed run has upgraded it.
+        for is_done in [false, true] {
+            course.event(&reached(Milestone::NodeBack { node: "w1".to_owned() }));
+            assert_eq!(course.nodes().collect::<Vec<_>>(), [("w1", is_done)]);
+        }
     }
 
     #[test]

@@ -146,10 +146,11 @@ fn wrong_mirror_is_an_error() {
 }
 
 #[test]
-fn default_versions_are_used_without_network() {
+fn debians_version_is_used_without_network_and_micromamba() {
     // The addresses are replaced after they were read, because a mirror that was chosen must work.
     let script = ". lib/common.sh; . lib/versions.sh; . lib/packages.sh; . lib/base.sh; . lib/download.sh; \
-                  KUBERNETES_URL=http://127.0.0.1:1; download";
+                  KUBERNETES_URL=http://127.0.0.1:1; \
+                  command() { [[ $2 != micromamba ]] && builtin command \"$@\"; }; download 2";
     let cache = TempDir::new().expect("a directory");
     let run = |script: &str| {
         let mut command = Command::new("bash");
@@ -163,7 +164,7 @@ fn default_versions_are_used_without_network() {
     assert!(offline.status.success() && offline.stdout.is_empty(), "{offline:?}");
     let line = text(&offline.stderr);
     assert!(
-        line.ends_with("using Kubernetes 1.20.2 and 1.21.2") && line.lines().count() == 1,
+        line.contains("using Debian's Kubernetes 1.20.2") && line.lines().count() == 1,
         "{line}"
     );
     let earlier = cache.path().join("downloads/1.35.6-1.36.3");

@@ -35,6 +35,16 @@ impl Lab {
         Self::with(name, control_planes, workers, &["--programs"])
     }
 
+    /// Creates a cluster with these traits of `tests/lab/traits`, separated by commas.
+    pub(crate) fn furnished(
+        name: &str,
+        control_planes: usize,
+        workers: usize,
+        traits: &str,
+    ) -> Self {
+        Self::with(name, control_planes, workers, &["--furnish", traits])
+    }
+
     fn with(name: &str, control_planes: usize, workers: usize, options: &[&str]) -> Self {
         let name = versions::lab(name);
         let path = std::env::temp_dir().join(format!("kup-lab-{name}.lock"));
@@ -242,6 +252,18 @@ impl Lab {
         self.pipe(text, "apply -f -");
     }
 
+    /// Runs `kubectl create` with this text, which can be too large for the annotation of `apply`.
+    pub(crate) fn create(&self, text: &str) {
+        self.pipe(text, "create -f -");
+    }
+
+    /// Changes the ClusterConfiguration with sed.
+    pub(crate) fn configure(&self, script: &str) {
+        let kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system";
+        let get = format!("{kubectl} get configmap kubeadm-config -o yaml");
+        self.ssh("cp1", &format!("{get} | sed '{script}' | {kubectl} replace -f -"));
+    }
+
     /// Runs kubectl with a text as its standard input.
     fn pipe(&self, text: &str, arguments: &str) {
         let text = for_version(text);
@@ -355,6 +377,11 @@ impl Lab {
     /// The path of the inventory.
     pub(crate) fn inventory(&self) -> String {
         self.run("path", &["inventory"]).trim().to_owned()
+    }
+
+    /// The address of the programs, for a cluster without packages.
+    pub(crate) fn programs(&self) -> String {
+        self.run("path", &["programs"]).trim().to_owned()
     }
 
     pub(crate) fn kubeconfig(&self) -> String {

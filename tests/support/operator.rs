@@ -52,13 +52,10 @@ impl Lab {
         }
     }
 
-    /// Returns the inventory for a pod, which has the ssh keys from a Secret. The cluster needs no worker for the
-    /// pod of the verification.
+    /// Returns the inventory for a pod, which has the ssh keys from a Secret.
     pub(crate) fn inventory_for_pod(&self) -> String {
         let inventory = std::fs::read_to_string(self.inventory()).expect("cannot read a file");
-        let is_wanted =
-            |line: &&str| !line.contains("ansible_ssh_") && !line.contains("verify_image");
-        inventory.split_inclusive('\n').filter(is_wanted).collect()
+        inventory.split_inclusive('\n').filter(|line| !line.contains("ansible_ssh_")).collect()
     }
 
     /// Directory that all hosts have as /srv/shared.

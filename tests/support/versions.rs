@@ -1,4 +1,4 @@
-//! Versions of Kubernetes in the lab. KUP_LAB_KUBERNETES selects others than the default ones:
+//! Versions of Kubernetes in the lab. `tests/run` selects them with KUP_LAB_KUBERNETES:
 //! tests/lab/README.md.
 
 use std::process::Command;
@@ -13,15 +13,20 @@ static VERSIONS: LazyLock<Vec<String>> = LazyLock::new(|| {
 
 /// The name of a lab. Clusters of other versions have names of their own.
 pub(crate) fn lab(name: &str) -> String {
-    match is_default() && std::env::var_os("KUP_LAB_TO").is_none() {
+    match is_debian() && std::env::var_os("KUP_LAB_TO").is_none() {
         true => name.to_owned(),
         false => format!("{name}-{}", minor(old()).trim_start_matches("v1.")),
     }
 }
 
-/// Whether the lab has its own versions, which still serve old APIs.
-pub(crate) fn is_default() -> bool {
-    std::env::var_os("KUP_LAB_KUBERNETES").is_none()
+/// Whether the lab has Debian's versions, which still serve old APIs.
+pub(crate) fn is_debian() -> bool {
+    std::env::var_os("KUP_LAB_KUBERNETES").is_none_or(|directory| directory.is_empty())
+}
+
+/// All versions of the lab, the oldest first.
+pub(crate) fn all() -> &'static [String] {
+    &VERSIONS
 }
 
 /// The version of new clusters, such as `v1.20.2`.
@@ -62,5 +67,5 @@ pub(crate) fn minor(version: &str) -> &str {
 
 /// The version of the packages, such as `1.20.2-00`.
 pub(crate) fn package(version: &str) -> String {
-    format!("{}-{}", number(version), if is_default() { "00" } else { "1.1" })
+    format!("{}-{}", number(version), if is_debian() { "00" } else { "1.1" })
 }

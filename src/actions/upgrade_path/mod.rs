@@ -79,17 +79,20 @@ impl Action for UpgradePath {
         };
         let current = installed.version;
         let Some(target) = target else {
-            let offered = self.offered(context, current.minor..=current.minor + 1).await?;
+            let (offered, _) = self.offered(context, current.minor..=current.minor + 1).await?;
             let msg = "kube_version is not set";
             let explanation = format!("{msg}: {}", choice::choices(current, &offered));
             return Err(Failure::new(msg).with(EXPLANATION, explanation).into());
         };
         let undecided = target.undecided(installed);
-        let offered = match undecided.is_empty() {
-            true => Offered::new(),
+        let (offered, reasons) = match undecided.is_empty() {
+            true => Default::default(),
             false => self.offered(context, undecided).await?,
         };
-        let path = target.path(installed, &offered).map_err(Error::failed)?;
+        let path = target.path(installed, &offered).map_err(|missing| match reasons.first() {
+            Some(reason) => Error::failed(format!("{missing}: {reason}")),
+            None => Error::failed(missing),
+        })?;
         let steps: Vec<_> = path.iter().map(ToString::to_string).collect();
         let next = steps.first().cloned().unwrap_or_default();
         context.effect(Effect::Chosen(Map::from_iter([("kube_version".to_owned(), json!(next))])));
@@ -122,12 +125,12 @@ impl UpgradePath {
         installed(context, &api).await
     }
 
-    /// Asks the first control plane for the versions in its package repositories.
+    /// Asks the first control plane for the versions in its package repositories. Also returns why some could not be read.
     async fn offered(
         &self,
         context: &Context,
         minors: std::ops::RangeInclusive<u32>,
-    ) -> Result<Offered, Error> {
+    ) -> Result<(Offered, Vec<String>), Error> {
         context.progress("reading the package repositories");
         let arguments = Map::from_iter([
             ("minors".to_owned(), json!(minors.collect::<Vec<_>>())),
@@ -136,17 +139,17 @@ impl UpgradePath {
         ]);
         let request = context.request("kube_versions", arguments);
         let result = cluster::control_plane(context)?.call(request, Vec::new()).await??.result;
-        if let Some(errors) = result.get("errors").and_then(Json::as_object) {
-            for (minor, error) in errors {
-                context.urgent(format!("cannot find versions {minor}: {error}"));
-            }
+        let mut reasons = Vec::new();
+        for (minor, error) in result.get("errors").and_then(Json::as_object).into_iter().flatten() {
+            context.urgent(format!("cannot find versions {minor}: {error}"));
+            reasons.extend(error.as_str().map(str::to_owned));
         }
         let versions = result.get("versions").and_then(Json::as_array).into_iter().flatten();
         let mut offered = Offered::new();
         for version in versions.filter_map(Json::as_str).filter_map(Version::parse) {
             offered.entry(version.minor).or_default().push(version);
         }
-        Ok(offered)
+        Ok((offered, reasons))
     }
 }
 

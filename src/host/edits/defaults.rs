@@ -57,9 +57,10 @@ const FIELDS_OF_API: [(&str, &str); 20] = [
     ("type", "ClusterIP"),
 ];
 /// Fields of add-ons that others maintain, or that kubeadm keeps by itself.
-const FIELDS_OF_OTHERS: [&str; 13] = [
+const FIELDS_OF_OTHERS: [&str; 14] = [
     "Corefile",
     "Corefile-backup",
+    "apiGroup",
     "clusterIP",
     "clusterIPs",
     "config.conf",
@@ -107,7 +108,7 @@ pub(super) fn remove_noise(component: &str, document: &mut Json) {
                     text == "[]"
                         || is_empty && matches!(key, "resources" | "securityContext" | "metadata")
                         || key == "readOnly" && text == "false"
-                        || matches!(key, "type" | "apiGroup") && text.is_empty()
+                        || key == "type" && text.is_empty()
                         || is_addon && is_default_of_api(key, &text)
                 }
             }

@@ -74,6 +74,13 @@ impl Edit {
         }
     }
 
+    /// Removes the default of a flag that a later occurrence overrides, as after a patch.
+    pub(super) fn without_overridden(self, defaults: &Documents) -> Self {
+        let values = self.flag().zip(self.value.as_ref()).zip(self.found_in(defaults));
+        let rest = values.and_then(|((name, own), default)| flags::after(name, own, default));
+        Self { value: rest.or(self.value), ..self }
+    }
+
     pub fn is_in_place_of(&self, other: &Self) -> bool {
         (&self.component, &self.path) == (&other.component, &other.path)
     }
@@ -136,6 +143,12 @@ impl fmt::Display for Edit {
             Some(_) => {
                 let words = flags::values(value).map(|value| format!("{name}={value}"));
                 words.collect::<Vec<_>>().join(" ")
+            }
+            None if let Some(path) = value["hostPath"]["path"].as_str() => {
+                format!("{name}: {path}")
+            }
+            None if let Some(volume) = value.get("mountPath").and(value["name"].as_str()) => {
+                format!("{name}: {volume}")
             }
             None => {
                 let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);

@@ -83,6 +83,12 @@ pub(super) fn is_in_effect(name: &str, wanted: &Json, found: &Json) -> bool {
     if REPEATED.contains(&name) { wanted == found } else { found.ends_with(&wanted) }
 }
 
+/// Returns the values of a flag that follow its default and override it.
+pub(super) fn after(name: &str, flag: &Json, default: &Json) -> Option<Json> {
+    let rest = flag.as_array()?.strip_prefix(default.as_array()?.as_slice())?;
+    (!rest.is_empty() && !REPEATED.contains(&name)).then(|| json!(rest))
+}
+
 /// Returns the values to append to a command line that has `found`, for the effect of `wanted`.
 pub(super) fn missing(name: &str, wanted: &Json, found: Option<&Json>) -> Vec<String> {
     let found = found.unwrap_or(&Json::Null);

@@ -306,7 +306,7 @@ fn name_of_kubelet() -> Option<String> {
 }
 
 /// Returns the address of the container runtime in the settings of the kubelet.
-fn runtime() -> Option<String> {
+pub fn runtime() -> Option<String> {
     let text = |path: &str| fs::read_to_string(path).unwrap_or_default();
     let flags = text("/var/lib/kubelet/kubeadm-flags.env");
     let flag = flags.split("--container-runtime-endpoint=").nth(1);

@@ -265,6 +265,7 @@ impl Survey {
         let is_newer = modified.is_none_or(|time| time.as_second() > change.at);
         self.is_newer.insert(component.to_owned(), is_newer);
         for edit in Edit::all(component, live, written) {
+            let edit = edit.without_overridden(&outputs.plain);
             let written = edit.found_in(&outputs.written);
             let origin = outputs.origin(&edit, change, is_newer);
             // A probe follows a flag that has moved to the configuration.

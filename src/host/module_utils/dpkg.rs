@@ -140,13 +140,24 @@ pub fn must(process: Process, what: &str) -> Result<Output, Failure> {
     Err(explain(what, &output))
 }
 
+/// Returns whether a message of apt says that a repository's key has expired or is missing, with gpgv or with Sequoia.
+pub fn is_about_key(message: &str) -> bool {
+    ["EXPKEYSIG", "NO_PUBKEY", "Missing key ", "key is not live"]
+        .iter()
+        .any(|it| message.contains(it))
+}
+
 /// Builds a failure from the lines in which apt reports errors, without duplicates.
 pub fn explain(what: &str, output: &Output) -> Failure {
     let lines = || output.stderr.lines().chain(output.stdout.lines());
     let matching_lines = |wanted: &dyn Fn(&str) -> bool| {
         let mut matching: Vec<&str> = Vec::new();
         for line in lines().filter(|line| wanted(line)) {
-            let line = line.trim_start_matches("E:").trim_start_matches("dpkg: error:").trim();
+            let line = line
+                .trim_start_matches("W:")
+                .trim_start_matches("E:")
+                .trim_start_matches("dpkg: error:")
+                .trim();
             if !matching.contains(&line) {
                 matching.push(line);
             }
@@ -156,10 +167,15 @@ pub fn explain(what: &str, output: &Output) -> Failure {
     // Other messages are misleading if the disk is full or a lock is held ("Are you root?").
     let full = matching_lines(&|line| line.contains(FULL));
     let locked = matching_lines(&is_locked);
+    // The error only says that the repository is not signed.
+    let key = matching_lines(&|line| line.starts_with("W:") && is_about_key(line));
+    let is_unsigned = !key.is_empty() && lines().any(|line| line.contains("is not signed"));
     let why = if !full.is_empty() {
         full
     } else if !locked.is_empty() {
         format!("{locked}\nhint: wait until that process has ended, or increase lock_timeout")
+    } else if let Some(reason) = key.split("; ").next().filter(|_| is_unsigned) {
+        reason.to_owned()
     } else {
         matching_lines(&|line| line.starts_with("E:") || line.contains("Unable to locate"))
     };

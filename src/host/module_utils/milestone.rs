@@ -88,6 +88,9 @@ pub struct Plan {
     /// The plan as the playbooks print it, for reports that print it in their own form.
     #[serde(skip)]
     pub lines: Vec<String>,
+    /// The step before those of the nodes.
+    #[serde(skip)]
+    pub first: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -21,6 +21,7 @@ pub mod kubectl;
 pub mod milestone;
 pub mod mode;
 pub mod module;
+pub mod openpgp;
 pub mod os_release;
 pub mod packages;
 pub mod process;

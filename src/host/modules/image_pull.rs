@@ -2,25 +2,36 @@
 //! reason for each one that failed.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
+use super::etcd_snapshot::snapshotter;
 use super::precheck_host::images;
+use super::static_pods;
+use crate::edits::{API_SERVER, render};
 use crate::module_utils::args::TextList;
 use crate::module_utils::process::Output;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, commands,
+    processes,
 };
 
 /// Time limit for one image. A registry that is blocked by a firewall does not respond at all.
 const TIMEOUT: Duration = Duration::from_secs(300);
+/// Default directory of containerd 2 for its mirrors.
+const HOSTS: &str = "/etc/containerd/certs.d";
+/// Files from which the kubelet reads credentials of registries.
+const CREDENTIALS: [&str; 3] =
+    ["/var/lib/kubelet/config.json", "/root/.docker/config.json", "/.docker/config.json"];
 
 /// Pulls images that are not on the host yet. `pulled` has the names of the pulled images, and
 /// `refused` those that failed, with the reason. In check mode nothing is pulled, and both are
-/// empty.
+/// empty. `kubelet_may_pull` is set if the kubelet can have mirrors or credentials that this module lacks: without crictl,
+/// or with credentials of its own.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ImagePull {
@@ -42,38 +53,89 @@ impl Module for ImagePull {
             let outcome = Outcome::changed(!missing.is_empty());
             return Ok(outcome.with("pulled", json!([])).with("refused", json!({})));
         }
-        if !missing.is_empty() {
-            let words = runtime(context)?;
-            for image in missing {
-                match pull(context, words, &image)? {
-                    None => pulled.push(image),
-                    Some(why) => drop(refused.insert(image, why)),
-                }
+        for image in missing {
+            match pull_one(context, &image)? {
+                None => pulled.push(image),
+                Some(why) => drop(refused.insert(image, why)),
             }
         }
-        let outcome = Outcome::changed(!pulled.is_empty());
+        let outcome = Outcome::changed(!pulled.is_empty())
+            .with("kubelet_may_pull", kubelet_may_pull(context));
         Ok(outcome.with("pulled", json!(pulled)).with("refused", json!(refused)))
     }
 }
 
-/// Returns the command that pulls images. crictl uses the runtime's configuration of mirrors and
-/// credentials, as the kubelet does, while ctr connects to the registry directly.
-fn runtime(context: &Context) -> Result<&'static [&'static str], Failure> {
-    const WAYS: [&[&str]; 2] = [&["crictl", "pull"], &["ctr", "-n", "k8s.io", "images", "pull"]];
-    let found = WAYS.into_iter().find(|words| commands::find(context, words[0]).is_some());
-    found.ok_or_else(|| Failure::new("cannot pull images: neither crictl nor ctr is installed"))
+/// Returns whether the kubelet may be able to pull an image that `pull_one` cannot.
+pub(super) fn kubelet_may_pull(context: &Context) -> bool {
+    let has_provider = processes::all().any(|(_, words)| {
+        processes::is_program(&words, "kubelet")
+            && String::from_utf8_lossy(&words).contains("image-credential-provider")
+    });
+    commands::find(context, "crictl").is_none()
+        || has_provider
+        || CREDENTIALS.iter().any(|file| Path::new(file).exists())
 }
 
-/// Pulls an image with the runtime of the host; returns the reason if that fails.
+/// Pulls an image with the runtime of the host; returns the reason if that fails. crictl and kubeadm ask the runtime, which
+/// uses its mirrors and credentials. ctr connects to the registry itself.
 pub(super) fn pull_one(context: &Context, image: &str) -> Result<Option<String>, Failure> {
-    pull(context, runtime(context)?, image)
+    if commands::find(context, "crictl").is_some() {
+        return pull(context, &["crictl", "pull"], &[image.to_owned()]);
+    }
+    let is_there = || images::all(context).unwrap_or_default().iter().any(|known| known == image);
+    // An earlier call of kubeadm may have pulled it.
+    if is_there() {
+        return Ok(None);
+    }
+    let refused = match commands::find(context, "ctr") {
+        Some(_) => {
+            let options =
+                hosts_directory(context).map(|path| format!("--hosts-dir={path}")).into_iter();
+            let options =
+                options.chain(snapshotter(context).map(|name| format!("--snapshotter={name}")));
+            let words: Vec<_> = options.chain([image.to_owned()]).collect();
+            pull(context, &["ctr", "-n", "k8s.io", "images", "pull"], &words)?
+        }
+        None => Some("neither crictl nor ctr is installed".to_owned()),
+    };
+    let Some(options) = refused.as_ref().and_then(|_| kubeadm_options(image)) else {
+        return Ok(refused);
+    };
+    // It also fails for other images than this one.
+    let failed = pull(context, &["kubeadm", "config", "images", "pull"], &options)?;
+    Ok(failed.and(refused).filter(|_| !is_there()))
 }
 
-/// Pulls an image; returns the reason if that fails.
-fn pull(context: &Context, words: &[&str], image: &str) -> Result<Option<String>, Failure> {
-    let process = commands::command(context, words[0])?.args(&words[1..]).arg(image);
+/// Returns the options with which kubeadm pulls an image of the control plane. It always pulls all of them, which is too
+/// much for a worker.
+fn kubeadm_options(image: &str) -> Option<Vec<String>> {
+    let (repository, name) = image.rsplit_once('/')?;
+    let version = name.strip_prefix("kube-")?.split_once(':')?.1;
+    static_pods::manifest(API_SERVER)?;
+    let options =
+        [format!("--image-repository={repository}"), format!("--kubernetes-version={version}")];
+    Some(
+        options
+            .into_iter()
+            .chain(render::runtime().map(|it| format!("--cri-socket={it}")))
+            .collect(),
+    )
+}
+
+/// Returns the directory in which containerd has its mirrors.
+fn hosts_directory(context: &Context) -> Option<String> {
+    let dump =
+        commands::command(context, "containerd").ok()?.args(["config", "dump"]).run().ok()?.stdout;
+    let values = dump.lines().filter_map(|line| line.trim().strip_prefix("config_path = "));
+    let paths = values.flat_map(|value| value.trim_matches(['"', '\'']).split(':'));
+    paths.chain([HOSTS]).find(|path| Path::new(path).is_dir()).map(str::to_owned)
+}
+
+/// Runs a command that pulls; returns the reason if it fails.
+fn pull(context: &Context, command: &[&str], words: &[String]) -> Result<Option<String>, Failure> {
+    let process = commands::command(context, command[0])?.args(&command[1..]).args(words);
     let output = process.timeout(TIMEOUT).run()?;
-    Ok((!output.success()).then(|| failure_reason(&words.join(" "), &output)))
+    Ok((!output.success()).then(|| failure_reason(&command.join(" "), &output)))
 }
 
 fn failure_reason(command: &str, output: &Output) -> String {

@@ -46,6 +46,7 @@ mod known_hosts;
 mod kube_images;
 mod kube_packages;
 mod kube_repository;
+mod kube_repository_key;
 mod kube_versions;
 mod kubeadm;
 pub mod kubelet_status;
@@ -144,6 +145,7 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<kube_images::KubeImages>(),
     spec::<kube_packages::KubePackages>(),
     spec::<kube_repository::KubeRepository>(),
+    spec::<kube_repository_key::KubeRepositoryKey>(),
     spec::<kube_versions::KubeVersions>(),
     spec::<kubeadm::Kubeadm>(),
     spec::<kubelet_status::KubeletStatus>(),

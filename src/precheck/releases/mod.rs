@@ -35,11 +35,18 @@ pub(crate) struct Defect {
     pub source: &'static str,
 }
 
-pub(crate) const DEFECTS: &[Defect] = &[Defect {
-    last: Version { major: 1, minor: 37, patch: 2 },
-    harm: "if the upgrade of etcd fails, kubeadm restores its data to a directory in which etcd does not find them",
-    source: "https://github.com/kubernetes/kubernetes/pull/143432",
-}];
+pub(crate) const DEFECTS: &[Defect] = &[
+    Defect {
+        last: Version { major: 1, minor: 35, patch: 0 },
+        harm: "kubeadm fails in its last phase on a node whose kubeadm-flags.env has no flags",
+        source: "https://github.com/kubernetes/kubeadm/issues/3279",
+    },
+    Defect {
+        last: Version { major: 1, minor: 37, patch: 2 },
+        harm: "if the upgrade of etcd fails, kubeadm restores its data to a directory in which etcd does not find them",
+        source: "https://github.com/kubernetes/kubernetes/pull/143432",
+    },
+];
 
 /// Returns the defect of a version.
 pub(crate) fn defect(version: Version) -> Option<&'static Defect> {

@@ -11,6 +11,7 @@ const SHOWN: usize = 15;
 pub(super) fn table(plan: &Plan, columns: usize) -> String {
     let mut text = plan.lines.first().map(|line| capitalized(line)).unwrap_or_default();
     text.push('\n');
+    text.extend(plan.first.iter().map(|step| format!("{step}\n")));
     let nodes = || {
         let steps = plan.steps.iter().enumerate();
         steps.flat_map(|(index, step)| step.nodes.iter().map(move |node| (index + 1, step, node)))

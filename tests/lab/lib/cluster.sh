@@ -146,7 +146,6 @@ write_access() {
         echo "    ansible_user: root"
         echo "    ansible_ssh_private_key_file: $LAB/id_ed25519"
         echo "    ansible_ssh_common_args: -o UserKnownHostsFile=$LAB/known_hosts"
-        ! has_programs || echo "    kube_programs: {url: \"http://$(mirror_address)/release/v{version}/bin/linux/{arch}/{program}\"}"
         echo "  children:"
         echo "    kube_control_plane:"
         echo "      hosts:"

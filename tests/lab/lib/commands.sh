@@ -27,7 +27,8 @@ usage: lab COMMAND [--name NAME] …
   kill HOST, start HOST  power a host off without a shutdown, and start it
   stop HOST          shut a host down
   kubectl ARGS…      run kubectl on cp1
-  path FILE          print the path of inventory, kubeconfig, known_hosts or key
+  path FILE          print the path of inventory, kubeconfig, known_hosts or key,
+                     or the address of the programs for kube_programs
 
 Files are stored in $KUP_LAB_DIR, by default /var/cache/kup-lab. KUP_LAB_KUBERNETES,
 KUP_LAB_FROM and KUP_LAB_TO are defaults for --kubernetes, --from and --to.
@@ -297,6 +298,7 @@ path() {
     inventory) echo "$LAB/inventory.yml" ;;
     kubeconfig | known_hosts | owner) echo "$LAB/$1" ;;
     key) echo "$LAB/id_ed25519" ;;
-    *) die "lab path requires one of inventory, kubeconfig, known_hosts and key" ;;
+    programs) echo "http://$(mirror_address)/release/v{version}/bin/linux/{arch}/{program}" ;;
+    *) die "lab path requires one of inventory, kubeconfig, known_hosts, key and programs" ;;
     esac
 }

@@ -4,7 +4,7 @@
 # shellcheck disable=SC2034 # used by commands.sh
 LAB_PACKAGES=(debootstrap systemd-container haproxy containerd etcd-server etcd-client apt-utils
     busybox-static openssl iproute2 openssh-client iptables
-    gcc libc6-dev procps conntrack docker-registry)
+    gcc libc6-dev procps conntrack docker-registry gpg gpg-agent)
 
 ensure_packages() {
     local package missing=()

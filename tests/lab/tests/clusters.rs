@@ -52,9 +52,7 @@ fn clusters_in_one_directory_have_their_own_backups_and_rollbacks() {
     assert_eq!(uids, expected);
 
     let mut upgrade = user.args("upgrade --yes --to").arg(number(new())).arg("--clusters");
-    upgrade = upgrade
-        .arg(user.path("clusters"))
-        .args("-e backups_keep=1 -e drain_force=true -e verify_pod=false");
+    upgrade = upgrade.arg(user.path("clusters")).args("-e backups_keep=1 -e drain_force=true");
     let output = upgrade.start().end();
     let logs = ["berlin", "oslo"].map(|name| user.read(&format!("clusters/logs/{name}.log")));
     assert!(output.is_success(), "{output}{}", logs.concat());
@@ -76,8 +74,7 @@ fn clusters_in_one_directory_have_their_own_backups_and_rollbacks() {
         assert!(!path.join("backup-begun").exists());
     }
 
-    // The only node takes no test pod.
-    let options = "-e drain_force=true -e verify_pod=false";
+    let options = "-e drain_force=true";
     let runs = ["berlin", "oslo"].map(|name| on("rollback --yes", name).args(options).start());
     for (run, (lab, name)) in runs.into_iter().zip(labs.iter().zip(["berlin", "oslo"])) {
         let output = run.end();

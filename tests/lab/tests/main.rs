@@ -3,12 +3,14 @@
 mod chaos;
 mod clusters;
 mod drains;
+mod edits;
 mod faults;
 mod operator;
 mod playbooks;
 mod precheck;
 mod procedures;
 mod programs;
+mod random_edits;
 mod release;
 mod rollback;
 mod rpm;

@@ -10,7 +10,7 @@ use flate2::write::GzEncoder;
 use serde_json::Value as Json;
 
 use crate::support::lab::Lab;
-use crate::support::versions::{after_next, is_default, minor, new, number, old, package};
+use crate::support::versions::{after_next, is_debian, minor, new, number, old, package};
 
 /// Runs the precheck and returns its exit code and report.
 fn report(lab: &Lab, arguments: &str) -> (Option<i32>, Json) {
@@ -78,7 +78,7 @@ fn precheck_finds_causes_of_failed_upgrades() {
 
     assert_eq!(findings(&healthy, "single-control-plane"), [("info", "cp1")]);
 
-    if is_default() {
+    if is_debian() {
         // The lab's etcd is too old for an upgrade to 3.6.
         let (_, gate) = report(&lab, "--to v1.34.1");
         assert_eq!(findings(&gate, "etcd-version-gate"), [("error", "cp1")]);
@@ -89,6 +89,7 @@ fn precheck_finds_causes_of_failed_upgrades() {
     cluster_is_an_inventory(&lab);
     precheck_finds_webhook_on_one_node(&lab);
     precheck_finds_node_in_another_group(&lab);
+    precheck_names_missing_configuration_and_wrong_settings(&lab);
 
     lab.start_app();
     let plan = lab.kup(&format!("plan --to {}", new()));
@@ -113,7 +114,7 @@ fn precheck_finds_causes_of_failed_upgrades() {
     let certificate = "/etc/kubernetes/pki/etcd/healthcheck-client.crt";
     let expired = include_str!("../../data/expired.crt");
     lab.ssh("cp1", &format!("mv {certificate} /root; echo '{expired}' > {certificate}"));
-    if is_default() {
+    if is_debian() {
         lab.apply(OLD_INGRESS);
     }
     lab.apply(&old_release());
@@ -128,12 +129,12 @@ fn precheck_finds_causes_of_failed_upgrades() {
     assert_eq!(findings(&broken, "node-cordoned"), [("warning", "w2")]);
     assert_eq!(findings(&broken, "bare-pod"), [("error", "default/bare")]);
     assert_eq!(findings(&broken, "foreign-manifest"), [("error", "cp1:kube-scheduler.yaml.bak")]);
-    assert_eq!(findings(&broken, "manifest-edited"), [("warning", "cp1")]);
+    assert_eq!(findings(&broken, "manifest-edited"), [("info", "cp1")]);
     assert!(evidence(&broken, "manifest-edited").contains("--v=2"), "{broken:#}");
     let tmp = [("error", "cp1:/etc/kubernetes/tmp")];
     assert_eq!(findings(&broken, "disk-space"), tmp);
     assert_eq!(findings(&broken, "kubeadm-tmp-elsewhere"), tmp);
-    if is_default() {
+    if is_debian() {
         lab.kubectl(&["delete", "ingress/old"]);
         let old = "Ingress in networking.k8s.io/v1beta1";
         assert_eq!(findings(&broken, "removed-api-object"), [("warning", old)]);
@@ -168,7 +169,24 @@ fn precheck_finds_causes_of_failed_upgrades() {
     lab.release();
 }
 
-/// The lab has no registry, so that missing images cannot be pulled.
+fn precheck_names_missing_configuration_and_wrong_settings(lab: &Lab) {
+    let precheck = |more: &str| report(lab, &format!("--to {} {more}", new())).1;
+    let wrong =
+        precheck(r#"-e kubeadm_patches=/etc/kubernetes/pathces -e '{"drop_edits": ["maxPods"]}'"#);
+    assert_eq!(findings(&wrong, "patches-found"), [("error", "kubeadm_patches")]);
+    assert_eq!(findings(&wrong, "manifest-edited"), [("warning", "drop_edits")]);
+
+    let kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system";
+    let save = format!(
+        "{kubectl} get configmap kubeadm-config -o yaml | grep -v resourceVersion >/root/map.yaml"
+    );
+    lab.ssh("cp1", &format!("{save} && {kubectl} delete configmap kubeadm-config"));
+    let missing = precheck("");
+    lab.ssh("cp1", &format!("{kubectl} create -f /root/map.yaml"));
+    assert_eq!(findings(&missing, "configuration-missing"), [("error", "cluster")]);
+}
+
+/// This cluster has no registry, so that missing images cannot be pulled.
 fn precheck_pulls_images_when_asked(lab: &Lab) {
     let images = "ctr -n k8s.io images";
     let proxy = lab.ssh("w1", &format!("{images} ls -q | grep kube-proxy:{}$", new()));

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 
 use crate::support::lab::{Lab, recap};
 use crate::support::requests::Requests;
-use crate::support::versions::{is_default, new, old};
+use crate::support::versions::{is_debian, new, old};
 
 const ROLLOUT: &str = "- hosts: kube_control_plane
   gather_facts: false
@@ -158,7 +158,7 @@ fn upgrade_is_rehearsed_with_the_objects_of_a_backup() {
 
     // The cluster of the backup is deleted, and created again. Hosts of the lab have no modules of the kernel. Its
     // own versions have no CoreDNS.
-    let options = if is_default() { "--skip-phases=addon/coredns" } else { "" };
+    let options = if is_debian() { "--skip-phases=addon/coredns" } else { "" };
     let rehearsal = user.args(&format!(
         "rehearse.yml -e rehearse_backup={} -e kube_version={} -e backup_root={} -e rehearse_confirm=true -e rehearse_replaces_original=true \
          -e rehearse_options=--ignore-preflight-errors=all -e rehearse_init_options={options} \

@@ -18,7 +18,12 @@ fn programs_without_packages_are_upgraded_and_rolled_back() {
     let backups = user.path("backups");
     let run = |command: &str| {
         let command = lab.play(&user.args(command).args("-e drain_force=true"));
-        command.arg("-e").arg(format!("backup_root={}", backups.display()))
+        let programs = serde_json::json!({"kube_programs": {"url": lab.programs()}});
+        command
+            .arg("-e")
+            .arg(programs.to_string())
+            .arg("-e")
+            .arg(format!("backup_root={}", backups.display()))
     };
     let before = lab.on_all_hosts(PROGRAMS);
 

@@ -3,13 +3,14 @@
 use serde_json::Value as Json;
 
 use crate::support::lab::Lab;
-use crate::support::versions::{is_default, new};
+use crate::support::versions::{is_debian, new};
 
 /// Whatever a trial could leave on a host: processes with their ports, mounts, snapshots and temporary files.
 const LEFT: &str = "
     for name in etcd kube-apiserver kubelet unshare; do pgrep -c -x $name; done
     ss -Hltn | awk '{print $4}' | sort
     grep -c . /proc/mounts
+    find /sys/fs/cgroup -maxdepth 2 -name 'kup-play-*'
     ctr -n k8s.io snapshots --snapshotter native ls | grep -c kup-play
     ctr -n k8s.io leases ls | grep -c kup-play
     ls -A /tmp /etc/kubernetes/manifests /etc/apt/sources.list.d";
@@ -27,21 +28,10 @@ fn trial(lab: &Lab, arguments: &str) -> (Option<i32>, Vec<(String, String, Strin
     (output.code, findings.collect())
 }
 
-/// Changes the ClusterConfiguration with sed.
-fn configure(lab: &Lab, script: &str) {
-    let kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system";
-    lab.ssh(
-        "cp1",
-        &format!(
-            "{kubectl} get configmap kubeadm-config -o yaml | sed '{script}' | {kubectl} replace -f -"
-        ),
-    );
-}
-
 /// Returns scripts for `configure` that set wrong flags of etcd and the API server, then a wrong admission plugin, and
 /// remove it. Since v1beta4, kubeadm's arguments are a list.
 fn wrong_settings() -> [&'static str; 3] {
-    match is_default() {
+    match is_debian() {
         true => [
             "s/^        authorization-mode: .*/&\\n        no-such-flag: \"1\"/
              s/^        dataDir: .*/&\\n        extraArgs: {no-such-option: \"1\"}/",
@@ -67,7 +57,7 @@ fn trial_finds_what_the_next_version_refuses() {
     assert_eq!(lab.ssh("cp1", LEFT), before);
 
     // Flags, and a setting of the kubelet. Kubernetes of a distribution may accept unknown feature gates.
-    let (setting, name) = match is_default() {
+    let (setting, name) = match is_debian() {
         true => ("featureGates: {NoSuchGate: true}", "NoSuchGate"),
         false => ("imageGCHighThresholdPercent: 200", "imageGCHighThresholdPercent"),
     };
@@ -79,7 +69,7 @@ fn trial_finds_what_the_next_version_refuses() {
         ),
     );
     let [wrong_flags, wrong_plugin, right] = wrong_settings();
-    configure(&lab, wrong_flags);
+    lab.configure(wrong_flags);
     let (code, findings) = trial(&lab, "");
     lab.ssh("cp1", &format!("mv /root/config.yaml {config}"));
     assert_eq!(code, Some(2), "{findings:#?}");
@@ -97,11 +87,27 @@ fn trial_finds_what_the_next_version_refuses() {
         assert!(findings.iter().any(is_it), "{component}: {findings:#?}");
     }
 
-    configure(&lab, wrong_plugin);
+    lab.configure(wrong_plugin);
     let (code, findings) = trial(&lab, "");
-    configure(&lab, right);
+    lab.configure(right);
     assert_eq!(code, Some(2), "{findings:#?}");
     assert!(findings[0].2.contains("NoSuchPlugin"), "{findings:#?}");
+
+    // A private file below /usr, which the trial shares with the host, stops the current kubelet too.
+    let flags = "/etc/default/kubelet";
+    let restart = "systemctl restart kubelet && sleep 2";
+    let copy = "install -D -m 600 /etc/kubernetes/pki/ca.crt /usr/local/private/ca.crt";
+    lab.ssh("cp1", &format!("{copy} && sed -i 's|$| --client-ca-file=/usr/local/private/ca.crt|' {flags} && {restart}"));
+    let (code, findings) = trial(&lab, "");
+    lab.ssh("cp1", &format!("sed -i 's| --client-ca-file.*||' {flags} && {restart}"));
+    if !is_debian() {
+        assert_eq!(
+            (code, findings.len(), findings[0].0.as_str()),
+            (Some(2), 1, "trial-skipped"),
+            "{findings:#?}"
+        );
+        assert!(findings[0].2.contains("not even the current version"), "{findings:#?}");
+    }
 
     // An object that no API server can read, and the user's manifests.
     let etcdctl = "ETCDCTL_API=3 etcdctl --cacert /etc/kubernetes/pki/etcd/ca.crt \

@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::support::lab::{self, Lab, recap};
-use crate::support::versions::{is_default, minor, new, old, package};
+use crate::support::versions::{is_debian, minor, new, old, package};
 
 /// Prints the state of a host that an upgrade changes.
 const STATE: &str = "find /etc/kubernetes /var/lib/kubelet/config.yaml /etc/cni /usr/bin/kube* \
@@ -106,7 +106,7 @@ fn kubeadm_errors_are_reported_before_any_change() {
     ));
     let run = lab.play(&newer).code(2).run();
     // Later versions know the kind, but not without its apiVersion.
-    let expected = if is_default() { "requires kubeadm 1.31" } else { "apiVersion is mandatory" };
+    let expected = if is_debian() { "requires kubeadm 1.31" } else { "apiVersion is mandatory" };
     assert!(run.contains(expected), "{run}");
     lab.kubectl(&["-n", "kube-system", "delete", "quota", "none"]);
     lab.ssh(
@@ -297,7 +297,7 @@ fn upgrade_completes_after_lost_connection() {
     let path = |name: &str| user.path(name).display().to_string();
     let variables = format!(
         "-e backup_root={} -e backup_encrypt=true -e backups_keep=2 -e hooks_dir={} -e node_tasks={} \
-         --vault-password-file {}",
+         -e verify_image=docker.io/library/app:1 --vault-password-file {}",
         path("backups"),
         path("hooks"),
         path("node.yml"),

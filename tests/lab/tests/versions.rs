@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::support::lab::{Lab, recap};
-use crate::support::versions::{is_default, minor_number, new, number, old, steps};
+use crate::support::versions::{is_debian, minor_number, new, number, old, steps};
 
 #[test]
 #[ignore = "takes long: make chaos"]
@@ -26,7 +26,7 @@ fn upgrade_and_roll_back(lab: &Lab) {
     let hosts = lab.hosts().len();
     let requests = lab.start_requests();
     let user = Lab::user();
-    let times = if is_default() { steps() as usize } else { 1 };
+    let times = if is_debian() { steps() as usize } else { 1 };
     let upgrade = lab.play(&user.args("upgrade --yes --to").arg(number(new())));
     let mut run = upgrade.start();
     for version in minor_number(old()) + 1..=minor_number(new()) {

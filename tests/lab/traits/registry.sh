@@ -41,7 +41,7 @@ cat >>/etc/containerd/config.toml <<CONFIG
 
 [plugins."$plugin".registry]
   config_path = "/etc/containerd/certs.d"
-[plugins."$plugin".registry.configs."${image%%/*}".auth]
+[plugins."$plugin".registry.configs."$registry".auth]
   username = "lab"
   password = "labpass"
 CONFIG

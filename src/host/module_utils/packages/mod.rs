@@ -27,6 +27,7 @@ use super::os_release::{distributions, os_release};
 use super::programs::kubelet_of_unit;
 use super::{Context, Failure, commands};
 pub use apt::Apt;
+pub use apt::keys::Expiry;
 pub use dnf::Dnf;
 pub use request::{Request, State};
 pub use sources::{Address, Source};
@@ -254,6 +255,14 @@ pub fn of_kubelet(context: &Context) -> Option<&'static dyn PackageManager> {
     let Some(kubelet) = kubelet else { return own };
     let mut managers = own.into_iter().chain(MANAGERS.iter().copied());
     managers.find(|manager| manager.owns(context, &kubelet)).or(own)
+}
+
+/// Returns the keys of Kubernetes' repositories that have expired, or do so soon. Only apt refuses these.
+pub fn expiring_keys(context: &Context) -> Result<Vec<Expiry>, Failure> {
+    if of_kubelet(context).is_none_or(|manager| manager.name() != Apt.name()) {
+        return Ok(Vec::new());
+    }
+    Ok(apt::keys::keyrings(context)?.iter().filter_map(|keyring| keyring.expiry(context)).collect())
 }
 
 /// Returns the package manager with this name.

@@ -37,6 +37,8 @@ pub struct Facts {
     pub runtime_deprecations: Vec<String>,
     /// Images that could not be pulled, with the reasons.
     pub refused_images: BTreeMap<String, String>,
+    /// Set if the kubelet may be able to pull them nevertheless.
+    pub kubelet_may_pull: bool,
     pub unread: Vec<String>,
 }
 
@@ -95,6 +97,8 @@ pub struct Packages {
     pub previous_unread: Option<String>,
     /// Problem that prevents any installation.
     pub broken: Option<String>,
+    /// Keys of the repositories that have expired, or do so within a month.
+    pub keys: Vec<crate::module_utils::packages::Expiry>,
 }
 
 /// Status of the etcd cluster, as seen by the member of this host.

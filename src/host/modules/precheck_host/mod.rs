@@ -91,6 +91,7 @@ impl Module for PrecheckHost {
             images: images::all(context),
             runtime_deprecations: runtime::deprecations(context),
             refused_images: BTreeMap::new(),
+            kubelet_may_pull: super::image_pull::kubelet_may_pull(context),
             unread,
             took: begun.elapsed().as_secs_f64(),
         };

@@ -47,6 +47,7 @@ fn query(
         offered,
         refused,
         broken: manager.problem(context)?,
+        keys: packages::expiring_keys(context)?,
         ..Packages::default()
     };
     packages.unfitting = unfitting(&packages, version);

@@ -8,6 +8,7 @@ use crate::module_utils::packages;
 use crate::module_utils::programs::Settings;
 use crate::module_utils::{Context, Failure, Module};
 use crate::modules::kube_repository::KubeRepository;
+use crate::modules::kube_repository_key::KubeRepositoryKey;
 
 /// Fetches kubeadm and the kubelet of the next version. Repositories and package lists change only in the trial.
 pub(super) fn programs(context: &Context, setup: &Setup) -> Result<[PathBuf; 2], Failure> {
@@ -17,6 +18,7 @@ pub(super) fn programs(context: &Context, setup: &Setup) -> Result<[PathBuf; 2],
     let context =
         Settings::in_context(context, setup.programs.clone(), folder, &setup.package_version);
     manager.directories(&context).iter().try_for_each(|path| isolation::copy_on_write(path))?;
+    KubeRepositoryKey {}.run(&context)?;
     KubeRepository::new(&setup.version, &setup.repository).run(&context)?;
     let directory = Path::new(FILES).join("packages");
     let program =

@@ -1,5 +1,6 @@
 //! apt, on Debian, Ubuntu and their derivatives.
 
+pub(super) mod keys;
 mod prepared;
 mod sources;
 
@@ -157,8 +158,11 @@ impl PackageManager for Apt {
         Ok((!words.is_empty()).then(|| words.join(" ")))
     }
 
-    fn directories(&self, _: &Context) -> Vec<PathBuf> {
-        ["/etc/apt", "/var/lib/apt", "/var/cache/apt"].map(PathBuf::from).into()
+    fn directories(&self, context: &Context) -> Vec<PathBuf> {
+        let keyrings = keys::keyrings(context).unwrap_or_default().into_iter();
+        let keyrings = keyrings.filter_map(|keyring| Some(keyring.path.parent()?.to_owned()));
+        let own = ["/etc/apt", "/var/lib/apt", "/var/cache/apt"].map(PathBuf::from);
+        own.into_iter().chain(keyrings.filter(|path| !path.starts_with("/etc/apt"))).collect()
     }
 
     fn unpack(

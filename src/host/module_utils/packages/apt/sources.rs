@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::keys::{self, Expiry};
+use crate::module_utils::files::cannot;
 use crate::module_utils::packages::sources::{files_in, with_minor};
 use crate::module_utils::packages::{Address, Available, KUBERNETES, Source};
 use crate::module_utils::{Context, Failure, commands, dpkg};
@@ -102,11 +104,21 @@ pub(super) fn available(
     for (index, source) in sources.iter().enumerate() {
         let directory = context.scratch.join(format!("sources-{index}"));
         let text = only_kubernetes(source, &configured);
-        let file = Source { path: source.path.clone(), text }.write_to(&directory)?;
+        let mut copy = Source { path: source.path.clone(), text };
+        let keyrings = keys::named_keyrings(&copy);
+        // The upgrade renews such a key before it uses the repository.
+        for Expiry { keyring, renewed, .. } in keyrings.iter().filter_map(|it| it.expiry(context)) {
+            let (Some(renewed), Some(name)) = (renewed, keyring.path.file_name()) else { continue };
+            let path = directory.join(name);
+            let written = fs::create_dir_all(&directory).and_then(|()| fs::write(&path, renewed));
+            written.map_err(|error| cannot("write", &path, &error))?;
+            copy.text =
+                copy.text.replace(&*keyring.path.to_string_lossy(), &path.to_string_lossy());
+        }
+        let file = copy.write_to(&directory)?;
         let lists = directory.join("lists");
         let partial = lists.join("partial");
-        fs::create_dir_all(&partial)
-            .map_err(|error| crate::module_utils::files::cannot("create", &partial, &error))?;
+        fs::create_dir_all(&partial).map_err(|error| cannot("create", &partial, &error))?;
         let mut options = only(&file).to_vec();
         for option in [
             format!("Dir::State::Lists={}", lists.display()),
@@ -120,7 +132,11 @@ pub(super) fn available(
         let updated = dpkg::apt_get(context).args(&options).arg("update").run()?;
         if !updated.success() {
             let what = format!("cannot read the repositories in /{}", source.path.display());
-            return Err(dpkg::explain(&what, &updated));
+            let mut failure = dpkg::explain(&what, &updated);
+            if let Some(keyring) = keyrings.first().filter(|_| dpkg::is_about_key(&failure.msg)) {
+                failure.msg += &format!("\nhint: download the key again: {}", keyring.command());
+            }
+            return Err(failure);
         }
         for name in names {
             let versions = dpkg::available_with(context, &options, name)?;
