@@ -6,6 +6,9 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
+    - name: Check that the host is reachable
+      ping:
+
     - name: Keep the edits in the configuration and in patches
       keep_edits:
         version: "{{ kube_version }}"

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use futures::future::try_join_all;
 use futures::stream::{self, StreamExt};
 use serde::de::DeserializeOwned;
 use serde_json::{Value as Json, json};
 
 use super::{Context, Error, cluster};
-use crate::edits::{ADDONS, CLUSTER_MAP, Maps, Plan, Settings, kubelet_map};
+use crate::edits::{ADDONS, CLUSTER_MAP, Maps, OBJECTS, Plan, Settings, kubelet_map};
 use crate::kubernetes::{Api, ApiError, CollectionPath, ObjectPath, node};
 use kup_host::edits::keeping::Keeping;
 use kup_host::edits::survey::Survey;
@@ -37,7 +38,8 @@ pub(super) fn settings(
 }
 
 pub(super) fn path(version: &str, plural: &str, name: &str) -> Result<ObjectPath, ApiError> {
-    CollectionPath::new(version, Some("kube-system"), plural)?.object(name)
+    CollectionPath::new(version, (!plural.starts_with("cluster")).then_some("kube-system"), plural)?
+        .object(name)
 }
 
 async fn read(
@@ -77,16 +79,15 @@ pub(super) async fn create(
         Ok(maps) => maps,
         Err(reason) => return Ok(Err(reason)),
     };
-    let mut left_alone = Vec::new();
-    for addon in &ADDONS {
-        let workload = read(api, "apps/v1", addon.plural, addon.name).await?;
-        let map = read(api, "v1", "configmaps", addon.name).await?;
-        left_alone.extend(addon.left_alone(
-            &maps.configuration.cluster,
-            workload.as_ref(),
-            map.is_some(),
-        ));
-    }
+    let objects = OBJECTS.iter().map(|(version, plural, name)| read(api, version, plural, name));
+    let objects: Vec<_> = try_join_all(objects).await?.into_iter().flatten().collect();
+    let left_alone = ADDONS.iter().filter_map(|addon| {
+        let find = |kind: &str| {
+            objects.iter().find(|it| it["kind"] == kind && it["metadata"]["name"] == addon.name)
+        };
+        addon.left_alone(&maps.configuration.cluster, find(addon.kind), find("ConfigMap").is_some())
+    });
+    let left_alone = left_alone.collect();
     let nodes = node::all(api).await?.into_iter().map(|node| {
         let metadata = &node["metadata"];
         let is = |role: &str| {
@@ -104,7 +105,7 @@ pub(super) async fn create(
 
     let first = planes.iter().find(|host| hosts.contains(host));
     let questions = hosts.iter().map(|host| {
-        (host.clone(), json!({"state": "compared", "question": plan.question(Some(host) == first)}))
+        (host.clone(), json!({"state": "compared", "question": plan.question(if Some(host) == first { objects.clone() } else { Vec::new() })}))
     });
     let questions = questions.collect();
     let surveys: BTreeMap<_, Option<Survey>> = ask(context, questions, &mut plan.failures).await;
@@ -118,7 +119,7 @@ pub(super) async fn create(
             let is_asked =
                 is_checked || !wanted.edits.is_empty() || !host.survey.patches.is_empty();
             arguments.insert("state".to_owned(), json!("planned"));
-            arguments.insert("question".to_owned(), json!(plan.question(false)));
+            arguments.insert("question".to_owned(), json!(plan.question(Vec::new())));
             arguments.insert("wanted".to_owned(), json!(wanted));
             is_asked.then(|| (name.clone(), Json::Object(arguments)))
         });

@@ -99,7 +99,7 @@ impl Action for KeepEdits {
 /// Stores the patches before the configuration: its time of change tells edits from pending changes.
 async fn store(context: &Context, api: &Api, plan: &Plan) -> Result<bool, Error> {
     let questions = plan.hosts.iter().filter(|(_, host)| !host.survey.kubeadm.is_empty()).map(|(name, host)| {
-        let (question, wanted) = (plan.question(false), plan.wanted(host));
+        let (question, wanted) = (plan.question(Vec::new()), plan.wanted(host));
         let patches = &host.keeping.patches;
         (name.clone(), json!({"state": "stored", "question": question, "wanted": wanted, "patches": patches}))
     });

@@ -328,11 +328,14 @@ impl Precheck {
         let read = async {
             let api =
                 cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
-            let cluster = precheck::collect(&api, target.minor).await?;
+            let mut cluster = precheck::collect(&api, target.minor).await?;
             let Some((hosts, settings)) = edits else { return Ok((cluster, None)) };
             let plan =
                 edit_plan::create(context, &api, hosts, target, settings.clone(), &Json::Null);
-            Ok::<_, Error>((cluster, Some(plan.await?)))
+            let plan = plan.await.inspect_err(|error| {
+                cluster.unread.push(format!("kubeadm's configuration and add-ons ({error})"));
+            });
+            Ok::<_, Error>((cluster, plan.ok()))
         };
         read.await.map_or_else(
             |error| (Err(error.message()), None),

@@ -7,8 +7,8 @@ use serde_json::{Value as Json, json};
 pub(crate) struct Addon {
     /// Name of its workload and of its ConfigMap.
     pub name: &'static str,
-    /// Resource of its workload.
-    pub plural: &'static str,
+    /// Kind of its workload.
+    pub kind: &'static str,
     /// Its section in the `ClusterConfiguration`.
     pub section: &'static str,
     /// Value of the label `k8s-app`, which is kubeadm's selector.
@@ -20,18 +20,35 @@ pub(crate) struct Addon {
 pub(crate) static ADDONS: [Addon; 2] = [
     Addon {
         name: "coredns",
-        plural: "deployments",
+        kind: "Deployment",
         section: "dns",
         label: "kube-dns",
         pods: "/spec/replicas",
     },
     Addon {
         name: "kube-proxy",
-        plural: "daemonsets",
+        kind: "DaemonSet",
         section: "proxy",
         label: "kube-proxy",
         pods: "/status/desiredNumberScheduled",
     },
+];
+
+const RBAC: &str = "rbac.authorization.k8s.io/v1";
+/// The objects that kubeadm writes for them: API version, resource and name.
+pub(crate) const OBJECTS: [(&str, &str, &str); 12] = [
+    ("apps/v1", "deployments", "coredns"),
+    ("v1", "configmaps", "coredns"),
+    ("v1", "serviceaccounts", "coredns"),
+    ("v1", "services", "kube-dns"),
+    (RBAC, "clusterroles", "system:coredns"),
+    (RBAC, "clusterrolebindings", "system:coredns"),
+    ("apps/v1", "daemonsets", "kube-proxy"),
+    ("v1", "configmaps", "kube-proxy"),
+    ("v1", "serviceaccounts", "kube-proxy"),
+    (RBAC, "roles", "kube-proxy"),
+    (RBAC, "rolebindings", "kube-proxy"),
+    (RBAC, "clusterrolebindings", "kubeadm:node-proxier"),
 ];
 
 /// Labels and annotations with which other programs mark their objects.

@@ -109,7 +109,7 @@ pub(super) fn add(configuration: &mut Configuration, edits: &[Edit]) {
         match (edit.flag(), edit.keys().as_slice()) {
             // kubeadm sorts repeated flags, so a patch appends the others.
             (Some(name), _) => {
-                set_argument(cluster, section, name, value.and_then(|it| flags::values(it).next()))
+                set_argument(cluster, section, name, value.and_then(|it| flags::values(it).next()));
             }
             (_, ["spec", "volumes", ETCD_VOLUME, "hostPath", "path"]) if edit.component == ETCD => {
                 set(cluster, "etcd.local.dataDir", value);

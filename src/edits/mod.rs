@@ -5,6 +5,6 @@ mod addons;
 mod configuration;
 mod plan;
 
-pub(crate) use addons::{ADDONS, LeftAlone};
+pub(crate) use addons::{ADDONS, LeftAlone, OBJECTS};
 pub(crate) use configuration::{CLUSTER_MAP, Maps, kubelet_map};
 pub(crate) use plan::{Fate, HostPlan, Plan, Settings, is_vital};

@@ -113,7 +113,7 @@ impl Plan {
         configuration
     }
 
-    pub(crate) fn question(&self, addons: bool) -> Question {
+    pub(crate) fn question(&self, addons: Vec<serde_json::Value>) -> Question {
         let [cluster_change, kubelet_change] = self.maps.changes();
         Question {
             version: self.target.to_string(),

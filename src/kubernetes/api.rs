@@ -35,7 +35,7 @@ const TRIES_OF_WEBHOOK: u32 = 5;
 /// Number of retries after 403 Forbidden from an API server that also refuses to say whether it is ready.
 const TRIES_OF_REFUSED: u32 = 10;
 /// Words of rustls for a certificate that has expired. Waiting does not help, but another server may answer once more.
-const EXPIRED: &str = "certificate expired";
+const EXPIRED: [&str; 2] = ["certificate: Expired", "certificate expired"];
 /// Field manager of changes made by this program.
 const MANAGER: &str = "kup-play";
 
@@ -112,7 +112,7 @@ impl ApiError {
 
     /// Returns true if the certificate of the server has expired.
     fn is_of_expiry(&self) -> bool {
-        matches!(self, Self::Unreachable(reason) if reason.contains(EXPIRED))
+        matches!(self, Self::Unreachable(reason) if is_expired(reason))
     }
 
     /// Returns true if an admission or conversion webhook does not respond.
@@ -396,7 +396,7 @@ impl Api {
                 // Reconnect for the next request; the caller decides whether this one is retried.
                 let _ = self.reconnect(way).await;
                 let mut causes = causes(&error);
-                if causes.contains(EXPIRED) {
+                if is_expired(&causes) {
                     causes += "\nhint: run kubeadm certs renew all on each control plane node, and restart its components";
                 }
                 Err(ApiError::Unreachable(match &self.connection.address {
@@ -438,6 +438,10 @@ impl Connection {
             *self.client.write().unwrap_or_else(PoisonError::into_inner) = (lost + 1, client);
         }
     }
+}
+
+fn is_expired(reason: &str) -> bool {
+    EXPIRED.iter().any(|words| reason.contains(words))
 }
 
 /// Reduces the answer of /readyz, which has a line for each check, to those that fail.

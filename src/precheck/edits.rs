@@ -232,7 +232,7 @@ fn left_alone(left: &LeftAlone, plan: &Plan) -> Finding {
             "set {setting}: true in the ClusterConfiguration: kubectl -n kube-system edit configmap kubeadm-config"
         )),
         (false, _) => finding("kubeadm would install its own").fix(format!(
-            "kubeadm before 1.31 skips it only without the ConfigMap kube-system/{name}: delete that if nothing uses \
+            "with a ClusterConfiguration before v1beta4, kubeadm skips it only without the ConfigMap kube-system/{name}: delete that if nothing uses \
              it, or else give it another name in the workload"
         )),
     }

@@ -153,6 +153,20 @@ mod tests {
     }
 
     #[test]
+    fn pod_is_stuck_only_well_after_its_grace_period() {
+        let world = world("1.21.2", &[], &["w1"]);
+        let found = |due: &str, finalizers: &[&str]| {
+            let mut pod = pod("web", "w1");
+            pod["metadata"]["deletionTimestamp"] = format!("2025-12-31T{due}Z").into();
+            pod["metadata"]["finalizers"] = finalizers.into();
+            stuck(&world, &typed(&pod)).map(|finding| finding.evidence)
+        };
+        assert_eq!((found("23:59:30", &["a/b"]), found("23:58:00", &[])), (None, None));
+        assert!(found("23:58:00", &["a/b"]).is_some_and(|text| text.contains("finalizers a/b")));
+        assert!(found("23:50:00", &[]).is_some());
+    }
+
+    #[test]
     fn bare_pod_is_warning_only_when_drain_is_forced() {
         let cluster = with(|pod| pod["metadata"]["ownerReferences"] = json!([]));
         let mut world = world("1.21.2", &[], &["w1"]);

@@ -71,7 +71,9 @@ impl Action for UpgradePath {
             }
             target => target,
         };
-        let installed = match (self.installed(context).await, target) {
+        let read = self.installed(context).await;
+        let is_known = read.is_ok();
+        let installed = match (read, target) {
             (Ok(installed), _) => installed,
             // precheck reports the problem of the cluster, with others.
             (Err(_), Some(TargetVersion::Exact(version))) => Installed { version, kubelet: None },
@@ -106,7 +108,10 @@ impl Action for UpgradePath {
             };
             context.urgent(format!("upgrading in steps {msg}{drains}"));
         }
-        let target = Milestone::Target { current: Some(current.to_string()), steps: steps.clone() };
+        let target = Milestone::Target {
+            current: is_known.then(|| current.to_string()),
+            steps: steps.clone(),
+        };
         Ok(Outcome::default()
             .with_milestones([target])
             .with("current", current.to_string())

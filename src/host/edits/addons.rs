@@ -33,18 +33,9 @@ pub fn is_of_proxy(component: &str) -> bool {
     component.ends_with("/kube-proxy") || component.ends_with(":node-proxier")
 }
 
-/// Returns those of these objects that exist.
-pub(super) fn read<'a>(
-    kubectl: &Kubectl,
-    components: impl Iterator<Item = &'a String>,
-) -> Result<Vec<Json>, Failure> {
-    let mut words = vec!["get", "--ignore-not-found", "--show-managed-fields", "--output=json"];
-    words.extend(components.map(String::as_str));
-    let found: Json = serde_json::from_str(&kubectl.must(&words, None)?).unwrap_or_default();
-    Ok(match found.get("items") {
-        Some(Json::Array(items)) => items.clone(),
-        _ => Vec::from_iter(Some(found).filter(Json::is_object)),
-    })
+fn read(kubectl: &Kubectl, component: &str) -> Result<Option<Json>, Failure> {
+    let text = kubectl.must(&["get", component, "--ignore-not-found", "--output=json"], None)?;
+    Ok(serde_json::from_str(&text).ok())
 }
 
 /// Returns the time of the last change of an object, and whether something else than kubeadm has changed it.
@@ -62,7 +53,7 @@ pub fn restore(kubectl: &Kubectl, edits: &[Edit]) -> Result<bool, Failure> {
     let mut changed = false;
     for component in components {
         for attempt in 1..=ATTEMPTS {
-            let Some(mut object) = read(kubectl, [component].into_iter())?.pop() else { break };
+            let Some(mut object) = read(kubectl, component)? else { break };
             let now = documents(std::slice::from_ref(&object));
             let lost = edits.iter().filter(|it| it.component == *component && !it.holds_in(&now));
             let lost: Vec<_> = lost.collect();
@@ -92,7 +83,7 @@ pub fn upgrade_proxy(kubectl: &Kubectl, target: Version) -> Result<bool, Failure
         "--output=jsonpath={.items[*].spec.containers[?(@.name==\"kube-apiserver\")].image}";
     let servers =
         kubectl.must(&["get", "pods", "--selector=component=kube-apiserver", servers], None)?;
-    let Some(proxy) = read(kubectl, [&PROXY.to_owned()].into_iter())?.pop() else {
+    let Some(proxy) = read(kubectl, PROXY)? else {
         return Ok(false);
     };
     let containers = proxy["spec"]["template"]["spec"]["containers"].as_array();

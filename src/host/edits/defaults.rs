@@ -15,13 +15,12 @@ pub(super) const CA_DIRECTORIES: [&str; 6] = [
     "/usr/share/ca-certificates",
 ];
 /// Flags that only some versions of kubeadm write, with their values.
-const FLAGS: [(&str, &str); 7] = [
+const FLAGS: [(&str, &str); 6] = [
     ("experimental-initial-corrupt-check", "true"),
     ("experimental-watch-progress-notify-interval", "5s"),
     ("feature-gates", "InitialCorruptCheck=true"),
     ("insecure-port", "0"),
     ("port", "0"),
-    ("snapshot-count", "10000"),
     ("watch-progress-notify-interval", "5s"),
 ];
 const PROBE_PATHS: [&str; 7] = [

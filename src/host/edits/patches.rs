@@ -114,7 +114,9 @@ pub(super) fn create(
                     let patch = by_file.entry(file("json")).or_insert_with(|| json!([]));
                     let append =
                         json!({"op": "add", "path": path, "value": format!("--{name}={value}")});
-                    patch.as_array_mut().map(|operations| operations.push(append));
+                    if let Json::Array(operations) = patch {
+                        operations.push(append);
+                    }
                 }
             }
             // It would need the flag's position.

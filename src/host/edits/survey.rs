@@ -14,7 +14,6 @@ use super::patches::{Directory, Patches};
 use super::record::{APPLIED, Record};
 use super::render::{self, Configuration, Renderer, Texts};
 use super::{API_SERVER, Edit, KUBELET, addons, defaults, file, units};
-use crate::module_utils::kubectl::Kubectl;
 use crate::module_utils::{Context, Failure, commands};
 use crate::version::Version;
 
@@ -37,8 +36,8 @@ pub struct Question {
     pub kubelet_change: Change,
     /// Directory of patches, if the upgrade uses one.
     pub patches: Option<PathBuf>,
-    /// Whether this host compares the add-ons too.
-    pub addons: bool,
+    /// Objects of the add-ons, if this host compares them too.
+    pub addons: Vec<Json>,
 }
 
 /// Result of a survey.
@@ -149,8 +148,8 @@ impl Question {
         };
         let version = running_version(&texts, &renderer);
         self.compare_files(&renderer, version, &texts, &mut survey)?;
-        if self.addons && texts.contains_key(API_SERVER) {
-            self.compare_addons(context, &renderer, version, &mut survey)?;
+        if !self.addons.is_empty() && texts.contains_key(API_SERVER) {
+            self.compare_addons(&renderer, version, &mut survey)?;
         }
         Ok(survey)
     }
@@ -180,7 +179,6 @@ impl Question {
 
     fn compare_addons(
         &self,
-        context: &Context,
         renderer: &Renderer,
         version: Version,
         survey: &mut Survey,
@@ -188,16 +186,12 @@ impl Question {
         let outputs = self.outputs(None, |configuration, patches| {
             Ok(addons::documents(&renderer.addons(version, configuration, patches)?))
         })?;
-        if outputs.written.is_empty() {
-            return Ok(());
-        }
         // In the middle of an upgrade, the add-ons are not from this kubeadm, and may just have lost their edits.
         let target = self.target()?;
         let is_ahead = renderer.kubeadm != version || renderer.kubeadm == target;
-        let objects = addons::read(&Kubectl::new(context), outputs.written.keys())?;
-        let documents = addons::documents(&objects);
+        let documents = addons::documents(&self.addons);
         let settings = survey.settings.len();
-        for object in &objects {
+        for object in &self.addons {
             let (component, (modified, is_by_hand)) =
                 (addons::component(object), addons::last_change(object));
             if is_by_hand || !is_ahead {

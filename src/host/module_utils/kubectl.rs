@@ -52,11 +52,7 @@ impl<'a> Kubectl<'a> {
     const ATTEMPTS: usize = 10;
     const PAUSE: Duration = Duration::from_secs(2);
 
-    pub fn new(context: &'a Context) -> Self {
-        Self::with_kubeconfig(context, ADMIN_CONF)
-    }
-
-    pub fn with_kubeconfig(context: &'a Context, kubeconfig: &str) -> Self {
+    pub fn new(context: &'a Context, kubeconfig: &str) -> Self {
         // It would leave its cache in the home directory.
         let cache = format!("--cache-dir={}", context.scratch.join("kubectl").display());
         let fixed = ["--namespace=kube-system", "--request-timeout=10s"].map(str::to_owned);

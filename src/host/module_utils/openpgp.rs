@@ -118,8 +118,11 @@ fn packet(bytes: &[u8]) -> Option<(u8, &[u8], &[u8])> {
     Some((tag, body, rest))
 }
 
-/// Splits off a list of subpackets, each with its type.
-fn subpackets(bytes: &[u8]) -> Option<(Vec<(u8, &[u8])>, &[u8])> {
+/// The type and the data of a subpacket.
+type Subpacket<'a> = (u8, &'a [u8]);
+
+/// Splits off a list of subpackets.
+fn subpackets(bytes: &[u8]) -> Option<(Vec<Subpacket<'_>>, &[u8])> {
     let (length, rest) = number(bytes, 2)?;
     let ((mut list, rest), mut found) = (rest.split_at_checked(length)?, Vec::new());
     while let Some(([kind, data @ ..], after)) = sized(list) {

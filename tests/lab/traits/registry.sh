@@ -36,7 +36,8 @@ for image in $images; do
     digest=\$(ctr -n k8s.io images ls "name==\$image" | awk 'NR == 2 { print \$3 }')
     ctr -n k8s.io images ls | awk -v digest="\$digest" '\$3 == digest { print \$1 }' | xargs ctr -n k8s.io images rm --sync
 done
-printf '%s\n' 'server = "http://$registry"' | install -D -m 644 /dev/stdin "/etc/containerd/certs.d/${image%%/*}/hosts.toml"
+printf '%s\n' 'server = "http://$registry"' '[host."http://$registry"]' |
+    install -D -m 644 /dev/stdin "/etc/containerd/certs.d/${image%%/*}/hosts.toml"
 cat >>/etc/containerd/config.toml <<CONFIG
 
 [plugins."$plugin".registry]

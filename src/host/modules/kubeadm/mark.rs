@@ -43,7 +43,9 @@ impl Problem {
             () if has(&[&format!("\"{NAME}\" not found"), "\"kube-system\" not found"]) => {
                 Self::OtherData
             }
-            () if has(&["transform", "crypt", "no matching prefix", "no matching key"]) => {
+            () if has(&["InternalError"])
+                && has(&["transform", "crypt", "no matching prefix", "no matching key"]) =>
+            {
                 Self::Undecryptable(reason)
             }
             () if has(&["(Forbidden)"]) => Self::Refused(reason),
@@ -83,7 +85,7 @@ impl<'a> Mark<'a> {
         };
         let server =
             format!("https://{address}:{}", flag("secure-port").as_deref().unwrap_or("6443"));
-        Self { kubectl: Kubectl::with_kubeconfig(context, kubeconfig).with_server(&server), value }
+        Self { kubectl: Kubectl::new(context, kubeconfig).with_server(&server), value }
     }
 
     pub(super) fn write(&self) -> Result<(), Failure> {

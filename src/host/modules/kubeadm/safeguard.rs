@@ -152,8 +152,7 @@ impl<'a> Safeguard<'a> {
     fn check_output(&mut self, files: &Texts, expected: &[Edit]) -> Result<(), Failure> {
         let kubeconfig =
             if files.contains_key(API_SERVER) { &self.module.kubeconfig } else { KUBELET_CONF };
-        let (kubectl, patches) =
-            (Kubectl::with_kubeconfig(self.context, kubeconfig), self.patches());
+        let (kubectl, patches) = (Kubectl::new(self.context, kubeconfig), self.patches());
         let Some(record) = self.record.as_mut().filter(|_| !expected.is_empty()) else {
             return Ok(());
         };
@@ -224,7 +223,7 @@ impl<'a> Safeguard<'a> {
         }
         if let Some(record) = &self.record {
             if files.contains_key(API_SERVER) {
-                let kubectl = Kubectl::with_kubeconfig(self.context, &self.module.kubeconfig);
+                let kubectl = Kubectl::new(self.context, &self.module.kubeconfig);
                 changed = addons::restore(&kubectl, &record.addons)?;
                 changed |= self.skips_proxy() && addons::upgrade_proxy(&kubectl, self.target)?;
             }

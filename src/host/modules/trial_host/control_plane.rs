@@ -49,7 +49,7 @@ pub(super) fn start(preparation: Preparation) -> Result<Started, Failure> {
     let mut port = None;
     match started? {
         Ok(forwarded) => {
-            port = Some(forwarded).filter(|_| !refusals.iter().any(Refusal::is_certain))
+            port = Some(forwarded).filter(|_| !refusals.iter().any(Refusal::is_certain));
         }
         // A flag is refused in both.
         Err(refusal) if refusals.iter().any(|known| known.component == refusal.component) => {}

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::sources;
 use crate::module_utils::openpgp::{self, Key};
 use crate::module_utils::packages::Source;
-use crate::module_utils::process::Process;
+use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
 
 /// Seconds before its expiry from which a key is reported and renewed.
@@ -123,12 +123,7 @@ impl Keyring {
             .arg(settings)
             .args(["download-file", &public])
             .arg(&file);
-        process
-            .in_context(context)
-            .timeout(TIMEOUT)
-            .run()
-            .ok()
-            .filter(|output| output.success())?;
+        process.in_context(context).timeout(TIMEOUT).run().ok().filter(Output::success)?;
         fs::read(file).ok()
     }
 
