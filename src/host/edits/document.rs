@@ -95,12 +95,16 @@ fn index_lists(parent: &mut Json, lists: &[&str]) {
     }
 }
 
-fn split_command(container: &mut Json) {
-    let Some(container) = container.as_object_mut() else { return };
-    let lists = ["command", "args"].map(|key| container.get(key).and_then(Json::as_array));
+/// Returns the command line of a container.
+pub(super) fn command(container: &Json) -> Vec<String> {
+    let lists = ["command", "args"].map(|key| container[key].as_array());
     let text = |word: &Json| word.as_str().map_or_else(|| word.to_string(), str::to_owned);
-    let words: Vec<_> = lists.into_iter().flatten().flatten().map(text).collect();
-    let (others, flags) = flags::parse(&words);
+    lists.into_iter().flatten().flatten().map(text).collect()
+}
+
+fn split_command(container: &mut Json) {
+    let (others, flags) = flags::parse(&command(container));
+    let Some(container) = container.as_object_mut() else { return };
     container.shift_remove("args");
     container.insert("command".to_owned(), json!(others));
     container.shift_insert(0, FLAGS.to_owned(), Json::Object(flags));
@@ -117,20 +121,6 @@ fn join_data_directory(container: &mut Json) {
             container[map].as_object_mut().map(|map| map.shift_remove(key));
         }
     }
-}
-
-/// Returns the directory on the host that has the data of the etcd in a manifest.
-pub fn data_directory(manifest: &str) -> Option<String> {
-    let spec = &parse(ETCD, manifest).ok()?["spec"];
-    let container = &spec["containers"][ETCD];
-    let on_host = |volume: &str| spec["volumes"][volume]["hostPath"]["path"].as_str();
-    let Some(inside) = flags::values(&container[FLAGS]["data-dir"]).last() else {
-        return on_host(ETCD_VOLUME).map(str::to_owned);
-    };
-    let mounts = container["volumeMounts"].as_object()?.iter();
-    let below = mounts.filter_map(|(path, mount)| Some((inside.strip_prefix(path)?, mount)));
-    let (rest, mount) = below.min_by_key(|(rest, _)| rest.len())?;
-    Some(format!("{}{rest}", on_host(mount["name"].as_str()?)?))
 }
 
 pub(super) fn get<'a>(document: &'a Json, path: &[String]) -> Option<&'a Json> {

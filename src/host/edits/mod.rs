@@ -9,6 +9,7 @@ pub mod document;
 mod edit;
 pub mod flags;
 pub mod keeping;
+mod manifest;
 pub mod patches;
 pub mod record;
 pub mod render;
@@ -16,6 +17,7 @@ pub mod survey;
 pub mod units;
 
 pub use edit::Edit;
+pub use manifest::Manifest;
 
 pub const ETCD: &str = "etcd";
 pub const API_SERVER: &str = "kube-apiserver";

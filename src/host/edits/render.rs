@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 
 use super::document::{self, Documents};
 use super::patches::Patches;
-use super::{API_SERVER, ETCD, KUBELET, STATIC_PODS, defaults, file, flags};
+use super::{API_SERVER, ETCD, KUBELET, Manifest, STATIC_PODS, defaults, file};
 use crate::module_utils::files::cannot;
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
@@ -63,10 +63,7 @@ pub fn documents(texts: &Texts) -> Result<Documents, Failure> {
 
 /// Returns the image of a component in its manifest.
 pub fn image(texts: &Texts, component: &str) -> Option<String> {
-    let pod = document::read(texts.get(component)?).ok()?;
-    let containers = pod["spec"]["containers"].as_array()?;
-    let container = containers.iter().find(|container| container["name"] == component)?;
-    container["image"].as_str().map(str::to_owned)
+    Manifest::parse(component, texts.get(component)?).image().map(str::to_owned)
 }
 
 /// Returns the version in the tag of a component's image.
@@ -285,10 +282,7 @@ impl Node {
 
 /// Returns the value of a flag in the manifest of a component.
 pub fn flag(texts: &Texts, component: &str, name: &str) -> Option<String> {
-    let pod = document::parse(component, texts.get(component)?).ok()?;
-    flags::values(&pod["spec"]["containers"][component][document::FLAGS][name])
-        .last()
-        .map(str::to_owned)
+    Manifest::parse(component, texts.get(component)?).flag(name).map(str::to_owned)
 }
 
 pub fn node_name(live: &Texts) -> String {

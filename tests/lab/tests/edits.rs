@@ -143,9 +143,10 @@ fn random_edits_are_kept_or_refused() {
 #[test]
 #[ignore = "takes long: make chaos"]
 fn node_is_restored_when_data_or_encryption_are_lost() {
-    let (lab, user) = furnished("unchecked", 1, "edits,moved-etcd");
+    let (lab, user) = furnished("unchecked", 1, "edits,hardened,moved-etcd");
     lab.create_shop();
-    let (objects, manifests) = (lab.objects(), lab.ssh("cp1", "cat /etc/kubernetes/manifests/*"));
+    let (mut objects, manifests) =
+        (lab.objects(), lab.ssh("cp1", "cat /etc/kubernetes/manifests/*"));
     let upgrade = lab.play(&user.args(&format!("upgrade --yes --to {}", new())));
     let refused = upgrade.args("-e keep_edits=false").code(2).run();
     assert_has(
@@ -169,10 +170,22 @@ fn node_is_restored_when_data_or_encryption_are_lost() {
         );
         assert_eq!(lab.ssh("cp1", "cat /etc/kubernetes/manifests/*"), manifests);
         lab.ssh("cp1", "ls /var/lib/etcd/member /var/lib/etcd-from-backup/member");
+        if !options.contains("keep_edits=false") {
+            // The other edits have moved to the configuration.
+            let maps = ["kubeadm-config", "kubelet-config"]
+                .map(|name| format!("ConfigMap kube-system/{name}"));
+            objects.extend(lab.objects().into_iter().filter(|(name, _)| maps.contains(name)));
+        }
         lab.assert_objects(&objects);
     }
     upgrade.run();
     assert_eq!(lab.versions(), [new(), new()]);
+
+    // The snapshot is restored to the directory that etcd uses.
+    lab.kubectl(&["create", "configmap", "later"]);
+    lab.play(&user.args("rollback --yes -e rollback_case=C")).run();
+    assert!(!lab.kubectl(&["get", "configmaps"]).contains("later"));
+    lab.assert_objects(&objects);
 }
 
 #[test]

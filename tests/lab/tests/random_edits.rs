@@ -346,5 +346,5 @@ pub(crate) fn check(lab: &Lab, cases: u32, seed: [u8; 32]) {
         }
         Ok(())
     });
-    assert!(result.is_ok(), "with the seed {seed:?}: {result:#?}");
+    assert!(result.is_ok(), "with the seed {seed:?}: {result:?}");
 }

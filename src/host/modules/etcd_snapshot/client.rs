@@ -24,6 +24,8 @@ pub(crate) struct Client {
     flags: Vec<String>,
     /// The only directory visible to both the host and the static pod.
     shared: PathBuf,
+    /// Its path in the pod.
+    mounted: PathBuf,
 }
 
 /// Location of the programs.
@@ -40,13 +42,23 @@ impl Client {
         // The host's etcdctl may be too old for JSON output; the one in the pod always matches
         // etcd.
         let place = if has_etcdctl(context) { Location::Host } else { container(context)? };
-        Ok(Self { place, flags: member.flags()?, shared: member.data_dir.clone() })
+        Ok(Self {
+            place,
+            flags: member.flags()?,
+            shared: member.data_dir.clone(),
+            mounted: member.mounted_dir.clone(),
+        })
     }
 
     /// Returns the etcdctl in the static pod, which always has the version of etcd.
     pub(crate) fn in_pod(context: &Context, member: &Member) -> Result<Self, Failure> {
         let (place, flags) = (container(context)?, member.flags()?);
-        Ok(Self { place, flags, shared: member.data_dir.clone() })
+        Ok(Self {
+            place,
+            flags,
+            shared: member.data_dir.clone(),
+            mounted: member.mounted_dir.clone(),
+        })
     }
 
     /// Returns the directory shared with the static pod, if snapshots pass through it.
@@ -118,29 +130,24 @@ impl Client {
     }
 
     pub(crate) fn save(&self, context: &Context, path: &Path) -> Result<(), Failure> {
-        let inside = self.visible(path);
-        let shown = inside.display().to_string();
-        let saved = self.run(context, &["snapshot", "save", &shown]);
-        if inside != path {
-            let moved = saved.and_then(|_| {
-                fs::copy(&inside, path)
-                    .and_then(|_| fs::File::open(path)?.sync_all())
-                    .map_err(|error| cannot("write", path, &error))
-            });
-            // Nothing must be left in etcd's data directory.
-            let _ = fs::remove_file(&inside);
-            let _ = fs::remove_file(format!("{shown}.part"));
-            return moved;
+        let (Some(shared), Some(name)) = (self.shared_dir(), path.file_name()) else {
+            return self.run(context, &["snapshot", "save", &path.display().to_string()]).map(drop);
+        };
+        let saved = self
+            .run(context, &["snapshot", "save", &self.mounted.join(name).display().to_string()]);
+        let written = shared.join(name);
+        if written == path {
+            return saved.map(drop);
         }
-        saved.map(drop)
-    }
-
-    /// Returns the path of a file as the program sees it.
-    fn visible(&self, path: &Path) -> PathBuf {
-        match (self.shared_dir(), path.file_name()) {
-            (Some(shared), Some(name)) => shared.join(name),
-            _ => path.to_owned(),
-        }
+        let moved = saved.and_then(|_| {
+            fs::copy(&written, path)
+                .and_then(|_| fs::File::open(path)?.sync_all())
+                .map_err(|error| cannot("write", path, &error))
+        });
+        // Nothing must be left in etcd's data directory.
+        let _ = fs::remove_file(&written);
+        let _ = fs::remove_file(format!("{}.part", written.display()));
+        moved
     }
 }
 

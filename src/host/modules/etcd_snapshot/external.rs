@@ -7,7 +7,8 @@ use std::net::TcpStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::member::{Credentials, Member, flag};
+use super::member::{Credentials, Member};
+use crate::edits::{API_SERVER, Manifest};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::resolve::addresses;
 use crate::module_utils::{Context, shell_words};
@@ -43,8 +44,9 @@ impl Member {
 /// Returns the endpoints and the certificates in the apiserver's manifest, unless they are those of a member that
 /// kubeadm manages.
 fn used_by_apiserver(manifest: &str) -> Option<(Vec<String>, Credentials)> {
-    let servers = flag(manifest, "etcd-servers")?;
-    let file = |name: &str| flag(manifest, name).map(PathBuf::from);
+    let manifest = Manifest::parse(API_SERVER, manifest);
+    let servers = manifest.flag("etcd-servers")?;
+    let file = |name: &str| manifest.host_path(name);
     let client = Credentials {
         ca: file("etcd-cafile")?,
         certificate: file("etcd-certfile")?,
@@ -142,7 +144,9 @@ fn options(environments: &[String], command: &str) -> BTreeMap<String, String> {
 mod tests {
     use super::*;
 
-    const APISERVER: &str = "\
+    const APISERVER: &str = "spec:
+  containers:
+  - command:
     - kube-apiserver
     - --etcd-cafile=/etc/ssl/etcd/ssl/ca.pem
     - --etcd-certfile=/etc/ssl/etcd/ssl/node-cp1.pem
@@ -155,7 +159,9 @@ mod tests {
         let (endpoints, client) = used_by_apiserver(APISERVER).expect("an external etcd");
         assert_eq!(endpoints, ["https://10.0.0.1:2379", "https://10.0.0.2:2379"]);
         assert_eq!(client.key, PathBuf::from("/etc/ssl/etcd/ssl/node-cp1-key.pem"));
-        let managed = "\
+        let managed = "spec:
+  containers:
+  - command:
     - --etcd-cafile=/etc/kubernetes/pki/etcd/ca.crt
     - --etcd-certfile=/etc/kubernetes/pki/apiserver-etcd-client.crt
     - --etcd-keyfile=/etc/kubernetes/pki/apiserver-etcd-client.key

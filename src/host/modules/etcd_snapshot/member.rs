@@ -5,8 +5,11 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
+use crate::edits::{ETCD, Manifest};
 use crate::module_utils::{Context, Failure};
 use crate::modules::static_pods;
+
+const DATA: &str = "/var/lib/etcd";
 
 /// Endpoint, certificates and directories of an etcd member.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -18,7 +21,11 @@ pub(crate) struct Member {
     pub peer_url: String,
     /// Directory of its certificates.
     pub pki: PathBuf,
+    /// Directory of its data on the host.
     pub data_dir: PathBuf,
+    /// The same directory in its container.
+    #[serde(skip)]
+    pub mounted_dir: PathBuf,
     /// Directory of its write-ahead log, if not in `data_dir`.
     pub wal_dir: Option<PathBuf>,
     /// Image of its container; for a service `etcd:` and its version.
@@ -26,7 +33,7 @@ pub(crate) struct Member {
     /// Name of its systemd unit, if it is not a static pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
-    /// Maximum size of the database in bytes, if the service sets it.
+    /// Maximum size of the database in bytes, if it is set.
     #[serde(skip)]
     pub quota: Option<u64>,
     /// Credentials for clients, if they are not in `pki`.
@@ -40,14 +47,6 @@ pub(crate) struct Credentials {
     pub ca: PathBuf,
     pub certificate: PathBuf,
     pub key: PathBuf,
-}
-
-/// Returns the value of a flag in the manifest of a static pod.
-pub(super) fn flag(manifest: &str, name: &str) -> Option<String> {
-    manifest.lines().find_map(|line| {
-        let flag = line.trim().strip_prefix("- --")?;
-        Some(flag.strip_prefix(name)?.strip_prefix('=')?.trim_matches('"').to_owned())
-    })
 }
 
 impl Member {
@@ -72,25 +71,24 @@ impl Member {
     }
 
     fn parse(manifest: &str) -> Self {
-        let flag = |name: &str| flag(manifest, name);
+        let manifest = Manifest::parse(ETCD, manifest);
+        let flag = |name: &str| manifest.flag(name).map(str::to_owned);
         let urls = flag("listen-client-urls").unwrap_or_default();
         let local = urls.split(',').find(|url| url.contains("127.0.0.1") || url.contains("[::1]"));
         let endpoint = local.or(urls.split(',').next()).filter(|url| !url.is_empty());
         let pki =
             flag("trusted-ca-file").and_then(|path| Path::new(&path).parent().map(PathBuf::from));
         let peers = flag("initial-advertise-peer-urls").unwrap_or_default();
-        let image = manifest
-            .lines()
-            .find_map(|line| line.trim().trim_start_matches("- ").strip_prefix("image:"));
         Self {
             name: flag("name").unwrap_or_default(),
             endpoint: endpoint.unwrap_or("https://127.0.0.1:2379").to_owned(),
             peer_url: peers.split(',').next().unwrap_or_default().to_owned(),
             pki: pki.unwrap_or_else(|| PathBuf::from("/etc/kubernetes/pki/etcd")),
-            data_dir: flag("data-dir")
-                .map_or_else(|| PathBuf::from("/var/lib/etcd"), PathBuf::from),
-            wal_dir: flag("wal-dir").map(PathBuf::from),
-            image: image.unwrap_or_default().trim().trim_matches(['"', '\'']).to_owned(),
+            data_dir: manifest.host_path("data-dir").unwrap_or_else(|| DATA.into()),
+            mounted_dir: manifest.flag("data-dir").unwrap_or(DATA).into(),
+            wal_dir: manifest.host_path("wal-dir"),
+            image: manifest.image().unwrap_or_default().to_owned(),
+            quota: flag("quota-backend-bytes").and_then(|bytes| bytes.parse().ok()),
             ..Self::default()
         }
     }
@@ -136,12 +134,13 @@ mod tests {
 
     #[test]
     fn member_is_read_from_the_manifest() {
-        let manifest = "    - etcd\n    - --data-dir=/data/etcd\n    - --initial-advertise-peer-urls=https://10.0.0.1:2380\n    - --listen-client-urls=https://10.0.0.1:2379,https://127.0.0.1:2379\n    - --name=cp1\n    - --trusted-ca-file=/pki/etcd/ca.crt\n    image: k8s.gcr.io/etcd:3.4.13-0\n";
+        let manifest = "spec:\n  containers:\n  - command:\n    - etcd\n    - --quota-backend-bytes=8589934592\n    - --data-dir=/data/etcd\n    - --initial-advertise-peer-urls=https://10.0.0.1:2380\n    - --listen-client-urls=https://10.0.0.1:2379,https://127.0.0.1:2379\n    - --name=cp1\n    - --trusted-ca-file=/pki/etcd/ca.crt\n    image: k8s.gcr.io/etcd:3.4.13-0\n";
         let member = Member::parse(manifest);
         assert_eq!(
             (member.name.as_str(), member.peer_url.as_str()),
             ("cp1", "https://10.0.0.1:2380")
         );
+        assert_eq!(member.quota, Some(8 << 30));
         assert_eq!(member.image, "k8s.gcr.io/etcd:3.4.13-0");
         assert_eq!(member.endpoint, "https://127.0.0.1:2379");
         assert_eq!((member.pki, member.data_dir), ("/pki/etcd".into(), "/data/etcd".into()));

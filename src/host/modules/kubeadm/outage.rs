@@ -265,7 +265,7 @@ impl Pod {
     }
 
     fn port(&self) -> u16 {
-        let port = self.command.iter().find_map(|word| word.strip_prefix("--secure-port="));
+        let port = self.command.iter().rev().find_map(|word| word.strip_prefix("--secure-port="));
         port.and_then(|port| port.parse().ok()).unwrap_or(6443)
     }
 }
@@ -283,7 +283,7 @@ fn probe(manifest: &str) -> Option<Probe> {
     let command = command(manifest)?;
     let flag = |name: &str| {
         let flags = command.iter().filter_map(|word| word.strip_prefix("--")?.split_once('='));
-        flags.into_iter().find(|(known, _)| *known == name).map(|(_, value)| value)
+        flags.into_iter().rfind(|(known, _)| *known == name).map(|(_, value)| value)
     };
     Some(Probe::new(flag))
 }

@@ -14,7 +14,7 @@ use super::{Kubeadm, kubelet_flags, outage, upgrade_process};
 use crate::edits::patches::Directory;
 use crate::edits::record::{self, APPLIED, FORMAT, PLANNED, PREVIOUS, Record};
 use crate::edits::render::{self, Configuration, Renderer, Texts};
-use crate::edits::{API_SERVER, ETCD, Edit, KUBELET, addons, document, file};
+use crate::edits::{API_SERVER, ETCD, Edit, KUBELET, Manifest, addons, document, file};
 use crate::format::Format;
 use crate::module_utils::files::write_private;
 use crate::module_utils::kubectl::Kubectl;
@@ -308,5 +308,6 @@ fn missing(expected: &[Edit], files: &Texts) -> Result<Option<String>, Failure> 
 }
 
 fn data_directory(files: &Texts) -> String {
-    files.get(ETCD).and_then(|text| document::data_directory(text)).unwrap_or_default()
+    let path = files.get(ETCD).and_then(|text| Manifest::parse(ETCD, text).host_path("data-dir"));
+    path.unwrap_or_default().display().to_string()
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use crate::edits::document;
+use crate::edits::{Manifest, document};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
 use crate::modules::static_pods;
@@ -35,7 +35,8 @@ impl ControlPlane {
                     path.display()
                 ))
             })?;
-            let tag = image(&text, component).and_then(image_tag).ok_or_else(|| {
+            let manifest = Manifest::parse(component, &text);
+            let tag = manifest.image().and_then(image_tag).ok_or_else(|| {
                 Failure::new(format!("cannot find the image of {component} in {}", path.display()))
             })?;
             tags.insert(component.to_owned(), tag.to_owned());
@@ -62,24 +63,11 @@ impl ControlPlane {
     }
 }
 
-/// Returns the component's image from its manifest.
-fn image<'a>(manifest: &'a str, component: &str) -> Option<&'a str> {
-    manifest
-        .lines()
-        .filter_map(|line| line.trim().trim_start_matches("- ").strip_prefix("image:"))
-        .map(|image| image.trim().trim_matches(['"', '\'']))
-        .find(|image| {
-            let name = image.split('@').next().unwrap_or_default();
-            let name = name.rsplit('/').next().unwrap_or_default();
-            name.split(':').next() == Some(component)
-        })
-}
-
 /// Returns the images of the control plane's static pods on this host, including stopped ones.
 pub(crate) fn component_images() -> BTreeMap<String, String> {
     let named_image = |name: &str| {
         let manifest = fs::read_to_string(static_pods::manifest(name)?).ok()?;
-        Some((name.to_owned(), image(&manifest, name)?.to_owned()))
+        Some((name.to_owned(), Manifest::parse(name, &manifest).image()?.to_owned()))
     };
     COMPONENTS.iter().chain(&["etcd"]).filter_map(|name| named_image(name)).collect()
 }
@@ -176,16 +164,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn image_is_found_in_the_manifest() {
-        let manifest = "spec:\n  containers:\n  - image: registry:5000/x/kube-apiserver:v1.21.2\n    name: kube-apiserver\n";
-        assert_eq!(image(manifest, "kube-apiserver").and_then(image_tag), Some("v1.21.2"));
-        assert_eq!(image(manifest, "etcd"), None);
-    }
-
-    #[test]
     fn image_tag_ignores_ports_and_digests() {
-        let manifest = "    image: \"r:5000/kube-scheduler:v1.30.2@sha256:00\"\n";
-        assert_eq!(image(manifest, "kube-scheduler").and_then(image_tag), Some("v1.30.2"));
+        assert_eq!(image_tag("registry:5000/x/kube-apiserver:v1.21.2"), Some("v1.21.2"));
+        assert_eq!(image_tag("r:5000/kube-scheduler:v1.30.2@sha256:00"), Some("v1.30.2"));
         assert_eq!(image_tag("r:5000/kube-proxy"), None);
     }
 

@@ -17,9 +17,11 @@ const QUOTA: u64 = 2 * 1024 * 1024 * 1024;
 /// Returns the status, or `None` on a host without a member. That of an external etcd is returned on control planes
 /// with etcdctl.
 pub fn collect(context: &Context) -> Option<Etcd> {
-    let Ok(manifest) = fs::read_to_string(MANIFEST) else { return collect_external(context) };
-    let quota = quota(&manifest);
+    if !fs::exists(MANIFEST).unwrap_or(false) {
+        return collect_external(context);
+    }
     let member = LocalMember::find(context, None, None);
+    let quota = member.quota.filter(|quota| *quota > 0).unwrap_or(QUOTA);
     let asked = Client::find(context, &member).and_then(|client| ask(context, &member, &client));
     Some(match asked {
         Ok(etcd) => Etcd { quota, disk_latencies: etcd_disk::latencies(), ..etcd },
@@ -42,14 +44,6 @@ fn collect_external(context: &Context) -> Option<Etcd> {
         Err(failure) if failure.msg.contains("permission denied") => None,
         Err(failure) => Some(Etcd { external: true, error: Some(failure.msg), ..Etcd::default() }),
     }
-}
-
-fn quota(manifest: &str) -> u64 {
-    let flag = "--quota-backend-bytes=";
-    let value =
-        manifest.lines().find_map(|line| line.trim().strip_prefix("- ")?.strip_prefix(flag));
-    let value = value.and_then(|number| number.trim_matches('"').parse().ok());
-    value.filter(|number| *number > 0).unwrap_or(QUOTA)
 }
 
 fn ask(context: &Context, member: &LocalMember, client: &Client) -> Result<Etcd, Failure> {
@@ -188,11 +182,5 @@ mod tests {
         );
         assert_eq!(found(json!([cp1])), Some(vec!["removed member 45d3da641f8cfcb5".to_owned()]));
         assert_eq!(stale_members(&json!({"members": [cp1]}), Path::new("/none")), None);
-    }
-
-    #[test]
-    fn quota_is_read_from_the_manifest() {
-        assert_eq!(quota("    - --data-dir=/x\n"), QUOTA);
-        assert_eq!(quota("    - --quota-backend-bytes=8589934592\n"), 8 << 30);
     }
 }
