@@ -1,5 +1,7 @@
 //! Finds the patches that keep a host's edits with a configuration, proves it with kubeadm, and stores them.
 
+use std::fs;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use schemars::JsonSchema;
@@ -10,6 +12,7 @@ use super::record::{self, FORMAT, PLANNED, Record};
 use super::render::{self, Renderer, Texts};
 use super::survey::{Question, running_version};
 use super::{Edit, KUBELET, STATIC_PODS, addons, is_file, units};
+use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
 use crate::version::Version;
 
@@ -102,6 +105,13 @@ impl Wanted {
         self.units.iter().try_for_each(|file| units::keep(file))?;
         if let Some(path) = &question.patches {
             patches::store(path, own)?;
+        }
+        // kubeadm copies the configured directory first, also on a host whose patch names another one.
+        if let Some(data) = question.configuration.cluster["etcd"]["local"]["dataDir"].as_str()
+            && self.edits.iter().any(Edit::is_data_directory)
+        {
+            let created = fs::DirBuilder::new().recursive(true).mode(0o700).create(data);
+            created.map_err(|error| cannot("create", Path::new(data), &error))?;
         }
         let has_patches = !directory.with(own).is_empty();
         let (files, addons): (Vec<_>, _) = self.edits.iter().cloned().partition(is_file);

@@ -23,6 +23,9 @@ use crate::yaml;
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// First minor version whose kubeadm prints the objects of add-ons.
 const PRINTS_ADDONS: u32 = 25;
+/// First minor version that does so for a configuration, and not only for flags.
+const PRINTS_WITH_CONFIG: u32 = 32;
+const CONFIG: &str = "--config=/kubeadm.yaml";
 const RESOLVED: &str = "/run/systemd/resolve/resolv.conf";
 const ENDPOINT: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 
@@ -116,7 +119,12 @@ impl<'a> Renderer<'a> {
             }
         }
         for phase in phases {
-            self.run(root.path(), phase, patches)?;
+            let has_flag = has_patches_flag(&configuration.cluster)
+                && self.node.endpoint.is_some()
+                && phase != "kubelet-start";
+            let patches =
+                (has_flag && !patches.is_empty()).then_some("--experimental-patches=/patches");
+            self.run(root.path(), phase.split(' ').chain([CONFIG]).chain(patches))?;
         }
         let read = |component: &str| {
             let text = fs::read_to_string(inside(root.path(), &file(component))).ok()?;
@@ -146,13 +154,43 @@ impl<'a> Renderer<'a> {
         let root = self.root(version, configuration, patches)?;
         for (addon, section) in [("coredns", "dns"), ("kube-proxy", "proxy")] {
             if configuration.cluster[section]["disabled"] != true {
+                let options = match self.kubeadm.minor {
+                    PRINTS_WITH_CONFIG.. => vec![CONFIG.to_owned()],
+                    _ => self.addon_flags(section, version, &configuration.cluster),
+                };
+                let words = ["addon", addon, "--print-manifest"].into_iter();
                 let text =
-                    self.run(root.path(), &format!("addon {addon} --print-manifest"), patches)?;
+                    self.run(root.path(), words.chain(options.iter().map(String::as_str)))?;
                 let all = text.split("\n---").filter_map(|text| document::read(text).ok());
                 objects.extend(all.filter(|object| object.get("kind").is_some()));
             }
         }
         Ok(objects)
+    }
+
+    /// Returns the part of the configuration that an add-on depends on, as flags.
+    fn addon_flags(&self, section: &str, version: Version, cluster: &Json) -> Vec<String> {
+        let text = |pointer: &str| cluster.pointer(pointer)?.as_str().map(str::to_owned);
+        let (address, port) = self.node.endpoint.clone().unzip();
+        let own = match section {
+            "dns" => vec![
+                ("service-cidr", text("/networking/serviceSubnet")),
+                ("service-dns-domain", text("/networking/dnsDomain")),
+            ],
+            _ => vec![
+                ("apiserver-advertise-address", address),
+                ("apiserver-bind-port", port.map(|port| port.to_string())),
+                ("control-plane-endpoint", text("/controlPlaneEndpoint")),
+            ],
+        };
+        let repository =
+            text(&format!("/{section}/imageRepository")).or_else(|| text("/imageRepository"));
+        let all =
+            [("kubernetes-version", Some(format!("v{version}"))), ("image-repository", repository)];
+        all.into_iter()
+            .chain(own)
+            .filter_map(|(name, value)| Some(format!("--{name}={}", value?)))
+            .collect()
     }
 
     /// Creates a root with the input of kubeadm.
@@ -226,13 +264,16 @@ impl<'a> Renderer<'a> {
         Ok(texts.map_err(|error| Failure::new(error.to_string()))?.join("---\n"))
     }
 
-    fn run(&self, root: &Path, phase: &str, patches: &Patches) -> Result<String, Failure> {
-        let mut process =
-            Process::new(&self.program).args(["init", "phase"]).args(phase.split(' '));
-        if self.kubeadm.minor < 22 && !patches.is_empty() && phase != "kubelet-start" {
-            process = process.arg("--experimental-patches=/patches");
-        }
-        let process = process.args(["--config", "/kubeadm.yaml", "--rootfs"]).arg(root);
+    fn run<'w>(
+        &self,
+        root: &Path,
+        words: impl Iterator<Item = &'w str>,
+    ) -> Result<String, Failure> {
+        let process = Process::new(&self.program)
+            .args(["init", "phase"])
+            .args(words)
+            .arg("--rootfs")
+            .arg(root);
         let output = process.in_context(self.context).timeout(TIMEOUT).run()?;
         if output.success() {
             return Ok(output.stdout);

@@ -114,7 +114,9 @@ fn edit(hosts: usize) -> impl Strategy<Value = Edit> {
     let values = prop_oneof![
         4 => flags(),
         4 => (select(&PODS[..]), pod_values()),
-        2 => (select(&ADDONS[..]), pod_values()),
+        2 => (select(&ADDONS[..]), pod_values()).prop_filter("kube-proxy has no probe", |(component, values)| {
+            *component == ADDONS[0] || values[0].0.name() != "failureThreshold"
+        }),
         4 => (Just(KUBELET), kubelet_values()),
     ];
     (values, prop::option::of(0..hosts)).prop_map(|((component, values), host)| Edit {
@@ -181,7 +183,8 @@ impl Place {
             Self::Entry(path, name) => {
                 list(path).into_iter().find(|it| it["name"] == *name).unwrap_or_default()
             }
-            Self::Field(path) => at(path),
+            // kubeadm writes this for a duration that is not set.
+            Self::Field(path) => Some(at(path)).filter(|value| value != "0s").unwrap_or_default(),
         }
     }
 

@@ -7,6 +7,7 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::Instant;
 
+use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::mark::{Mark, Problem};
@@ -25,11 +26,15 @@ const KUBELET_CONF: &str = "/etc/kubernetes/kubelet.conf";
 /// First minor version whose `kubeadm upgrade` has a phase for kube-proxy.
 const SKIPS_PROXY: u32 = 32;
 
+/// Time for which the files from before an interrupted run are restored. Later, the cluster has lived on with the new ones.
+const RESUMABLE: SignedDuration = SignedDuration::from_hours(1);
+
 /// The host before kubeadm runs. It is stored, so that the checks also follow a run that was interrupted.
 #[derive(Debug, Serialize, Deserialize)]
 struct Previous {
     format: Format,
     version: String,
+    began: Timestamp,
     files: Texts,
     /// Content of kubeadm-flags.env.
     kubelet_flags: String,
@@ -58,17 +63,19 @@ impl<'a> Safeguard<'a> {
         let is_interrupted = |previous: &Previous| {
             let is_new =
                 |name: &String| render::image(&previous.files, name) != render::image(&live, name);
-            previous.version == target.to_string() && previous.files.keys().any(is_new)
+            previous.version == target.to_string()
+                && Timestamp::now().duration_since(previous.began) < RESUMABLE
+                && previous.files.keys().any(is_new)
         };
-        let previous = record::read(PREVIOUS)?.filter(is_interrupted);
-        Ok(Self {
-            context,
-            module,
-            target,
-            record: Record::latest(target)?,
-            previous,
-            warning: None,
-        })
+        let (mut previous, record) =
+            (record::read(PREVIOUS)?.filter(is_interrupted), Record::latest(target)?);
+        if let (Some(previous), Some(record)) = (&mut previous, &record)
+            && record.files != previous.files
+        {
+            // A later run has compared the files again.
+            previous.expected = record.expected_in(&live)?;
+        }
+        Ok(Self { context, module, target, record, previous, warning: None })
     }
 
     /// Returns the flags that keep kubeadm from replacing an edited kube-proxy, even for a moment.
@@ -142,7 +149,15 @@ impl<'a> Safeguard<'a> {
             }
         }
         let (version, kubelet_flags) = (self.target.to_string(), kubelet_flags::read());
-        let previous = Previous { format: FORMAT, version, files, kubelet_flags, expected, mark };
+        let previous = Previous {
+            format: FORMAT,
+            version,
+            began: Timestamp::now(),
+            files,
+            kubelet_flags,
+            expected,
+            mark,
+        };
         record::write(PREVIOUS, &previous)?;
         self.previous = Some(previous);
         Ok(())
