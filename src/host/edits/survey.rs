@@ -265,7 +265,8 @@ impl Survey {
             // A probe follows a flag that has moved to the configuration.
             let is_derived =
                 defaults::is_derived(&edit) && edit.equals(edit.found_in(&outputs.plain));
-            if !is_derived && !defaults::is_of_kubeadm(&edit, written) {
+            let is_patched = edit.equals(edit.found_in(&outputs.kept));
+            if is_patched || !is_derived && !defaults::is_of_kubeadm(&edit, written) {
                 self.differences.push(Difference { written: written.cloned(), edit, origin });
             }
         }

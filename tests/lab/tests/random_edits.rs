@@ -86,7 +86,7 @@ fn pod_values() -> impl Strategy<Value = Vec<(Place, Json)>> {
         2 => field("CONTAINER/resources/limits/memory", vec![json!("1Gi"), json!("333Mi")]),
         1 => field("CONTAINER/livenessProbe/failureThreshold", vec![json!(20)]),
         1 => field("CONTAINER/startupProbe", vec![Json::Null]),
-        1 => field("POD/tolerations", vec![json!([{"key": "edited", "operator": "Exists"}])]),
+        1 => field("POD/tolerations", vec![json!([{"key": "edited", "operator": "Exists"}, {"operator": "Exists"}])]),
         1 => field("POD/priorityClassName", vec![json!("edited"), Json::Null]),
         1 => field("/metadata/labels/team", vec![json!("no"), json!("1")]),
     ]
