@@ -7,7 +7,6 @@ mod terminal;
 
 mod actions;
 pub mod cli;
-mod edits;
 pub mod engine;
 mod events;
 mod exit_code;
@@ -15,11 +14,10 @@ pub mod inventory;
 mod journal;
 mod operator;
 pub mod playbook;
-mod precheck;
 mod report;
-mod rollback;
 pub mod settings;
 pub mod transport;
+mod upgrade;
 pub mod vars;
 
 pub(crate) use kup_kubernetes as kubernetes;

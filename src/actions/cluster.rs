@@ -1,5 +1,6 @@
 //! Connection to the cluster on which Kubernetes actions operate.
 
+use kup_host::node::layout::ADMIN_CONF;
 use kup_host::paths;
 use std::time::Duration;
 
@@ -24,15 +25,14 @@ const CONTROL_PLANE_GROUPS: [&str; 6] =
 const PATIENCE_OF_ATTEMPT: Duration = Duration::from_secs(10);
 /// Prefix of a kubeconfig that names an inventory group with control plane nodes.
 const GROUP: &str = "group:";
-const ADMIN_CONF: &str = "/etc/kubernetes/admin.conf";
 
 /// Default of arguments with the group of the control plane nodes.
-pub(super) fn control_plane_group() -> Text {
+pub(crate) fn control_plane_group() -> Text {
     Text(CONTROL_PLANES.to_owned())
 }
 
 /// Default of arguments with the group of the workers.
-pub(super) fn worker_group() -> Text {
+pub(crate) fn worker_group() -> Text {
     Text(WORKERS.to_owned())
 }
 
@@ -50,7 +50,7 @@ impl From<ApiError> for Error {
 /// Returns the API client for a kubeconfig: the one of the task, the one in K8S_AUTH_KUBECONFIG, or
 /// else admin.conf of the first reachable control plane node, through an SSH tunnel. All tasks of
 /// the run share the connections.
-pub(super) async fn api(
+pub(crate) async fn api(
     context: &Context,
     kubeconfig: Option<&str>,
     kube_context: Option<&str>,
@@ -64,7 +64,7 @@ pub(super) async fn api(
 
 /// Returns an API client for operations that outlive an attempt of the task: the lock, and cleanup
 /// at the end of the run.
-pub(super) async fn persistent_api(
+pub(crate) async fn persistent_api(
     context: &Context,
     kubeconfig: Option<&str>,
     kube_context: Option<&str>,
@@ -95,22 +95,22 @@ fn named_kubeconfig(kubeconfig: Option<&str>) -> Option<String> {
 }
 
 /// Returns the path of the kubeconfig on this machine, unless the one of a control plane node is used.
-pub(super) fn kubeconfig_file(kubeconfig: Option<&str>) -> Option<String> {
+pub(crate) fn kubeconfig_file(kubeconfig: Option<&str>) -> Option<String> {
     named_kubeconfig(kubeconfig).filter(|named| !named.starts_with(GROUP))
 }
 
 /// Returns the URL of the API server in a kubeconfig on this machine.
-pub(super) async fn server_in(path: &str, context: Option<String>) -> Option<String> {
+pub(crate) async fn server_in(path: &str, context: Option<String>) -> Option<String> {
     server_url(&Source::File { path: paths::expand_home(path), context }).await.ok()
 }
 
 /// Returns true if a kubeconfig is set or the inventory has a control plane node.
-pub(super) fn is_known(context: &Context, kubeconfig: Option<&str>) -> bool {
+pub(crate) fn is_known(context: &Context, kubeconfig: Option<&str>) -> bool {
     named_kubeconfig(kubeconfig).is_some() || !control_plane_names(context).is_empty()
 }
 
 /// Checks once, without retries, that the API is ready.
-pub(super) async fn is_up(
+pub(crate) async fn is_up(
     context: &Context,
     kubeconfig: Option<&str>,
     kube_context: Option<&str>,
@@ -120,12 +120,12 @@ pub(super) async fn is_up(
 }
 
 /// Returns the first control plane node, with the privileges of the task.
-pub(super) fn control_plane(context: &Context) -> Result<Remote, Error> {
+pub(crate) fn control_plane(context: &Context) -> Result<Remote, Error> {
     Ok(control_planes(context)?.swap_remove(0))
 }
 
 /// Returns the first control plane node of the cluster that a task names with `kubeconfig`.
-pub(super) fn control_plane_of(
+pub(crate) fn control_plane_of(
     context: &Context,
     kubeconfig: Option<&str>,
 ) -> Result<Remote, Error> {
@@ -136,7 +136,7 @@ pub(super) fn control_plane_of(
 }
 
 /// Returns the names of all control plane nodes.
-pub(super) fn control_plane_names(context: &Context) -> Vec<String> {
+pub(crate) fn control_plane_names(context: &Context) -> Vec<String> {
     let groups = CONTROL_PLANE_GROUPS.iter().map(|group| context.session.hosts.group(group));
     groups.into_iter().find(|names| !names.is_empty()).unwrap_or_default()
 }
@@ -161,7 +161,7 @@ fn members(context: &Context, groups: &[&str]) -> Result<Vec<Remote>, Error> {
 }
 
 /// Returns a client for the API server on one control plane node, which bypasses load balancers.
-pub(super) async fn apiserver(
+pub(crate) async fn apiserver(
     context: &Context,
     host: &str,
     address: &str,
@@ -174,7 +174,7 @@ pub(super) async fn apiserver(
 }
 
 /// Returns another host, with the privileges of the task.
-pub(super) fn remote(context: &Context, host: &str) -> Result<Remote, Error> {
+pub(crate) fn remote(context: &Context, host: &str) -> Result<Remote, Error> {
     if context.remote.host == host {
         return Ok(context.remote.clone());
     }
@@ -185,7 +185,7 @@ pub(super) fn remote(context: &Context, host: &str) -> Result<Remote, Error> {
 }
 
 /// Returns the hosts in a magic variable such as `ansible_play_batch`.
-pub(super) fn hosts_in(context: &Context, variable: &str) -> Vec<String> {
+pub(crate) fn hosts_in(context: &Context, variable: &str) -> Vec<String> {
     let Some(Variable::Data(hosts)) = context.scope.lookup(variable) else {
         return Vec::new();
     };
@@ -194,7 +194,7 @@ pub(super) fn hosts_in(context: &Context, variable: &str) -> Vec<String> {
 }
 
 /// Reads a file on a host. The inner error is the reason why that is not possible.
-pub(super) async fn read_file(
+pub(crate) async fn read_file(
     remote: &Remote,
     path: &str,
 ) -> Result<Result<String, String>, Error> {

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use crate::journal;
 
 /// A private directory that is deleted when this is dropped.
-pub(super) struct DecryptedCopy {
+pub(crate) struct DecryptedCopy {
     directory: TempDir,
     /// Locked as long as the program runs, also if it is killed.
     _lock: File,
@@ -18,7 +18,7 @@ pub(super) struct DecryptedCopy {
 
 impl DecryptedCopy {
     /// Creates an empty directory.
-    pub(super) fn new() -> io::Result<Self> {
+    pub(crate) fn new() -> io::Result<Self> {
         Self::new_in(&root()?)
     }
 
@@ -33,17 +33,17 @@ impl DecryptedCopy {
         Ok(Self { directory, _lock: lock })
     }
 
-    pub(super) fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         self.directory.path()
     }
 
-    pub(super) fn delete(self) -> io::Result<()> {
+    pub(crate) fn delete(self) -> io::Result<()> {
         self.directory.close()
     }
 }
 
 /// Deletes the copies of runs that were killed.
-pub(super) fn delete_abandoned() -> io::Result<()> {
+pub(crate) fn delete_abandoned() -> io::Result<()> {
     delete_abandoned_in(&root()?)
 }
 

@@ -176,7 +176,7 @@ async fn replace(context: &Context, src: &Path, dest: &Path) -> Result<String, E
 }
 
 /// Downloads a file atomically and returns its SHA-1 checksum. Only the user can read it.
-pub(super) async fn download(context: &Context, src: &Path, dest: &Path) -> Result<String, Error> {
+pub(crate) async fn download(context: &Context, src: &Path, dest: &Path) -> Result<String, Error> {
     let failed = |error: std::io::Error| unwritable(dest, &error);
     let directory = dest.parent().filter(|path| !path.as_os_str().is_empty());
     let directory = directory.unwrap_or(Path::new("."));

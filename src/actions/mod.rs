@@ -2,56 +2,39 @@
 //! files, use the Kubernetes API, and call host modules for operations on hosts.
 
 mod add_host;
-mod alerts;
 mod argument_spec;
 mod assemble;
 mod assert;
-mod awaiting_nodes;
-mod backup_check;
-mod backup_cluster;
-mod backup_directory;
-mod backup_encryption;
-mod cluster;
+pub(crate) mod cluster;
 mod confirm;
 mod context;
 mod copy;
 mod debug;
-mod decrypted_copy;
-mod edit_plan;
-mod etcd_snapshot;
+pub(crate) mod decrypted_copy;
 mod fail;
-mod fetch;
+pub(crate) mod fetch;
 pub(crate) mod files;
 mod group_by;
-pub(crate) mod guard;
 mod helm_info;
 mod include_vars;
-mod k8s;
-mod keep_edits;
+pub(crate) mod k8s;
 mod keyboard;
+pub(crate) mod lock;
 mod lock_cluster;
-pub(crate) mod maintenance_window;
-mod new_kubelets;
-mod old_backups;
 mod pause;
-mod precheck;
 mod raw;
 mod reboot;
 mod registry;
-mod rollback_plan;
 mod script;
-mod selectors;
+pub(crate) mod selectors;
 mod session;
 mod set_fact;
 mod set_stats;
 mod synchronize;
 mod template;
-mod trial;
 mod tunnels;
 mod unarchive;
 mod undo;
-mod upgrade_guard;
-pub(crate) mod upgrade_path;
 mod uri;
 mod validate_argument_spec;
 mod wait_for_connection;
@@ -70,25 +53,20 @@ pub(crate) use kup_host::module_utils::{
     ReadFile, Repeat,
 };
 use kup_host::module_utils::{Module, Spec};
+pub(crate) use registry::Registry;
 use registry::sender;
 pub(crate) use registry::spec;
-pub(crate) use registry::{OnController, Registry, Runner};
+pub(crate) use registry::{OnController, Runner};
 pub(crate) use session::{Hosts, Session};
 
-/// All actions. To add an action, declare it above and add it here.
-static ACTIONS: &[Spec<OnController>] = &[
+/// The actions that are not part of the upgrade. To add an action, declare it above and add it here.
+pub(crate) static ACTIONS: &[Spec<OnController>] = &[
     spec::<add_host::AddHost>(),
     spec::<assemble::Assemble>(),
     spec::<assert::Assert>(),
-    spec::<awaiting_nodes::AwaitingNodes>(),
-    spec::<backup_check::BackupCheck>(),
-    spec::<backup_cluster::BackupCluster>(),
-    spec::<backup_directory::BackupDirectory>(),
-    spec::<backup_encryption::BackupEncryption>(),
     spec::<confirm::Confirm>(),
     spec::<copy::Copy>(),
     spec::<debug::Debug>(),
-    spec::<etcd_snapshot::EtcdSnapshot>(),
     spec::<fail::Fail>(),
     spec::<fetch::Fetch>(),
     spec::<group_by::GroupBy>(),
@@ -96,41 +74,27 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<include_vars::IncludeVars>(),
     spec::<k8s::K8s>(),
     spec::<k8s::K8sClusterInfo>(),
-    spec::<k8s::K8sConvert>(),
-    spec::<k8s::K8sHealth>(),
     spec::<k8s::K8sJsonPatch>(),
     spec::<k8s::K8sLog>(),
     spec::<k8s::K8sRollback>(),
     spec::<k8s::K8sScale>(),
     spec::<k8s::K8sService>(),
     spec::<k8s::K8sTaint>(),
-    spec::<k8s::K8sVersions>(),
-    spec::<k8s::K8sWatch>(),
-    spec::<k8s::export::K8sExport>(),
     spec::<k8s::info::K8sInfo>(),
-    spec::<k8s::restore::K8sRestore>(),
     spec::<k8s::kubectl_drain::K8sDrain>(),
     spec::<k8s::kubectl_drain::KubectlDrain>(),
-    spec::<keep_edits::KeepEdits>(),
     spec::<lock_cluster::LockCluster>(),
-    spec::<maintenance_window::MaintenanceWindow>(),
-    spec::<old_backups::OldBackups>(),
     spec::<pause::Pause>(),
-    spec::<precheck::Precheck>(),
     spec::<raw::Raw>(),
     spec::<reboot::Reboot>(),
-    spec::<rollback_plan::RollbackPlan>(),
     spec::<k8s::Rollout>(),
     spec::<script::Script>(),
     spec::<set_fact::SetFact>(),
     spec::<set_stats::SetStats>(),
     spec::<synchronize::Synchronize>(),
     spec::<template::Template>(),
-    spec::<trial::Trial>(),
     sender::<unarchive::Unarchive>(),
     sender::<uri::Uri>(),
-    spec::<upgrade_guard::UpgradeGuard>(),
-    spec::<upgrade_path::UpgradePath>(),
     spec::<validate_argument_spec::ValidateArgumentSpec>(),
     spec::<wait_for_connection::WaitForConnection>(),
 ];

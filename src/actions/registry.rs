@@ -1,12 +1,15 @@
 //! Type-independent access to the built-in modules.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::path::PathBuf;
 
 use futures::future::{BoxFuture, FutureExt};
 use serde_json::Value as Json;
 
-use super::{ACTIONS, Action, Context, Error, HostCall, Outcome, Sends};
+use super::{
+    ACTIONS, Action, ClusterEffect, Context, Declaration, Error, HostCall, Outcome, Sends,
+};
 use crate::playbook::Statement;
 use kup_host::module_utils::{Module, Spec, args, coerced};
 use kup_host::modules::{self, argument_names};
@@ -99,21 +102,61 @@ pub(super) const fn sender<S: Sends>() -> Spec<OnController> {
     })
 }
 
-/// The built-in modules.
+/// The built-in modules. By default, these are all except the actions of the upgrade.
 #[derive(Clone, Copy)]
-pub(crate) struct Registry {
-    pub actions: &'static [Spec<OnController>],
-    pub on_hosts: &'static [Spec<modules::OnHost>],
+pub struct Registry {
+    pub(crate) actions: &'static [&'static [Spec<OnController>]],
+    pub(crate) on_hosts: &'static [&'static [Spec<modules::OnHost>]],
+}
+
+impl Default for Registry {
+    fn default() -> Self {
+        static DEFAULT: Registry = Registry { actions: &[ACTIONS], on_hosts: modules::ALL };
+        DEFAULT
+    }
+}
+
+impl fmt::Debug for Registry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_set().entries(self.names()).finish()
+    }
 }
 
 impl Registry {
-    pub(crate) const BUILT_IN: Self = Self { actions: ACTIONS, on_hosts: modules::MODULES };
+    fn actions(&self) -> impl Iterator<Item = &'static Spec<OnController>> {
+        self.actions.iter().copied().flatten()
+    }
+
+    fn on_hosts(&self) -> impl Iterator<Item = &'static Spec<modules::OnHost>> {
+        self.on_hosts.iter().copied().flatten()
+    }
+
+    /// Finds a module, or a statement that the engine implements.
+    pub(crate) fn find_with_statements(&self, name: &str) -> Option<Spec<Runner>> {
+        let statement = Statement::find(name).map(Statement::spec);
+        let statement = statement.map(|spec| spec.run_by(Runner::Statement(spec.run)));
+        statement.or_else(|| self.find(name))
+    }
+
+    /// Returns the declaration of a built-in module, or that of the user's own modules.
+    pub(crate) fn declaration(&self, name: &str) -> Declaration {
+        self.find_with_statements(name).map_or(Declaration::EXTERNAL, |found| found.declaration)
+    }
+
+    /// Returns true if a task changes the hosts, nodes or objects of a cluster, according to its
+    /// built-in module and its free-form string.
+    pub(crate) fn can_change_clusters(&self, module: &str, free_form: Option<&str>) -> bool {
+        let runs_kubeadm =
+            || free_form.is_some_and(|text| text.trim_start().starts_with("kubeadm "));
+        let module = self.declaration(module);
+        module.cluster != ClusterEffect::None || module.is_command() && runs_kubeadm()
+    }
 
     /// Returns the module with this short name (`_` between words). An action takes precedence over
     /// the host module that it calls.
     pub(crate) fn find(&self, name: &str) -> Option<Spec<Runner>> {
-        let action = self.actions.iter().find(|spec| spec.declaration.name == name);
-        let on_host = || self.on_hosts.iter().find(|spec| spec.declaration.name == name);
+        let action = self.actions().find(|spec| spec.declaration.name == name);
+        let on_host = || self.on_hosts().find(|spec| spec.declaration.name == name);
         action
             .map(|spec| spec.run_by(Runner::Action(spec.run)))
             .or_else(|| on_host().map(|spec| spec.run_by(Runner::OnHost)))
@@ -121,8 +164,8 @@ impl Registry {
 
     /// Returns the names of the modules that playbooks can use, sorted.
     pub(crate) fn names(&self) -> BTreeSet<&'static str> {
-        let actions = self.actions.iter().map(|spec| spec.declaration);
-        let all = actions.chain(self.on_hosts.iter().map(|spec| spec.declaration));
+        let actions = self.actions().map(|spec| spec.declaration);
+        let all = actions.chain(self.on_hosts().map(|spec| spec.declaration));
         all.filter(|module| !module.is_internal).map(|module| module.name).collect()
     }
 }
@@ -135,7 +178,7 @@ mod tests {
 
     #[test]
     fn action_has_the_declaration_of_its_host_module() {
-        let both = ACTIONS.iter().filter_map(|spec| {
+        let both = crate::upgrade::MODULES.actions().filter_map(|spec| {
             let on_host = modules::find(spec.declaration.name)?;
             Some((spec.declaration, on_host.declaration))
         });
@@ -149,7 +192,7 @@ mod tests {
     #[test]
     fn repeat_effect_depends_on_arguments() {
         let repeat = |name: &str, arguments: Json| {
-            let module = Registry::BUILT_IN.find(name).expect("a module");
+            let module = crate::upgrade::MODULES.find(name).expect("a module");
             (module.repeat)(arguments).is_harmless()
         };
         let line = |regexp: &str, line: &str, backrefs: bool| {

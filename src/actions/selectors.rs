@@ -13,15 +13,15 @@ use kup_host::module_utils::args::TextList;
 /// comes from a variable that is empty by mistake. Without the argument, or with an empty list,
 /// there is no selection.
 #[derive(Clone, Debug, Default, PartialEq, JsonSchema)]
-pub(super) struct Selectors(Vec<String>);
+pub(crate) struct Selectors(Vec<String>);
 
 impl Selectors {
-    pub(super) fn all(&self) -> &[String] {
+    pub(crate) fn all(&self) -> &[String] {
         &self.0
     }
 
     /// Joins the selectors; returns None if there are none.
-    pub(super) fn joined(&self) -> Option<String> {
+    pub(crate) fn joined(&self) -> Option<String> {
         (!self.0.is_empty()).then(|| self.0.join(","))
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio::sync::Mutex;
 
 use super::decrypted_copy;
-use super::guard::{self, Guard};
+use super::lock::{self, Guard};
 use super::undo::Undo;
 use super::{Failure, Remote};
 use crate::events::{Event, Events};
@@ -43,7 +43,7 @@ impl Session {
         pool: Arc<Pool>,
         events: Events,
         hosts: Arc<dyn Hosts>,
-        run: guard::GuardedRun,
+        run: lock::GuardedRun,
         diff_limit: u64,
     ) -> Self {
         if let Err(error) = decrypted_copy::delete_abandoned() {

@@ -6,8 +6,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::{completions, module_docs, module_lists, reference};
+use super::docs::{module_docs, module_lists, reference};
 use crate::actions::{self, Action, Registry};
+use crate::cli::options::completers;
 use crate::journal::testing::written;
 use crate::journal::{History, State, Summary};
 use crate::playbook::{Item, Loader, Names, Tasks};
@@ -62,8 +63,8 @@ impl Action for PodMove {
 }
 
 const REGISTRY: Registry = Registry {
-    actions: &[actions::spec::<PodMove>()],
-    on_hosts: &[modules::spec::<KubeletSwap>()],
+    actions: &[&[actions::spec::<PodMove>()]],
+    on_hosts: &[&[modules::spec::<KubeletSwap>()]],
 };
 
 impl Names for Registry {
@@ -96,7 +97,7 @@ fn new_modules_are_documented_and_completed() {
     assert!(module_lists::repeated(&declarations).contains("`pod_move`"));
     let locking = module_lists::locking(&declarations);
     assert!(locking.contains("| `kubelet_swap` |  |\n| `pod_move` | the cluster of"), "{locking}");
-    let completed = |typed: &str| completions::modules_in(&REGISTRY, OsStr::new(typed)).len();
+    let completed = |typed: &str| completers::modules_in(&REGISTRY, OsStr::new(typed)).len();
     assert_eq!((completed(""), completed("kubelet"), completed("pod_m")), (2, 1, 1));
 }
 
@@ -117,7 +118,7 @@ fn module_defaults_of_groups_reach_new_modules() {
 
 #[test]
 fn reports_show_what_new_modules_have_reached() {
-    let swap = REGISTRY.on_hosts[0];
+    let swap = REGISTRY.on_hosts[0][0];
     let outcome =
         (swap.run)(json!({"version": "1.35.6-1"}), &Context::default()).expect("an outcome");
     let ended = |second: u32, module: &Declaration, milestones: &[Milestone]| {
@@ -136,7 +137,7 @@ fn reports_show_what_new_modules_have_reached() {
     let records = [
         vec![play],
         ended(10, &swap.declaration, &outcome.milestones).to_vec(),
-        ended(20, &REGISTRY.actions[0].declaration, &[]).to_vec(),
+        ended(20, &REGISTRY.actions[0][0].declaration, &[]).to_vec(),
     ];
     let journal = written(&records.concat(), "");
     let history = History::read(journal.path()).expect("a journal").expect("a history");

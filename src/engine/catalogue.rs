@@ -10,9 +10,10 @@ use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 
 use crate::actions::{Registry, Runner};
 use crate::playbook::Statement;
-use kup_host::module_utils::{ClusterEffect, Declaration, Spec};
+use kup_host::module_utils::{Declaration, Spec};
 
 /// Modules of a run.
+#[derive(Default)]
 pub(crate) struct Catalogue {
     built_in: Registry,
     /// The user's own modules. Roles and imported playbooks add more while plays are loaded.
@@ -29,32 +30,24 @@ pub(crate) struct Catalogue {
     prefers_python: bool,
 }
 
-impl Default for Catalogue {
-    fn default() -> Self {
-        Self {
-            built_in: Registry::BUILT_IN,
-            external: RwLock::default(),
-            actions: RwLock::default(),
-            replaced: RwLock::default(),
-            configured: BTreeMap::new(),
-            rejected: BTreeSet::new(),
-            prefers_python: false,
-        }
-    }
-}
-
 impl Catalogue {
     /// Finds the executables in these directories and in those of the settings; earlier directories
     /// take precedence.
     pub(crate) fn load(
+        built_in: Registry,
         directories: &[PathBuf],
         configured: &[PathBuf],
         rejected: BTreeSet<String>,
         prefers_python: bool,
     ) -> Self {
         let found = configured.iter().rev().flat_map(|directory| executables(directory));
-        let catalogue =
-            Self { configured: found.collect(), rejected, prefers_python, ..Self::default() };
+        let catalogue = Self {
+            built_in,
+            configured: found.collect(),
+            rejected,
+            prefers_python,
+            ..Self::default()
+        };
         directories.iter().for_each(|directory| catalogue.add(directory));
         catalogue
     }
@@ -67,7 +60,7 @@ impl Catalogue {
         let mut replaced = self.replaced.write().unwrap_or_else(PoisonError::into_inner);
         let mut actions = self.actions.write().unwrap_or_else(PoisonError::into_inner);
         for (name, path) in found {
-            let is_built_in = find(&self.built_in, &name).is_some();
+            let is_built_in = self.built_in.find_with_statements(&name).is_some();
             if is_built_in && (is_action(&path) || !self.prefers_python && needs_library(&path)) {
                 replaced.entry(name).or_insert(path);
             } else if is_action(&path) {
@@ -112,7 +105,7 @@ impl Catalogue {
         let path = self.external().get(name).cloned();
         match path.or_else(|| self.configured.get(name).cloned()) {
             Some(path) => Some(Spec::EXTERNAL.run_by(Runner::External(path))),
-            None => find(&self.built_in, name),
+            None => self.built_in.find_with_statements(name),
         }
     }
 
@@ -149,30 +142,6 @@ impl Catalogue {
             )
             .collect()
     }
-}
-
-/// Finds a built-in module.
-pub(crate) fn built_in(name: &str) -> Option<Spec<Runner>> {
-    find(&Registry::BUILT_IN, name)
-}
-
-fn find(registry: &Registry, name: &str) -> Option<Spec<Runner>> {
-    let statement = Statement::find(name).map(Statement::spec);
-    let statement = statement.map(|spec| spec.run_by(Runner::Statement(spec.run)));
-    statement.or_else(|| registry.find(name))
-}
-
-/// Returns the declaration of a built-in module, or that of the user's own modules.
-pub(crate) fn declaration(name: &str) -> Declaration {
-    built_in(name).map_or(Declaration::EXTERNAL, |found| found.declaration)
-}
-
-/// Returns true if a task changes the hosts, nodes or objects of a cluster, according to its
-/// built-in module and its free-form string.
-pub(crate) fn can_change_clusters(module: &str, free_form: Option<&str>) -> bool {
-    let runs_kubeadm = || free_form.is_some_and(|text| text.trim_start().starts_with("kubeadm "));
-    let module = declaration(module);
-    module.cluster != ClusterEffect::None || module.is_command() && runs_kubeadm()
 }
 
 /// Extensions of files that are found next to modules but are not modules.

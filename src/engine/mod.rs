@@ -12,7 +12,6 @@ mod services;
 mod settings;
 mod task;
 
-pub(crate) use catalogue::declaration;
 pub use load::play::{check_hosts, play_hosts, play_title, required_hosts, run_variable};
 pub use load::tags::Selection;
 pub use load::{LoadError, Prepared};

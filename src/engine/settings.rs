@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::actions::guard::BreakLock;
+use crate::actions::Registry;
+use crate::actions::lock::BreakLock;
 use crate::inventory::Pattern;
 use crate::secret::Secret;
 use crate::settings::Config;
@@ -21,6 +22,7 @@ pub type FormerNames = BTreeMap<String, Vec<String>>;
 pub struct Settings {
     /// Source of the settings that the command line does not set.
     pub config: Arc<Config>,
+    pub modules: Registry,
     pub inventory: Vec<String>,
     /// The first playbook is built in, so the inventory can override all its variables.
     pub playbook_is_built_in: bool,

@@ -6,8 +6,8 @@ use std::fs::{self, FileType};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use crate::edits::record::{APPLIED, PLANNED, PREVIOUS};
 use crate::module_utils::{files, programs};
+use crate::node::edits::record::{APPLIED, PLANNED, PREVIOUS};
 use crate::version::Version;
 
 /// Marks a backup that is not complete yet, or no longer.

@@ -8,8 +8,8 @@ use sha2::{Digest, Sha256};
 use super::resource::{ClusterUpgrade, Phase, Schedule, UpgradeRun, UpgradeStatus};
 use super::schedule::Times;
 use super::validation::validate;
-use crate::actions::maintenance_window::shown;
-use crate::actions::maintenance_window::window::State;
+use crate::upgrade::guard::maintenance_window::shown;
+use crate::upgrade::guard::maintenance_window::window::State;
 
 /// Result of the decision.
 #[derive(Debug, PartialEq)]

@@ -5,8 +5,8 @@ use serde_json::Value as Json;
 use super::resource::{Channel, ClusterUpgradeSpec, Files, Window};
 use super::schedule::{Times, zone};
 use super::variables;
-use crate::actions::maintenance_window::window;
 use crate::playbook::serial;
+use crate::upgrade::guard::maintenance_window::window;
 
 /// Oldest minor version that clusters can be upgraded to.
 const OLDEST: u32 = 20;

@@ -17,7 +17,7 @@ pub(crate) use crate::actions::k8s::drain::K8sDrain;
 use crate::actions::selectors::Selectors;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
-    Repeat, cluster, guard,
+    Repeat, cluster, lock,
 };
 use crate::kubernetes::drain::order::{Order, PodGroup};
 use crate::kubernetes::drain::policy::{BudgetAction, Policies, Policy};
@@ -167,7 +167,7 @@ impl Action for KubectlDrain {
         let api = cluster::persistent_api(context, kubeconfig, kube_context).await?;
         let cluster = match context.check {
             true => String::new(),
-            false => guard::enter(context, kubeconfig, kube_context).await?,
+            false => lock::enter(context, kubeconfig, kube_context).await?,
         };
         let name = self.name.clone().unwrap_or_else(|| context.host.clone());
         match self.state {
@@ -238,7 +238,7 @@ async fn uncordon(api: &Api, name: &str, cluster: &str, context: &Context) -> Re
     let changed = node::uncordon(api, name, context.check).await?;
     if !context.check {
         node::set_awaits_upgrade(api, name, false).await?;
-        context.session.undo.done(&guard::undo_name(name));
+        context.session.undo.done(&lock::undo_name(name));
         context.session.guard.record_uncordon(cluster, name);
     }
     Ok(changed)

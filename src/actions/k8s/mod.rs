@@ -1,16 +1,12 @@
 //! Module `k8s`: creates, changes and deletes objects of a cluster.
 
 mod cluster_info;
-mod convert;
 mod definitions;
 pub(crate) mod drain;
-pub(crate) mod export;
-mod health;
 pub(crate) mod info;
 mod json_patch;
 pub(crate) mod kubectl_drain;
 mod log;
-pub(crate) mod restore;
 mod revisions;
 mod rollback;
 mod rollout;
@@ -18,9 +14,7 @@ mod scale;
 mod selector;
 mod service;
 mod taint;
-mod versions;
 pub(crate) mod wait;
-mod watch;
 
 use std::time::Instant;
 
@@ -35,8 +29,6 @@ use crate::kubernetes::objects::stable_part;
 use crate::kubernetes::wait::Selection;
 use crate::kubernetes::{Api, ApiError, ObjectPath, Resource};
 pub(super) use cluster_info::K8sClusterInfo;
-pub(super) use convert::K8sConvert;
-pub(super) use health::K8sHealth;
 pub(super) use json_patch::K8sJsonPatch;
 use kup_host::module_utils::Diff;
 use kup_host::module_utils::args::{Flag, Number, TextList};
@@ -48,9 +40,7 @@ pub(super) use scale::K8sScale;
 use selector::selector;
 pub(super) use service::K8sService;
 pub(super) use taint::K8sTaint;
-pub(super) use versions::K8sVersions;
 use wait::{WaitCondition, Waiting};
-pub(super) use watch::K8sWatch;
 
 /// Patch types that are tried in order: built-in kinds support the first, all kinds the second.
 const PATCHES: [&str; 2] = ["strategic-merge", "merge"];

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use crate::engine::catalogue::{can_change_clusters, declaration};
+use crate::actions::Registry;
 use crate::playbook::{Play, Statement, Task, Tasks, normalise};
 use crate::source::{self, Node, Yaml};
 use kup_host::module_utils::glob;
@@ -23,6 +23,8 @@ pub struct SearchPaths<'a> {
     /// Directory of the playbook.
     pub playbook: Option<&'a Path>,
     pub roles: &'a [PathBuf],
+    /// Modules, which declare the files that they read.
+    pub modules: &'a Registry,
 }
 
 impl Dependencies {
@@ -70,7 +72,7 @@ impl Dependencies {
             }
             return;
         }
-        let file = declaration(module).quirks.reads_file;
+        let file = search.modules.declaration(module).quirks.reads_file;
         let name = file.and_then(|file| Some((file.directory, argument(&[file.argument])?)));
         let Some((directory, name)) = name else { return };
         let files = self.add(path, directory, &name, search);
@@ -127,7 +129,8 @@ impl Dependencies {
             Yaml::Map(entries) => {
                 for (key, value) in entries {
                     let module = normalise(key.as_str().unwrap_or_default());
-                    self.changes_clusters |= can_change_clusters(&module, value.as_str());
+                    self.changes_clusters |=
+                        search.modules.can_change_clusters(&module, value.as_str());
                     self.follow(path, &module, value.as_str(), Some(value), search);
                     self.walk(path, value, search);
                 }
@@ -224,7 +227,8 @@ mod tests {
         let template = write(root, "roles/node/templates/t.j2", "x");
         write(root, "tasks/other.yml", "- debug:\n");
         let mut dependencies = Dependencies::default();
-        let search = SearchPaths { playbook: Some(root), roles: &[] };
+        let search =
+            SearchPaths { playbook: Some(root), roles: &[], modules: &Registry::default() };
         dependencies.follow(
             &site,
             "include_tasks",
@@ -244,7 +248,11 @@ mod tests {
         write(directory.path(), "a.yml", "- include_tasks: b.yml\n");
         write(directory.path(), "b.yml", "- include_tasks: a.yml\n");
         let mut dependencies = Dependencies::default();
-        let search = SearchPaths { playbook: Some(directory.path()), roles: &[] };
+        let search = SearchPaths {
+            playbook: Some(directory.path()),
+            roles: &[],
+            modules: &Registry::default(),
+        };
         dependencies.follow(&site, "include_tasks", Some("a.yml"), None, &search);
         assert_eq!(dependencies.files.len(), 2);
         assert!(!dependencies.changes_clusters);

@@ -8,16 +8,16 @@ mod module_filter;
 pub(super) mod play;
 mod reachable;
 pub(super) mod tags;
-mod variables;
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-use super::catalogue::{Catalogue, can_change_clusters};
+use super::catalogue::Catalogue;
 use super::settings::Settings;
 use crate::actions::Failure;
 use crate::exit_code;
@@ -188,8 +188,9 @@ impl Prepared {
         read: impl FnOnce(&Loader) -> Result<Vec<(PathBuf, Vec<Play>)>, source::Error>,
     ) -> Result<Self, LoadError> {
         let directories = module_directories(directory.as_deref());
-        let rejected = module_filter::modules(&settings.config)?;
+        let rejected = module_filter::modules(&settings.config, &settings.modules)?;
         let catalogue = Arc::new(Catalogue::load(
+            settings.modules,
             &directories,
             &settings.module_path,
             rejected,
@@ -256,7 +257,7 @@ impl Prepared {
             manager = manager.with_declarations();
         }
         let (manager, recording) = (Arc::new(manager), None);
-        let mut prepared = Self {
+        let prepared = Self {
             settings,
             playbooks,
             manager,
@@ -268,14 +269,40 @@ impl Prepared {
         };
         locked_files::check(&prepared)?;
         before_2_19.store(ansible_version::is_before_2_19(&prepared)?, Ordering::Relaxed);
-        prepared.check_variables()?;
         Ok(prepared)
     }
 }
 
 impl Prepared {
-    fn plays(&self) -> impl Iterator<Item = &Play> {
+    pub fn plays(&self) -> impl Iterator<Item = &Play> {
         self.playbooks.iter().flat_map(|(_, plays)| plays)
+    }
+
+    /// Returns the directory of the first playbook.
+    pub fn directory(&self) -> PathBuf {
+        let path = self.playbooks.first().map(|(path, _)| absolute(path));
+        path.and_then(|path| path.parent().map(PathBuf::from)).unwrap_or_default()
+    }
+
+    /// Returns all tags of the playbooks.
+    pub fn tags(&self) -> BTreeSet<String> {
+        let tags = self.plays().flat_map(|play| {
+            let tasks = self.listed_tasks(play).into_iter().flat_map(|(_, tags)| tags.into_owned());
+            tasks.chain(play.keywords.tags.iter().cloned())
+        });
+        tags.collect()
+    }
+
+    /// Returns the selected tasks of a play with their tags; tasks of rescue sections and handlers are
+    /// not listed.
+    pub fn listed_tasks<'a>(&self, play: &'a Play) -> Vec<(&'a Task, Cow<'a, [String]>)> {
+        [&play.pre_tasks, &play.tasks, &play.post_tasks]
+            .into_iter()
+            .flatten()
+            .flat_map(|item| item.tasks(Tasks::Listed))
+            .map(|task| (&**task, self.task_tags(play, task)))
+            .filter(|(_, tags)| self.selection.selects(tags))
+            .collect()
     }
 
     /// Returns the files that the run depends on, as far as they are known before it starts:
@@ -284,8 +311,11 @@ impl Prepared {
     pub fn dependencies(&self) -> Dependencies {
         let playbook =
             self.playbooks.first().and_then(|(path, _)| absolute(path).parent().map(PathBuf::from));
-        let places =
-            SearchPaths { playbook: playbook.as_deref(), roles: &self.settings.roles_path };
+        let places = SearchPaths {
+            playbook: playbook.as_deref(),
+            roles: &self.settings.roles_path,
+            modules: &self.settings.modules,
+        };
         let mut dependencies = Dependencies::from_plays(self.plays(), &places);
         for play in self.plays() {
             dependencies.files.insert(play.span.path().to_owned());
@@ -293,7 +323,8 @@ impl Prepared {
             for task in sections.into_iter().flatten().flat_map(|item| item.tasks(Tasks::All)) {
                 dependencies.files.insert(task.span.path().to_owned());
                 let text = task.free_form.as_ref().and_then(Node::as_str);
-                dependencies.changes_clusters |= can_change_clusters(&task.module, text);
+                dependencies.changes_clusters |=
+                    self.settings.modules.can_change_clusters(&task.module, text);
             }
         }
         let mut directories_: Vec<_> = playbook.into_iter().collect();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::LoadError;
-use crate::engine::catalogue::declaration;
+use crate::actions::Registry;
 use crate::playbook::normalise;
 use crate::settings::Config;
 use crate::source;
@@ -13,7 +13,10 @@ use crate::source;
 const DEFAULT: &str = "/etc/ansible/plugin_filters.yml";
 
 /// Returns the names in `module_rejectlist`. Only version 1.0 of the file format is supported.
-pub(in crate::engine) fn modules(config: &Config) -> Result<BTreeSet<String>, LoadError> {
+pub(in crate::engine) fn modules(
+    config: &Config,
+    built_in: &Registry,
+) -> Result<BTreeSet<String>, LoadError> {
     let path = config.path("PLUGIN_FILTERS_CFG").unwrap_or_else(|| Path::new(DEFAULT).into());
     if !path.exists() {
         return Ok(BTreeSet::new());
@@ -33,7 +36,7 @@ pub(in crate::engine) fn modules(config: &Config) -> Result<BTreeSet<String>, Lo
             let problem = node.span.error("module_rejectlist must be a list of module names");
             return Err(LoadError::from_settings(problem));
         };
-        if declaration(name).quirks.is_required {
+        if built_in.declaration(name).quirks.is_required {
             let problem = node.span.error(format!(
                 "The {name} module was specified in the module reject list file, {}, but Ansible \
                  will not function without the {name} module.  Please remove {name} from the reject \

@@ -83,6 +83,23 @@ impl Prepared {
         Ok(())
     }
 
+    /// Loads plays that are not part of the run, with the files that they can include.
+    ///
+    /// # Errors
+    /// The first problem of the plays.
+    pub fn check_ad_hoc(&self, document: &Node) -> Result<(), Error> {
+        let checker = Checker::new(
+            &self.catalogue,
+            self.manager.templar(),
+            self.manager.extra(),
+            &self.settings,
+        );
+        let plays = Loader::new(&checker).ad_hoc(document)?;
+        let mut problems = checker.take_problems().all();
+        problems.extend(self.included_problems(&plays).all());
+        problems.into_iter().next().map_or(Ok(()), Err)
+    }
+
     /// Returns the problems in files that the tasks of these plays can include.
     pub(super) fn included_problems<'a>(
         &self,

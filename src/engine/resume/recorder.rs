@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::effects;
-use crate::actions::guard::{self, BreakLock};
+use crate::actions::lock::{self, BreakLock};
 use crate::actions::{Effect, Failure};
 use crate::engine::result::{self, Result as TaskResult};
 use crate::events::{INTERRUPTION, PARTIAL, Status, TaskInfo};
@@ -69,11 +69,11 @@ impl Recorder {
     }
 
     /// Returns the part of the journal that actions need to guard clusters.
-    pub(in crate::engine) fn guard_run(&self, break_lock: BreakLock) -> guard::GuardedRun {
+    pub(in crate::engine) fn guard_run(&self, break_lock: BreakLock) -> lock::GuardedRun {
         let left = self.history.cordons.keys().cloned().collect();
         let had = self.history.locked.iter().cloned().collect();
         let clusters = self.history.clusters.clone();
-        guard::GuardedRun { journal: self.journal.clone(), left, break_lock, had, clusters }
+        lock::GuardedRun { journal: self.journal.clone(), left, break_lock, had, clusters }
     }
 
     /// Returns the key for the next run of the block or task at this position; None without a

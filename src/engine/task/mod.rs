@@ -23,7 +23,7 @@ use serde_json::{Map, Value as Json, json};
 use tokio::sync::Semaphore;
 
 use super::services::Services;
-use crate::actions::{self, ClusterEffect, Context, Effect, Failure, Milestone, guard};
+use crate::actions::{self, ClusterEffect, Context, Effect, Failure, Milestone, lock};
 use crate::engine::result::{self, Result as TaskResult};
 use crate::events::{Delegate, Event, Status, TaskInfo};
 use crate::journal::{Access, Interruption, Key};
@@ -410,7 +410,7 @@ impl HostTask<'_> {
         // Packages and images may also be those of a host without Kubernetes.
         let needs_cluster = module.cluster != ClusterEffect::None;
         tokio::select! {
-            locked = guard::enter_hosts(context, access, needs_cluster) => locked,
+            locked = lock::enter_hosts(context, access, needs_cluster) => locked,
             () = self.services.interrupt.wait() => Err(actions::interrupted(Interruption::User)),
         }
     }

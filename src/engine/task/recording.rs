@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::invocation::Invocation;
 use super::{HostTask, Item, ItemOutcome};
-use crate::actions::guard;
+use crate::actions::lock;
 use crate::actions::{Failure, Locking};
 use crate::engine::result;
 use crate::engine::resume::{Ended, Repetition, Subject, recorded_effects};
@@ -142,7 +142,7 @@ impl HostTask<'_> {
         let dynamic: Arc<dyn Scope> = Arc::new(scope);
         let delegated_to = outcome.delegated_to.clone();
         let mut delegated = ItemOutcome { delegated_to, ..ItemOutcome::default() };
-        guard::enter_again(self.context(&dynamic, &mut delegated)?).await
+        lock::enter_again(self.context(&dynamic, &mut delegated)?).await
     }
 }
 

@@ -14,7 +14,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
-use crate::modules::trial_host;
+use crate::node::trial_host;
 
 pub use server::{serve, serve_stdio};
 

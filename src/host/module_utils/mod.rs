@@ -17,7 +17,6 @@ pub mod file_diff;
 pub mod files;
 pub mod glob;
 pub mod http;
-pub mod kubectl;
 pub mod milestone;
 pub mod mode;
 pub mod module;

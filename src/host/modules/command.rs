@@ -9,13 +9,13 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
-use super::kubeadm::health_checks;
 use crate::module_utils::coerce;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::shell_words::{expand_user, expand_variables, files_matching, split};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Quirks, Repeat,
 };
+use crate::node::kubeadm::health_checks;
 
 /// Runs a command without a shell. Pipes, redirections, `&&` and other shell syntax are not
 /// available; use `shell` for them.

@@ -6,8 +6,9 @@ use serde::Deserialize;
 use crate::module_utils::args::{HostPath, Text};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Group, Locking, Module, Outcome, Repeat,
-    commands, kubectl, shell_words,
+    commands, shell_words,
 };
+use crate::node::kubectl;
 
 /// Start of the line that kubectl prints if the command fails.
 const EXIT: &str = "command terminated with exit code ";

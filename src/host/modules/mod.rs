@@ -4,7 +4,6 @@
 mod acl;
 mod alternatives;
 mod apt;
-mod apt_hold;
 mod apt_key;
 mod apt_repository;
 mod archive;
@@ -12,7 +11,6 @@ pub mod assemble;
 pub mod async_status;
 mod authorized_key;
 mod blockinfile;
-pub mod cluster_lock;
 mod command;
 pub mod copy;
 mod cron;
@@ -20,10 +18,6 @@ mod deb822_repository;
 mod debconf;
 mod dnf;
 mod dpkg_selections;
-mod edits_host;
-mod etcd_downgrade;
-pub mod etcd_snapshot;
-mod etcd_status;
 mod expect;
 mod file;
 mod filesystem;
@@ -34,28 +28,18 @@ mod getent;
 mod git;
 mod group;
 mod helm;
-pub mod host_state;
-mod host_updates;
 mod hostname;
-mod image_pull;
 mod ini_file;
 mod iptables;
 mod k8s_cp;
 mod k8s_exec;
 mod known_hosts;
-mod kube_images;
-mod kube_packages;
-mod kube_repository;
-mod kube_repository_key;
-mod kube_versions;
-mod kubeadm;
-pub mod kubelet_status;
 mod lineinfile;
 mod locale_gen;
 mod lvg;
 mod lvol;
 mod modprobe;
-mod mount;
+pub(crate) mod mount;
 mod openssl;
 mod package;
 mod package_facts;
@@ -64,10 +48,8 @@ mod pamd;
 mod parted;
 mod ping;
 mod pip;
-pub mod precheck_host;
 mod registry;
 mod replace;
-mod rpm_hold;
 mod rpm_key;
 pub mod script;
 mod seboolean;
@@ -77,14 +59,11 @@ pub mod setup;
 mod shell;
 mod slurp;
 mod stat;
-mod static_pods;
-mod stored_files;
 pub mod synchronize;
 mod sysctl;
 mod systemd;
 mod tempfile;
 mod timezone;
-pub mod trial_host;
 mod ufw;
 pub mod unarchive;
 pub mod uri;
@@ -96,12 +75,11 @@ mod zypper;
 use crate::module_utils::Spec;
 pub use registry::{OnHost, argument_defaults, argument_names, find, name_of_alias, names, spec};
 
-/// All host modules. To add a module, declare it above and add it here.
-pub static MODULES: &[Spec<OnHost>] = &[
+/// The host modules of Ansible. To add a module, declare it above and add it here.
+static MODULES: &[Spec<OnHost>] = &[
     spec::<acl::Acl>(),
     spec::<alternatives::Alternatives>(),
     spec::<apt::Apt>(),
-    spec::<apt_hold::AptHold>(),
     spec::<apt_key::AptKey>(),
     spec::<apt_repository::AptRepository>(),
     spec::<archive::Archive>(),
@@ -109,7 +87,6 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<async_status::AsyncStatus>(),
     spec::<authorized_key::AuthorizedKey>(),
     spec::<blockinfile::BlockInFile>(),
-    spec::<cluster_lock::ClusterLock>(),
     spec::<command::Command>(),
     spec::<copy::Copy>(),
     spec::<cron::Cron>(),
@@ -117,10 +94,6 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<debconf::Debconf>(),
     spec::<dnf::Dnf>(),
     spec::<dpkg_selections::DpkgSelections>(),
-    spec::<edits_host::EditsHost>(),
-    spec::<etcd_downgrade::EtcdDowngrade>(),
-    spec::<etcd_snapshot::EtcdSnapshot>(),
-    spec::<etcd_status::EtcdStatus>(),
     spec::<expect::Expect>(),
     spec::<file::File>(),
     spec::<filesystem::Filesystem>(),
@@ -133,22 +106,12 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<helm::Helm>(),
     spec::<helm::HelmRepository>(),
     spec::<helm::HelmRollback>(),
-    spec::<host_state::HostState>(),
-    spec::<host_updates::HostUpdates>(),
     spec::<hostname::Hostname>(),
-    spec::<image_pull::ImagePull>(),
     spec::<ini_file::IniFile>(),
     spec::<iptables::Iptables>(),
     spec::<k8s_cp::K8sCp>(),
     spec::<k8s_exec::K8sExec>(),
     spec::<known_hosts::KnownHosts>(),
-    spec::<kube_images::KubeImages>(),
-    spec::<kube_packages::KubePackages>(),
-    spec::<kube_repository::KubeRepository>(),
-    spec::<kube_repository_key::KubeRepositoryKey>(),
-    spec::<kube_versions::KubeVersions>(),
-    spec::<kubeadm::Kubeadm>(),
-    spec::<kubelet_status::KubeletStatus>(),
     spec::<lineinfile::LineInFile>(),
     spec::<locale_gen::LocaleGen>(),
     spec::<lvg::Lvg>(),
@@ -165,9 +128,7 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<parted::Parted>(),
     spec::<ping::Ping>(),
     spec::<pip::Pip>(),
-    spec::<precheck_host::PrecheckHost>(),
     spec::<replace::Replace>(),
-    spec::<rpm_hold::RpmHold>(),
     spec::<rpm_key::RpmKey>(),
     spec::<script::Script>(),
     spec::<seboolean::Seboolean>(),
@@ -177,8 +138,6 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<shell::Shell>(),
     spec::<slurp::Slurp>(),
     spec::<stat::Stat>(),
-    spec::<static_pods::StaticPods>(),
-    spec::<stored_files::StoredFiles>(),
     spec::<synchronize::Synchronize>(),
     spec::<sysctl::Sysctl>(),
     spec::<systemd::Service>(),
@@ -186,7 +145,6 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<systemd::SystemdService>(),
     spec::<tempfile::Tempfile>(),
     spec::<timezone::Timezone>(),
-    spec::<trial_host::TrialHost>(),
     spec::<ufw::Ufw>(),
     spec::<unarchive::Unarchive>(),
     spec::<uri::Uri>(),
@@ -195,3 +153,6 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<yum_repository::YumRepository>(),
     spec::<zypper::Zypper>(),
 ];
+
+/// All host modules.
+pub static ALL: &[&[Spec<OnHost>]] = &[MODULES, crate::node::MODULES];

@@ -7,7 +7,7 @@ use serde::de::value::Error as FieldsError;
 use serde::de::{self, Deserializer, Visitor};
 use serde_json::{Map, Value as Json};
 
-use super::MODULES;
+use super::ALL;
 use crate::module_utils::coerce::coerced;
 use crate::module_utils::{Context, Failure, Module, Outcome, Spec, args, file_args};
 
@@ -96,17 +96,17 @@ fn for_each_string(value: &mut Json, change: &impl Fn(&mut String)) {
 
 /// Returns the module with the given short name (`_` between words).
 pub fn find(name: &str) -> Option<&'static Spec<OnHost>> {
-    MODULES.iter().find(|spec| spec.declaration.name == name)
+    ALL.iter().copied().flatten().find(|spec| spec.declaration.name == name)
 }
 
 /// Returns the name of the module with this alias.
 pub fn name_of_alias(alias: &str) -> Option<&'static str> {
     let is_alias = |spec: &&Spec<OnHost>| spec.declaration.aliases.contains(&alias);
-    MODULES.iter().find(is_alias).map(|spec| spec.declaration.name)
+    ALL.iter().copied().flatten().find(is_alias).map(|spec| spec.declaration.name)
 }
 
 pub fn names() -> impl Iterator<Item = &'static str> {
-    MODULES.iter().map(|spec| spec.declaration.name)
+    ALL.iter().copied().flatten().map(|spec| spec.declaration.name)
 }
 
 fn module_arguments<M: Module>() -> &'static [&'static str] {

@@ -6,21 +6,22 @@ use serde_json::{Map, Value as Json};
 
 use crate::journal::Start;
 
-/// Variables that the commands set, and their options.
+/// Variables for `--to`, in journals that do not have the option itself.
 const TARGETS: [&str; 3] = ["kube_version", "rollback_version", "verify_version"];
 /// Options that select what a playbook does, and where they are stored.
 const SELECTIONS: [(&str, &str); 3] =
     [("--limit", "/common/limit"), ("--tags", "/tags"), ("--skip-tags", "/skip_tags")];
 
 /// Returns what a run is called before its tasks tell.
-pub(super) fn noun(start: &Start) -> &'static str {
+pub(super) fn noun(start: &Start) -> &str {
+    if let Some(noun) = start.options["noun"].as_str() {
+        return noun;
+    }
+    // Journals of 0.1.0 have only the name of the playbook.
     let name = start.playbooks.first().and_then(|path| path.file_stem()?.to_str());
     match name.filter(|_| is_of_command(start)) {
-        Some("upgrade") => "upgrade",
-        Some("rollback") => "rollback",
-        Some("backup") => "backup",
+        Some(noun @ ("upgrade" | "rollback" | "backup" | "maintenance")) => noun,
         Some("verify") => "verification",
-        Some("maintenance") => "maintenance",
         _ => "run",
     }
 }
@@ -42,8 +43,9 @@ pub(super) fn command(start: &Start) -> String {
             None => name.into_owned(),
         });
     }
-    let targets = start.extra_vars.iter().filter_map(|text| target(text));
-    words.extend(targets.flat_map(|version| ["--to".to_owned(), version]));
+    let to = start.options["to"].as_str().map(str::to_owned);
+    let to = to.or_else(|| start.extra_vars.iter().rev().find_map(|text| target(text)));
+    words.extend(to.into_iter().flat_map(|version| ["--to".to_owned(), version]));
     for (option, place) in [("-i", "/common/inventory")].into_iter().chain(SELECTIONS) {
         let values = start.options.pointer(place).and_then(Json::as_array).into_iter().flatten();
         for value in values.filter_map(Json::as_str) {

@@ -71,7 +71,7 @@ pub(crate) struct RunReport {
     pub next: Vec<NextStep>,
     /// Kind of run by its command, such as `backup`.
     #[serde(skip)]
-    noun: &'static str,
+    noun: String,
     /// The user has not confirmed the plan.
     #[serde(skip)]
     pub is_declined: bool,

@@ -221,7 +221,7 @@ impl Reader {
         self.clock.resume(&start.at);
         self.report.operator.clone_from(&start.operator);
         self.report.command = command::command(start);
-        self.report.noun = command::noun(start);
+        command::noun(start).clone_into(&mut self.report.noun);
         self.report.cluster = Some(start.cluster.clone()).filter(|name| !name.is_empty());
         self.report.started = to_seconds(&start.at);
         self.report.playbooks =

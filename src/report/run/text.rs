@@ -214,7 +214,7 @@ impl RunReport {
         if let Some(from) = self.from.as_ref().filter(|_| self.is_upgrade()) {
             line += &format!(" from {from}");
         }
-        let is_about_cluster = self.is_about_cluster() || !matches!(self.noun, "" | "run");
+        let is_about_cluster = self.is_about_cluster() || !matches!(&*self.noun, "" | "run");
         if let Some(cluster) = self.cluster.as_ref().filter(|_| is_about_cluster) {
             line += &format!(", cluster {cluster}");
         }
@@ -239,7 +239,7 @@ impl RunReport {
             Kind::Upgrade => "upgrade",
             Kind::Rollback => "rollback",
             Kind::Other if self.noun.is_empty() => "run",
-            Kind::Other => self.noun,
+            Kind::Other => &self.noun,
         };
         let cluster = self.cluster.iter().map(|name| format!(" of cluster {name}"));
         format!("{what}{}{}", cluster.collect::<String>(), self.versions())

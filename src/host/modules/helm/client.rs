@@ -8,10 +8,8 @@ use serde_json::{Value as Json, json};
 use crate::module_utils::args::{HostPath, Text};
 use crate::module_utils::process::Output;
 use crate::module_utils::{Context, Failure, commands};
+use crate::node::layout;
 use crate::version::Version;
-
-/// Kubeconfig of control plane nodes, which is used if there is no other.
-const ADMIN_CONF: &str = "/etc/kubernetes/admin.conf";
 
 /// Options of `helm list` for releases that are installed. Helm 3 lists only these by default, Helm 4 all.
 pub(super) const INSTALLED: &[&str] = &["--deployed", "--failed"];
@@ -75,8 +73,11 @@ impl<'a> Client<'a> {
         environment.extend(values.into_iter().filter_map(|(name, value)| Some((name, value?))));
         let has_own = variable("KUBECONFIG").is_some()
             || variable("HOME").is_some_and(|home| Path::new(&home).join(".kube/config").exists());
-        if !environment.contains_key("KUBECONFIG") && !has_own && Path::new(ADMIN_CONF).exists() {
-            environment.insert("KUBECONFIG", ADMIN_CONF.to_owned());
+        if !environment.contains_key("KUBECONFIG")
+            && !has_own
+            && Path::new(layout::ADMIN_CONF).exists()
+        {
+            environment.insert("KUBECONFIG", layout::ADMIN_CONF.to_owned());
         }
         Ok(Self { context, program: program.display().to_string(), environment })
     }

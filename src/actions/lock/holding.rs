@@ -1,0 +1,325 @@
+//! Cluster lock: a Lease in the cluster and a file on the first control plane node. Both are
+//! acquired if possible; one is sufficient to exclude other runs.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use super::file::LockFile;
+use super::{BreakLock, Guard, Refusal};
+use crate::actions::{Context, Error};
+use crate::journal::{self, Journal, State, Store, Summary};
+use crate::kubernetes::lease::{
+    self, Acquisition, CLUSTER_LOCK, Heartbeat, Holder, Observer, Renewed,
+};
+use crate::kubernetes::{Api, ApiError};
+use kup_host::node::cluster_lock::NEWER;
+
+/// Interval between renewals; the lock expires after 30 seconds.
+const HEARTBEAT: Duration = Duration::from_secs(5);
+/// Interval between looks at a Lease whose holder may be unresponsive.
+const OBSERVATION: Duration = Duration::from_secs(2);
+/// Time limit for releasing the lock, so that the end of the run is not delayed.
+pub(super) const RELEASE: Duration = Duration::from_secs(10);
+
+/// A cluster lock held by this run.
+pub(super) struct HeldLock {
+    /// Previous holder, from which the lock was taken.
+    pub from: Option<Holder>,
+    parts: Arc<LockParts>,
+    heartbeat: JoinHandle<()>,
+}
+
+/// Components of the lock.
+pub(super) struct LockParts {
+    identity: String,
+    api: Option<Api>,
+    file: Option<LockFile>,
+}
+
+impl HeldLock {
+    /// Releases the lock; the error explains why it remains until it expires.
+    pub(super) async fn release(self) -> Result<(), String> {
+        self.heartbeat.abort();
+        self.parts.release().await
+    }
+
+    /// Returns true if only the lock file is held, because the API did not respond.
+    pub(super) fn is_without_api(&self) -> bool {
+        self.parts.api.is_none()
+    }
+}
+
+impl LockParts {
+    /// Releases the components that are held.
+    pub(super) async fn release(&self) -> Result<(), String> {
+        let Self { identity, api, file } = self;
+        let late = |_| format!("no response within {} seconds", RELEASE.as_secs());
+        let lease = async {
+            let Some(api) = api else { return Ok(true) };
+            let released = timeout(RELEASE, lease::release(api, &CLUSTER_LOCK, identity)).await;
+            released.map_err(late)?.map_err(|error| error.to_string())
+        };
+        let file = async {
+            let Some(file) = file else { return Ok(false) };
+            let released = timeout(RELEASE, file.release(identity)).await;
+            released.map_err(late)?.map_err(Error::message)
+        };
+        let (lease, file) = tokio::join!(lease, file);
+        if let (Ok(false), Ok(true), Some(api)) = (&lease, &file, api) {
+            // A restore of etcd has brought back the Lease of an earlier run.
+            let _ = timeout(RELEASE, replace_and_release(api, identity)).await;
+        }
+        lease.and(file).map(drop)
+    }
+}
+
+impl Drop for HeldLock {
+    fn drop(&mut self) {
+        self.heartbeat.abort();
+    }
+}
+
+/// Releases a Lease although it names another holder.
+async fn replace_and_release(api: &Api, identity: &str) -> Result<(), ApiError> {
+    lease::acquire(api, &CLUSTER_LOCK, identity, &mut Observer::default(), |_| true).await?;
+    lease::release(api, &CLUSTER_LOCK, identity).await.map(drop)
+}
+
+/// Acquires the Lease and the lock file; `api` may be the reason why there is only the file. If neither
+/// can be acquired, a warning is printed and None is returned.
+pub(super) async fn acquire(
+    guard: &Guard,
+    api: Result<&Api, String>,
+    file: Option<LockFile>,
+    context: &Context,
+) -> Result<Option<HeldLock>, Error> {
+    let (api, why) = match api {
+        Ok(api) => (Some(api.clone()), None),
+        Err(why) => (None, Some(why)),
+    };
+    let attempt = Arc::new(LockParts { identity: guard.identity(), api, file });
+    guard.attempts().push(attempt.clone());
+    // If this future is dropped, the attempt remains in the list and is released at the end of the
+    // run.
+    let taken = try_acquire(guard, &attempt, why, context).await;
+    guard.attempts().retain(|known| !Arc::ptr_eq(known, &attempt));
+    taken
+}
+
+async fn try_acquire(
+    guard: &Guard,
+    wanted: &LockParts,
+    why: Option<String>,
+    context: &Context,
+) -> Result<Option<HeldLock>, Error> {
+    let identity = &wanted.identity;
+    let mut held = LockParts { identity: identity.clone(), api: None, file: None };
+    let mut why_not: Vec<_> = why.into_iter().collect();
+    let mut from = None;
+    // The Lease comes first: a run that is refused has not written anything on a host, and a holder
+    // that only the file reports as unresponsive keeps the file.
+    if let Some(api) = &wanted.api {
+        match acquire_lease(guard, api, identity, context).await? {
+            Ok(holder) => {
+                from = holder;
+                held.api = Some(api.clone());
+            }
+            Err(why) => why_not.push(why),
+        }
+    }
+    if let Some(file) = &wanted.file {
+        let taken = file.acquire(identity, |holder| can_take_over(guard, holder)).await;
+        let error = match taken {
+            Ok(Acquisition::No(holder)) => Some(guard.refuse(refusal(&holder))),
+            Err(Error::Failed(failure)) if failure.result.contains_key(NEWER) => {
+                Some(failure.into())
+            }
+            Ok(taken) => {
+                if let Acquisition::From(holder) = taken {
+                    from.get_or_insert(holder);
+                }
+                held.file = Some(file.clone());
+                None
+            }
+            Err(error) => {
+                why_not.push(error.message());
+                None
+            }
+        };
+        if let Some(error) = error {
+            // If this fails, the Lease expires.
+            let _ = held.release().await;
+            return Err(error);
+        }
+    }
+    if held.api.is_none() && held.file.is_none() {
+        let text = format!("cannot lock the cluster: {}", why_not.join("; "));
+        guard.note(&context.session.events, text);
+        return Ok(None);
+    }
+    if let Some(Holder { identity, since, heartbeat }) = &from {
+        let how = match heartbeat {
+            Heartbeat::Expired => "because it was unresponsive",
+            _ if guard.run.break_lock == BreakLock::Always => "by force",
+            _ => "because it has ended",
+        };
+        let text = format!(
+            "took over the cluster lock from {identity}, which had held it since {since}, {how}"
+        );
+        guard.note(&context.session.events, text);
+    }
+    let parts = Arc::new(held);
+    let heartbeat = tokio::spawn(send_heartbeats(parts.clone(), guard.refused.clone()));
+    Ok(Some(HeldLock { from, parts, heartbeat }))
+}
+
+/// Acquires the Lease and returns the previous holder, if the lock was taken over. The inner error
+/// is the reason why the Lease is not available.
+async fn acquire_lease(
+    guard: &Guard,
+    api: &Api,
+    identity: &str,
+    context: &Context,
+) -> Result<Result<Option<Holder>, String>, Error> {
+    let mut observer = Observer::default();
+    let mut is_announced = false;
+    loop {
+        let taken = lease::acquire(api, &CLUSTER_LOCK, identity, &mut observer, |holder| {
+            can_take_over(guard, holder)
+        });
+        match taken.await {
+            Ok(Acquisition::Yes) => return Ok(Ok(None)),
+            Ok(Acquisition::From(holder)) => return Ok(Ok(Some(holder))),
+            // Only who wants to take over the lock has to know whether the holder is active.
+            Ok(Acquisition::No(holder))
+                if guard.run.break_lock == BreakLock::Dead
+                    && holder.heartbeat == Heartbeat::Unknown =>
+            {
+                if !std::mem::replace(&mut is_announced, true) {
+                    let seconds = lease::DURATION.as_secs();
+                    context.urgent(format!(
+                        "waiting up to {seconds} seconds for a heartbeat of {}",
+                        holder.identity
+                    ));
+                }
+                tokio::time::sleep(OBSERVATION).await;
+            }
+            Ok(Acquisition::No(holder)) => return Err(guard.refuse(refusal(&holder))),
+            Err(ApiError::Status { code: 403, message, .. }) => return Ok(Err(message)),
+            Err(error) => return Err(error.into()),
+        }
+    }
+}
+
+fn can_take_over(guard: &Guard, holder: &Holder) -> bool {
+    match guard.run.break_lock {
+        BreakLock::Always => true,
+        BreakLock::Dead if holder.heartbeat == Heartbeat::Expired => true,
+        BreakLock::Dead | BreakLock::Never => {
+            is_inactive_here(holder, guard.run.journal.as_deref())
+        }
+    }
+}
+
+/// Returns the reason why the lock cannot be acquired, and a hint.
+fn refusal(holder: &Holder) -> (String, String) {
+    let Holder { identity, since, heartbeat } = holder;
+    let hint = match heartbeat {
+        Heartbeat::Renewed => {
+            "wait until that run has finished, or use --break-lock=always to take over the lock by force"
+        }
+        Heartbeat::Expired => "that run is unresponsive: use --break-lock to take over the lock",
+        Heartbeat::Unknown => {
+            "wait until that run has finished, or use --break-lock to take over the lock if it is \
+             unresponsive"
+        }
+    };
+    let hint = match run_here(holder).map(|run| run.history) {
+        Some(Err(newer)) => format!("{hint}\n{newer}"),
+        _ => hint.to_owned(),
+    };
+    (format!("{identity} has held the lock since {since}"), hint)
+}
+
+/// Returns true if the holder is a run on this machine that is no longer active according to its
+/// journal: one that was killed, or this run before it was resumed.
+fn is_inactive_here(holder: &Holder, own: Option<&Journal>) -> bool {
+    own.is_some_and(|own| id_here(holder) == Some(own.id()))
+        || run_here(holder).is_some_and(|run| run.history.is_ok() && run.state != State::Running)
+}
+
+/// Returns the holder's run if it belongs to this machine.
+fn run_here(holder: &Holder) -> Option<Summary> {
+    let id = id_here(holder)?;
+    let store = Store::find().ok()?;
+    let id = store.ids().ok()?.into_iter().find(|known| known == id)?;
+    store.run(id).ok()
+}
+
+/// Returns the run of a holder on this machine. A colleague may resume the run of another user.
+fn id_here(holder: &Holder) -> Option<&str> {
+    let (operator, rest) = holder.identity.split_once(' ')?;
+    let (_, machine) = operator.rsplit_once('@')?;
+    let is_here = journal::operator().rsplit_once('@').is_some_and(|(_, own)| own == machine);
+    rest.split(' ').next().filter(|_| is_here)
+}
+
+/// Renews the lock periodically. If another run has taken it over, this run must not change the
+/// cluster any more.
+async fn send_heartbeats(parts: Arc<LockParts>, refused: watch::Sender<Option<Refusal>>) {
+    let LockParts { identity, api, file } = &*parts;
+    loop {
+        tokio::time::sleep(HEARTBEAT).await;
+        // A component that does not respond in time is renewed with the next heartbeat.
+        let in_file = async { timeout(HEARTBEAT, file.as_ref()?.renew(identity)).await.ok()?.ok() };
+        let in_lease = async {
+            timeout(HEARTBEAT, lease::renew(api.as_ref()?, &CLUSTER_LOCK, identity))
+                .await
+                .ok()?
+                .ok()
+        };
+        let lost = match tokio::join!(in_file, in_lease) {
+            // A restore of etcd brings back an old Lease; then the lock file decides who holds the
+            // lock.
+            (Some(true), Some(Renewed::Lost)) => {
+                if let Some(api) = api {
+                    let mut observer = Observer::default();
+                    let replaced =
+                        lease::acquire(api, &CLUSTER_LOCK, identity, &mut observer, |_| true);
+                    let _ = timeout(HEARTBEAT, replaced).await;
+                }
+                false
+            }
+            (Some(false), _) | (None, Some(Renewed::Lost)) => true,
+            _ => false,
+        };
+        if lost {
+            refused.send_replace(Some(Refusal::LockLost));
+            return;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn runs_of_all_users_of_this_machine_are_known() {
+        let own = journal::operator();
+        let (_, machine) = own.rsplit_once('@').expect("a machine");
+        let holder = |operator: &str| Holder {
+            identity: format!("{operator} 20260101T000000Z-abcd 42"),
+            since: String::new(),
+            heartbeat: Heartbeat::Unknown,
+        };
+        let id = Some("20260101T000000Z-abcd");
+        assert_eq!(id_here(&holder(&own)), id);
+        assert_eq!(id_here(&holder(&format!("colleague@{machine}"))), id);
+        assert_eq!(id_here(&holder("colleague@elsewhere")), None);
+    }
+}

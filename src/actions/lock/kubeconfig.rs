@@ -1,0 +1,118 @@
+//! Comparison of a kubeconfig with the inventory. With the kubeconfig of another cluster, whose nodes
+//! may have the same names, a run would drain the nodes of one cluster and restart those of the other.
+
+use std::collections::HashSet;
+
+use serde_json::Value as Json;
+
+use crate::actions::{Context, Error, Remote, cluster};
+use crate::journal::Access;
+use crate::kubernetes::{Api, ObjectPath};
+use kup_host::node::layout;
+
+/// Certificate authorities of the cluster, as every pod gets them. Other than those in a kubeconfig, they
+/// do not depend on a load balancer with a certificate of its own.
+static ROOT_CA: ObjectPath =
+    ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kube-root-ca.crt");
+
+/// Relation between the cluster of a kubeconfig and the hosts of the inventory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Relation {
+    Same,
+    /// The hosts belong to another cluster. The reason and a hint explain that to the user.
+    Other(Box<(String, String)>),
+    /// The hosts do not belong to a cluster yet, or the certificates cannot be read.
+    Unknown,
+}
+
+impl Relation {
+    /// Stops the run if the task is for a host of another cluster. Tasks for localhost may use any
+    /// kubeconfig.
+    pub(super) fn check(&self, context: &Context) -> Result<(), Error> {
+        match self {
+            Self::Other(why) if !is_for_controller(context) => {
+                Err(context.session.guard.refuse((**why).clone()))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+fn is_for_controller(context: &Context) -> bool {
+    let host = &context.host;
+    matches!(host.as_str(), "localhost" | "127.0.0.1" | "::1")
+        && !cluster::control_plane_names(context).contains(host)
+}
+
+/// Compares the certificate authorities of the API with those of the first control plane node, or of
+/// the task's host if that one cannot be asked.
+pub(super) async fn relation(api: &Api, access: &Access, context: &Context) -> Relation {
+    // Otherwise the kubeconfig comes from the hosts themselves.
+    let Some(path) = cluster::kubeconfig_file(access.kubeconfig.as_deref()) else {
+        return Relation::Same;
+    };
+    let mut hosts: Vec<_> = cluster::control_plane_of(context, None).into_iter().collect();
+    if !is_for_controller(context) {
+        hosts.extend(cluster::remote(context, &context.host));
+    }
+    let mut found = None;
+    for host in &hosts {
+        if let Ok(Some(authority)) = authority_of(host).await {
+            found = Some((&host.host, authority));
+            break;
+        }
+    }
+    let Some((host, on_host)) = found else { return Relation::Unknown };
+    let Ok(Some(object)) = api.get_opt(&ROOT_CA).await else { return Relation::Unknown };
+    let in_cluster = object.pointer("/data/ca.crt").and_then(Json::as_str).unwrap_or_default();
+    let in_cluster = certificates(in_cluster);
+    if in_cluster.is_empty() {
+        return Relation::Unknown;
+    }
+    // While an authority is replaced, both sides may have the old and the new one.
+    if !in_cluster.is_disjoint(&certificates(&on_host)) {
+        return Relation::Same;
+    }
+    let server = cluster::server_in(&path, access.context.clone()).await;
+    let server = server.map(|server| format!(" ({server})")).unwrap_or_default();
+    let (source, fix) = match access.kubeconfig {
+        Some(_) => ("the kubeconfig", "leave out the argument kubeconfig"),
+        None => ("K8S_AUTH_KUBECONFIG", "unset K8S_AUTH_KUBECONFIG"),
+    };
+    let reason = format!(
+        "{source} {path} leads to another cluster{server} than that of {host}, which has a different \
+         certificate authority"
+    );
+    let hint =
+        format!("{fix} to use the cluster of {host}, or use the inventory of the other cluster");
+    Relation::Other(Box::new((reason, hint)))
+}
+
+/// Returns the certificate authorities of the cluster that a host belongs to, or None if it does not
+/// belong to one.
+pub(super) async fn authority_of(host: &Remote) -> Result<Option<String>, Error> {
+    Ok(cluster::read_file(host, layout::CA_CERTIFICATE).await?.ok())
+}
+
+/// Returns the certificates in a PEM file.
+fn certificates(pem: &str) -> HashSet<String> {
+    let (begin, end) = ("-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----");
+    let blocks = pem.split(begin).skip(1).filter_map(|block| block.split_once(end));
+    blocks.map(|(body, _)| body.split_whitespace().collect()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn certificates_are_compared_without_their_layout() {
+        let block =
+            |body: &str| format!("-----BEGIN CERTIFICATE-----{body}-----END CERTIFICATE-----\n");
+        let old = certificates(&format!("# the cluster\n{}", block("\r\nMIIC\r\nAAAA\r\n")));
+        let both = certificates(&(block("\nMIIC\nBBBB\n") + &block("\nMIICAA\nAA\n")));
+        assert_eq!((old.len(), both.len()), (1, 2));
+        assert!(!old.is_disjoint(&both));
+        assert!(certificates("").is_empty());
+    }
+}

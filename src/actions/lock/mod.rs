@@ -1,0 +1,365 @@
+//! Protection of a cluster that a run is about to change: acquires the cluster lock, and restores
+//! nodes that interrupted runs have left cordoned.
+
+mod file;
+mod holding;
+mod kubeconfig;
+mod previous_locks;
+mod stale_cordons;
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use futures::FutureExt;
+pub(crate) use previous_locks::enter_again;
+use serde_json::Value as Json;
+use tokio::sync::watch;
+
+use super::{Context, Error, Failure, Remote, cluster};
+use crate::events::Event;
+use crate::events::Events;
+use crate::journal::{self, Access, Journal, Record};
+use crate::kubernetes::cluster::KUBE_SYSTEM;
+use crate::kubernetes::{Api, node};
+use file::LockFile;
+use holding::{HeldLock, LockParts};
+use kubeconfig::Relation;
+use previous_locks::PreviousLocks;
+
+/// Reason why a run must stop.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+enum Refusal {
+    /// Another run has taken the lock.
+    #[error("{LOST}")]
+    LockLost,
+    /// The run cannot lock the cluster.
+    #[error("{0}")]
+    NotLocked(String),
+}
+
+const LOST: &str = "lost the cluster lock to another run, which may be changing the cluster\n\
+    hint: find its holder with `kubectl -n kube-system get lease kup-play -o yaml`, wait until that \
+    run has finished, then resume this run; nodes that this run has cordoned are left to the other run";
+
+/// Condition for taking over the lock from another run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum BreakLock {
+    #[default]
+    Never,
+    /// If the holder is unresponsive.
+    Dead,
+    Always,
+}
+
+/// The run that changes the clusters.
+#[derive(Default)]
+pub(crate) struct GuardedRun {
+    pub journal: Option<Arc<Journal>>,
+    /// Nodes that this run had left cordoned before it was resumed, by cluster and name.
+    pub left: Vec<(String, String)>,
+    pub break_lock: BreakLock,
+    /// Clusters that this run had locked before it was resumed.
+    pub had: Vec<Access>,
+    /// UIDs of these clusters.
+    pub clusters: BTreeMap<Access, String>,
+}
+
+/// Clusters that this run has locked.
+#[derive(Default)]
+pub(crate) struct Guard {
+    run: GuardedRun,
+    /// Locked clusters, by the access parameters of tasks.
+    entered: tokio::sync::Mutex<HashMap<Access, Entered>>,
+    held: Mutex<Vec<HeldLock>>,
+    /// Locks that a task was acquiring when it was interrupted.
+    attempts: Mutex<Vec<Arc<LockParts>>>,
+    /// Clusters whose API did not respond when they were to be locked.
+    without_api: tokio::sync::Mutex<HashSet<Access>>,
+    had: tokio::sync::Mutex<PreviousLocks>,
+    /// Reason why this run must stop.
+    refused: watch::Sender<Option<Refusal>>,
+    /// True if a task may have changed something.
+    has_changes: AtomicBool,
+}
+
+/// A cluster that this run has locked.
+#[derive(Clone)]
+struct Entered {
+    uid: String,
+    /// Relation to the hosts of the inventory.
+    relation: Relation,
+}
+
+impl Guard {
+    pub(crate) fn new(run: GuardedRun) -> Self {
+        let had = PreviousLocks::new(run.had.clone());
+        let has_changes = AtomicBool::new(!run.had.is_empty());
+        Self { run, had: had.into(), has_changes, ..Self::default() }
+    }
+
+    /// Remembers that a task has changed something.
+    pub(crate) fn record_change(&self) {
+        self.has_changes.store(true, Ordering::Relaxed);
+    }
+
+    /// Stops the run, because it must not change the cluster. Returns the error of the task.
+    fn refuse(&self, (reason, hint): (String, String)) -> Error {
+        let unchanged = match self.has_changes.load(Ordering::Relaxed) {
+            true => "",
+            false => "; nothing was changed",
+        };
+        let text = format!("cannot lock the cluster: {reason}{unchanged}\nhint: {hint}");
+        self.refused.send_replace(Some(Refusal::NotLocked(text.clone())));
+        Error::failed(text)
+    }
+
+    /// Returns the reason why no task may change anything, if another run holds the lock.
+    pub(crate) fn refused(&self) -> Option<String> {
+        self.refused.borrow().as_ref().map(ToString::to_string)
+    }
+
+    /// Waits until the run must stop.
+    pub(crate) async fn wait_refused(&self) {
+        // The sender lives as long as `self`, so this cannot fail.
+        let _ = self.refused.subscribe().wait_for(Option::is_some).await;
+    }
+
+    /// Returns true if this run has lost the lock to another one.
+    pub(crate) fn has_lost(&self) -> bool {
+        *self.refused.borrow() == Some(Refusal::LockLost)
+    }
+
+    /// Records a cordon in the journal before it is made.
+    pub(crate) async fn record_cordon(
+        &self,
+        cluster: &str,
+        node: &str,
+        before: bool,
+    ) -> Result<(), Error> {
+        let Some(journal) = &self.run.journal else {
+            return Ok(());
+        };
+        let (node, cluster) = (node.to_owned(), cluster.to_owned());
+        let record = Record::Cordoned { at: journal::now(), node, cluster, before };
+        journal
+            .keep(&record)
+            .await
+            .map_err(|error| Error::failed(format!("cannot write the journal of the run: {error}")))
+    }
+
+    /// Records that the playbook has restored a node.
+    pub(crate) fn record_uncordon(&self, cluster: &str, node: &str) {
+        record_restored(self.run.journal.as_deref(), cluster, node, false);
+    }
+
+    /// Restores a node at the end of the run if the playbook has not done so.
+    pub(crate) fn undo_cordon(&self, api: &Api, cluster: &str, name: &str, context: &Context) {
+        let (api, node, cluster) = (api.clone(), name.to_owned(), cluster.to_owned());
+        let journal = self.run.journal.clone();
+        context.session.undo.register(undo_name(name), move || {
+            async move {
+                let uncordoned = node::uncordon(&api, &node, false).await;
+                uncordoned.map_err(|error| error.to_string())?;
+                record_restored(journal.as_deref(), &cluster, &node, true);
+                Ok(())
+            }
+            .boxed()
+        });
+    }
+
+    /// Releases all locks.
+    pub(crate) async fn leave(&self, events: &Events) {
+        previous_locks::settle(self).await;
+        let attempts = std::mem::take(&mut *self.attempts());
+        for attempt in attempts {
+            // It does not matter if the lock had not been acquired yet.
+            let _ = attempt.release().await;
+        }
+        let held = std::mem::take(&mut *self.held());
+        for held in held {
+            if let Err(why) = held.release().await {
+                let text = format!(
+                    "cannot release the cluster lock: {why}\nhint: your own runs can take it over; \
+                     other users need --break-lock",
+                );
+                self.note(events, text);
+            }
+        }
+    }
+
+    async fn has_entered(&self, access: &Access) -> bool {
+        self.entered.lock().await.contains_key(access)
+    }
+
+    /// Stores an acquired lock, which replaces one that consists only of the lock file.
+    fn keep(&self, held: HeldLock, access: Access, cluster: &str) {
+        if let Some(journal) = &self.run.journal {
+            let cluster = cluster.to_owned();
+            journal.put(&Record::Locked { at: journal::now(), access, cluster });
+        }
+        let mut all = self.held();
+        all.retain(|held| !held.is_without_api());
+        all.push(held);
+    }
+
+    fn held(&self) -> std::sync::MutexGuard<'_, Vec<HeldLock>> {
+        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn attempts(&self) -> std::sync::MutexGuard<'_, Vec<Arc<LockParts>>> {
+        self.attempts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn note(&self, events: &Events, text: String) {
+        if let Some(journal) = &self.run.journal {
+            journal.put(&Record::Note { at: journal::now(), text: text.clone(), failure: None });
+        }
+        events.emit(Event::Warning { text });
+    }
+
+    fn identity(&self) -> String {
+        let run = self.run.journal.as_ref().map_or("(no journal)", |journal| journal.id());
+        format!("{} {run} {}", journal::operator(), std::process::id())
+    }
+}
+
+/// Returns the name of a node in cleanup messages.
+pub(crate) fn undo_name(node: &str) -> String {
+    format!("node {node}")
+}
+
+fn record_restored(journal: Option<&Journal>, cluster: &str, node: &str, early: bool) {
+    if let Some(journal) = journal {
+        let (node, cluster) = (node.to_owned(), cluster.to_owned());
+        journal.put(&Record::Uncordoned { at: journal::now(), node, cluster, early });
+    }
+}
+
+/// Locks the cluster of a kubeconfig until the end of the run, unless that has been done. Returns the
+/// UID of the kube-system namespace, which identifies the cluster.
+pub(crate) async fn enter(
+    context: &Context,
+    kubeconfig: Option<&str>,
+    kube_context: Option<&str>,
+) -> Result<String, Error> {
+    let guard = &context.session.guard;
+    let named = |name: Option<&str>| name.map(str::to_owned);
+    let access = Access { kubeconfig: named(kubeconfig), context: named(kube_context) };
+    let mut entered = guard.entered.lock().await;
+    let api = cluster::persistent_api(context, kubeconfig, kube_context).await?;
+    // The playbook may have created the cluster anew.
+    let namespace = api.get(&KUBE_SYSTEM).await?;
+    let uid = namespace.pointer("/metadata/uid").and_then(Json::as_str).unwrap_or_default();
+    if let Some(known) = guard.run.clusters.get(&access).filter(|known| *known != uid) {
+        let reason = format!(
+            "the run began on the cluster with the UID {known}, and this is another one ({uid})"
+        );
+        let hint = "check the kubeconfig and the inventory; resume with --changed if the cluster was created again";
+        return Err(guard.refuse((reason, hint.to_owned())));
+    }
+    let known = entered.get(&access).filter(|known| known.uid == uid);
+    let relation = match known.map(|known| known.relation.clone()) {
+        Some(relation) if relation != Relation::Unknown => relation,
+        _ => kubeconfig::relation(&api, &access, context).await,
+    };
+    relation.check(context)?;
+    if !entered.values().any(|known| known.uid == uid) {
+        let file = match relation {
+            Relation::Other(_) => None,
+            Relation::Same | Relation::Unknown => lock_file(context, &access),
+        };
+        // A cluster that was locked only with the lock file now gets its Lease too.
+        let taken = holding::acquire(guard, Ok(&api), file, context).await?;
+        let from = taken.as_ref().and_then(|held| held.from.clone());
+        if let Some(held) = taken {
+            guard.keep(held, access.clone(), uid);
+        }
+        stale_cordons::restore_nodes(guard, &api, uid, context).await;
+        // Only the holder of the lock marks nodes. This run does it again before its next drain.
+        // A user without access to nodes has not marked any.
+        if let Err(error) = node::unmark_all(&api).await
+            && error.code() != Some(403)
+        {
+            let text = format!("cannot remove the marks of an interrupted upgrade: {error}");
+            guard.note(&context.session.events, text);
+        }
+        if let Some(holder) = from {
+            stale_cordons::restore_nodes_of(&holder, guard, &api, context).await;
+        }
+    }
+    entered.insert(access, Entered { uid: uid.to_owned(), relation });
+    Ok(uid.to_owned())
+}
+
+/// Locks a cluster like [`enter`] before a task changes its hosts. Such tasks also work without an
+/// API, while a cluster is being created or repaired. Then the file on the first control plane node
+/// serves as the lock, and the only error is a run that must stop. Without `needs_cluster`, it is no
+/// problem if the inventory has no control plane.
+pub(crate) async fn enter_hosts(
+    context: &Context,
+    access: Access,
+    needs_cluster: bool,
+) -> Result<(), Failure> {
+    let guard = &context.session.guard;
+    // Held until the lock is acquired, so that no other host continues before that.
+    let mut without_api = guard.without_api.lock().await;
+    let known = guard.entered.lock().await.get(&access).cloned();
+    if let Some(known) = known {
+        return known.relation.check(context).map_err(|error| Failure::new(error.message()));
+    }
+    let has_cluster = || needs_cluster || cluster::is_known(context, access.kubeconfig.as_deref());
+    if !without_api.contains(&access)
+        && has_cluster()
+        && !enter_or_lock_file(context, &access).await?
+    {
+        without_api.insert(access);
+    }
+    Ok(())
+}
+
+/// Locks the cluster. Returns false if the API does not respond; then only the lock file is used,
+/// or a warning explains why there is no lock.
+async fn enter_or_lock_file(context: &Context, access: &Access) -> Result<bool, Failure> {
+    let guard = &context.session.guard;
+    let (kubeconfig, kube_context) = (access.kubeconfig.as_deref(), access.context.as_deref());
+    let why = match cluster::is_up(context, kubeconfig, kube_context).await {
+        Ok(()) => match enter(context, kubeconfig, kube_context).await {
+            Ok(_) => return Ok(true),
+            Err(error) => error.message(),
+        },
+        Err(error) => error.message(),
+    };
+    if let Some(text) = guard.refused() {
+        return Err(Failure::new(text));
+    }
+    let file = lock_file(context, access);
+    let held = holding::acquire(guard, Err(why.clone()), file, context).await;
+    if let Some(held) = held.map_err(|error| Failure::new(error.message()))? {
+        // Before a cluster is created, nobody expects its API.
+        if has_certificates(context, access).await {
+            let text = format!(
+                "locked the cluster only with a file on its first control plane node: {why}"
+            );
+            guard.note(&context.session.events, text);
+        }
+        guard.keep(held, access.clone(), "");
+    }
+    Ok(false)
+}
+
+fn lock_file(context: &Context, access: &Access) -> Option<LockFile> {
+    first_control_plane(context, access).map(LockFile::new)
+}
+
+fn first_control_plane(context: &Context, access: &Access) -> Option<Remote> {
+    cluster::control_plane_of(context, access.kubeconfig.as_deref()).ok()
+}
+
+/// Returns true unless the first control plane node does not belong to a cluster yet.
+async fn has_certificates(context: &Context, access: &Access) -> bool {
+    match first_control_plane(context, access) {
+        Some(remote) => !matches!(kubeconfig::authority_of(&remote).await, Ok(None)),
+        None => true,
+    }
+}

@@ -1,0 +1,215 @@
+//! `kup-play init`: copies of the built-in playbooks, for editing.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use clap::Parser;
+use serde_yaml::{Mapping, Value as Yaml};
+use similar::TextDiff;
+
+use crate::cli::error;
+use crate::cli::options::common;
+use crate::encoding;
+use crate::engine::{Prepared, Settings};
+use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::report;
+use crate::settings::Config;
+use crate::source;
+use crate::template::{self, Layer, Variable};
+use crate::upgrade::playbooks::builtin::FILES;
+use crate::upgrade::playbooks::variables_file;
+use crate::vars::{Declarations, node_of};
+use kup_host::yaml;
+
+const INVENTORY: &str = "inventory.yml";
+const EXAMPLE: &str = include_str!("../../../inventory/example.yml");
+
+/// Writes the built-in playbooks and an inventory to a directory, for editing.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play init", version)]
+pub(super) struct Options {
+    /// Directory to write to
+    #[arg(value_name = "DIR", default_value = ".")]
+    pub directory: PathBuf,
+
+    /// Write only an inventory, with the nodes of this cluster (cluster:KUBECONFIG)
+    #[arg(long, value_name = "INVENTORY")]
+    pub from: Option<String>,
+
+    /// Show how the files in the directory differ from this version's, and write nothing
+    #[arg(long, conflicts_with = "from")]
+    pub diff: bool,
+}
+
+/// Runs the command; returns the exit code.
+pub(super) fn run(options: Options) -> u8 {
+    let done = match (&options.from, options.diff) {
+        (Some(source), _) => write_inventory(&options.directory, source),
+        (None, true) => diff(&options.directory),
+        (None, false) => write(&options.directory),
+    };
+    match done {
+        Ok(text) => {
+            print!("{text}");
+            0
+        }
+        Err(error) => error::failed(&error),
+    }
+}
+
+/// Writes an inventory with the nodes of a cluster. The built-in playbooks need no copies.
+fn write_inventory(directory: &Path, source: &str) -> Result<String> {
+    let path = directory.join(INVENTORY);
+    if path.exists() {
+        bail!("cannot write the inventory: {} already exists", path.display());
+    }
+    let text = hosts_of(source)?;
+    fs::create_dir_all(directory)
+        .and_then(|()| fs::write(&path, text))
+        .with_context(|| format!("cannot write {}", path.display()))?;
+    Ok(format!("{}\n", path.display()))
+}
+
+/// Writes the files that do not exist. Changes nothing if one of them exists with other contents.
+fn write(directory: &Path) -> Result<String> {
+    let mut edited = Vec::new();
+    for file in FILES {
+        let path = directory.join(file.path);
+        if path.exists() && read(&path)? != file.text {
+            edited.push(file.path);
+        }
+    }
+    if !edited.is_empty() {
+        bail!(
+            "cannot write the playbooks: these files in {} have other contents: {}\nhint: choose \
+             another directory, or compare them with 'kup-play init --diff'",
+            directory.display(),
+            edited.join(", ")
+        );
+    }
+    let variables = variables_file::template();
+    let files = FILES.iter().map(|file| (file.path, file.text));
+    // Variables that were set there are not a reason to stop: they belong to the user.
+    let files = files.chain([(variables_file::PATH, &*variables), (INVENTORY, EXAMPLE)]);
+    let mut text = String::new();
+    for (name, content) in files {
+        let path = directory.join(name);
+        if path.exists() {
+            continue;
+        }
+        path.parent()
+            .map_or(Ok(()), fs::create_dir_all)
+            .and_then(|()| fs::write(&path, content))
+            .with_context(|| format!("cannot write {}", path.display()))?;
+        text += &format!("{}\n", path.display());
+    }
+    Ok(text)
+}
+
+/// Reads a file without its byte-order mark and with Unix line endings.
+fn read(path: &Path) -> Result<String> {
+    let text = source::read_text(path);
+    let text = text.with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(encoding::plain(&text).into_owned())
+}
+
+/// Returns an inventory with the nodes of a cluster.
+fn hosts_of(source: &str) -> Result<String> {
+    let config = Config::load()?;
+    let settings = Settings {
+        inventory: vec![source.to_owned()],
+        config: config.into(),
+        ..Settings::default()
+    };
+    let prepared = Prepared::load_inventory(Path::new("."), settings, Layer::default())?;
+    for text in &prepared.warnings {
+        eprintln!("{}", report::warning(text, common::columns()));
+    }
+    let inventory = prepared.manager.inventory();
+    let mut groups = Mapping::new();
+    for group in [CONTROL_PLANES, WORKERS] {
+        let mut hosts = Mapping::new();
+        for host in inventory.group_hosts(group) {
+            let layers = inventory.layers(&host);
+            let address = layers.iter().rev().find_map(|(_, layer)| layer.get("ansible_host"));
+            let address = match address {
+                Some(Variable::Data(value)) => template::to_json(value).ok(),
+                Some(Variable::Source(node)) => Some(node.to_json()),
+                None => None,
+            };
+            let variables = address.map(|address| ("ansible_host".to_owned(), address));
+            let variables: serde_json::Map<_, _> = variables.into_iter().collect();
+            hosts.insert(host.into(), serde_yaml::to_value(variables)?);
+        }
+        groups
+            .insert(group.into(), Mapping::from_iter([("hosts".into(), Yaml::from(hosts))]).into());
+    }
+    if inventory.host_names().is_empty() {
+        bail!("cannot write the inventory: '{source}' has no hosts");
+    }
+    // The example begins with variables for all hosts.
+    let (head, _) = EXAMPLE.split_once("  children:\n").context("the example has no groups")?;
+    let variables = head.split_once("all:").map_or(head, |(_, rest)| rest);
+    let mut text = format!(
+        "# Host names are the names of the nodes; ansible_host is where ssh finds them.\nall:{variables}  \
+         children:\n"
+    );
+    for line in yaml::to_string(&groups)?.lines() {
+        text += &format!("    {line}\n");
+    }
+    Ok(text)
+}
+
+/// Returns the differences between this version's files and those of the directory.
+fn diff(directory: &Path) -> Result<String> {
+    let mut text = String::new();
+    for file in FILES {
+        let path = directory.join(file.path);
+        if !path.exists() {
+            text += &format!("{} does not exist\n", path.display());
+            continue;
+        }
+        let edited = read(&path)?;
+        text += &TextDiff::from_lines(file.text, &edited)
+            .unified_diff()
+            .header(&format!("built-in {}", file.path), &path.display().to_string())
+            .to_string();
+    }
+    text += &variable_changes(&directory.join(variables_file::PATH))?;
+    if text.is_empty() {
+        text = "no differences\n".to_owned();
+    }
+    Ok(text)
+}
+
+/// Returns the settings that a copy's file of variables changes, and a hint about those that it repeats.
+fn variable_changes(path: &Path) -> Result<String> {
+    if !path.exists() {
+        return Ok(String::new());
+    }
+    let (mut text, mut repeated) = (String::new(), Vec::new());
+    let set = template::layer_of(&source::load(path)?);
+    for (name, setting) in Declarations::get().settings() {
+        let Some(node) = set.get(name).and_then(node_of) else { continue };
+        match node.to_json() {
+            value if value == setting.default => repeated.push(name),
+            _ if setting.is_secret => text += &format!("{}: {name} is set\n", path.display()),
+            value => {
+                text += &format!(
+                    "{}: {name}: {value} (default: {})\n",
+                    path.display(),
+                    setting.default
+                );
+            }
+        }
+    }
+    if !repeated.is_empty() {
+        text += &format!(
+            "{} repeats defaults, which override the inventory: {}\nhint: delete them there\n",
+            path.display(),
+            repeated.join(", ")
+        );
+    }
+    Ok(text)
+}

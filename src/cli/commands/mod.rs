@@ -1,0 +1,242 @@
+//! The table of commands, and the help that is made from it.
+
+mod clean;
+pub(super) mod completions;
+mod config;
+mod deprecations;
+mod doc;
+mod help;
+mod init;
+mod inventory;
+mod man;
+mod operator;
+mod plan;
+mod precheck;
+pub(super) mod procedure;
+mod replay;
+mod report;
+mod resume;
+mod run;
+mod runs;
+mod schema;
+mod trial;
+mod upgrade;
+mod vault;
+mod versions;
+mod watch;
+
+use std::ffi::OsString;
+use std::fmt::Write;
+use std::process::ExitCode;
+
+use clap::{ArgMatches, CommandFactory, FromArgMatches};
+
+use super::options::playbook::Options;
+use super::runner::playbook;
+use crate::exit_code;
+use crate::source::suggest;
+use crate::upgrade::procedures::{PROCEDURES, Procedure};
+
+/// Runs a command with its parsed arguments; returns the exit code.
+type Run<'a> = &'a dyn Fn(&ArgMatches) -> Result<u8, clap::Error>;
+
+/// A command and its place in the help.
+#[derive(Clone, Copy)]
+pub(super) struct Command {
+    pub name: &'static str,
+    pub group: &'static str,
+    kind: Kind,
+}
+
+#[derive(Clone, Copy)]
+enum Kind {
+    /// A command with a file of its own: its options, and the function that runs it.
+    Own(fn() -> clap::Command, Run<'static>),
+    Procedure(&'static Procedure),
+}
+
+impl Command {
+    pub(super) fn definition(&self) -> clap::Command {
+        match self.kind {
+            Kind::Own(definition, _) => definition(),
+            Kind::Procedure(procedure) => procedure::definition(procedure),
+        }
+    }
+
+    /// Runs the command with all arguments of the program.
+    pub(super) fn run(&self, mut arguments: Vec<OsString>) -> ExitCode {
+        let definition = self.definition();
+        // The help names the program as the user calls it.
+        arguments.splice(..2, [definition.get_name().into()]);
+        execute(definition, arguments, &|matches| match self.kind {
+            Kind::Own(_, run) => run(matches),
+            Kind::Procedure(procedure) => Ok(procedure::parse(procedure, matches)?.run()),
+        })
+    }
+}
+
+macro_rules! commands {
+    ($($group:literal { $($name:literal $options:ty => $run:path;)* })*) => {
+        &[$($(Command {
+            name: $name,
+            group: $group,
+            kind: Kind::Own(<$options as CommandFactory>::command, &|matches| {
+                <$options>::from_arg_matches(matches).map($run)
+            }),
+        }),*),*]
+    };
+}
+
+/// The commands that have a file of their own.
+const COMMANDS: &[Command] = commands![
+    "Upgrades" {
+        "versions" versions::Options => versions::run;
+        "precheck" precheck::Options => precheck::run;
+        "plan" plan::Options => plan::run;
+        "trial" trial::Options => trial::run;
+        "deprecations" deprecations::Options => deprecations::run;
+        "watch" watch::Options => watch::run;
+        "upgrade" upgrade::Options => upgrade::run;
+        "resume" resume::Options => resume::run;
+        "init" init::Options => init::run;
+        "operator" operator::Options => operator::run;
+    }
+    "Runs" {
+        "runs" runs::ListOptions => runs::list;
+        "report" report::Options => report::run;
+        "replay" replay::Options => replay::run;
+        "show" runs::ShowOptions => runs::show;
+        "clean" clean::Options => clean::run;
+    }
+    "Ansible" {
+        "run" run::Options => run::run;
+        "inventory" inventory::Options => inventory::run;
+        "vault" vault::Options => vault::run;
+        "config" config::Options => config::run;
+    }
+    "Help" {
+        "help" help::Options => help::run;
+        "doc" doc::Options => doc::run;
+        "schema" schema::Options => schema::run;
+        "completions" completions::Options => completions::run;
+        "man" man::Options => man::run;
+    }
+];
+
+/// Commands that take precedence over a playbook with their name, which is then given as `./config`.
+/// The others run only if no such file exists.
+const RESERVED: &[&str] = &[
+    "backup",
+    "clean",
+    "config",
+    "inventory",
+    "precheck",
+    "resume",
+    "rollback",
+    "run",
+    "runs",
+    "show",
+    "upgrade",
+    "vault",
+    "verify",
+];
+
+/// Returns all commands, in the order of the help.
+pub(super) fn all() -> Vec<Command> {
+    with_procedures(PROCEDURES)
+}
+
+/// Returns the commands with these procedures, which follow `resume`.
+pub(super) fn with_procedures(procedures: &'static [Procedure]) -> Vec<Command> {
+    let commands = COMMANDS.iter().flat_map(|command| {
+        let procedures = procedures.iter().filter(|_| command.name == "resume").map(|procedure| {
+            Command { name: procedure.name, group: command.group, kind: Kind::Procedure(procedure) }
+        });
+        std::iter::once(*command).chain(procedures)
+    });
+    commands.collect()
+}
+
+fn names() -> impl Iterator<Item = &'static str> {
+    all().into_iter().map(|command| command.name)
+}
+
+/// Returns the command that the first argument names.
+pub(super) fn find(name: &str) -> Option<Command> {
+    let command = all().into_iter().find(|command| command.name == name)?;
+    let is_playbook = !RESERVED.contains(&name) && std::path::Path::new(name).is_file();
+    (!is_playbook).then_some(command)
+}
+
+/// Runs the playbooks that the arguments name.
+pub(super) fn run_playbooks(arguments: Vec<OsString>) -> ExitCode {
+    // The list of commands is expensive, compared with the start of the program.
+    let wants_help = arguments.iter().any(|word| word == "-h" || word == "--help");
+    let definition = if wants_help { playbooks(&all()) } else { options() };
+    execute(definition, arguments, &|matches| {
+        let options = Options::from_arg_matches(matches)?;
+        Ok(playbook::run(Options { commands: names().collect(), ..options }))
+    })
+}
+
+/// Returns the options for running playbooks.
+fn options() -> clap::Command {
+    let usage = "kup-play [OPTIONS] PLAYBOOK...\n       kup-play COMMAND [OPTIONS]";
+    Options::command().override_usage(usage)
+}
+
+fn execute(mut definition: clap::Command, arguments: Vec<OsString>, run: Run) -> ExitCode {
+    let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default().to_owned();
+    let code = definition
+        .try_get_matches_from_mut(arguments)
+        .and_then(|matches| run(&matches).map_err(|error| error.format(&mut definition)));
+    match code {
+        Ok(code) => ExitCode::from(code),
+        // clap prints help and version to stdout with success, mistakes to stderr.
+        Err(error) => {
+            let failed = error.use_stderr();
+            match misspelt_command(&word).filter(|_| failed) {
+                Some(name) => {
+                    eprintln!("ERROR! there is no command '{word}': did you mean '{name}'?");
+                }
+                None => drop(error.print()),
+            }
+            ExitCode::from(if failed { exit_code::FAILED } else { 0 })
+        }
+    }
+}
+
+/// Returns the command that the user may have meant with the first word, whose options are unknown then.
+fn misspelt_command(word: &str) -> Option<&'static str> {
+    let is_other = word.starts_with('-') || std::path::Path::new(word).exists();
+    if is_other || names().any(|name| name == word) { None } else { suggest(word, names()) }
+}
+
+/// Returns the options for running playbooks, with a help that lists the commands.
+pub(super) fn playbooks(commands: &[Command]) -> clap::Command {
+    let mut list = String::new();
+    let mut group = "";
+    for command in commands {
+        if command.group != group {
+            group = command.group;
+            // Writing to a String cannot fail, here and below.
+            let _ = writeln!(list, "\n{group}:");
+        }
+        let about = command.definition().get_about().map(ToString::to_string).unwrap_or_default();
+        let _ = writeln!(list, "  {:12} {about}", command.name);
+    }
+    options().help_template(format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\nExample:\n  \
+             kup-play upgrade --to 1.34 -i inventory.yml\n{list}\n{{all-args}}"
+    ))
+}
+
+/// Returns the program with all its commands, for completions and manual pages.
+pub(super) fn program(commands: &[Command]) -> clap::Command {
+    let definitions = commands.iter().map(|command| command.definition().name(command.name));
+    playbooks(commands)
+        .args_conflicts_with_subcommands(true)
+        .subcommand_negates_reqs(true)
+        .disable_help_subcommand(true)
+        .subcommands(definitions)
+}

@@ -1,0 +1,96 @@
+//! `kup-play precheck`: the checks before an upgrade, without a playbook.
+
+use clap::Parser;
+use serde_json::{Value as Json, json};
+
+use crate::cli::options::Format;
+use crate::cli::options::common::Common;
+use crate::cli::options::target::TargetOptions;
+use crate::cli::runner::fleet::{self, FleetOptions};
+use crate::cli::runner::question::{self, Question};
+use crate::exit_code;
+use crate::upgrade::precheck::Report;
+
+/// Play that the command runs.
+const QUESTION: Question =
+    Question { play: include_str!("precheck.yml"), module: "precheck", next: Some("upgrade.yml") };
+
+/// Finds problems that would block or break an upgrade; changes nothing unless --pull is given.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play precheck", version, args_override_self = false)]
+pub(super) struct Options {
+    #[command(flatten)]
+    pub target: TargetOptions,
+
+    /// Pull images of the target version that are missing on the hosts, to prove that they can be
+    /// pulled
+    #[arg(long)]
+    pub pull: bool,
+
+    /// Output format of the findings
+    #[arg(long, value_enum, default_value_t = Format::Text)]
+    pub format: Format,
+
+    #[command(flatten)]
+    pub fleet: FleetOptions,
+
+    #[command(flatten)]
+    pub common: Common,
+}
+
+/// Runs the checks; returns the exit code.
+pub(super) fn run(options: Options) -> u8 {
+    if let Some(directory) = &options.fleet.clusters {
+        return fleet::precheck(directory, options.format == Format::Json);
+    }
+    let mut variables = options.target.variables();
+    if options.pull {
+        variables.push(("precheck_pull_images", json!(true)));
+    }
+    match report(&options.common, variables) {
+        Ok(report) => print(&options, &report),
+        Err(code) => code,
+    }
+}
+
+/// Runs the checks and returns their report, or the exit code if there is none.
+pub(super) fn report(common: &Common, variables: Vec<(&str, Json)>) -> Result<Report, u8> {
+    let result = question::ask(&QUESTION, common, variables)?;
+    serde_json::from_value(Json::Object(result)).map_err(|error| {
+        eprintln!("ERROR! cannot read the result of the precheck: {error}");
+        exit_code::ERROR
+    })
+}
+
+fn print(options: &Options, report: &Report) -> u8 {
+    match options.format {
+        Format::Text => print!("{}", report.text(options.common.columns())),
+        Format::Json => match serde_json::to_string_pretty(report) {
+            Ok(text) => println!("{text}"),
+            Err(error) => {
+                eprintln!("ERROR! cannot write the report: {error}");
+                return exit_code::ERROR;
+            }
+        },
+    }
+    if report.errors > 0 { exit_code::FAILED } else { 0 }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::precheck::Id;
+
+    fn options(words: &[&str]) -> Result<Options, clap::Error> {
+        Options::try_parse_from([&["kup-play precheck", "-i", "inv"], words].concat())
+    }
+
+    #[test]
+    fn ignore_option_accepts_only_known_findings() {
+        let options_of = options(&["--to", "v1.21.2", "--ignore", "node-cordoned,bare-pod"]);
+        let ignored = options_of.expect("options").target.ignore;
+        assert_eq!(ignored, [Id::NodeCordoned, Id::BarePod]);
+        assert!(options(&["--to", "1.21.2", "--ignore", "node-cordonned"]).is_err());
+        assert!(options(&["--to", "latest"]).is_err());
+    }
+}

@@ -1,0 +1,40 @@
+//! The commands of procedures, such as `kup-play rollback`: each runs the playbook of its name.
+
+use clap::{Arg, ArgAction, ArgMatches, Args, FromArgMatches};
+
+use crate::cli::options::common::Common;
+use crate::cli::options::playbook::LockOptions;
+use crate::cli::runner::procedure::Invocation;
+use crate::upgrade::procedures::Procedure;
+
+const TO: &str = "to";
+const YES: &str = "yes";
+
+/// Returns the options of a procedure's command.
+pub(super) fn definition(procedure: &Procedure) -> clap::Command {
+    let to =
+        procedure.target.map(|(_, help)| Arg::new(TO).long(TO).value_name("VERSION").help(help));
+    let yes = procedure.confirmation.map(|_| {
+        let help = if procedure.prompts { "Start without a question" } else { "Start at once" };
+        Arg::new(YES).short('y').long(YES).action(ArgAction::SetTrue).help(help)
+    });
+    let command = clap::Command::new(format!("kup-play {}", procedure.name));
+    let command = Common::augment_args(command.args(to).args(yes));
+    let command = if procedure.locks { LockOptions::augment_args(command) } else { command };
+    command.version(env!("CARGO_PKG_VERSION")).about(procedure.about).long_about(None)
+}
+
+/// Reads the options of a procedure's command.
+pub(crate) fn parse(
+    procedure: &Procedure,
+    matches: &ArgMatches,
+) -> Result<Invocation, clap::Error> {
+    let to = procedure.target.and_then(|_| matches.get_one::<String>(TO));
+    let yes = procedure.confirmation.is_some() && matches.get_flag(YES);
+    let lock = match procedure.locks {
+        true => LockOptions::from_arg_matches(matches)?,
+        false => LockOptions::default(),
+    };
+    let common = Common::from_arg_matches(matches)?;
+    Ok(Invocation::from_procedure(procedure, to.map(String::as_str), yes, common, lock))
+}

@@ -1,0 +1,55 @@
+//! `kup-play report`: what a run did, from its journal.
+
+use anyhow::Result;
+use clap::{Parser, ValueEnum};
+
+use crate::cli::error;
+use crate::cli::journals;
+use crate::report::RunReport;
+
+/// Reports what a run did: versions, nodes, time out of service, failures, backup.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play report", version)]
+pub(super) struct Options {
+    #[command(flatten)]
+    pub selection: journals::Selection,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Text)]
+    pub format: Format,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum Format {
+    Text,
+    Json,
+    /// One page without references to other files
+    Html,
+    /// JUnit's XML, a test for each task on each host
+    Junit,
+}
+
+/// Runs the command; returns the exit code.
+pub(super) fn run(options: Options) -> u8 {
+    match text(&options) {
+        Ok(text) => {
+            print!("{}\n", text.trim_end());
+            0
+        }
+        Err(error) => error::failed(&error),
+    }
+}
+
+fn text(options: &Options) -> Result<String> {
+    let run = options.selection.find()?;
+    let report = match &run.history {
+        Ok(history) => RunReport::new(&run, history),
+        Err(newer) => return Err(newer.clone().into()),
+    };
+    Ok(match options.format {
+        Format::Text => report.text(),
+        Format::Json => serde_json::to_string_pretty(&report)?,
+        Format::Html => report.html()?,
+        Format::Junit => report.junit()?,
+    })
+}

@@ -1,0 +1,208 @@
+//! `kup-play resume`: continues a run that failed, was interrupted or was killed.
+
+use std::io::IsTerminal;
+
+use anyhow::{Context, Result, bail};
+use clap::{Parser, ValueEnum, ValueHint};
+use clap_complete::ArgValueCompleter;
+
+use crate::cli::error;
+use crate::cli::journals;
+use crate::cli::journals::unfinished_run;
+use crate::cli::options::completers;
+use crate::cli::options::extra_vars;
+use crate::cli::options::playbook::{LockOptions, Options as PlaybookOptions};
+use crate::cli::runner::{journal_start, playbook};
+use crate::engine::Prepared;
+use crate::journal::{self, Progress, Record, Recording, Start, State, Store, Unfinished};
+
+/// Resumes a run at the hosts and tasks where it stopped.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play resume", version)]
+pub(super) struct Options {
+    /// ID of the run, or a prefix of it [default: the latest unfinished run of the inventory]
+    #[arg(value_name = "RUN", add = ArgValueCompleter::new(completers::unfinished_runs))]
+    pub run: Option<String>,
+
+    /// Continue the latest unfinished run with this inventory; may be repeated
+    #[arg(short, long, value_name = "INVENTORY", conflicts_with = "run", value_hint = ValueHint::AnyPath)]
+    pub inventory: Vec<String>,
+
+    /// Continue the latest unfinished run without a question
+    #[arg(short, long)]
+    pub yes: bool,
+
+    /// Decision for tasks whose result is unknown and that are unsafe to repeat
+    #[arg(long, value_enum, default_value = "ask", value_name = "ACTION")]
+    pub in_doubt: InDoubt,
+
+    /// Resume although playbooks or other files have changed since the run began, or the cluster was created again
+    #[arg(long)]
+    pub changed: bool,
+
+    /// Extra variables: secrets that the journal does not keep, or new values
+    #[arg(short, long, value_name = "VARS")]
+    pub extra_vars: Vec<String>,
+
+    #[command(flatten)]
+    pub lock: LockOptions,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum InDoubt {
+    /// Ask on the terminal; refuse to resume if there is none
+    #[value(name = "ask")]
+    Prompt,
+    /// Run these tasks again
+    Run,
+    /// Treat these tasks as done
+    Skip,
+}
+
+pub(super) fn run(options: Options) -> u8 {
+    match prepare(&options) {
+        Ok((resumed, recording)) => playbook::run_with_journal(&resumed, |prepared| {
+            continue_recording(recording, prepared, options.in_doubt).map(Some)
+        }),
+        Err(error) => error::failed(&error),
+    }
+}
+
+fn prepare(options: &Options) -> Result<(PlaybookOptions, Recording)> {
+    let run = match options.run.as_deref() {
+        Some(id) => journals::with_id(id)?,
+        None => unfinished_run::find(&options.inventory, options.yes)?,
+    };
+    run.history?;
+    if run.state == State::Finished {
+        bail!("cannot resume run {}: it has finished", run.id);
+    }
+    let id = run.id;
+    // The journal is locked from here on, so the state read now is final.
+    let mut recording =
+        Store::find()?.reopen(&id).with_context(|| format!("cannot resume run {id}"))?;
+    let start = recording.history.start.clone();
+    let start = start
+        .with_context(|| format!("cannot resume run {id}: its journal has no first record"))?;
+    std::env::set_current_dir(&start.directory)
+        .with_context(|| start.directory.display().to_string())?;
+    match options.changed {
+        true => recording.history.clusters.clear(),
+        false => check_files(&start)?,
+    }
+    let mut resumed = journal_start::options(&start)?;
+    resumed.common.extra_vars.extend(options.extra_vars.iter().cloned());
+    resumed.lock = options.lock.clone();
+    check_extra_vars(&start, options)?;
+    Ok((resumed, recording))
+}
+
+/// Decides on tasks with an unknown result, and records that the run is resumed.
+fn continue_recording(
+    mut recording: Recording,
+    prepared: &Prepared,
+    in_doubt: InDoubt,
+) -> Result<Recording> {
+    let mut progress =
+        prepared.progress(&recording.history).context("cannot read the journal of the run")?;
+    let decisions = settle_in_doubt(&mut progress, in_doubt)?;
+    let (at, operator, version) = (journal::now(), journal::operator(), journal::FORMAT);
+    recording.journal.put(&Record::Resumed { at, operator, version });
+    for decision in &decisions {
+        recording.journal.put(decision);
+    }
+    let (id, done) = (recording.journal.id(), progress.count_done());
+    let but = match progress.count_undone() {
+        0 => "",
+        _ => ", except tasks of failed blocks whose `always` section may have undone them",
+    };
+    println!("Resuming run {id}: {done} completed tasks are not run again{but}");
+    recording.progress = progress;
+    Ok(recording)
+}
+
+/// Fails if a file of the run has changed: tasks are identified by their position in the playbooks,
+/// and completed tasks depended on the contents of the files.
+fn check_files(start: &Start) -> Result<()> {
+    let changed: Vec<_> = start
+        .files
+        .iter()
+        .filter(|file| journal::hash_of(&file.path).as_ref() != Some(*file))
+        .map(|file| file.path.display().to_string())
+        .collect();
+    if changed.is_empty() {
+        return Ok(());
+    }
+    bail!(
+        "cannot resume: files have changed since the run began: {}\n\
+         tasks are identified by their position in the playbooks, and completed tasks used the \
+         previous contents\n\
+         hint: resume with --changed if the changes are intended, otherwise run the playbook \
+         from the beginning",
+        changed.join(", ")
+    )
+}
+
+fn check_extra_vars(start: &Start, options: &Options) -> Result<()> {
+    let variables = extra_vars::parse(&options.extra_vars)?;
+    let missing: Vec<_> =
+        start.withheld.iter().filter(|name| !variables.contains_key(*name)).cloned().collect();
+    if missing.is_empty() {
+        return Ok(());
+    }
+    bail!(
+        "cannot resume: the journal does not keep secrets\n\
+         hint: pass these extra variables again with -e: {}",
+        missing.join(", ")
+    )
+}
+
+/// Decides on tasks that are unsafe to repeat and whose result is unknown. Returns the records of
+/// those that are treated as done.
+fn settle_in_doubt(progress: &mut Progress, in_doubt: InDoubt) -> Result<Vec<Record>> {
+    let mut decisions = Vec::new();
+    for task in progress.in_doubt() {
+        let skip = match in_doubt {
+            InDoubt::Run => false,
+            InDoubt::Skip => true,
+            InDoubt::Prompt if std::io::stdin().is_terminal() => confirm_skip(&task)?,
+            InDoubt::Prompt => bail!(
+                "{}\nhint: check the host, then resume with --in-doubt run (run the task again) \
+                 or --in-doubt skip (treat it as done)",
+                describe(&task)
+            ),
+        };
+        if skip {
+            decisions.extend(progress.assume_done(&task.key));
+        }
+    }
+    Ok(decisions)
+}
+
+fn describe(task: &Unfinished) -> String {
+    let Unfinished { key, name, module, ended, .. } = task;
+    let what = if *ended {
+        "ended, but its result is secret and was not recorded; running it again may do harm"
+    } else {
+        "did not complete, so its result is unknown; \
+         running it again may do harm"
+    };
+    format!("'{name}' ({module}, {}) on {} {what}", key.task, key.host)
+}
+
+/// Asks whether to skip the task; returns true to treat it as done.
+fn confirm_skip(task: &Unfinished) -> Result<bool> {
+    let terminal = console::Term::stderr();
+    loop {
+        let question = format!("{}\nrun it (a)gain, (s)kip it, or s(t)op? ", describe(task));
+        let answer = terminal
+            .write_str(&crate::terminal::escaped(&question))
+            .and_then(|()| terminal.read_line());
+        match answer?.trim() {
+            "a" | "again" => return Ok(false),
+            "s" | "skip" => return Ok(true),
+            "t" | "stop" => bail!("stopped"),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! `kup-play run PATTERN -m MODULE -a ARGS`: a single task, without a playbook.
+
+use std::path::PathBuf;
+
+use clap::Parser;
+use clap_complete::ArgValueCompleter;
+use serde_json::{Map, Value as Json, json};
+
+use crate::cli::options::common::Common;
+use crate::cli::options::completers;
+use crate::cli::options::extra_vars;
+use crate::cli::runner::list;
+use crate::cli::runner::start;
+use crate::engine::{LoadError, Prepared};
+use crate::exit_code;
+use crate::report::{Callback, OutputOptions};
+use crate::settings::Config;
+
+/// Runs one task on the hosts of a pattern, as `ansible` does.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play run", version, args_override_self = false)]
+pub(super) struct Options {
+    /// Pattern that selects the hosts
+    #[arg(value_name = "PATTERN", add = ArgValueCompleter::new(completers::hosts))]
+    pub pattern: String,
+
+    /// Module to run
+    #[arg(short, long, value_name = "MODULE", default_value = "command",
+          add = ArgValueCompleter::new(completers::module_names))]
+    pub module_name: String,
+
+    /// Arguments of the module: key=value, JSON, or a command line
+    #[arg(short, long, value_name = "ARGS", default_value = "")]
+    pub args: String,
+
+    /// Print one line per host
+    #[arg(short, long)]
+    pub one_line: bool,
+
+    /// Run the task in the background, for at most this many seconds
+    #[arg(short = 'B', long, value_name = "SECONDS")]
+    pub background: Option<u64>,
+
+    /// Seconds between polls of a background task [default: 15]
+    #[arg(short = 'P', long, value_name = "SECONDS")]
+    pub poll: Option<u64>,
+
+    /// Timeout of the task in seconds
+    #[arg(long, value_name = "SECONDS")]
+    pub task_timeout: Option<u64>,
+
+    /// Look for group_vars, files and modules in this directory instead of the current one (or the
+    /// one that the setting `playbook_dir` names)
+    #[arg(long, value_name = "DIR")]
+    pub playbook_dir: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub common: Common,
+}
+
+/// Runs the task; returns the exit code.
+pub(super) fn run(options: Options) -> u8 {
+    let name = options.module_name.trim_start_matches("ansible.builtin.");
+    let listing = options.common.list_hosts;
+    if options.args.is_empty() && !listing && crate::upgrade::MODULES.declaration(name).is_command()
+    {
+        let hint = match options.pattern.ends_with(".yml") {
+            true => " (to run a playbook, omit 'run')",
+            false => "",
+        };
+        eprintln!("ERROR! No argument passed to {} module{hint}", options.module_name);
+        return exit_code::OPTIONS;
+    }
+    let loaded = Config::load().map_err(LoadError::from_settings).and_then(|config| {
+        let prepared = prepare(&options, &config)?;
+        Ok((config, prepared))
+    });
+    let (config, prepared) = match loaded {
+        Ok(loaded) => loaded,
+        Err(error) => {
+            eprintln!("ERROR! {error}");
+            return error.exit_code();
+        }
+    };
+    options.common.print_config(&config);
+    if let Some(code) = list::print_hosts(&prepared, &options.common) {
+        return code;
+    }
+    let nobody = list::first_hosts(&prepared).is_ok_and(|(hosts, _)| hosts.is_empty());
+    match OutputOptions::from_config(&config) {
+        Ok(output) => {
+            let callback = callback(&options, &config, output.callback);
+            let code = start::run(
+                prepared,
+                &config,
+                &options.common,
+                OutputOptions { callback, ..output },
+                None,
+            );
+            if nobody {
+                eprintln!("[WARNING]: No hosts matched, nothing to do");
+            }
+            code
+        }
+        Err(error) => {
+            eprintln!("ERROR! {error}");
+            exit_code::ERROR
+        }
+    }
+}
+
+/// Returns the callback for the output: minimal, unless `bin_ansible_callbacks` enables the
+/// callback of playbooks.
+fn callback(options: &Options, config: &Config, chosen: Callback) -> Callback {
+    if options.one_line {
+        Callback::Oneline
+    } else if config.flag("DEFAULT_LOAD_CALLBACK_PLUGINS") {
+        chosen
+    } else {
+        Callback::Minimal
+    }
+}
+
+fn prepare(options: &Options, config: &Config) -> Result<Prepared, LoadError> {
+    let passwords = options.common.passwords(config)?;
+    options.common.vault.install(config, options.common.list_hosts)?;
+    let mut settings = options.common.settings(config, passwords)?;
+    settings.task_timeout = options.task_timeout.or(settings.task_timeout);
+    let extra = extra_vars::parse(&options.common.extra_vars)?;
+    let directory = options.playbook_dir.clone().or_else(|| config.path("PLAYBOOK_DIR"));
+    let directory = directory.unwrap_or_else(|| PathBuf::from("."));
+    Prepared::load_ad_hoc(&playbook(options).to_string(), &directory, settings, extra)
+}
+
+/// Returns the play with the task, as JSON, which is valid YAML.
+fn playbook(options: &Options) -> Json {
+    let module = &options.module_name;
+    let action = match serde_json::from_str::<Map<String, Json>>(&options.args) {
+        Ok(mut arguments) => {
+            arguments.insert("module".to_owned(), json!(module));
+            Json::Object(arguments)
+        }
+        Err(_) => json!(format!("{module} {}", options.args)),
+    };
+    let mut task = Map::from_iter([("action".to_owned(), action)]);
+    if let Some(seconds) = options.background {
+        task.insert("async".to_owned(), json!(seconds));
+        if let Some(poll) = options.poll {
+            task.insert("poll".to_owned(), json!(poll));
+        }
+    }
+    json!([{
+        "name": "Ansible Ad-Hoc",
+        "hosts": options.pattern,
+        "gather_facts": false,
+        "tasks": [task],
+    }])
+}

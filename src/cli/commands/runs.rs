@@ -1,0 +1,180 @@
+//! `kup-play runs` and `kup-play show`: reports from the journals.
+
+use std::fmt::Write;
+use std::io::IsTerminal;
+
+use anyhow::Result;
+use clap::Parser;
+use serde_json::{Value as Json, json};
+
+use crate::cli::error::failed;
+use crate::cli::journals::Selection;
+use crate::cli::journals::none_with;
+use crate::cli::options::Format;
+use crate::journal::{History, Record, Store, Summary};
+use crate::report::RunReport;
+use crate::terminal::on_one_line;
+
+/// Lists the runs that have a journal, latest last.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play runs", version)]
+pub(super) struct ListOptions {
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Text)]
+    pub format: Format,
+}
+
+/// Shows the journal of a run.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play show", version)]
+pub(super) struct ShowOptions {
+    #[command(flatten)]
+    pub selection: Selection,
+}
+
+pub(super) fn list(options: ListOptions) -> u8 {
+    print_list(options.format).unwrap_or_else(|error| failed(&error))
+}
+
+/// Prints each run as soon as it is read, because there can be thousands.
+fn print_list(format: Format) -> Result<u8> {
+    let mut code = 0;
+    let mut all = Vec::new();
+    let mut is_empty = true;
+    for run in Store::find()?.runs()? {
+        let run = run?;
+        is_empty = false;
+        let report = match &run.history {
+            Ok(history) => Some((RunReport::new(&run, history), history)),
+            Err(newer) => {
+                code = failed(&anyhow::Error::new(newer.clone()));
+                None
+            }
+        };
+        match format {
+            Format::Text => print!("{}", entry(&run, report.as_ref())),
+            Format::Json => all.push(document(&run, report.as_ref())),
+        }
+    }
+    if format == Format::Json {
+        println!("{:#}", Json::Array(all));
+    }
+    if is_empty {
+        eprintln!("{}", none_with(&[]));
+    }
+    Ok(code)
+}
+
+/// Formats a run for the list. On a terminal, the cause of a failure is on a line of its own; programs get a line for
+/// each run.
+fn entry(run: &Summary, report: Option<&(RunReport, &History)>) -> String {
+    let Some((report, history)) = report else {
+        return format!("{}  {}\n", run.id, run.state.word());
+    };
+    let mut out = format!("{}  {:<11}  {}", run.id, run.state.word(), on_one_line(&report.line()));
+    let nodes: Vec<_> = history.cordons.keys().map(|(_, node)| node.as_str()).collect();
+    if !nodes.is_empty() {
+        // Writing to a String cannot fail, here and below.
+        let _ = write!(out, "  (still cordoned: {})", nodes.join(", "));
+    }
+    out.push('\n');
+    if let Some(cause) = report.first_failure()
+        && std::io::stdout().is_terminal()
+    {
+        let _ = writeln!(out, "    {}", on_one_line(&cause));
+    }
+    out
+}
+
+/// Returns a run for programs; `kup-play report --format json` has all of it.
+fn document(run: &Summary, report: Option<&(RunReport, &History)>) -> Json {
+    let Some((report, history)) = report else {
+        return json!({"id": run.id, "result": run.state});
+    };
+    let nodes: Vec<_> = history.cordons.keys().map(|(_, node)| node).collect();
+    json!({
+        "id": run.id, "result": run.state, "exit_code": report.exit_code, "progress": report.progress,
+        "command": report.command, "kind": report.kind, "cluster": report.cluster, "operator": report.operator,
+        "started": report.started, "ended": report.ended, "seconds": report.seconds,
+        "from": report.from, "to": report.to, "failure": report.first_failure(), "still_cordoned": nodes,
+        "next": report.next,
+    })
+}
+
+pub(super) fn show(options: ShowOptions) -> u8 {
+    match report(&options.selection) {
+        Ok(text) => {
+            print!("{text}");
+            0
+        }
+        Err(error) => failed(&error),
+    }
+}
+
+/// Returns the report about a run, or about the latest one.
+fn report(selection: &Selection) -> Result<String> {
+    let run = selection.find()?;
+    let history = run.history?;
+    let mut out = format!("run {}: {}\n", run.id, run.state.word());
+    for record in history.records() {
+        line(&mut out, &record?);
+    }
+    for (_, node) in history.cordons.keys() {
+        // Writing to a String cannot fail.
+        let _ = writeln!(out, "node {node} is still cordoned by this run");
+    }
+    Ok(out)
+}
+
+fn line(out: &mut String, record: &Record) {
+    let _ = match record {
+        Record::Run(start) => {
+            let playbooks: Vec<_> =
+                start.playbooks.iter().map(|path| path.display().to_string()).collect();
+            let cluster = match start.cluster.as_str() {
+                "" => String::new(),
+                name => format!(", cluster {}", on_one_line(name)),
+            };
+            writeln!(
+                out,
+                "{}  started by {} in {}: {}{cluster}",
+                start.at,
+                start.operator,
+                on_one_line(&start.directory.display().to_string()),
+                on_one_line(&playbooks.join(" "))
+            )
+        }
+        Record::Resumed { at, operator, .. } => writeln!(out, "{at}  resumed by {operator}"),
+        Record::Play { at, name, hosts } => {
+            writeln!(out, "{at}  play '{}' on {}", on_one_line(name), hosts.join(", "))
+        }
+        Record::Begun { at, key, name, .. } => {
+            let item = key.item.map(|item| format!(", item {}", item + 1)).unwrap_or_default();
+            writeln!(out, "{at}    {}: '{}'{item} started", key.host, on_one_line(name))
+        }
+        Record::Task { at, key, name, status, .. } => {
+            let status = serde_json::to_value(status).unwrap_or_default();
+            let status = status.as_str().unwrap_or_default().replace('_', " ");
+            writeln!(out, "{at}    {}: '{}' {status}", key.host, on_one_line(name))
+        }
+        Record::Cordoned { at, node, before, .. } => {
+            let before = if *before { " (it already was)" } else { "" };
+            writeln!(out, "{at}    cordoned node {node}{before}")
+        }
+        Record::Uncordoned { at, node, .. } => {
+            writeln!(out, "{at}    restored the scheduling state of node {node}")
+        }
+        Record::Locked { at, cluster, .. } if cluster.is_empty() => {
+            writeln!(out, "{at}    locked the cluster")
+        }
+        Record::Locked { at, cluster, .. } => {
+            writeln!(out, "{at}    locked the cluster with the UID {cluster}")
+        }
+        Record::Note { at, text, .. } => writeln!(out, "{at}  {text}"),
+        Record::End { at, code, error } => {
+            let error = error.as_ref().map(|text| format!(": {}", on_one_line(text)));
+            writeln!(out, "{at}  finished with exit code {code}{}", error.unwrap_or_default())
+        }
+        Record::Ended { .. } | Record::Block { .. } => Ok(()),
+    };
+}

@@ -1,0 +1,97 @@
+//! `kup-play trial`: the next version on a copy of the cluster.
+
+use std::path::PathBuf;
+
+use clap::{Parser, ValueHint};
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::cli::options::Format;
+use crate::cli::options::common::Common;
+use crate::cli::options::target::TargetOptions;
+use crate::cli::runner::question::{self, Question};
+use crate::exit_code;
+use crate::upgrade::precheck::{Id, Report};
+
+/// Play that the command runs.
+const QUESTION: Question =
+    Question { play: include_str!("trial.yml"), module: "trial", next: Some("upgrade.yml") };
+
+/// Starts a version on a copy of the cluster, and finds what would not work after an upgrade.
+///
+/// etcd and the API server of the version run on a copy of etcd's data, isolated in the memory of the first control
+/// plane. The cluster is only read, and nothing remains on the host except the pulled images.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play trial", version, args_override_self = false)]
+pub(super) struct Options {
+    /// Manifests to apply to the copy: files, directories and Helm charts
+    #[arg(value_name = "PATH", value_hint = ValueHint::AnyPath)]
+    pub manifests: Vec<PathBuf>,
+
+    #[command(flatten)]
+    pub target: TargetOptions,
+
+    /// Keep the copy running until Ctrl-C, and print a kubeconfig for it
+    #[arg(long)]
+    pub keep: bool,
+
+    /// Output format of the findings
+    #[arg(long, value_enum, default_value_t = Format::Text)]
+    pub format: Format,
+
+    #[command(flatten)]
+    pub common: Common,
+}
+
+/// Number of things that the new API server has read.
+#[derive(Deserialize)]
+struct Summary {
+    kinds: usize,
+    objects: usize,
+    manifests: usize,
+}
+
+/// Runs the command; returns the exit code: 2 if something does not work, or if there was no trial.
+pub(super) fn run(options: Options) -> u8 {
+    let mut variables = options.target.variables();
+    variables.push(("trial_manifests", json!(options.manifests)));
+    variables.push(("trial_keep", json!(options.keep)));
+    let print = Box::new(|text: &str| eprintln!("{text}"));
+    let result = match question::watch(&QUESTION, &options.common, variables, print) {
+        Ok(result) => Json::Object(result),
+        Err(code) => return code,
+    };
+    let parsed = Report::deserialize(&result)
+        .and_then(|report| Ok((report, Summary::deserialize(&result)?)));
+    let (report, summary) = match parsed {
+        Ok(parsed) => parsed,
+        Err(error) => {
+            eprintln!("ERROR! cannot read the result of the trial: {error}");
+            return exit_code::ERROR;
+        }
+    };
+    match options.format {
+        Format::Text => {
+            print!("{}", report.text(options.common.columns()));
+            if summary.kinds > 0 {
+                println!("{}", summary.text(&report.target));
+            }
+        }
+        Format::Json => println!("{result:#}"),
+    }
+    let is_skipped = report.findings.iter().any(|finding| finding.id == Id::TrialSkipped);
+    if report.errors > 0 || is_skipped { exit_code::FAILED } else { 0 }
+}
+
+impl Summary {
+    fn text(&self, target: &str) -> String {
+        let Self { kinds, objects, manifests } = self;
+        let applied = match manifests {
+            0 => String::new(),
+            manifests => {
+                format!("; {manifests} objects of your manifests were tried")
+            }
+        };
+        format!("{target} has started, and has read {objects} objects of {kinds} kinds{applied}")
+    }
+}

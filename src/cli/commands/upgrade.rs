@@ -1,0 +1,48 @@
+//! `kup-play upgrade`: the playbook of that name, for people who do not use Ansible.
+
+use clap::Parser;
+
+use crate::cli::options::common::Common;
+use crate::cli::options::playbook::LockOptions;
+use crate::cli::options::target::TargetOptions;
+use crate::cli::runner::fleet::{self, FleetOptions};
+use crate::cli::runner::procedure::{Assignment, Invocation};
+use crate::exit_code;
+use crate::upgrade::procedures::UPGRADE;
+
+/// Upgrades a cluster: shows the plan, asks once, and starts.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play upgrade", version, args_override_self = false)]
+pub(super) struct Options {
+    #[command(flatten)]
+    pub target: TargetOptions,
+
+    /// Start without a question; required with --clusters
+    #[arg(short, long)]
+    pub yes: bool,
+
+    #[command(flatten)]
+    pub fleet: FleetOptions,
+
+    #[command(flatten)]
+    pub common: Common,
+
+    #[command(flatten)]
+    pub lock: LockOptions,
+}
+
+pub(super) fn run(options: Options) -> u8 {
+    let Options { target, yes, fleet, common, lock } = options;
+    if let Some(directory) = &fleet.clusters {
+        if !yes && !common.check {
+            eprintln!("ERROR! cannot ask about several clusters: add --yes");
+            return exit_code::OPTIONS;
+        }
+        return fleet::upgrade(directory);
+    }
+    let mut invocation = Invocation::from_procedure(&UPGRADE, Some(&target.to), yes, common, lock);
+    if !target.ignore.is_empty() {
+        invocation.assignments.push(Assignment::new("--ignore", "precheck_ignore", target.ignore));
+    }
+    invocation.run()
+}

@@ -1,0 +1,58 @@
+//! `kup-play watch`: a live view of a cluster.
+
+use std::io::{IsTerminal, Write};
+
+use clap::Parser;
+use serde_json::json;
+
+use crate::cli::options::common::Common;
+use crate::cli::runner::question::{self, Question};
+use crate::terminal::on_one_line;
+
+/// Play that the command runs.
+const QUESTION: Question =
+    Question { play: include_str!("watch.yml"), module: "k8s_watch", next: None };
+
+/// Shows nodes, moving pods, blocking budgets, events and the kubelet's log, until Ctrl-C.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play watch", version, args_override_self = false)]
+pub(super) struct Options {
+    /// Seconds between two views
+    #[arg(long, value_name = "SECONDS", default_value_t = 2)]
+    pub interval: u32,
+
+    /// Print one view and end
+    #[arg(long)]
+    pub once: bool,
+
+    #[command(flatten)]
+    pub common: Common,
+}
+
+/// Runs the command; returns the exit code.
+pub(super) fn run(options: Options) -> u8 {
+    let variables =
+        vec![("watch_interval", json!(options.interval)), ("watch_once", json!(options.once))];
+    let clears = std::io::stdout().is_terminal() && !options.once;
+    let columns = options.common.columns();
+    let print = move |text: &str| {
+        let mut out = std::io::stdout().lock();
+        // A terminal that was closed ends the program by a signal.
+        let _ = match clears {
+            // Each line is cut, so that the view keeps its place.
+            true => {
+                let lines = text
+                    .lines()
+                    .map(|line| on_one_line(line).chars().take(columns).collect::<String>());
+                let lines = lines.collect::<Vec<_>>().join("\x1b[K\r\n");
+                write!(out, "\x1b[H{lines}\x1b[J\r\n")
+            }
+            false => writeln!(out, "{text}"),
+        };
+        let _ = out.flush();
+    };
+    match question::watch(&QUESTION, &options.common, variables, Box::new(print)) {
+        Ok(_) => 0,
+        Err(code) => code,
+    }
+}

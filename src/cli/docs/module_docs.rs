@@ -1,0 +1,116 @@
+//! Documentation of modules, from the types of their arguments.
+
+use serde_json::{Value as Json, json};
+
+use crate::actions::Registry;
+use crate::upgrade::MODULES;
+
+/// A module and its arguments.
+pub(crate) struct ModuleDoc {
+    pub name: &'static str,
+    pub description: String,
+    pub arguments: Vec<Argument>,
+}
+
+pub(crate) struct Argument {
+    /// The name, then its aliases.
+    pub names: Vec<String>,
+    pub kind: String,
+    pub is_required: bool,
+    pub default: Option<String>,
+    pub description: String,
+}
+
+/// Returns the JSON Schema of a module's arguments.
+pub(crate) fn schema(name: &str) -> Option<Json> {
+    Some((MODULES.find(name)?.schema)().to_value())
+}
+
+/// Returns the documentation of all modules.
+pub(crate) fn all(registry: &Registry) -> impl Iterator<Item = ModuleDoc> {
+    registry.names().into_iter().filter_map(|name| find(registry, name))
+}
+
+/// Returns the documentation of a module, or None if it does not exist.
+pub(crate) fn find(registry: &Registry, name: &str) -> Option<ModuleDoc> {
+    let spec = registry.find(name).filter(|spec| !spec.declaration.is_internal)?;
+    let (name, arguments, validate) = (spec.declaration.name, (spec.arguments)(), spec.validate);
+    let schema = (spec.schema)().to_value();
+    let empty = serde_json::Map::new();
+    let properties = schema.get("properties").and_then(Json::as_object).unwrap_or(&empty);
+    let shown = properties.iter().filter(|(name, _)| !name.starts_with('_'));
+    let arguments = shown.map(|(name, property)| {
+        let aliases = arguments
+            .iter()
+            .filter(|alias| !properties.contains_key(**alias) && is_alias(alias, name, validate));
+        let (kind, values) = kind(property, &schema["$defs"]);
+        let about = format!("{} {}", description(property), values.join("; "));
+        Argument {
+            names: std::iter::once(name.clone())
+                .chain(aliases.map(|alias| (*alias).to_owned()))
+                .collect(),
+            kind,
+            is_required: schema["required"]
+                .as_array()
+                .is_some_and(|all| all.contains(&json!(name))),
+            default: match &property["default"] {
+                Json::Null => None,
+                Json::String(text) if text.is_empty() => None,
+                Json::Array(items) if items.is_empty() => None,
+                Json::String(text) => Some(text.clone()),
+                other => Some(other.to_string()),
+            },
+            description: about.trim().to_owned(),
+        }
+    });
+    Some(ModuleDoc { name, description: description(&schema), arguments: arguments.collect() })
+}
+
+/// Returns whether serde takes both names for one argument.
+fn is_alias(alias: &str, name: &str, validate: fn(Json) -> Result<(), String>) -> bool {
+    let duplicate = format!("duplicate field `{name}`");
+    [json!("0"), json!([]), json!({}), json!("yes"), json!("sha1")].into_iter().any(|value| {
+        let both = validate(json!({name: value, alias: value}));
+        both.is_err_and(|error| error.contains(&duplicate))
+    })
+}
+
+fn description(schema: &Json) -> String {
+    schema["description"].as_str().unwrap_or_default().replace('\n', " ")
+}
+
+/// Returns the type in words, and the meaning of its values.
+fn kind(schema: &Json, definitions: &Json) -> (String, Vec<String>) {
+    if let Some(name) = schema["$ref"].as_str().and_then(|name| name.rsplit('/').next()) {
+        return kind(&definitions[name], definitions);
+    }
+    if let Some(value) = schema["const"].as_str() {
+        let about = description(schema);
+        let about =
+            (!about.is_empty()).then(|| format!("`{value}`: {}", about.trim_end_matches('.')));
+        return (format!("`{value}`"), about.into_iter().collect());
+    }
+    if let Some(values) = schema["enum"].as_array() {
+        let values = values.iter().filter_map(Json::as_str).map(|value| format!("`{value}`"));
+        return (values.collect::<Vec<_>>().join(", "), Vec::new());
+    }
+    if let Some(parts) = schema["anyOf"].as_array().or(schema["oneOf"].as_array()) {
+        let parts = parts.iter().filter(|part| part["type"] != "null");
+        let (kinds, values): (Vec<_>, Vec<_>) = parts.map(|part| kind(part, definitions)).unzip();
+        return (kinds.join(", "), values.concat());
+    }
+    let name = match &schema["type"] {
+        Json::Array(names) => names.iter().find(|name| *name != "null").and_then(Json::as_str),
+        name => name.as_str(),
+    };
+    let word = match name {
+        Some("array") => match kind(&schema["items"], definitions).0.as_str() {
+            "any" => "list".to_owned(),
+            items => format!("list of {items}"),
+        },
+        Some("object") => "mapping".to_owned(),
+        Some(name) => name.to_owned(),
+        None => "any".to_owned(),
+    };
+    (word, Vec::new())
+}

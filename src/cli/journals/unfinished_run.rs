@@ -1,0 +1,191 @@
+//! Choice of the run that `kup-play resume` continues if the user names none.
+
+use std::io::IsTerminal;
+
+use anyhow::{Result, anyhow, bail};
+use serde_json::Value as Json;
+
+use crate::cli::journals;
+use crate::cli::options::common;
+use crate::exit_code;
+use crate::journal::{History, State, Store, Summary};
+use crate::report::RunReport;
+use crate::settings::Config;
+use crate::terminal::{is_yes, on_one_line};
+
+/// Returns the latest unfinished run with this inventory. Without one, takes those with the default inventory, or else
+/// all, if they belong to one cluster. Asks on a terminal.
+pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Summary> {
+    let (mut all, mut running, mut replaced) = (Vec::new(), None, None);
+    for run in Store::find()?.runs()? {
+        let run = run?;
+        match run.state {
+            State::Running => running = Some(run.id),
+            State::Finished => {
+                let old = all.extract_if(.., |old| replaces(&run, old)).last();
+                replaced = old.map(|old| (old, run.id)).or(replaced);
+            }
+            _ => all.push(run),
+        }
+    }
+    if let Some(id) = running.filter(|_| all.is_empty()) {
+        bail!("nothing to resume: run {id} has not ended yet");
+    }
+    // A run that another one kept from starting is not what the user wants to continue.
+    if !all.iter().all(was_refused) {
+        all.retain(|run| !was_refused(run));
+    }
+    let absolute = journals::absolute(inventory)?;
+    let has = |run: &Summary| journals::has_inventory(run, &absolute);
+    let mut found = match inventory {
+        [] => with_default_inventory(all)?,
+        _ => {
+            all.retain(has);
+            all
+        }
+    };
+    let Some(latest) = found.pop() else {
+        return Err(match replaced {
+            Some((old, later)) if inventory.is_empty() || has(&old) => anyhow!(
+                "nothing to resume: run {later} has since completed what run {} began\nhint: name the run to continue \
+                 it nevertheless",
+                old.id
+            ),
+            _ => journals::none_with(inventory),
+        });
+    };
+    let Ok(history) = &latest.history else {
+        // The error says which version can read it.
+        return Ok(latest);
+    };
+    let is_other =
+        |run: &Summary| run.history.as_ref().is_ok_and(|other| !history.is_of_same_cluster(other));
+    let asks = std::io::stdin().is_terminal() && !yes;
+    if found.iter().any(is_other) {
+        found.push(latest);
+        return choose(found, asks);
+    }
+    let described = describe(&latest, history);
+    if asks && !is_yes(&prompt(&format!("{described}\nType yes to continue it: "))?) {
+        bail!("nothing was changed: not confirmed\nhint: name the run, or add --yes");
+    }
+    if !asks {
+        println!("{described}");
+    }
+    Ok(latest)
+}
+
+/// Returns whether a finished run has done what an earlier one left undone: the same command, or an upgrade or rollback of
+/// the whole cluster.
+fn replaces(later: &Summary, earlier: &Summary) -> bool {
+    let (Ok(done), Ok(undone)) = (&later.history, &earlier.history) else {
+        return false;
+    };
+    let (Some(end), Some(start)) = (&done.start, &undone.start) else {
+        return false;
+    };
+    if !done.is_of_same_cluster(undone) {
+        return false;
+    }
+    let is_same = end.playbooks == start.playbooks
+        && end.options == start.options
+        && end.extra_vars == start.extra_vars;
+    let moves = |run, history| RunReport::new(run, history).changes_versions();
+    is_same || !is_partial(&end.options) && moves(earlier, undone) && moves(later, done)
+}
+
+/// Returns whether the options of a run select some of its hosts or tasks.
+fn is_partial(options: &Json) -> bool {
+    ["/common/limit", "/tags", "/skip_tags", "/start_at_task"].iter().any(|option| {
+        let value = options.pointer(option);
+        value.is_some_and(|value| {
+            !value.is_null() && value.as_array().is_none_or(|list| !list.is_empty())
+        })
+    })
+}
+
+/// Returns whether a run ended before it could lock its cluster or change anything.
+fn was_refused(run: &Summary) -> bool {
+    run.history.as_ref().is_ok_and(|history| {
+        history.code == Some(exit_code::PARSE)
+            && history.clusters.is_empty()
+            && !RunReport::new(run, history).has_changes
+    })
+}
+
+/// Returns the runs with the default inventory, or all if none has it.
+fn with_default_inventory(all: Vec<Summary>) -> Result<Vec<Summary>> {
+    let config = Config::load().map_err(|error| anyhow::anyhow!("{error}"))?;
+    let sources = common::sources(&[], &config);
+    let absolute = journals::absolute(&sources)?;
+    let has = |run: &Summary| journals::has_inventory(run, &absolute);
+    if !all.iter().any(has) {
+        return Ok(all);
+    }
+    Ok(all.into_iter().filter(has).collect())
+}
+
+/// Asks which of the runs of several clusters to continue.
+fn choose(found: Vec<Summary>, asks: bool) -> Result<Summary> {
+    let list: String = found
+        .iter()
+        .filter_map(|run| Some(format!("  {}\n", describe(run, run.history.as_ref().ok()?))))
+        .collect();
+    if !asks {
+        bail!(
+            "cannot choose a run: several clusters have unfinished ones:\n{list}hint: name the run, or its \
+             inventory with -i"
+        );
+    }
+    let answer = prompt(&format!(
+        "{list}Several clusters have unfinished runs. ID of the run to continue: "
+    ))?;
+    match answer.trim() {
+        "" => bail!("nothing was changed: no run was chosen"),
+        wanted => {
+            let id = journals::one_of(found.iter().map(|run| run.id.clone()).collect(), wanted)?;
+            found.into_iter().find(|run| run.id == id).ok_or_else(|| journals::none_with(&[]))
+        }
+    }
+}
+
+/// Returns the kind, the cluster and the ID of a run.
+fn describe(run: &Summary, history: &History) -> String {
+    let report = RunReport::new(run, history);
+    let subject = match report.is_about_cluster() {
+        true => report.subject(),
+        false => format!("{}: {}", report.subject(), report.command),
+    };
+    let text =
+        format!("{subject}, run {}, started {}, {}", run.id, report.started, report.result.word());
+    on_one_line(&text).into_owned()
+}
+
+fn prompt(question: &str) -> Result<String> {
+    let terminal = console::Term::stderr();
+    terminal.write_str(&crate::terminal::escaped(question))?;
+    Ok(terminal.read_line()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cli::options::playbook::Options;
+
+    #[test]
+    fn limit_and_tags_select_a_part_of_a_run() {
+        use clap::Parser;
+        let options = |arguments: &[&str]| {
+            let words = ["kup-play", "upgrade.yml"].iter().chain(arguments);
+            json!(Options::try_parse_from(words).expect("valid options"))
+        };
+        assert!(!is_partial(&options(&["-v"])));
+        for part in
+            [["--limit", "w1"], ["--tags", "a"], ["--skip-tags", "a"], ["--start-at-task", "a"]]
+        {
+            assert!(is_partial(&options(&part)), "{part:?}");
+        }
+    }
+}

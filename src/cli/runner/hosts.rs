@@ -1,0 +1,63 @@
+//! The inventory of commands that work on a cluster: where it comes from, and the error if there is none.
+
+use std::path::Path;
+
+use crate::cli::options::common::{self, Common};
+use crate::engine::{Prepared, check_hosts};
+use crate::exit_code;
+use crate::report;
+use crate::settings::Config;
+use crate::source::suggest;
+
+/// Variable with the kubeconfigs that kubectl uses.
+const KUBECONFIG: &str = "KUBECONFIG";
+const WAYS: &str = "name one with -i, such as '-i cluster:admin.conf' for the nodes of a cluster, or write one with \
+                    'kup-play init --from cluster:admin.conf'";
+
+/// Uses the cluster of `$KUBECONFIG`, as kubectl does, if no inventory is set.
+pub(crate) fn use_kubeconfig(common: &mut Common) {
+    // Invalid settings are reported when the playbook is loaded.
+    let Ok(config) = Config::load() else { return };
+    let paths = std::env::var(KUBECONFIG).unwrap_or_default();
+    if paths.is_empty() || !common::sources(&common.inventory, &config).is_empty() {
+        return;
+    }
+    eprintln!("Using the nodes of the cluster in ${KUBECONFIG} ({paths}) as the inventory");
+    // The path is recorded, so that a run is resumed on the same cluster. Several files are merged by the client.
+    let path = if paths.contains(':') { "" } else { &paths };
+    common.inventory.push(format!("cluster:{path}"));
+}
+
+/// Checks that the playbook has hosts, if it needs some. Returns the exit code if it has none.
+pub(crate) fn check(prepared: &Prepared, columns: usize) -> Result<(), u8> {
+    let Err(error) = check_hosts(prepared) else { return Ok(()) };
+    let sources = &prepared.settings.inventory;
+    let is_missing = |source: &&String| !source.contains([',', ':']) && !Path::new(source).exists();
+    let missing: Vec<_> = sources.iter().filter(is_missing).collect();
+    if !prepared.manager.inventory().host_names().is_empty() {
+        eprintln!("ERROR! {error}");
+    } else if let Some(path) = missing.first() {
+        let hint = similar_file(Path::new(path)).map(|name| format!("did you mean '{name}'?"));
+        let hint = hint.unwrap_or_else(|| WAYS.to_owned());
+        eprintln!("ERROR! cannot read the inventory {path}: it does not exist: {hint}");
+    } else if sources.is_empty() {
+        eprintln!("ERROR! no inventory: {WAYS}");
+    } else {
+        // They say why the sources have no hosts.
+        for text in &prepared.warnings {
+            eprintln!("{}", report::warning(text, columns));
+        }
+        eprintln!("ERROR! {error}");
+    }
+    Err(exit_code::ERROR)
+}
+
+/// Returns the file that the user may have meant with another name.
+fn similar_file(path: &Path) -> Option<String> {
+    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
+    let entries = std::fs::read_dir(directory.unwrap_or(Path::new("."))).ok()?;
+    let names = entries.flatten().filter_map(|entry| entry.file_name().into_string().ok());
+    let names: Vec<_> = names.collect();
+    let nearest = suggest(path.file_name()?.to_str()?, names.iter().map(String::as_str))?;
+    Some(path.with_file_name(nearest).display().to_string())
+}

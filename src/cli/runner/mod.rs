@@ -1,0 +1,13 @@
+//! Runs playbooks for the commands.
+
+mod cluster_name;
+pub(crate) mod fleet;
+pub(crate) mod hosts;
+pub(crate) mod journal_start;
+pub(crate) mod list;
+mod notifications;
+pub(crate) mod playbook;
+pub(crate) mod procedure;
+pub(crate) mod question;
+pub(crate) mod start;
+mod summary;

@@ -1,0 +1,29 @@
+//! The variable `notifications`.
+
+use super::cluster_name::cluster_name;
+use crate::engine::{self, Prepared};
+use crate::report::{Notifier, Reporter, Target};
+use crate::template;
+
+/// Creates the reporter for the variable `notifications`. A check sends none.
+pub(crate) fn reporter(prepared: &Prepared) -> Result<Option<Box<dyn Reporter>>, String> {
+    if prepared.settings.check {
+        return Ok(None);
+    }
+    let targets = match targets(prepared) {
+        Ok(targets) => targets,
+        // Other playbooks may have a variable of this name for themselves.
+        Err(_) if prepared.settings.used_settings.is_none() => return Ok(None),
+        Err(error) => return Err(error),
+    };
+    let run = prepared.recording.as_ref().map(|recording| recording.journal.id().to_owned());
+    Ok((!targets.is_empty()).then(|| -> Box<dyn Reporter> {
+        Box::new(Notifier::start(targets, run, cluster_name(prepared)))
+    }))
+}
+
+fn targets(prepared: &Prepared) -> Result<Vec<Target>, String> {
+    let value =
+        engine::run_variable(prepared, "notifications").map_err(|error| error.to_string())?;
+    Target::read(template::to_json(&value).map_err(|error| error.to_string())?)
+}

@@ -1,0 +1,212 @@
+//! `kup-play PLAYBOOK…`: loads playbooks, and runs or lists them.
+
+use std::io;
+use std::sync::Arc;
+
+use super::{hosts, journal_start, list, notifications, start, summary};
+use crate::actions::lock::BreakLock;
+use crate::cli::error;
+use crate::cli::options::passwords::Passwords;
+use crate::cli::options::playbook::{BreakWhen, Options};
+use crate::cli::options::{extra_vars, is_ansible};
+use crate::engine::{self, Settings};
+use crate::exit_code;
+use crate::journal::Recording;
+use crate::report::{Callback, OutputOptions};
+use crate::settings::Config;
+use crate::source::suggest;
+use crate::upgrade;
+use crate::upgrade::playbooks::{builtin, copies};
+
+/// Last line of a command that has only checked something, or ended before its first task.
+const NOTHING: &str = "Nothing was changed";
+
+/// Checks each playbook on its own, so that an invalid one does not hide the others. Returns the worst exit code.
+fn check_each(options: &Options) -> u8 {
+    let (mut worst, mut invalid) = (0, Vec::new());
+    for playbook in &options.playbooks {
+        let one = Options { playbooks: vec![playbook.clone()], ..options.clone() };
+        let code = run_with_journal(&one, |_| Ok(None));
+        if code != 0 {
+            invalid.push(playbook.display().to_string());
+        }
+        worst = worst.max(code);
+    }
+    let count = options.playbooks.len();
+    println!("\n{} of {count} playbooks can run", count - invalid.len());
+    if !invalid.is_empty() {
+        println!("not: {}", invalid.join(", "));
+    }
+    worst
+}
+
+/// Runs the playbooks; returns the exit code.
+pub(crate) fn run(mut options: Options) -> u8 {
+    match find_built_in(&mut options) {
+        Ok(texts) => texts.iter().for_each(|text| eprintln!("{text}")),
+        Err(error) => return error::failed(&error.into()),
+    }
+    if options.playbooks.first().is_some_and(|path| builtin::contains(path)) || options.of_command {
+        hosts::use_kubeconfig(&mut options.common);
+    }
+    if is_ansible() && options.common.limit.last().is_some_and(String::is_empty) {
+        // The journal is read by kup-play, for which this is an error.
+        options.common.limit.clear();
+    }
+    if options.common.syntax_check && options.playbooks.len() > 1 && !is_ansible() {
+        return check_each(&options);
+    }
+    run_with_journal(&options, |prepared| journal_start::begin(&options, prepared))
+}
+
+/// Replaces the names of built-in playbooks by their paths. Returns texts that name them. Ansible has no such
+/// playbooks.
+fn find_built_in(options: &mut Options) -> io::Result<Vec<String>> {
+    if is_ansible() {
+        return Ok(Vec::new());
+    }
+    if options.of_command {
+        let mut texts = Vec::new();
+        for path in &mut options.playbooks {
+            let (found, text) = builtin::of_command(&path.to_string_lossy())?;
+            *path = found;
+            texts.extend(text);
+        }
+        return Ok(texts);
+    }
+    let names = builtin::resolve(&mut options.playbooks)?;
+    Ok(names.iter().map(|name| builtin::notice(name)).collect())
+}
+
+/// Runs the playbooks like [`run`]; `record` starts the journal or continues an existing one.
+pub(crate) fn run_with_journal(
+    options: &Options,
+    record: impl FnOnce(&engine::Prepared) -> anyhow::Result<Option<Recording>>,
+) -> u8 {
+    let loaded = Config::load().map_err(engine::LoadError::from_settings).and_then(|config| {
+        // Listings need no passwords.
+        let passwords = match options.is_listing() {
+            true => Passwords::default(),
+            false => options.common.passwords(&config)?,
+        };
+        options.common.vault.install(&config, options.is_listing())?;
+        let settings = settings(options, &config, passwords)?;
+        let extra = extra_vars::parse(&options.common.extra_vars)?;
+        let mut prepared = engine::Prepared::load(&options.playbooks, settings, extra)?;
+        upgrade::settings::check(&mut prepared)?;
+        Ok((config, prepared))
+    });
+    let (config, mut prepared) = match loaded {
+        Ok(loaded) => loaded,
+        Err(error) => {
+            let error = match suggestion(options).filter(|_| !is_ansible()) {
+                Some(name) => error.with_help(format!("did you mean '{name}'?")),
+                None => error,
+            };
+            eprintln!("ERROR! {error}");
+            if options.of_command && !options.is_listing() {
+                eprintln!("{NOTHING}");
+            }
+            return error.exit_code();
+        }
+    };
+    let common = &options.common;
+    common.print_config(&config);
+    if options.is_listing() {
+        return list::print(&mut prepared, options);
+    }
+    if let Err(code) = hosts::check(&prepared, common.columns()) {
+        return code;
+    }
+    prepared.recording = match record(&prepared) {
+        Ok(recording) => recording,
+        Err(error) => return error::failed(&error),
+    };
+    match output_options(options, &config) {
+        Ok(output) => {
+            let id = prepared.recording.as_ref().map(|recording| recording.journal.id().to_owned());
+            let notifier = match notifications::reporter(&prepared) {
+                Ok(notifier) => notifier,
+                Err(text) => {
+                    eprintln!("ERROR! {text}");
+                    return exit_code::ERROR;
+                }
+            };
+            let code = start::run(prepared, &config, common, output, notifier);
+            match id {
+                Some(id) => summary::print(&id, options.of_command),
+                None if options.of_command && common.check => eprintln!("{NOTHING}"),
+                None => {}
+            }
+            code
+        }
+        Err(error) => {
+            eprintln!("ERROR! {error}");
+            exit_code::ERROR
+        }
+    }
+}
+
+/// Returns the options of the output. A command for a whole cluster has an output of its own, unless the user asks for
+/// Ansible's.
+fn output_options(options: &Options, config: &Config) -> Result<OutputOptions, String> {
+    let mut output = OutputOptions::from_config(config)?;
+    let asks_for_tasks =
+        options.common.verbosity(config) > 0 || config.is_set("DEFAULT_STDOUT_CALLBACK");
+    if options.of_command && !asks_for_tasks {
+        output.callback = Callback::Overview;
+    }
+    Ok(output)
+}
+
+/// Returns the command or built-in playbook that the user may have meant with a file that does not
+/// exist.
+fn suggestion(options: &Options) -> Option<String> {
+    let missing = options.playbooks.iter().find(|path| !path.exists())?;
+    let other = missing.with_extension("yaml");
+    if other.exists() {
+        return Some(other.display().to_string());
+    }
+    let missing = missing.file_name()?.to_str()?;
+    let known = || builtin::names().chain(options.commands.iter().copied());
+    known().find(|name| *name == missing).or_else(|| suggest(missing, known())).map(str::to_owned)
+}
+
+fn settings(
+    options: &Options,
+    config: &Config,
+    passwords: Passwords,
+) -> Result<Settings, engine::LoadError> {
+    let settings = options.common.settings(config, passwords)?;
+    let or = |typed: &[String], name: &str| match typed {
+        [] => config.list(name),
+        typed => typed.to_vec(),
+    };
+    let mut tags = or(&options.tags, "TAGS_RUN");
+    if options.list_tags && options.tags.is_empty() {
+        // Tags such as `never`, whose tasks run only on request, are listed too.
+        tags = ["never", "all"].map(str::to_owned).to_vec();
+    }
+    Ok(Settings {
+        // For Ansible, a playbook is valid with modules that are missing.
+        lists_problems: options.common.syntax_check && !is_ansible(),
+        lists_like_ansible: options.is_listing() && is_ansible(),
+        used_settings: copies::used_settings(&options.playbooks),
+        playbook_is_built_in: options.playbooks.first().is_some_and(|path| builtin::contains(path)),
+        tags,
+        skip_tags: or(&options.skip_tags, "TAGS_SKIP"),
+        force_handlers: options.force_handlers || settings.force_handlers,
+        start_at_task: options.start_at_task.clone(),
+        former_task_names: match options.start_at_task {
+            Some(_) => Arc::new(builtin::former_task_names()),
+            None => Arc::default(),
+        },
+        step: options.step,
+        break_lock: match options.lock.break_lock {
+            None => BreakLock::Never,
+            Some(BreakWhen::Dead) => BreakLock::Dead,
+            Some(BreakWhen::Always) => BreakLock::Always,
+        },
+        ..settings
+    })
+}

@@ -1,0 +1,98 @@
+//! Runs the playbook of a command, with the settings that the command's options stand for.
+
+use serde::Serialize;
+use serde_json::{Map, Value as Json, json};
+
+use super::playbook;
+use crate::cli::options::common::Common;
+use crate::cli::options::extra_vars;
+use crate::cli::options::playbook::{LockOptions, Options};
+use crate::exit_code;
+use crate::source::Node;
+use crate::upgrade::procedures::Procedure;
+use crate::vars::{Declarations, node_of};
+
+/// A playbook that a command runs.
+pub(crate) struct Invocation {
+    pub options: Options,
+    pub assignments: Vec<Assignment>,
+}
+
+/// A setting that an option sets.
+pub(crate) struct Assignment {
+    option: &'static str,
+    setting: &'static str,
+    value: Json,
+}
+
+impl Assignment {
+    pub(crate) fn new(option: &'static str, setting: &'static str, value: impl Serialize) -> Self {
+        Self { option, setting, value: json!(value) }
+    }
+}
+
+impl Invocation {
+    pub(crate) fn from_procedure(
+        procedure: &Procedure,
+        to: Option<&str>,
+        yes: bool,
+        common: Common,
+        lock: LockOptions,
+    ) -> Self {
+        let to = to.map(number);
+        let target = procedure.target.zip(to);
+        let target =
+            target.map(|((setting, _), version)| Assignment::new("--to", setting, version));
+        let yes = procedure.confirmation.map(|setting| Assignment::new("--yes", setting, yes));
+        let options = Options {
+            noun: Some(procedure.noun.to_owned()),
+            to: to.map(str::to_owned),
+            ..Options::new(procedure.playbook().into(), common, lock)
+        };
+        Self { options, assignments: target.into_iter().chain(yes).collect() }
+    }
+
+    /// Runs the playbook; returns the exit code. Options take precedence over variables in files (`-e @FILE`). A variable
+    /// on the command line must not contradict an option.
+    pub(crate) fn run(self) -> u8 {
+        let Self { mut options, assignments } = self;
+        let variables = &mut options.common.extra_vars;
+        let typed = variables.iter().filter(|text| !text.starts_with('@')).cloned();
+        // An invalid argument is reported when the playbook is loaded.
+        let typed = extra_vars::parse(&typed.collect::<Vec<_>>()).unwrap_or_default();
+        let mut chosen = Map::new();
+        for Assignment { option, setting, value } in assignments {
+            let Some(given) = typed.get(setting).and_then(node_of) else {
+                chosen.insert(setting.to_owned(), value);
+                continue;
+            };
+            // Without --yes, a variable can answer the question.
+            if value != json!(false) && !is_same(setting, &value, &given) {
+                eprintln!(
+                    "ERROR! cannot use {option} and -e {setting} together: they contradict each other\n\
+                     hint: remove one of them"
+                );
+                return exit_code::OPTIONS;
+            }
+        }
+        if !chosen.is_empty() {
+            variables.push(Json::Object(chosen).to_string());
+        }
+        playbook::run(options)
+    }
+}
+
+/// Returns a version without its `v`.
+fn number(version: &str) -> &str {
+    version.trim().trim_start_matches(['v', 'V'])
+}
+
+/// Returns whether an option and a variable have the same value.
+fn is_same(name: &str, value: &Json, given: &Node) -> bool {
+    let setting = Declarations::get().setting(name);
+    let converted = setting.and_then(|setting| setting.convert(name, given).ok().flatten());
+    let given = converted.map_or_else(|| given.to_json(), |node| node.to_json());
+    let plain =
+        |value: &Json| value.as_str().map_or_else(|| value.clone(), |text| json!(number(text)));
+    plain(value) == plain(&given)
+}

@@ -1,0 +1,131 @@
+//! Commands that answer a question about a cluster with a play of their own, and print only its result.
+
+use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use serde_json::{Map, Value as Json};
+
+use super::start;
+use crate::cli::options::common::Common;
+use crate::cli::options::extra_vars;
+use crate::engine::{LoadError, Prepared};
+use crate::events::{EXPLANATION, Event, Status};
+use crate::exit_code;
+use crate::report::Reporter;
+use crate::settings::Config;
+use crate::template::{Variable, from_json};
+use crate::upgrade::playbooks::copies;
+
+/// A question about a cluster.
+pub(crate) struct Question {
+    /// The play that answers it.
+    pub play: &'static str,
+    /// Module whose result is the answer.
+    pub module: &'static str,
+    /// Built-in playbook whose settings are checked too, because its next run would fail with wrong ones.
+    pub next: Option<&'static str>,
+}
+
+/// Runs the play and returns the result of the last task with the module, even if it failed. Without a result,
+/// returns the exit code of the command; errors and warnings are on stderr.
+pub(crate) fn ask(
+    question: &Question,
+    common: &Common,
+    variables: Vec<(&str, Json)>,
+) -> Result<Map<String, Json>, u8> {
+    watch(question, common, variables, Box::new(|text| eprintln!("{text}")))
+}
+
+/// Runs a play like [`ask`], and passes on the messages of its task.
+pub(crate) fn watch(
+    question: &Question,
+    common: &Common,
+    variables: Vec<(&str, Json)>,
+    message: Box<dyn Fn(&str) + Send>,
+) -> Result<Map<String, Json>, u8> {
+    let mut common = common.clone();
+    super::hosts::use_kubeconfig(&mut common);
+    let common = &common;
+    let loaded = Config::load().map_err(LoadError::from_settings).and_then(|config| {
+        let prepared = prepare(question, common, variables, &config)?;
+        Ok((config, prepared))
+    });
+    let (config, prepared) = loaded.map_err(|error| {
+        eprintln!("ERROR! {error}");
+        error.exit_code()
+    })?;
+    if let Some(code) = super::list::print_hosts(&prepared, common) {
+        return Err(code);
+    }
+    super::hosts::check(&prepared, common.columns())?;
+    let answer = Arc::new(Mutex::new(Answer { module: question.module, ..Answer::default() }));
+    let code = start::run_with_reporters(
+        prepared,
+        &config,
+        vec![Box::new(Listener(answer.clone(), message))],
+    );
+    let mut answer = answer.lock().unwrap_or_else(PoisonError::into_inner);
+    for text in std::mem::take(&mut answer.messages) {
+        eprintln!("{text}");
+    }
+    // Without an answer, the command must not succeed.
+    answer.result.take().ok_or(code.max(exit_code::ERROR))
+}
+
+fn prepare(
+    question: &Question,
+    common: &Common,
+    variables: Vec<(&str, Json)>,
+    config: &Config,
+) -> Result<Prepared, LoadError> {
+    let passwords = common.passwords(config)?;
+    common.vault.install(config, false)?;
+    let mut settings = common.settings(config, passwords)?;
+    let mut used = copies::settings_in(question.play);
+    used.extend(question.next.into_iter().flat_map(copies::built_in_settings));
+    settings.used_settings = Some(used);
+    let mut extra = extra_vars::parse(&common.extra_vars)?;
+    for (name, value) in variables {
+        extra.insert(name.to_owned(), Variable::Data(from_json(&value)));
+    }
+    let mut prepared = Prepared::load_ad_hoc(question.play, Path::new("."), settings, extra)?;
+    crate::upgrade::settings::check(&mut prepared)?;
+    Ok(prepared)
+}
+
+/// Events of the run that matter for the output.
+#[derive(Default)]
+struct Answer {
+    module: &'static str,
+    result: Option<Map<String, Json>>,
+    /// Messages for stderr.
+    messages: Vec<String>,
+}
+
+struct Listener(Arc<Mutex<Answer>>, Box<dyn Fn(&str) + Send>);
+
+impl Reporter for Listener {
+    fn event(&mut self, event: &Event) {
+        let mut answer = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        match event {
+            // A failed precheck has found something, and says so with a list.
+            Event::HostFinished(result)
+                if result.task.module == answer.module
+                    && (result.status == Status::Ok || result.result.contains_key("findings")) =>
+            {
+                answer.result = Some(result.result.clone());
+            }
+            Event::HostFinished(result)
+                if matches!(result.status, Status::Failed | Status::Unreachable) =>
+            {
+                let message = result.result.get(EXPLANATION).or_else(|| result.result.get("msg"));
+                let message = message.and_then(Json::as_str).unwrap_or("the task failed");
+                answer.messages.push(format!("ERROR! {}: {message}", result.host));
+            }
+            Event::Message { text } => (self.1)(text),
+            Event::Warning { text } => answer.messages.push(format!("[WARNING]: {text}")),
+            Event::Error { text } => answer.messages.push(format!("ERROR! {text}")),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Runs prepared plays and connects the reporters.
+
+use std::io::IsTerminal;
+use std::path::Path;
+
+use crate::cli::options::common::Common;
+use crate::engine::{self, Prepared};
+use crate::events::Event;
+use crate::exit_code;
+use crate::report::{
+    self, Callback, Heartbeat, Live, Log, OutputOptions, Reporter, Settings, TimingReporter,
+    Watchers,
+};
+use crate::settings::Config;
+use crate::transport::AGENT_WARNING;
+
+/// Runs the plays to the end; returns the exit code.
+pub(crate) fn run(
+    prepared: Prepared,
+    config: &Config,
+    common: &Common,
+    output: OutputOptions,
+    additional: Option<Box<dyn Reporter>>,
+) -> u8 {
+    let mut config = config.clone();
+    config.warnings.extend(output.enabled.warnings.iter().cloned());
+    config.warnings.extend(AGENT_WARNING.map(str::to_owned));
+    let mut reporters: Vec<Box<dyn Reporter>> = Vec::new();
+    let earlier = prepared.recording.as_ref().map(|recording| recording.history.milestones());
+    let earlier = earlier.unwrap_or_default();
+    // The overview reports its progress itself.
+    if !std::io::stdout().is_terminal() && output.callback != Callback::Overview {
+        reporters.push(Box::new(Heartbeat::start(&earlier)));
+    }
+    let settings = report_settings(common.verbosity(&config), common.check, &config, output);
+    reporters.extend(report::reporters(report::Settings { earlier, ..settings }));
+    reporters.extend(additional);
+    if common.timing {
+        reporters.push(Box::new(TimingReporter::start()));
+    }
+    run_with_reporters(prepared, &config, reporters)
+}
+
+/// Runs the plays like [`run`], with the given reporters.
+pub(crate) fn run_with_reporters(
+    prepared: Prepared,
+    config: &Config,
+    reporters: Vec<Box<dyn Reporter>>,
+) -> u8 {
+    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+        Ok(runtime) => runtime,
+        Err(error) => {
+            eprintln!("ERROR! cannot start the asynchronous runtime: {error}");
+            return exit_code::ERROR;
+        }
+    };
+    let code = runtime.block_on(async {
+        let (events, watchers) = Watchers::start(reporters);
+        for text in &config.warnings {
+            events.emit(Event::Warning { text: text.clone() });
+        }
+        let code = Box::pin(engine::run(prepared, events)).await;
+        watchers.finish();
+        code
+    });
+    // Blocking reads, such as an unanswered prompt, must not delay the exit.
+    runtime.shutdown_background();
+    code
+}
+
+/// Returns the settings of the reporters.
+pub(crate) fn report_settings(
+    verbosity: u8,
+    check: bool,
+    config: &Config,
+    output: OutputOptions,
+) -> Settings {
+    let terminal = std::io::stdout().is_terminal();
+    let forced = config.flag("ANSIBLE_FORCE_COLOR");
+    // Any value of NO_COLOR disables colours (no-color.org).
+    let no_colour = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
+        || config.flag("ANSIBLE_NOCOLOR");
+    Settings {
+        verbosity,
+        check,
+        colour: forced || (terminal && !no_colour),
+        columns: crate::cli::options::common::columns(),
+        live: terminal.then(Live::start),
+        output,
+        log: config.path("DEFAULT_LOG_PATH").and_then(|path| log(&path, config)),
+        earlier: Vec::new(),
+    }
+}
+
+fn log(path: &Path, config: &Config) -> Option<Log> {
+    let verbosity = config.number("LOG_VERBOSITY").and_then(|level| u8::try_from(level).ok());
+    match Log::open(path, verbosity.unwrap_or(0)) {
+        Ok(log) => Some(log),
+        Err(error) => {
+            let path = path.display();
+            eprintln!("[WARNING]: cannot write log file '{path}': {error}; continuing without it");
+            None
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! Edits by hand in what an upgrade writes anew: manifests, the kubelet's configuration and unit, and add-ons.
+//!
+//! An edit is a value that differs from what the installed kubeadm would write (`survey`). It is kept by the cluster's
+//! configuration or by a patch (`keeping`), and kubeadm's own output is the proof that this works (`render`).
+
+use crate::node::layout;
+
+pub mod addons;
+mod defaults;
+pub mod document;
+mod edit;
+pub mod flags;
+pub mod keeping;
+mod manifest;
+pub mod patches;
+pub mod record;
+pub mod render;
+pub mod survey;
+pub mod units;
+
+pub use edit::Edit;
+pub use manifest::Manifest;
+
+pub const ETCD: &str = "etcd";
+pub const API_SERVER: &str = "kube-apiserver";
+pub const KUBELET: &str = "kubelet";
+/// Static pods that kubeadm writes, with their section in the `ClusterConfiguration`.
+pub const STATIC_PODS: [(&str, &str); 4] = [
+    (ETCD, "etcd.local"),
+    (API_SERVER, "apiServer"),
+    ("kube-controller-manager", "controllerManager"),
+    ("kube-scheduler", "scheduler"),
+];
+
+/// Returns the section of a static pod in the `ClusterConfiguration`, or `None` for other components.
+pub fn section(component: &str) -> Option<&'static str> {
+    STATIC_PODS.iter().find(|(name, _)| *name == component).map(|(_, section)| *section)
+}
+
+/// Returns the file that kubeadm writes for a static pod or the kubelet.
+pub fn file(component: &str) -> String {
+    match component {
+        KUBELET => "/var/lib/kubelet/config.yaml".to_owned(),
+        _ => layout::manifest(component),
+    }
+}
+
+/// Returns whether an edit is in a file of a host, and not in an add-on.
+pub fn is_file(edit: &Edit) -> bool {
+    edit.component == KUBELET || section(&edit.component).is_some()
+}

@@ -1,0 +1,205 @@
+//! Patches for kubeadm: those of the user, and those that keep edits.
+//!
+//! A patch has only the edited values. It appends flags and names the entries of lists, so that it still fits when a
+//! later kubeadm writes other flags and another image.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::ErrorKind;
+use std::path::Path;
+use std::time::SystemTime;
+
+use serde_json::{Value as Json, json};
+
+use super::document::{self, Documents};
+use super::render::Texts;
+use super::{Edit, KUBELET, flags, section};
+use crate::module_utils::Failure;
+use crate::module_utils::files::{cannot, write_private};
+use crate::yaml;
+
+/// Texts of patches, by the names of their files.
+pub type Patches = BTreeMap<String, String>;
+
+/// Suffix of kup-play's patches. kubeadm applies patches in the order of their names, so these are the last.
+const OWN: &str = "~kup-play+";
+const HEADER: &str = "\
+# Keeps edits by hand when kubeadm writes this component anew: kubeadm upgrade … --patches layout::PATCHES.
+# Each upgrade with kup-play replaces this file. Change the component itself, or add a patch of another name.
+";
+pub(super) const COREDNS: &str = "deployment/coredns";
+
+/// The patches in a directory.
+#[derive(Debug, Default)]
+pub struct Directory {
+    pub of_user: Patches,
+    pub own: Patches,
+    /// Time of the last change to a patch of the user.
+    pub modified: Option<SystemTime>,
+}
+
+impl Directory {
+    /// Reads a directory, which need not exist.
+    pub fn read(path: &Path) -> Result<Self, Failure> {
+        let mut found = Self::default();
+        let entries = match fs::read_dir(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(found),
+            entries => entries.map_err(|error| cannot("read", path, &error))?,
+        };
+        for entry in entries.flatten() {
+            let (file, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+            if !file.is_file() || !(name.ends_with(".yaml") || name.ends_with(".json")) {
+                continue;
+            }
+            let text = fs::read_to_string(&file).map_err(|error| cannot("read", &file, &error))?;
+            if name.contains(OWN) {
+                found.own.insert(name, text);
+            } else {
+                found.of_user.insert(name, text);
+                found.modified =
+                    found.modified.max(file.metadata().and_then(|it| it.modified()).ok());
+            }
+        }
+        Ok(found)
+    }
+
+    /// Returns the user's patches together with these.
+    pub fn with(&self, own: &Patches) -> Patches {
+        self.of_user.clone().into_iter().chain(own.clone()).collect()
+    }
+}
+
+/// Replaces kup-play's patches in a directory.
+pub(super) fn store(path: &Path, own: &Patches) -> Result<(), Failure> {
+    let before = Directory::read(path)?.own;
+    for (name, text) in own.iter().filter(|(name, text)| before.get(*name) != Some(text)) {
+        fs::create_dir_all(path).map_err(|error| cannot("create", path, &error))?;
+        write_private(&path.join(name), &mut text.as_bytes())?;
+    }
+    for name in before.keys().filter(|name| !own.contains_key(*name)) {
+        let file = path.join(name);
+        fs::remove_file(&file).map_err(|error| cannot("remove", &file, &error))?;
+    }
+    Ok(())
+}
+
+/// Returns whether a patch for an edit would pin what the next version has to change.
+pub(super) fn would_pin(edit: &Edit) -> bool {
+    matches!(edit.in_container().as_deref(), Some([] | ["image" | "command" | "args"]))
+}
+
+/// Returns the patches that add edits to what kubeadm has written, as texts and as documents.
+pub(super) fn create(
+    edits: &[&Edit],
+    texts: &Texts,
+    written: &Documents,
+) -> Result<Patches, Failure> {
+    let mut by_file: BTreeMap<String, Json> = BTreeMap::new();
+    for edit in edits.iter().filter(|edit| !would_pin(edit)) {
+        let component = edit.component.as_str();
+        let target = match component {
+            KUBELET => "kubeletconfiguration",
+            COREDNS => "corednsdeployment",
+            _ if section(component).is_some() => component,
+            _ => continue,
+        };
+        let file = |kind: &str| format!("{target}{OWN}{kind}.yaml");
+        match (edit.flag(), &edit.value) {
+            (Some(name), Some(wanted)) => {
+                let path =
+                    format!("/spec/containers/{}/command/-", container_index(texts, component));
+                for value in flags::missing(name, wanted, edit.found_in(written)) {
+                    let patch = by_file.entry(file("json")).or_insert_with(|| json!([]));
+                    let append =
+                        json!({"op": "add", "path": path, "value": format!("--{name}={value}")});
+                    if let Json::Array(operations) = patch {
+                        operations.push(append);
+                    }
+                }
+            }
+            // It would need the flag's position.
+            (Some(_), None) => {}
+            (None, _) if component == KUBELET => {
+                let patch = by_file.entry(file("merge")).or_default();
+                document::set(patch, &edit.path, Some(&edit.value.clone().unwrap_or_default()));
+            }
+            (None, _) => add_to_strategic(by_file.entry(file("strategic")).or_default(), edit),
+        }
+    }
+    let format = |(name, patch): (String, Json)| match yaml::to_string(&patch) {
+        Ok(text) => Ok((name, format!("{HEADER}{text}"))),
+        Err(error) => Err(Failure::new(format!("cannot write the patch {name}: {error}"))),
+    };
+    by_file.into_iter().map(format).collect()
+}
+
+/// The component's container is the first, unless a patch of the user puts another one before it.
+fn container_index(texts: &Texts, component: &str) -> usize {
+    let pod = texts.get(component).and_then(|text| document::read(text).ok()).unwrap_or_default();
+    let mut containers = pod["spec"]["containers"].as_array().into_iter().flatten();
+    containers.position(|container| container["name"] == component).unwrap_or(0)
+}
+
+fn add_to_strategic(patch: &mut Json, edit: &Edit) {
+    let (list, name) = match edit.path.as_slice() {
+        [.., list, name] => (list.as_str(), name.as_str()),
+        _ => ("", ""),
+    };
+    if list == "containers" {
+        // Named first, the component's container stays the first.
+        let own = edit.component.rsplit('/').next().unwrap_or_default();
+        let path =
+            [&edit.path[..edit.path.len() - 1], &[own.to_owned(), "name".to_owned()]].concat();
+        document::set(patch, &path, Some(&json!(own)));
+    }
+    let value = edit.value.clone().unwrap_or_else(|| match document::key_of(list) {
+        Some(field) => json!({field: name, "$patch": "delete"}),
+        None => Json::Null,
+    });
+    document::set(patch, &edit.path, Some(&value));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patches_have_only_the_edited_values() {
+        let component = "kube-scheduler";
+        let written = "spec: {volumes: [{name: old}], containers: [{name: kube-scheduler, image: 'a/s:1', \
+            command: [kube-scheduler, --a=1, --gone=1], resources: {requests: {cpu: 100m}}}]}";
+        let live = "spec: {containers: [{name: side, image: side}, {name: kube-scheduler, image: 'b/s:1', \
+            command: [kube-scheduler, --a=2], resources: {requests: {cpu: 200m}}}]}";
+        let texts = Texts::from([(component.to_owned(), written.to_owned())]);
+        let written = super::super::render::documents(&texts).expect("documents");
+        let live = document::parse(component, live).expect("a document");
+        let edits = Edit::all(component, &live, &written[component]);
+        let patches = create(&edits.iter().collect::<Vec<_>>(), &texts, &written).expect("patches");
+        let patch =
+            |kind| document::read(&patches[&format!("{component}{OWN}{kind}.yaml")]).expect("YAML");
+        let append =
+            json!([{"op": "add", "path": "/spec/containers/0/command/-", "value": "--a=2"}]);
+        assert_eq!(patch("json"), append);
+        let expected = json!({"spec": {
+            "containers": [
+                {"name": component, "resources": {"requests": {"cpu": "200m"}}},
+                {"name": "side", "image": "side"},
+            ],
+            "volumes": [{"name": "old", "$patch": "delete"}],
+        }});
+        assert_eq!(patch("strategic"), expected);
+    }
+
+    #[test]
+    fn store_replaces_only_its_own_patches() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = directory.path();
+        fs::write(path.join("etcd.yaml"), "theirs").expect("write file");
+        let own =
+            |target: &str| Patches::from([(format!("{target}{OWN}json.yaml"), "[]".to_owned())]);
+        store(path, &own("etcd")).expect("store");
+        store(path, &own("kube-scheduler")).expect("store");
+        let found = Directory::read(path).expect("patches");
+        assert_eq!((found.own, found.of_user.len()), (own("kube-scheduler"), 1));
+    }
+}

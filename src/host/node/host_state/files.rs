@@ -1,0 +1,211 @@
+//! Selects the files of a saved state, and packs and unpacks its archive.
+
+use std::fs;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, chown};
+use std::path::{Path, PathBuf};
+
+use sha2::{Digest, Sha256};
+
+use super::Part;
+use crate::module_utils::files::{cannot, digest_of, hex};
+use crate::module_utils::process::Process;
+use crate::module_utils::{Context, Failure};
+use crate::node::layout::STOPPED_MANIFESTS;
+use crate::node::precheck_host::{Certificate, certificates};
+
+const KUBERNETES: &str = "etc/kubernetes";
+const MANIFESTS: &str = "etc/kubernetes/manifests";
+/// Backups and temporary files of kubeadm itself, which are not saved.
+const EXCLUDED: [&str; 1] = ["etc/kubernetes/tmp"];
+/// The instance's own configuration exists from 1.34 on.
+const KUBELET: [&str; 3] = [
+    "var/lib/kubelet/config.yaml",
+    "var/lib/kubelet/instance-config.yaml",
+    "var/lib/kubelet/kubeadm-flags.env",
+];
+const SOURCES: [&str; 3] = ["etc/apt", "etc/yum.repos.d", "etc/zypp"];
+
+/// Returns the part of the state to which a path without a leading slash belongs.
+pub(super) fn classify(path: &Path) -> Option<Part> {
+    let below = |dir: &str| path.starts_with(dir);
+    Some(match path {
+        _ if below(MANIFESTS) => Part::Manifests,
+        _ if below("etc/kubernetes/pki") => Part::Pki,
+        _ if below(KUBERNETES) => Part::Config,
+        _ if KUBELET.iter().any(|file| path == Path::new(file)) => Part::Kubelet,
+        _ if SOURCES.iter().any(|dir| below(dir)) => Part::Sources,
+        _ => return None,
+    })
+}
+
+/// Returns all files to save, sorted, as paths relative to `root`.
+pub(super) fn all(root: &Path, sources: &[PathBuf]) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    walk(root, Path::new(KUBERNETES), &mut found);
+    for path in KUBELET.map(PathBuf::from).iter().chain(sources) {
+        // The target of a link is not saved.
+        if fs::symlink_metadata(root.join(path)).is_ok_and(|metadata| metadata.is_file()) {
+            found.push(path.clone());
+        }
+    }
+    let stopped =
+        Path::new(STOPPED_MANIFESTS).strip_prefix("/").unwrap_or(Path::new(STOPPED_MANIFESTS));
+    found.retain(|path| {
+        !path.starts_with(stopped) && EXCLUDED.iter().all(|dir| !path.starts_with(dir))
+    });
+    found.sort();
+    found.dedup();
+    found
+}
+
+/// Returns the certificates among the saved files.
+pub(super) fn certificates(root: &Path) -> Vec<Certificate> {
+    let mut all = certificates::all(root);
+    all.retain(|certificate| Path::new(&certificate.path).starts_with(root.join(KUBERNETES)));
+    all
+}
+
+/// Collects the files below a directory; symbolic links are skipped.
+fn walk(root: &Path, dir: &Path, found: &mut Vec<PathBuf>) {
+    for entry in fs::read_dir(root.join(dir)).into_iter().flatten().flatten() {
+        let path = dir.join(entry.file_name());
+        match entry.file_type() {
+            Ok(kind) if kind.is_dir() => walk(root, &path, found),
+            Ok(kind) if kind.is_file() => found.push(path),
+            _ => {}
+        }
+    }
+}
+
+/// Returns the regular files of an unpacked archive.
+pub(super) fn unpacked(root: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    walk(root, Path::new(""), &mut found);
+    found.sort();
+    found
+}
+
+/// Returns a SHA-256 over the names, modes, owners and contents of the files.
+pub(super) fn digest(root: &Path, paths: &[PathBuf]) -> Result<String, Failure> {
+    let mut whole = Sha256::new();
+    for path in paths {
+        let full = root.join(path);
+        let unreadable = |error| cannot("read", &full, &error);
+        let metadata = fs::metadata(&full).map_err(unreadable)?;
+        let sum = digest_of::<Sha256>(&full).map_err(unreadable)?;
+        let (mode, uid, gid) = (metadata.mode() & 0o7777, metadata.uid(), metadata.gid());
+        whole.update(format!("{}\0{mode:o} {uid} {gid} {sum}\n", path.display()));
+    }
+    Ok(hex(&whole.finalize()))
+}
+
+/// Copies a file with its mode and owner.
+pub(super) fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
+    let unreadable = |error| cannot("copy", from, &error);
+    let directory = to.parent().unwrap_or(to);
+    fs::create_dir_all(directory).map_err(|error| cannot("create", directory, &error))?;
+    let metadata = fs::metadata(from).map_err(unreadable)?;
+    fs::copy(from, to).map_err(unreadable)?;
+    chown(to, Some(metadata.uid()), Some(metadata.gid())).map_err(unreadable)
+}
+
+/// Packs files of `root` into an archive that only root can read.
+pub(super) fn pack(
+    context: &Context,
+    root: &Path,
+    paths: &[PathBuf],
+    archive: &Path,
+) -> Result<(), Failure> {
+    let names: Vec<u8> = paths
+        .iter()
+        .flat_map(|path| [path.as_os_str().as_encoded_bytes(), b"\0"].concat())
+        .collect();
+    let made =
+        fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(archive);
+    made.map_err(|error| cannot("write", archive, &error))?;
+    tar(context, archive, |tar| {
+        tar.arg("-czf")
+            .arg(archive)
+            .arg("-C")
+            .arg(root)
+            .args(["--null", "--no-recursion", "--files-from=-"])
+            .stdin(names)
+    })?;
+    let synced = fs::File::open(archive).and_then(|file| file.sync_all());
+    synced.map_err(|error| cannot("sync", archive, &error))
+}
+
+/// Unpacks an archive into a new directory that only root can read.
+pub(super) fn unpack(context: &Context, archive: &Path, into: &Path) -> Result<(), Failure> {
+    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(into);
+    made.map_err(|error| cannot("create", into, &error))?;
+    tar(context, archive, |tar| tar.arg("-xpzf").arg(archive).arg("-C").arg(into))
+}
+
+fn tar(
+    context: &Context,
+    archive: &Path,
+    words: impl FnOnce(Process) -> Process,
+) -> Result<(), Failure> {
+    let output = words(Process::new("tar").in_context(context)).run()?;
+    if output.success() {
+        return Ok(());
+    }
+    Err(Failure::new(format!("tar failed for {}: {}", archive.display(), output.stderr.trim()))
+        .with("rc", output.rc)
+        .with("stderr", output.stderr.clone()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn part_is_determined_by_the_path() {
+        let part = |path: &str| classify(Path::new(path));
+        assert_eq!(part("etc/kubernetes/manifests/etcd.yaml"), Some(Part::Manifests));
+        assert_eq!(part("etc/kubernetes/pki/etcd/ca.key"), Some(Part::Pki));
+        assert_eq!(part("etc/kubernetes/admin.conf"), Some(Part::Config));
+        assert_eq!(part("var/lib/kubelet/config.yaml"), Some(Part::Kubelet));
+        assert_eq!(part("var/lib/kubelet/instance-config.yaml"), Some(Part::Kubelet));
+        assert_eq!(part("etc/apt/sources.list.d/kubernetes.list"), Some(Part::Sources));
+        assert_eq!(part("etc/passwd"), None);
+    }
+
+    #[test]
+    fn digest_changes_with_files_but_not_with_kubeadms_backups() {
+        let root = tempfile::tempdir().expect("create temporary directory");
+        let write = |path: &str, text: &str| {
+            let path = root.path().join(path);
+            fs::create_dir_all(path.parent().expect("parent")).expect("create");
+            fs::write(path, text).expect("write file");
+        };
+        write("etc/kubernetes/admin.conf", "a");
+        write("etc/kubernetes/tmp/old/etcd.yaml", "b");
+        write("etc/kubernetes/manifests.stopped/etcd.yaml", "c");
+        write("etc/kubernetes/manifests/etcd.yaml", "d");
+        let paths = all(root.path(), &[]);
+        let expected = ["etc/kubernetes/admin.conf", "etc/kubernetes/manifests/etcd.yaml"];
+        assert_eq!(paths, expected.map(PathBuf::from));
+        let before = digest(root.path(), &paths).expect("digest");
+        assert_eq!(digest(root.path(), &paths).as_ref(), Ok(&before));
+        write("etc/kubernetes/admin.conf", "e");
+        assert_ne!(digest(root.path(), &paths), Ok(before));
+    }
+
+    #[test]
+    fn archive_round_trips() {
+        let (root, into) =
+            (tempfile::tempdir().expect("one entry"), tempfile::tempdir().expect("two"));
+        fs::create_dir_all(root.path().join("etc/kubernetes")).expect("create");
+        fs::write(root.path().join("etc/kubernetes/a b.conf"), "text").expect("write file");
+        let context = Context::default();
+        let paths = all(root.path(), &[]);
+        let archive = into.path().join("state.tar.gz");
+        pack(&context, root.path(), &paths, &archive).expect("pack");
+        assert_eq!(fs::metadata(&archive).expect("must exist").mode() & 0o777, 0o600);
+        let out = into.path().join("out");
+        unpack(&context, &archive, &out).expect("unpack");
+        assert_eq!(unpacked(&out), paths);
+    }
+}

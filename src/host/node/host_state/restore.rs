@@ -1,0 +1,241 @@
+//! Restores the files of a saved state that differ, each atomically.
+
+use std::fs;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+
+use serde_json::json;
+
+use super::record::{FORMAT, Record};
+use super::{Part, RECORD, archive, files, previous};
+use crate::module_utils::args::HostPath;
+use crate::module_utils::files::{cannot, write_private};
+use crate::module_utils::{Context, Diff, Failure, Outcome, packages};
+use crate::node::kubeadm;
+use crate::node::layout;
+use crate::node::layout::STOPPED_MANIFESTS;
+
+/// Order of the parts: files that a pod needs are restored before its manifest.
+const ORDER: [Part; 5] = [Part::Sources, Part::Pki, Part::Config, Part::Kubelet, Part::Manifests];
+
+pub(super) fn restore(
+    state: &Path,
+    parts: &[Part],
+    keep: &[HostPath],
+    context: &Context,
+) -> Result<Outcome, Failure> {
+    let record = FORMAT.read::<Record>(&state.join(RECORD));
+    let record = record.map_err(|error| Failure::new(error.to_string()))?;
+    let record = Record { path: state.display().to_string(), ..record };
+    let packed = archive(state);
+    if !packed.exists() {
+        return Err(Failure::new(format!("cannot restore: {} does not exist", packed.display())));
+    }
+    let from = context.scratch.join("state");
+    let _ = fs::remove_dir_all(&from);
+    files::unpack(context, &packed, &from)?;
+    let restore = Restore { from: &from, to: Path::new("/"), keep, context };
+    let restored = match parts.contains(&Part::Manifests) && !context.check {
+        true => {
+            let (restored, outage) = kubeadm::replace_manifests(|| restore.run(&record, parts));
+            restored.map(|outcome| outcome.with_milestones(outage))
+        }
+        false => restore.run(&record, parts),
+    };
+    // It contains private keys.
+    let _ = fs::remove_dir_all(&from);
+    restored
+}
+
+struct Restore<'a> {
+    from: &'a Path,
+    to: &'a Path,
+    keep: &'a [HostPath],
+    context: &'a Context,
+}
+
+impl Restore<'_> {
+    fn run(&self, record: &Record, parts: &[Part]) -> Result<Outcome, Failure> {
+        let paths = files::unpacked(self.from);
+        if files::digest(self.from, &paths)? != record.digest {
+            return Err(Failure::new(format!(
+                "damaged archive {}: its files do not match the recorded checksum",
+                archive(Path::new(&record.path)).display()
+            )));
+        }
+        let mut outcome = Outcome::default();
+        let mut changed = Vec::new();
+        for part in ORDER.iter().filter(|part| parts.contains(part)) {
+            if *part == Part::Sources && self.is_available(record) {
+                continue;
+            }
+            let of_part = paths.iter().filter(|path| files::classify(path) == Some(*part));
+            for path in of_part.filter(|path| !self.is_kept(path)) {
+                if let Some(diff) = self.restore_file(path, *part)? {
+                    changed.push(format!("/{}", path.display()));
+                    outcome = if self.context.diff { outcome.with_diff(diff) } else { outcome };
+                }
+            }
+        }
+        outcome.changed = !changed.is_empty();
+        Ok(outcome
+            .with("files", changed)
+            .with("packages_cached", previous::are_cached(self.context, &record.host.packages))
+            .with("images", json!(kubeadm::component_images()))
+            .with("version", record.version.clone())
+            .with("path", record.path.clone()))
+    }
+
+    fn is_kept(&self, path: &Path) -> bool {
+        self.keep.iter().any(|kept| kept.strip_prefix("/").is_ok_and(|kept| kept == path))
+    }
+
+    /// Returns whether the configured repositories offer the saved versions.
+    fn is_available(&self, record: &Record) -> bool {
+        let saved = &record.host.packages;
+        let names: Vec<_> = saved.keys().cloned().collect();
+        let available = packages::of_kubelet(self.context)
+            .and_then(|manager| manager.available(self.context, &names).ok());
+        available.is_some_and(|available| {
+            saved.iter().all(|(name, version)| {
+                available.get(name).is_some_and(|versions| versions.contains(version))
+            })
+        })
+    }
+
+    /// Restores a file; returns `None` if it is unchanged.
+    fn restore_file(&self, path: &Path, part: Part) -> Result<Option<Diff>, Failure> {
+        let (saved, place) = (self.from.join(path), self.place(path, part));
+        let unreadable = |error| cannot("read", &saved, &error);
+        let wanted = fs::read(&saved).map_err(unreadable)?;
+        let metadata = fs::metadata(&saved).map_err(unreadable)?;
+        let now = fs::read(&place).ok();
+        let same = now.as_ref() == Some(&wanted)
+            && fs::metadata(&place).is_ok_and(|now| {
+                (now.mode(), now.uid(), now.gid())
+                    == (metadata.mode(), metadata.uid(), metadata.gid())
+            });
+        if same {
+            return Ok(None);
+        }
+        if !self.context.check {
+            let dir = place.parent().unwrap_or(self.to);
+            fs::create_dir_all(dir).map_err(|e| cannot("create", dir, &e))?;
+            write_private(&place, &mut wanted.as_slice())?;
+            let owned =
+                std::os::unix::fs::chown(&place, Some(metadata.uid()), Some(metadata.gid()))
+                    .and_then(|()| {
+                        let mode = fs::Permissions::from_mode(metadata.mode() & 0o7777);
+                        fs::set_permissions(&place, mode)
+                    });
+            owned.map_err(|error| cannot("set the owner and mode of", &place, &error))?;
+        }
+        Ok(Some(self.diff(path, part, now.as_deref().unwrap_or_default(), &wanted)))
+    }
+
+    /// Returns the path to restore a file to. The manifest of a stopped pod stays with the stopped
+    /// ones.
+    fn place(&self, path: &Path, part: Part) -> PathBuf {
+        let place = self.to.join(path);
+        let Some(name) = path.file_name().filter(|_| part == Part::Manifests) else {
+            return place;
+        };
+        let below = |dir: &str| self.to.join(dir.trim_start_matches('/')).join(name);
+        let (running, stopped) = (below(layout::MANIFESTS), below(STOPPED_MANIFESTS));
+        if stopped.exists() && !running.exists() { stopped } else { place }
+    }
+
+    /// Returns the diff of a file, without the contents of keys.
+    fn diff(&self, path: &Path, part: Part, before: &[u8], after: &[u8]) -> Diff {
+        let shown = format!("/{}", path.display());
+        let text = |bytes: &[u8]| match part {
+            Part::Manifests | Part::Kubelet | Part::Sources => {
+                String::from_utf8_lossy(bytes).into_owned()
+            }
+            Part::Pki | Part::Config if bytes.is_empty() => String::new(),
+            Part::Pki | Part::Config => "(not shown)\n".to_owned(),
+        };
+        Diff::of(shown, text(before), text(after))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Host {
+        from: tempfile::TempDir,
+        to: tempfile::TempDir,
+        context: Context,
+    }
+
+    impl Host {
+        fn new() -> Self {
+            let dir = || tempfile::tempdir().expect("create temporary directory");
+            Self { from: dir(), to: dir(), context: Context::default() }
+        }
+
+        fn write(&self, root: &Path, path: &str, text: &str) {
+            let path = root.join(path);
+            fs::create_dir_all(path.parent().expect("parent")).expect("create");
+            fs::write(path, text).expect("write file");
+        }
+
+        fn read(&self, path: &str) -> String {
+            fs::read_to_string(self.to.path().join(path)).expect("read")
+        }
+
+        fn restore(&self, parts: &[Part]) -> Result<Vec<String>, Failure> {
+            let (from, to) = (self.from.path(), self.to.path());
+            let digest = files::digest(from, &files::unpacked(from))?;
+            let record = Record { digest, ..Record::default() };
+            let keep = [HostPath("/etc/kubernetes/pki/kept.crt".into())];
+            let restore = Restore { from, to, keep: &keep, context: &self.context };
+            let outcome = restore.run(&record, parts)?;
+            let files = outcome.result.get("files").cloned().unwrap_or_default();
+            Ok(serde_json::from_value(files).expect("files"))
+        }
+    }
+
+    #[test]
+    fn restore_writes_only_files_that_differ() {
+        let host = Host::new();
+        let (from, to) = (host.from.path(), host.to.path());
+        for (path, saved, now) in [
+            ("etc/kubernetes/admin.conf", "old", "new"),
+            ("etc/kubernetes/pki/ca.crt", "same", "same"),
+            ("etc/kubernetes/pki/kept.crt", "over", "renewed"),
+            ("etc/kubernetes/manifests/etcd.yaml", "old", "new"),
+        ] {
+            host.write(from, path, saved);
+            host.write(to, path, now);
+        }
+        let files = host.restore(&[Part::Config, Part::Pki]).expect("restore");
+        assert_eq!(files, ["/etc/kubernetes/admin.conf"]);
+        assert_eq!(host.read("etc/kubernetes/admin.conf"), "old");
+        assert_eq!(host.read("etc/kubernetes/manifests/etcd.yaml"), "new");
+        assert_eq!(host.read("etc/kubernetes/pki/kept.crt"), "renewed");
+        assert!(host.restore(&[Part::Config]).expect("restore").is_empty());
+    }
+
+    #[test]
+    fn restore_keeps_stopped_pods_stopped() {
+        let host = Host::new();
+        host.write(host.from.path(), "etc/kubernetes/manifests/etcd.yaml", "old");
+        host.write(host.to.path(), "etc/kubernetes/manifests.stopped/etcd.yaml", "new");
+        assert_eq!(host.restore(&[Part::Manifests]).expect("restore").len(), 1);
+        assert_eq!(host.read("etc/kubernetes/manifests.stopped/etcd.yaml"), "old");
+        assert!(!host.to.path().join("etc/kubernetes/manifests/etcd.yaml").exists());
+    }
+
+    #[test]
+    fn restore_rejects_a_modified_archive() {
+        let host = Host::new();
+        host.write(host.from.path(), "etc/kubernetes/admin.conf", "old");
+        let record = Record { digest: "another".to_owned(), ..Record::default() };
+        let (from, to) = (host.from.path(), host.to.path());
+        let restore = Restore { from, to, keep: &[], context: &host.context };
+        assert!(restore.run(&record, &[Part::Config]).is_err());
+        assert!(!to.join("etc").exists());
+    }
+}

@@ -1,0 +1,195 @@
+//! `kubeadm`: runs kubeadm 1.20 to 1.36 and parses its results.
+
+mod apply;
+mod certs;
+mod configuration;
+mod diff;
+mod dry_run;
+mod failure;
+mod flags;
+#[cfg(test)]
+mod fuzz;
+pub(crate) mod health_checks;
+mod kubelet;
+mod kubelet_flags;
+mod logs;
+mod mark;
+mod node;
+mod outage;
+mod plan;
+mod preflight;
+mod readiness;
+mod safeguard;
+mod state;
+mod upgrade;
+pub(super) mod upgrade_process;
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::edits::record::Record;
+use crate::module_utils::args::{Flag, Number, Text, TextList};
+use crate::module_utils::process::{Output, Process};
+use crate::module_utils::{
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+};
+use crate::node::layout;
+pub(super) use crate::version::Version;
+pub(super) use configuration::at_version;
+pub(super) use outage::{await_api_server, replace_manifests};
+pub(super) use readiness::Probe;
+use safeguard::Safeguard;
+pub(super) use state::{component_images, component_tags, kubelet_version, program_version};
+
+/// Upgrades and inspects clusters that were created with kubeadm.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Kubeadm {
+    /// Command to run: `version`, `plan`, `diff`, `apply`, `node` or `certs`.
+    command: Command,
+    /// Kubernetes version to upgrade to, with or without a leading `v`. Required for `apply` and
+    /// `node`.
+    version: Option<Text>,
+    /// Path of a kubeadm configuration file: a ClusterConfiguration up to 1.29, an
+    /// UpgradeConfiguration from 1.31 on.
+    config: Option<String>,
+    /// Directory with patches for the manifests of static pods. Default: the one that `keep_edits` has
+    /// prepared for this version, if any.
+    patches: Option<String>,
+    /// Names of preflight checks whose errors are treated as warnings.
+    #[serde(default)]
+    ignore_preflight_errors: TextList,
+    /// Renew certificates during the upgrade. Default: `true`, as in kubeadm.
+    certificate_renewal: Option<Flag>,
+    /// Upgrade etcd as well. Default: `true`, as in kubeadm.
+    etcd_upgrade: Option<Flag>,
+    /// Upgrade even if some requirements are not met, or to an older patch version of the same
+    /// minor version. Default: `false`.
+    #[serde(default)]
+    force: Flag,
+    /// Path of the kubeconfig with which kubeadm accesses the cluster. Default:
+    /// `/etc/kubernetes/admin.conf`.
+    #[serde(default = "admin_conf")]
+    kubeconfig: String,
+    /// Time limit of kubeadm in seconds. Default: `1800`.
+    #[serde(default = "half_an_hour")]
+    timeout: Number,
+}
+
+fn admin_conf() -> String {
+    layout::ADMIN_CONF.to_owned()
+}
+
+/// Returns the default timeout. kubeadm itself waits up to five minutes for each static pod.
+fn half_an_hour() -> Number {
+    Number(1800)
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Command {
+    /// Returns the version of kubeadm.
+    #[default]
+    Version,
+    /// Lists the versions to which the cluster can be upgraded.
+    Plan,
+    /// Shows how the manifests of static pods would change.
+    Diff,
+    /// Upgrades the cluster. Run it on the first control plane.
+    Apply,
+    /// Upgrades another control plane, or the kubelet configuration of a worker.
+    Node,
+    /// Lists when certificates expire.
+    Certs,
+}
+
+impl Module for Kubeadm {
+    const DECLARATION: Declaration =
+        Declaration::new("kubeadm", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
+            .with_part(Part::Kubernetes);
+
+    fn run(mut self, context: &Context) -> Result<Outcome, Failure> {
+        if matches!(self.command, Command::Plan | Command::Apply | Command::Node) {
+            self.follow_record()?;
+        }
+        match self.command {
+            Command::Version => {
+                let version = self.program_version(context)?;
+                Ok(Outcome::default().with("version", version.to_string()))
+            }
+            Command::Plan => self.plan(context),
+            Command::Diff => self.diff(context),
+            Command::Certs => self.certs(context),
+            Command::Apply => self.apply(context),
+            Command::Node => self.node(context),
+        }
+    }
+}
+
+impl Kubeadm {
+    /// Adds the arguments that keep the edits of this host.
+    fn follow_record(&mut self) -> Result<(), Failure> {
+        let Some(record) = self.target().ok().map(Record::latest).transpose()?.flatten() else {
+            return Ok(());
+        };
+        if self.config.is_none() && self.patches.is_none() {
+            self.patches = record.patches.map(|path| path.display().to_string());
+        }
+        // kubeadm also checks a Corefile that it leaves alone.
+        let ignored = &mut self.ignore_preflight_errors.0;
+        if record.configuration.cluster["dns"]["disabled"] == true
+            && !ignored.iter().any(|it| it == "all")
+        {
+            ignored.extend(["CoreDNSUnsupportedPlugins", "CoreDNSMigration"].map(str::to_owned));
+        }
+        Ok(())
+    }
+
+    /// Completes the checks of an upgrade whose kubeadm has nothing left to do.
+    fn complete(&self, context: &Context, target: Version) -> Result<Outcome, Failure> {
+        Ok(Outcome::changed(!context.check && Safeguard::new(context, self, target)?.finish()?))
+    }
+
+    /// Creates a kubeadm process. It is terminated when its task is stopped; upgrades opt out of
+    /// that.
+    fn process(&self, context: &Context, words: &[String]) -> Process {
+        let seconds = u64::try_from(self.timeout.0).unwrap_or(u64::MAX);
+        Process::new("kubeadm")
+            .in_context(context)
+            .timeout(Duration::from_secs(seconds))
+            .args(words)
+    }
+
+    fn must(&self, process: Process, what: &str) -> Result<Output, Failure> {
+        self.judge(process.run()?, what)
+    }
+
+    fn judge(&self, output: Output, what: &str) -> Result<Output, Failure> {
+        if output.success() {
+            return Ok(output);
+        }
+        Err(failure::explain(what, &output, self.timeout.0))
+    }
+
+    fn program_version(&self, context: &Context) -> Result<Version, Failure> {
+        let words = ["version", "-o", "short"].map(str::to_owned);
+        let output = self.must(self.process(context, &words), "version")?;
+        Version::parse(output.stdout.trim()).ok_or_else(|| {
+            Failure::new(format!("cannot parse the version of kubeadm: '{}'", output.stdout))
+        })
+    }
+
+    fn target(&self) -> Result<Version, Failure> {
+        let Some(text) = &self.version else {
+            return Err(Failure::new(
+                format!("{:?} requires version, the version to upgrade to", self.command)
+                    .to_lowercase(),
+            ));
+        };
+        Version::parse(&text.0).ok_or_else(|| {
+            Failure::new(format!("invalid version '{}': must have the form 1.31.2", text.0))
+        })
+    }
+}

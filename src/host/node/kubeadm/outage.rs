@@ -1,0 +1,448 @@
+//! Shortens the time without an API server while kubeadm replaces the etcd member and the API server of a host.
+//!
+//! The kubelet of a control plane often uses the API server of its own host. While this server is gone, the kubelet
+//! waits longer after each attempt to reach it, and kubeadm waits for the kubelet. After 40 seconds, the node and
+//! its pods no longer count as ready. kubeadm causes two outages:
+//!
+//! - **etcd is replaced.** Without etcd, an API server accepts requests, but does not answer them. The kubelet has to
+//!   delete the mirror pod of the old etcd before it starts the new one, and waits until this request times out. If
+//!   its connection is closed, it continues at once. Hosts that cannot do that end the API server instead; the
+//!   kubelet starts it again immediately, and the next time after 10 seconds, when etcd runs.
+//! - **The API server is replaced.** Told to stop, it closes its port, and waits for its clients' watches until the
+//!   kubelet kills it after 30 seconds. Other requests are answered much earlier, and clients repeat watches.
+//!   When the next one is ready, the kubelet may not try again for up to a minute. A restart makes it do so at once.
+//!
+//! Today's kubelets also start each of the two pods only 10 to 15 seconds after its manifest has changed. They are
+//! restarted when the old process has ended: then they start the pod at once. With etcd, the API server is ended first,
+//! because it would name the mirror pod from its cache, and because a stopping etcd waits seven seconds for its clients.
+//! The controller manager and the scheduler are left to wait: a restart while the API answers would take the node's
+//! pods out of their Services until their next probe.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use rustix::process::{Pid, Signal, kill_process, test_kill_process};
+use serde_json::Value as Json;
+
+use super::kubelet;
+use super::readiness::{self, Probe};
+use crate::module_utils::{Milestone, connections, processes};
+use crate::node::edits::{self, STATIC_PODS};
+use crate::node::layout;
+use crate::node::precheck_host;
+
+const API_SERVER: &str = "manifests/kube-apiserver.yaml";
+const PAUSE: Duration = Duration::from_millis(100);
+/// Each further end would double the time after which the kubelet starts the API server again.
+const ENDS_WITHOUT_ETCD: usize = 2;
+/// Without an etcd that starts, the kubelet needs its connections to report that.
+const RELEASES: usize = 6;
+
+/// Time for a restarted kubelet to start a pod.
+const TIME_TO_RESTART: Duration = Duration::from_secs(10);
+/// Time for a new API server to be ready.
+const TIME_TO_START: Duration = Duration::from_secs(120);
+
+/// Runs an upgrade with shorter outages. Also returns how long the API server was away.
+pub(super) fn shorten<T>(upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+    Host::new().follow(upgrade, Duration::ZERO)
+}
+
+/// Replaces manifests with shorter outages. If that of the API server changes, waits until the new one is ready and the
+/// kubelet uses it, or until it takes too long. Also returns how long the API server was away.
+pub(crate) fn replace_manifests<T>(replace: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+    Host::new().follow(replace, TIME_TO_START)
+}
+
+/// Replaces manifests, and ends all components of the control plane at once, also those that stay the same: their caches
+/// can be from other data.
+pub(super) fn restart_control_plane<T>(replace: impl FnOnce() -> T) -> T {
+    let manifests = STATIC_PODS.iter().map(|(name, _)| PathBuf::from(edits::file(name)));
+    let (etcd, others): (Vec<_>, Vec<_>) =
+        manifests.filter_map(Pod::read).partition(|pod| pod.path.ends_with("etcd.yaml"));
+    let replaced = replace();
+    for pod in others.iter().chain(etcd.iter().filter(|etcd| etcd.is_replaced())) {
+        pod.kill();
+    }
+    kubelet::restart();
+    replaced
+}
+
+/// Waits until the API server of this host is ready after a time in which a new kubelet can restart it, or until that takes
+/// too long. Returns how long it was away.
+pub(crate) fn await_api_server(time: Duration) -> Option<Milestone> {
+    let probe =
+        probe(&fs::read_to_string(Path::new(layout::CONFIGURATION).join(API_SERVER)).ok()?)?;
+    let earliest = Instant::now() + time;
+    milestone(readiness::wait(|| probe.is_ready(), earliest, earliest + TIME_TO_START))
+}
+
+fn milestone(outage: Duration) -> Option<Milestone> {
+    (!outage.is_zero()).then_some(Milestone::ApiOutage { seconds: outage.as_secs_f64() })
+}
+
+struct Host {
+    /// Directory of the settings that kubeadm writes.
+    settings: PathBuf,
+    /// How long the kubelet can wait for an answer without etcd. After each closed connection, it waits longer
+    /// before it watches its pods again.
+    time_to_ask: Duration,
+    /// How long an API server that was told to stop can answer its last requests. The kubelet looks after 10 to 15
+    /// seconds whether it can start the next one.
+    time_to_answer: Duration,
+    /// Whether the kubelet is restarted to start a replaced pod.
+    delays_pods: bool,
+    restart_kubelet: Box<dyn Fn() + Sync>,
+}
+
+impl Host {
+    fn new() -> Self {
+        Self {
+            settings: PathBuf::from(layout::CONFIGURATION),
+            time_to_ask: Duration::from_secs(3),
+            time_to_answer: Duration::from_secs(5),
+            delays_pods: kubelet::delays_pods(),
+            restart_kubelet: Box::new(kubelet::restart),
+        }
+    }
+
+    /// `patience` is the time to wait for an API server that has been replaced.
+    fn follow<T>(&self, upgrade: impl FnOnce() -> T, patience: Duration) -> (T, Option<Milestone>) {
+        thread::scope(|scope| {
+            let (upgrade_is_running, end) = mpsc::channel();
+            let (etcd, api_server) = (Pod::read(self.etcd()), Pod::read(self.api_server()));
+            let before = fs::read_to_string(self.api_server()).ok();
+            let probe = before.as_deref().and_then(probe);
+            let (measuring, measured) = mpsc::channel();
+            let outage = scope.spawn(move || probe.map(|probe| probe.measure_outage(&measured)));
+            let watch = scope.spawn(move || {
+                if let Some(api_server) = api_server {
+                    self.watch(etcd, &api_server, &end);
+                }
+            });
+            let result = upgrade();
+            if fs::read_to_string(self.api_server()).ok() != before {
+                let deadline = Instant::now() + patience;
+                while Instant::now() < deadline && !watch.is_finished() {
+                    thread::sleep(PAUSE);
+                }
+            }
+            drop(upgrade_is_running);
+            drop(measuring);
+            (result, outage.join().ok().flatten().and_then(milestone))
+        })
+    }
+
+    fn watch(&self, mut etcd: Option<Pod>, api_server: &Pod, end: &Receiver<()>) {
+        let (mut releases, mut ended, mut asked) = (0, Vec::new(), Instant::now());
+        let mut can_restart = self.delays_pods;
+        while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
+            if api_server.is_replaced() {
+                if self.end_stopping(api_server, etcd.as_ref(), end) && self.delays_pods {
+                    (self.restart_kubelet)();
+                }
+                return self.reconnect_kubelet(end);
+            }
+            if etcd.as_ref().is_none_or(|etcd| is_running(etcd.process)) {
+                asked = Instant::now();
+                if can_restart
+                    && ended.is_empty()
+                    && etcd.as_ref().is_some_and(Pod::is_stopping_etcd)
+                {
+                    ended.extend(api_server.kill());
+                }
+            } else if let Some(new) = Pod::read(self.etcd()) {
+                etcd = Some(new);
+            } else if can_restart && etcd.as_ref().is_some_and(Pod::is_replaced) {
+                ended.extend(api_server.kill());
+                (self.restart_kubelet)();
+                (can_restart, asked) = (false, Instant::now() + TIME_TO_RESTART);
+            } else if releases < RELEASES && asked.elapsed() >= self.time_to_ask {
+                if self.release_kubelet() {
+                    releases += 1;
+                } else if ended.len() < ENDS_WITHOUT_ETCD
+                    && let Some(process) = find(&api_server.command)
+                    && !ended.contains(&process)
+                {
+                    let _ = kill_process(process, Signal::KILL);
+                    ended.push(process);
+                }
+                asked = Instant::now();
+            }
+        }
+    }
+
+    /// Ends the kubelet's requests to API servers. Returns whether it had some, and the host can do that.
+    fn release_kubelet(&self) -> bool {
+        let Some(port) = self.port_for_kubelet() else { return false };
+        let kubelets = processes::by_program("kubelet");
+        kubelets.iter().filter(|process| connections::close(**process, port)).count() > 0
+    }
+
+    /// Returns the port of the API servers, or of their load balancer.
+    fn port_for_kubelet(&self) -> Option<u16> {
+        let server = precheck_host::server(&self.settings.join("kubelet.conf"))?;
+        let port = server.trim_end_matches('/').rsplit(':').next()?;
+        Some(port.parse().unwrap_or(443))
+    }
+
+    /// Ends an API server whose manifest was replaced, some time after it has stopped answering. Returns whether it has ended.
+    fn end_stopping(&self, api_server: &Pod, etcd: Option<&Pod>, end: &Receiver<()>) -> bool {
+        // The next one can have the same command line.
+        let Some(process) = find(&api_server.command) else { return true };
+        let mut answered = Instant::now();
+        while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) && is_running(process) {
+            // A rollback replaces both at once. Without etcd, the API server keeps its port open.
+            let has_etcd = etcd.is_none_or(|etcd| is_running(etcd.process));
+            if has_etcd && connections::is_listening(api_server.port()) {
+                answered = Instant::now();
+            } else if answered.elapsed() >= self.time_to_answer {
+                let _ = kill_process(process, Signal::KILL);
+            }
+        }
+        !is_running(process)
+    }
+
+    /// Restarts the kubelet when the new API server is ready, unless it is connected to one by then.
+    fn reconnect_kubelet(&self, end: &Receiver<()>) {
+        let manifest = fs::read_to_string(self.api_server()).unwrap_or_default();
+        let Some(probe) = probe(&manifest) else { return };
+        while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
+            if !probe.is_ready() {
+                continue;
+            }
+            let port = self.port_for_kubelet().unwrap_or(probe.port);
+            let kubelets = processes::by_program("kubelet");
+            if !kubelets.into_iter().any(|process| connections::is_connected(process, port)) {
+                (self.restart_kubelet)();
+            }
+            return;
+        }
+    }
+
+    fn etcd(&self) -> PathBuf {
+        self.settings.join("manifests/etcd.yaml")
+    }
+
+    fn api_server(&self) -> PathBuf {
+        self.settings.join(API_SERVER)
+    }
+}
+
+/// A static pod that ran when its manifest was read.
+struct Pod {
+    path: PathBuf,
+    manifest: String,
+    command: Vec<String>,
+    process: Pid,
+}
+
+impl Pod {
+    fn read(path: PathBuf) -> Option<Self> {
+        let manifest = fs::read_to_string(&path).ok()?;
+        let command = command(&manifest)?;
+        Some(Self { process: find(&command)?, path, manifest, command })
+    }
+
+    fn is_replaced(&self) -> bool {
+        fs::read_to_string(&self.path).is_ok_and(|new| new != self.manifest)
+    }
+
+    /// Returns whether this is an etcd that was replaced, and accepts no more clients.
+    fn is_stopping_etcd(&self) -> bool {
+        let urls = self.command.iter().find_map(|word| word.strip_prefix("--listen-client-urls="));
+        let port = urls.and_then(|urls| urls.rsplit(':').next()?.parse().ok());
+        self.is_replaced() && port.is_some_and(|port| !connections::is_listening(port))
+    }
+
+    /// Ends the pod's current process, which the kubelet may have started again, and returns it.
+    fn kill(&self) -> Option<Pid> {
+        find(&self.command).inspect(|process| {
+            let _ = kill_process(*process, Signal::KILL);
+        })
+    }
+
+    fn port(&self) -> u16 {
+        let port = self.command.iter().rev().find_map(|word| word.strip_prefix("--secure-port="));
+        port.and_then(|port| port.parse().ok()).unwrap_or(6443)
+    }
+}
+
+/// Returns the command line in the manifest of a static pod.
+fn command(manifest: &str) -> Option<Vec<String>> {
+    let pod: Json = serde_yaml::from_str(manifest).ok()?;
+    let container = pod.pointer("/spec/containers/0")?;
+    let words = ["command", "args"].into_iter().filter_map(|key| container.get(key)?.as_array());
+    Some(words.flatten().filter_map(|word| word.as_str().map(str::to_owned)).collect())
+}
+
+/// Returns the probe for the API server of a manifest.
+fn probe(manifest: &str) -> Option<Probe> {
+    let command = command(manifest)?;
+    let flag = |name: &str| {
+        let flags = command.iter().filter_map(|word| word.strip_prefix("--")?.split_once('='));
+        flags.into_iter().rfind(|(known, _)| *known == name).map(|(_, value)| value)
+    };
+    Some(Probe::new(flag))
+}
+
+/// Returns the process with this command line. Other programs of the same name may run on the host.
+fn find(command: &[String]) -> Option<Pid> {
+    let line: String = command.iter().flat_map(|word| [word, "\0"]).collect();
+    let (process, _) = processes::all().find(|(_, found)| *found == line.as_bytes())?;
+    Pid::from_raw(i32::try_from(process).ok()?)
+}
+
+fn is_running(process: Pid) -> bool {
+    test_kill_process(process).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+    use std::process::{Child, Command, Stdio};
+
+    use super::*;
+
+    /// Starts the command of a manifest. It ends with its input.
+    fn start(host: &Host, name: &str) -> Child {
+        let manifest =
+            fs::read_to_string(host.settings.join("manifests").join(name)).expect("a manifest");
+        let command = command(&manifest).expect("a command");
+        let child = Command::new(&command[0]).args(&command[1..]).stdin(Stdio::piped()).spawn();
+        let child = child.expect("start the command");
+        // The new process has its command line only after it has started the program.
+        while find(&command).is_none() {
+            thread::sleep(Duration::from_millis(5));
+        }
+        child
+    }
+
+    fn host(port: u16) -> (tempfile::TempDir, Host) {
+        let directory = tempfile::tempdir().expect("a directory");
+        let settings = directory.path().to_owned();
+        let manifests = settings.join("manifests");
+        fs::create_dir(&manifests).expect("create a directory");
+        let write = |name: &str, word: &str| {
+            let command = format!("['sh', '-c', 'read line', '{word}', '{}']", manifests.display());
+            let manifest = format!("spec: {{containers: [{{command: {command}}}]}}");
+            fs::write(manifests.join(name), manifest).expect("write a manifest");
+        };
+        write("etcd.yaml", "etcd");
+        write("kube-apiserver.yaml", &format!("--secure-port={port}"));
+        let (time_to_ask, time_to_answer) = (PAUSE, Duration::from_millis(300));
+        let restart_kubelet = Box::new(|| ());
+        (
+            directory,
+            Host { settings, time_to_ask, time_to_answer, delays_pods: false, restart_kubelet },
+        )
+    }
+
+    #[test]
+    fn api_server_ends_with_etcd_until_etcd_is_back() {
+        let (_directory, host) = host(1);
+        let mut etcd = start(&host, "etcd.yaml");
+        let mut api_server = start(&host, "kube-apiserver.yaml");
+        host.follow(
+            || {
+                etcd.kill().expect("end etcd");
+                etcd.wait().expect("a status");
+                for _ in 0..ENDS_WITHOUT_ETCD {
+                    assert!(!api_server.wait().expect("a status").success());
+                    api_server = start(&host, "kube-apiserver.yaml");
+                }
+                etcd = start(&host, "etcd.yaml");
+                thread::sleep(3 * PAUSE);
+            },
+            Duration::ZERO,
+        );
+        assert_eq!(api_server.try_wait().expect("a status"), None);
+    }
+
+    #[test]
+    fn api_server_ends_after_it_has_closed_its_port() {
+        // The kernel gives this port to no other test.
+        let listener = TcpListener::bind(("127.0.0.1", 61_443)).expect("bind a port");
+        let (_directory, host) = host(61_443);
+        let mut api_server = start(&host, "kube-apiserver.yaml");
+        host.follow(
+            || {
+                let path = host.api_server();
+                let manifest = fs::read_to_string(&path).expect("a manifest");
+                fs::write(path, format!("{manifest}\n# a new version"))
+                    .expect("write the manifest");
+                thread::sleep(2 * host.time_to_answer);
+                assert_eq!(api_server.try_wait().expect("a status"), None, "its port is open");
+                drop(listener);
+                assert!(!api_server.wait().expect("a status").success());
+            },
+            Duration::ZERO,
+        );
+    }
+
+    #[test]
+    fn kubelet_is_restarted_when_replaced_pods_have_ended() {
+        let (_directory, host) = host(1);
+        let (restart, restarts) = mpsc::channel();
+        let restart_kubelet = Box::new(move || restart.send(()).expect("a receiver"));
+        let host = Host { delays_pods: true, restart_kubelet, ..host };
+        let mut etcd = start(&host, "etcd.yaml");
+        let mut api_server = start(&host, "kube-apiserver.yaml");
+        let replace = |path: PathBuf| {
+            let manifest = fs::read_to_string(&path).expect("a manifest");
+            fs::write(path, format!("{manifest}\n# a new version")).expect("write the manifest");
+        };
+        let upgrade = || {
+            replace(host.etcd());
+            assert!(restarts.recv_timeout(3 * PAUSE).is_err(), "the old etcd still has the data");
+            etcd.kill().expect("end etcd");
+            etcd.wait().expect("a status");
+            restarts.recv_timeout(TIME_TO_START).expect("a restart for etcd");
+            assert!(!api_server.wait().expect("a status").success());
+            api_server = start(&host, "kube-apiserver.yaml");
+            replace(host.api_server());
+            api_server.wait().expect("a status");
+            restarts.recv_timeout(TIME_TO_START).expect("a restart for the API server");
+        };
+        host.follow(upgrade, Duration::ZERO);
+        assert!(restarts.try_recv().is_err());
+    }
+
+    #[test]
+    fn api_server_ends_when_replaced_etcd_accepts_no_more_clients() {
+        // The kernel gives this port to no other test.
+        let listener = TcpListener::bind(("127.0.0.1", 62_379)).expect("bind a port");
+        let (_directory, host) = host(1);
+        let host = Host { delays_pods: true, ..host };
+        let manifest = fs::read_to_string(host.etcd()).expect("a manifest");
+        let manifest = manifest.replace("'etcd'", "'--listen-client-urls=https://127.0.0.1:62379'");
+        fs::write(host.etcd(), &manifest).expect("write the manifest");
+        let mut etcd = start(&host, "etcd.yaml");
+        let mut api_server = start(&host, "kube-apiserver.yaml");
+        let upgrade = || {
+            fs::write(host.etcd(), format!("{manifest}\n# a new version"))
+                .expect("write the manifest");
+            thread::sleep(3 * PAUSE);
+            assert_eq!(api_server.try_wait().expect("a status"), None, "etcd still answers");
+            drop(listener);
+            assert!(!api_server.wait().expect("a status").success());
+        };
+        host.follow(upgrade, Duration::ZERO);
+        assert_eq!(etcd.try_wait().expect("a status"), None, "etcd ends by itself");
+    }
+
+    #[test]
+    fn kubelets_server_has_a_port() {
+        let (_directory, host) = host(1);
+        assert!(!host.release_kubelet(), "without its settings");
+        for (server, port) in [("10.0.0.1:6443", 6443), ("[::1]:8443/", 8443), ("k8s.example", 443)]
+        {
+            let settings = format!("clusters: [{{cluster: {{server: 'https://{server}'}}}}]");
+            fs::write(host.settings.join("kubelet.conf"), settings).expect("write the settings");
+            assert_eq!(host.port_for_kubelet(), Some(port));
+        }
+    }
+}

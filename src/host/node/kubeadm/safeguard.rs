@@ -1,0 +1,331 @@
+//! Checks around a run of kubeadm. Before it, the files that kubeadm will write must have the host's edits. Afterwards
+//! they have them, and the cluster has its data; otherwise the previous files are restored.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc;
+use std::thread;
+use std::time::Instant;
+
+use jiff::{SignedDuration, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::mark::{Mark, Problem};
+use super::{Kubeadm, kubelet_flags, outage, upgrade_process};
+use crate::format::Format;
+use crate::module_utils::files::write_private;
+use crate::module_utils::{Context, Failure, commands};
+use crate::node::edits::patches::Directory;
+use crate::node::edits::record::{self, APPLIED, FORMAT, PLANNED, PREVIOUS, Record};
+use crate::node::edits::render::{self, Configuration, Renderer, Texts};
+use crate::node::edits::{API_SERVER, ETCD, Edit, KUBELET, Manifest, addons, document, file};
+use crate::node::kubectl::Kubectl;
+use crate::node::layout;
+use crate::version::Version;
+
+/// First minor version whose `kubeadm upgrade` has a phase for kube-proxy.
+const SKIPS_PROXY: u32 = 32;
+
+/// Time for which the files from before an interrupted run are restored. Later, the cluster has lived on with the new ones.
+const RESUMABLE: SignedDuration = SignedDuration::from_hours(1);
+
+/// The host before kubeadm runs. It is stored, so that the checks also follow a run that was interrupted.
+#[derive(Debug, Serialize, Deserialize)]
+struct Previous {
+    format: Format,
+    version: String,
+    began: Timestamp,
+    files: Texts,
+    /// Content of kubeadm-flags.env.
+    kubelet_flags: String,
+    expected: Vec<Edit>,
+    /// Value of the mark, if one could be written.
+    mark: Option<String>,
+}
+
+pub(super) struct Safeguard<'a> {
+    context: &'a Context,
+    module: &'a Kubeadm,
+    target: Version,
+    record: Option<Record>,
+    previous: Option<Previous>,
+    /// Reason why the data are not checked.
+    pub warning: Option<String>,
+}
+
+impl<'a> Safeguard<'a> {
+    pub(super) fn new(
+        context: &'a Context,
+        module: &'a Kubeadm,
+        target: Version,
+    ) -> Result<Self, Failure> {
+        let live = render::live();
+        let is_interrupted = |previous: &Previous| {
+            let is_new =
+                |name: &String| render::image(&previous.files, name) != render::image(&live, name);
+            previous.version == target.to_string()
+                && Timestamp::now().duration_since(previous.began) < RESUMABLE
+                && previous.files.keys().any(is_new)
+        };
+        let (mut previous, record) =
+            (record::read(PREVIOUS)?.filter(is_interrupted), Record::latest(target)?);
+        if let (Some(previous), Some(record)) = (&mut previous, &record)
+            && record.files != previous.files
+        {
+            // A later run has compared the files again.
+            previous.expected = record.expected_in(&live)?;
+        }
+        Ok(Self { context, module, target, record, previous, warning: None })
+    }
+
+    /// Returns the flags that keep kubeadm from replacing an edited kube-proxy, even for a moment.
+    pub(super) fn flags(&self) -> Option<String> {
+        self.skips_proxy().then(|| "--skip-phases=addon/kube-proxy".to_owned())
+    }
+
+    fn skips_proxy(&self) -> bool {
+        self.target.minor >= SKIPS_PROXY
+            && self.module.config.is_none()
+            && self.record.as_ref().is_some_and(Record::has_edited_proxy)
+    }
+
+    /// Runs kubeadm between the checks. Ends it as soon as the cluster has lost its data.
+    pub(super) fn run<T>(
+        &mut self,
+        kubeadm: impl FnOnce() -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        self.begin()?;
+        let Some(mark) = self.mark() else { return kubeadm() };
+        let (result, (problem, seen)) = thread::scope(|scope| {
+            let (is_running, end) = mpsc::channel();
+            let mark = &mark;
+            let watch = scope.spawn(move || {
+                let watched = mark.watch(&end);
+                if watched.0.is_some() {
+                    upgrade_process::kill();
+                }
+                watched
+            });
+            let result = kubeadm();
+            drop(is_running);
+            (result, watch.join().unwrap_or((None, Instant::now())))
+        });
+        let problem = problem.or_else(|| match result {
+            Ok(_) => mark.wait(false).err(),
+            Err(_) => mark.final_problem(),
+        });
+        if problem.is_none()
+            && result.is_err()
+            && self.previous.as_ref().is_some_and(|it| it.files == render::live())
+        {
+            self.forget()?;
+        }
+        problem.map_or(result, |problem| Err(self.undo(&problem.to_string(), Some(seen))))
+    }
+
+    fn begin(&mut self) -> Result<(), Failure> {
+        let files = render::live();
+        let expected = match (&self.previous, &self.record) {
+            (Some(previous), _) => previous.expected.clone(),
+            (None, Some(record)) => record.expected_in(&files)?,
+            (None, None) => Vec::new(),
+        };
+        self.check_output(&files, &expected)?;
+        if self.previous.is_some() {
+            return Ok(());
+        }
+        let mut mark = None;
+        if files.contains_key(API_SERVER) {
+            let value = format!("{:032x}", rand::random::<u128>());
+            let new = Mark::new(self.context, &self.module.kubeconfig, &files, value);
+            match new.write() {
+                Ok(()) => mark = Some(new.value),
+                Err(failure) => {
+                    self.warning = Some(format!(
+                        "the cluster's data are not checked after kubeadm: {}",
+                        failure.msg
+                    ));
+                }
+            }
+        }
+        let (version, kubelet_flags) = (self.target.to_string(), kubelet_flags::read());
+        let previous = Previous {
+            format: FORMAT,
+            version,
+            began: Timestamp::now(),
+            files,
+            kubelet_flags,
+            expected,
+            mark,
+        };
+        record::write(PREVIOUS, &previous)?;
+        self.previous = Some(previous);
+        Ok(())
+    }
+
+    /// Fails if kubeadm would not write these values, with the configuration that the cluster has now.
+    fn check_output(&mut self, files: &Texts, expected: &[Edit]) -> Result<(), Failure> {
+        let kubeconfig = if files.contains_key(API_SERVER) {
+            &self.module.kubeconfig
+        } else {
+            layout::KUBELET_CONF
+        };
+        let (kubectl, patches) = (Kubectl::new(self.context, kubeconfig), self.patches());
+        let Some(record) = self.record.as_mut().filter(|_| !expected.is_empty()) else {
+            return Ok(());
+        };
+        // Workers need not have kubectl.
+        let read = |map: &str, key: &str| {
+            let output = kubectl.run(
+                &["get", "configmap", map, &format!("--output=jsonpath={{.data.{key}}}")],
+                None,
+            );
+            document::read(&output.ok()?.stdout).ok().filter(serde_json::Value::is_object)
+        };
+        let Configuration { cluster, kubelet } = &mut record.configuration;
+        for (own, now) in [
+            (cluster, read("kubeadm-config", "ClusterConfiguration")),
+            (kubelet, read("kubelet-config", "kubelet")),
+        ] {
+            *own = now.unwrap_or_else(|| own.take());
+        }
+        let directory =
+            patches.map_or_else(|| Ok(Directory::default()), |it| Directory::read(&it))?;
+        let renderer =
+            Renderer::new(self.context, &commands::program(self.context, "kubeadm")?, files)?;
+        let output =
+            renderer.files(self.target, &record.configuration, &directory.with(&directory.own))?;
+        match missing(expected, &output)? {
+            None => Ok(()),
+            Some(lost) => Err(Failure::new(format!(
+                "cannot run kubeadm: it would not write {lost}\n\
+                 hint: files, patches or the cluster's configuration have changed since they were compared; \
+                 start the upgrade again instead of resuming it"
+            ))),
+        }
+    }
+
+    /// Returns the directory of patches that kubeadm gets.
+    fn patches(&self) -> Option<PathBuf> {
+        let Some(config) = &self.module.config else {
+            return self.module.patches.as_ref().map(PathBuf::from);
+        };
+        let config = document::read(&fs::read_to_string(config).ok()?).ok()?;
+        let mut sections = ["apply", "node"].into_iter();
+        sections
+            .find_map(|section| config[section]["patches"]["directory"].as_str().map(PathBuf::from))
+    }
+
+    fn mark(&self) -> Option<Mark<'a>> {
+        let previous = self.previous.as_ref()?;
+        Some(Mark::new(
+            self.context,
+            &self.module.kubeconfig,
+            &previous.files,
+            previous.mark.clone()?,
+        ))
+    }
+
+    /// Checks the result of kubeadm, also that of an interrupted run, and keeps the edits of the add-ons. Returns whether
+    /// one of them has changed.
+    pub(super) fn finish(&self) -> Result<bool, Failure> {
+        let (files, mut changed) = (render::live(), false);
+        if let Some(previous) = &self.previous {
+            if let Some(problem) = self.mark().and_then(|mark| mark.wait(false).err()) {
+                return Err(self.undo(&Problem::to_string(&problem), None));
+            }
+            if let Some(lost) = missing(&previous.expected, &files)? {
+                return Err(self.undo(&format!("kubeadm has not written {lost}"), None));
+            }
+            kubelet_flags::restore(&previous.kubelet_flags)?;
+        }
+        if let Some(record) = &self.record {
+            if files.contains_key(API_SERVER) {
+                let kubectl = Kubectl::new(self.context, &self.module.kubeconfig);
+                changed = addons::restore(&kubectl, &record.addons)?;
+                changed |= self.skips_proxy() && addons::upgrade_proxy(&kubectl, self.target)?;
+            }
+            record::write(APPLIED, record)?;
+            record::remove(PLANNED)?;
+        }
+        self.forget()?;
+        Ok(changed)
+    }
+
+    /// Removes the stored state before the mark, which it would miss.
+    fn forget(&self) -> Result<(), Failure> {
+        record::remove(PREVIOUS)?;
+        let _ = self.mark().map(|mark| mark.delete());
+        Ok(())
+    }
+
+    /// Restores the previous files, and returns the failure of the task. `seen` is when the data were last there.
+    fn undo(&self, problem: &str, seen: Option<Instant>) -> Failure {
+        let Some(previous) = &self.previous else { return Failure::new(problem) };
+        let (live, began) = (render::live(), Instant::now());
+        let [before, after] = [&previous.files, &live].map(data_directory);
+        let mut text = format!("stopped the upgrade to v{} on this node: {problem}", self.target);
+        if before != after {
+            text += &format!(
+                "\nkubeadm has changed the directory of etcd from {before} to {after}; both are kept"
+            );
+        }
+        // An etcd of a later minor version has converted the data that it has opened.
+        let minor = |files| render::version(files, ETCD).map(|it| (it.major, it.minor));
+        let keeps_etcd = before == after && minor(&previous.files) != minor(&live);
+        let files = previous.files.iter().filter(|(name, _)| !(keeps_etcd && *name == ETCD));
+        let write = |(name, text): (&String, &String)| {
+            write_private(Path::new(&file(name)), &mut text.as_bytes())
+        };
+        let restore = || files.clone().try_for_each(write);
+        let restored = match previous.files.contains_key(API_SERVER) {
+            true => outage::restart_control_plane(restore),
+            false => restore(),
+        };
+        let recovered = restored.map_err(|failure| failure.msg).and_then(|()| {
+            self.mark()
+                .map_or(Ok(()), |mark| mark.wait(true).map_err(|problem| problem.to_string()))
+        });
+        match (recovered, self.mark()) {
+            (Err(reason), _) => {
+                text += &format!(
+                    "\nthe previous files did not repair this: {reason}\n\
+                     hint: they are in {}/{PREVIOUS}; no data were deleted",
+                    record::DIRECTORY
+                );
+                return Failure { changed: true, ..Failure::new(text) };
+            }
+            (Ok(()), Some(_)) => {
+                let seconds = seen.unwrap_or(began).elapsed().as_secs();
+                let time = if seen.is_some() { "at most" } else { "at least" };
+                text += &format!(
+                    "\nthe previous manifests are restored, and the data can be read again; this lasted {time} \
+                     {seconds} seconds"
+                );
+                if before != after {
+                    text += &format!(", and what was written in that time is only in {after}");
+                }
+            }
+            (Ok(()), None) => text += "\nthe previous files are restored",
+        }
+        let _ = self.forget();
+        text += "\nhint: run kup-play precheck, which lists the edits that kubeadm does not know";
+        Failure { changed: true, ..Failure::new(text) }
+    }
+}
+
+/// Lists the values that the files lack, if there are any.
+fn missing(expected: &[Edit], files: &Texts) -> Result<Option<String>, Failure> {
+    let documents = render::documents(files)?;
+    let lost = expected.iter().filter(|edit| !edit.holds_in(&documents));
+    let name = |edit: &Edit| {
+        if edit.component == KUBELET { "the kubelet".to_owned() } else { edit.component.clone() }
+    };
+    let lost: Vec<_> = lost.map(|edit| format!("{edit} for {}", name(edit))).collect();
+    Ok((!lost.is_empty()).then(|| lost.join(", ")))
+}
+
+fn data_directory(files: &Texts) -> String {
+    let path = files.get(ETCD).and_then(|text| Manifest::parse(ETCD, text).host_path("data-dir"));
+    path.unwrap_or_default().display().to_string()
+}

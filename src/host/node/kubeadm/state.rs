@@ -1,0 +1,207 @@
+//! Reads the versions of the host's components from the host itself, not from the journal.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use crate::module_utils::process::Process;
+use crate::module_utils::{Context, Failure};
+use crate::node::edits::{Manifest, document};
+use crate::node::layout;
+use crate::node::static_pods;
+use crate::version::Version;
+
+/// Static pods of a control plane, with the tags of their images.
+#[derive(Debug, PartialEq)]
+pub(super) struct ControlPlane {
+    tags: BTreeMap<String, String>,
+}
+
+pub(super) fn is_control_plane() -> bool {
+    Path::new(layout::MANIFESTS).join("kube-apiserver.yaml").exists()
+}
+
+impl ControlPlane {
+    pub(super) fn read() -> Result<Self, Failure> {
+        let mut tags = BTreeMap::new();
+        for component in layout::COMPONENTS {
+            let path = Path::new(layout::MANIFESTS).join(format!("{component}.yaml"));
+            let text = fs::read_to_string(&path).map_err(|error| {
+                Failure::new(format!(
+                    "cannot read {}: {error}\n\
+                     hint: run this task on a control plane created by kubeadm",
+                    path.display()
+                ))
+            })?;
+            let manifest = Manifest::parse(component, &text);
+            let tag = manifest.image().and_then(image_tag).ok_or_else(|| {
+                Failure::new(format!("cannot find the image of {component} in {}", path.display()))
+            })?;
+            tags.insert(component.to_owned(), tag.to_owned());
+        }
+        Ok(Self { tags })
+    }
+
+    #[cfg(test)]
+    pub(crate) fn from_tags<const N: usize>(tags: [(&str, &str); N]) -> Self {
+        let owned = tags.map(|(name, tag)| (name.to_owned(), tag.to_owned()));
+        Self { tags: BTreeMap::from(owned) }
+    }
+
+    pub(super) fn versions(&self) -> &BTreeMap<String, String> {
+        &self.tags
+    }
+
+    pub(super) fn parsed(&self) -> impl Iterator<Item = (&str, Version)> {
+        self.tags.iter().filter_map(|(name, tag)| Some((name.as_str(), Version::parse(tag)?)))
+    }
+
+    pub(super) fn all_run(&self, target: Version) -> bool {
+        self.tags.values().all(|tag| Version::parse(tag) == Some(target))
+    }
+}
+
+/// Returns the images of the control plane's static pods on this host, including stopped ones.
+pub(crate) fn component_images() -> BTreeMap<String, String> {
+    let named_image = |name: &str| {
+        let manifest = fs::read_to_string(static_pods::manifest(name)?).ok()?;
+        Some((name.to_owned(), Manifest::parse(name, &manifest).image()?.to_owned()))
+    };
+    layout::COMPONENTS.iter().chain(&["etcd"]).filter_map(|name| named_image(name)).collect()
+}
+
+/// Returns the tags of these images.
+pub(crate) fn component_tags() -> BTreeMap<String, String> {
+    let tag = |(name, image): (String, String)| Some((name, image_tag(&image)?.to_owned()));
+    component_images().into_iter().filter_map(tag).collect()
+}
+
+/// Returns the version of kubeadm, or `None` if it is not installed or does not report it.
+pub(crate) fn program_version(context: &Context) -> Option<Version> {
+    let asked = Process::new("kubeadm").in_context(context).args(["version", "-o", "short"]).run();
+    Version::parse(asked.ok()?.stdout.trim())
+}
+
+pub(crate) fn kubelet_version(context: &Context) -> Result<Option<Version>, Failure> {
+    let output = Process::new("kubelet").in_context(context).arg("--version").run()?;
+    Ok(output.stdout.split_whitespace().last().and_then(Version::parse))
+}
+
+/// Returns the version of the whole cluster: that in its configuration, if the addons, which `apply`
+/// upgrades last, belong to it too. Returns `None` during an upgrade, or if the API is unavailable.
+pub(super) fn cluster_version(context: &Context, kubeconfig: &str) -> Option<Version> {
+    let get = |words: &[&str]| {
+        Process::new("kubectl")
+            .in_context(context)
+            .args(["--kubeconfig", kubeconfig, "-n", "kube-system", "--request-timeout=10s", "get"])
+            .args(words)
+            .run()
+            .ok()
+            .filter(crate::module_utils::process::Output::success)
+            .map(|output| output.stdout)
+    };
+    let configuration =
+        get(&["configmap", "kubeadm-config", "-o", "jsonpath={.data.ClusterConfiguration}"])?;
+    let version = configured_version(&configuration)?;
+    let images = "jsonpath={.spec.template.spec.containers[?(@.name==\"kube-proxy\")].image}";
+    let proxy = get(&["daemonset", "kube-proxy", "--ignore-not-found", "-o", images])?;
+    let proxy = proxy.trim();
+    let parsed = document::read(&configuration).unwrap_or_default();
+    let is_disabled = |addon: &str| parsed[addon]["disabled"] == true;
+    if !proxy.is_empty() && !is_disabled("proxy") {
+        return (image_tag(proxy).and_then(Version::parse) == Some(version)).then_some(version);
+    }
+    // A cluster without kube-proxy has CoreDNS, which is upgraded before it. Its users may have
+    // installed a later version.
+    let image = "jsonpath={.spec.template.spec.containers[?(@.name==\"coredns\")].image}";
+    let dns = get(&["deployment", "coredns", "--ignore-not-found", "-o", image])?;
+    let dns = image_tag(dns.trim()).and_then(Version::parse);
+    (dns.is_none() || is_disabled("dns") || dns >= dns_version(context, version)).then_some(version)
+}
+
+/// Returns the version of CoreDNS that kubeadm installs with a version of Kubernetes.
+fn dns_version(context: &Context, version: Version) -> Option<Version> {
+    let version = format!("--kubernetes-version=v{version}");
+    let words = ["config", "images", "list", &version];
+    let output = Process::new("kubeadm").in_context(context).args(words).run().ok()?;
+    let dns = output.stdout.lines().find(|image| image.contains("/coredns"))?;
+    Version::parse(image_tag(dns.trim())?)
+}
+
+fn configured_version(configuration: &str) -> Option<Version> {
+    let mut lines = configuration.lines();
+    lines.find_map(|line| Version::parse(line.trim().strip_prefix("kubernetesVersion:")?))
+}
+
+/// Returns the tag of an image such as `registry:5000/kube-proxy:v1.21.2@sha256:…`.
+fn image_tag(image: &str) -> Option<&str> {
+    let image = image.split('@').next().unwrap_or(image);
+    let (name, tag) = image.rsplit_once(':')?;
+    (!tag.contains('/') && !name.is_empty()).then_some(tag)
+}
+
+/// Returns the files that an upgrade writes, with their contents.
+pub(super) fn files() -> BTreeMap<String, String> {
+    let mut files = BTreeMap::new();
+    let mut paths = vec![Path::new("/var/lib/kubelet/config.yaml").to_owned()];
+    if let Ok(entries) = fs::read_dir(layout::MANIFESTS) {
+        paths.extend(entries.flatten().map(|entry| entry.path()));
+    }
+    for path in paths {
+        if let Ok(text) = fs::read_to_string(&path) {
+            files.insert(path.display().to_string(), text);
+        }
+    }
+    files
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+
+    #[test]
+    fn image_tag_ignores_ports_and_digests() {
+        assert_eq!(image_tag("registry:5000/x/kube-apiserver:v1.21.2"), Some("v1.21.2"));
+        assert_eq!(image_tag("r:5000/kube-scheduler:v1.30.2@sha256:00"), Some("v1.30.2"));
+        assert_eq!(image_tag("r:5000/kube-proxy"), None);
+    }
+
+    #[test]
+    fn cluster_without_kube_proxy_is_judged_by_coredns() {
+        let version = |dns: &str| {
+            let dir = tempfile::tempdir().expect("create temporary directory");
+            let script = |name: &str, text: String| {
+                let path = dir.path().join(name);
+                fs::write(&path, format!("#!/bin/sh\n{text}\n")).expect("write file");
+                fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("mode");
+            };
+            script(
+                "kubectl",
+                format!(
+                    "case \"$*\" in\n*kubeadm-config*) echo 'kubernetesVersion: v1.34.9';;\n\
+                     *coredns*) echo '{dns}';;\nesac"
+                ),
+            );
+            let images =
+                "registry.k8s.io/kube-proxy:v1.34.9\nregistry.k8s.io/coredns/coredns:v1.12.1";
+            script("kubeadm", format!("printf '{}'", images.replace('\n', "\\n")));
+            let path = format!("{}:/bin", dir.path().display());
+            let environment = BTreeMap::from([("PATH".to_owned(), path)]);
+            let context = Context { environment, ..Context::default() };
+            cluster_version(&context, "/none").map(|version| version.to_string())
+        };
+        let upgraded = Some("1.34.9".to_owned());
+        assert_eq!(version("registry.k8s.io/coredns/coredns:v1.12.0"), None);
+        assert_eq!(version("registry.k8s.io/coredns/coredns:v1.12.1"), upgraded);
+        assert_eq!(version("mirror:5000/coredns:v1.13.0"), upgraded);
+        assert_eq!(version(""), upgraded);
+    }
+
+    #[test]
+    fn configured_version_is_parsed() {
+        let text = "apiServer: {}\nkind: ClusterConfiguration\nkubernetesVersion: v1.21.2\n";
+        assert_eq!(configured_version(text), Version::parse("1.21.2"));
+    }
+}

@@ -1,0 +1,40 @@
+//! Paths and components of a kubeadm node.
+
+macro_rules! below {
+    ($path:literal) => {
+        concat!("/etc/kubernetes", $path)
+    };
+}
+
+/// Directory with the configuration of a node.
+pub const CONFIGURATION: &str = below!("");
+/// Directory with the manifests of static pods.
+pub const MANIFESTS: &str = below!("/manifests");
+/// Directory with the manifests of static pods that kup-play has stopped.
+pub const STOPPED_MANIFESTS: &str = below!("/manifests.stopped");
+pub const ETCD_MANIFEST: &str = below!("/manifests/etcd.yaml");
+pub const ADMIN_CONF: &str = below!("/admin.conf");
+pub const KUBELET_CONF: &str = below!("/kubelet.conf");
+/// Directory with certificates and keys.
+pub const PKI: &str = below!("/pki");
+pub const ETCD_PKI: &str = below!("/pki/etcd");
+pub const CA_CERTIFICATE: &str = below!("/pki/ca.crt");
+/// Default directory of kubeadm's patches.
+pub const PATCHES: &str = below!("/patches");
+/// Directory with kubeadm's own backups.
+pub const KUBEADM_BACKUPS: &str = below!("/tmp");
+
+/// Static pods that have the version of Kubernetes.
+pub const COMPONENTS: [&str; 3] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
+/// All static pods that kubeadm writes.
+pub const STATIC_PODS: [&str; 4] = ["etcd", COMPONENTS[0], COMPONENTS[1], COMPONENTS[2]];
+
+/// Returns the path of a file in the directory with the configuration.
+pub fn file(name: &str) -> String {
+    format!("{CONFIGURATION}/{name}")
+}
+
+/// Returns the path of a static pod's manifest.
+pub fn manifest(component: &str) -> String {
+    format!("{MANIFESTS}/{component}.yaml")
+}

@@ -1,0 +1,54 @@
+//! Host modules that work on a node of a kubeadm cluster. `layout` has the paths of its files.
+
+mod apt_hold;
+pub mod cluster_lock;
+pub mod edits;
+mod edits_host;
+mod etcd_downgrade;
+pub mod etcd_snapshot;
+mod etcd_status;
+pub mod host_state;
+mod host_updates;
+mod image_pull;
+mod kube_images;
+mod kube_packages;
+mod kube_repository;
+mod kube_repository_key;
+mod kube_versions;
+pub(crate) mod kubeadm;
+pub mod kubectl;
+pub mod kubelet_status;
+pub mod layout;
+pub mod precheck_host;
+mod rpm_hold;
+mod static_pods;
+mod stored_files;
+pub mod trial_host;
+
+use crate::module_utils::Spec;
+use crate::modules::{OnHost, spec};
+
+/// To add a module, declare it above and add it here.
+pub static MODULES: &[Spec<OnHost>] = &[
+    spec::<apt_hold::AptHold>(),
+    spec::<cluster_lock::ClusterLock>(),
+    spec::<edits_host::EditsHost>(),
+    spec::<etcd_downgrade::EtcdDowngrade>(),
+    spec::<etcd_snapshot::EtcdSnapshot>(),
+    spec::<etcd_status::EtcdStatus>(),
+    spec::<host_state::HostState>(),
+    spec::<host_updates::HostUpdates>(),
+    spec::<image_pull::ImagePull>(),
+    spec::<kube_images::KubeImages>(),
+    spec::<kube_packages::KubePackages>(),
+    spec::<kube_repository::KubeRepository>(),
+    spec::<kube_repository_key::KubeRepositoryKey>(),
+    spec::<kube_versions::KubeVersions>(),
+    spec::<kubeadm::Kubeadm>(),
+    spec::<kubelet_status::KubeletStatus>(),
+    spec::<precheck_host::PrecheckHost>(),
+    spec::<rpm_hold::RpmHold>(),
+    spec::<static_pods::StaticPods>(),
+    spec::<stored_files::StoredFiles>(),
+    spec::<trial_host::TrialHost>(),
+];

@@ -1,0 +1,124 @@
+//! `precheck_host`: collects all data that a precheck needs from a host in one request. Changes
+//! nothing.
+
+pub mod certificates;
+pub mod etcd;
+mod etcd_disk;
+mod facts;
+pub mod images;
+pub(super) mod options;
+mod packages;
+mod runtime;
+mod system;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value as Json;
+
+use super::etcd_snapshot::LocalMember;
+use crate::module_utils::args::Text;
+use crate::module_utils::programs::{Settings, Source};
+use crate::module_utils::{
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+};
+use crate::node::layout;
+
+pub use facts::{Certificate, Disk, Etcd, Facts, Manifest, Member, Packages};
+pub use options::feature_gate_option;
+pub(super) use packages::offered_versions;
+pub use system::disk;
+pub(super) use system::{fail_cgroup_v1, server};
+
+/// Default data directory of etcd.
+const ETCD_DATA: &str = "/var/lib/etcd";
+/// File system with packages and images.
+const VAR: &str = "/var";
+
+/// Collects the state of a host for the precheck.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PrecheckHost {
+    /// Target version of the packages: exact, or with a wildcard (`1.31.*`).
+    package_version: Text,
+    /// Directory for backups, whose free space is checked.
+    backup_folder: PathBuf,
+    /// Package repository to look into if the configured ones lack the version, as `address` of
+    /// `kube_repository`.
+    repository: Option<Text>,
+    /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
+    programs: Option<Source>,
+}
+
+impl Module for PrecheckHost {
+    const DECLARATION: Declaration =
+        Declaration::new("precheck_host", Repeat::Reads, Locking::None, ClusterEffect::None);
+
+    fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        let begun = Instant::now();
+        let clock = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0.0, |t| t.as_secs_f64());
+        let mut unread = Vec::new();
+        let repository = self.repository.as_ref().map(|address| address.0.as_str());
+        let version = &self.package_version.0;
+        let (programs, folder) = (self.programs.clone(), Some(self.backup_folder.as_path()));
+        let context = &Settings::in_context(context, programs, folder, version);
+        let packages = match packages::collect(context, version, repository, &self.backup_folder) {
+            Some(Ok(packages)) => Some(packages),
+            Some(Err(failure)) => {
+                unread.push(format!("packages: {}", failure.msg));
+                None
+            }
+            None => None,
+        };
+        let facts = Facts {
+            clock,
+            swap: system::swap(),
+            fail_swap_on: system::fail_swap_on(),
+            cgroup_v1: !Path::new("/sys/fs/cgroup/cgroup.controllers").exists(),
+            fail_cgroup_v1: system::fail_cgroup_v1(),
+            options: options::all(Path::new("/")),
+            kubelet_server: system::kubelet_server(),
+            certificates: certificates::all(Path::new("/")),
+            disks: self.disks(context),
+            manifests: system::manifests(),
+            packages,
+            etcd: etcd::collect(context),
+            images: images::all(context),
+            runtime_deprecations: runtime::deprecations(context),
+            refused_images: BTreeMap::new(),
+            kubelet_may_pull: super::image_pull::kubelet_may_pull(context),
+            unread,
+            took: begun.elapsed().as_secs_f64(),
+        };
+        let result = serde_json::to_value(facts).map_err(|e| Failure::new(e.to_string()))?;
+        let Json::Object(result) = result else {
+            return Err(Failure::new("internal error: the facts are not a mapping"));
+        };
+        Ok(Outcome { result, ..Outcome::default() })
+    }
+}
+
+impl PrecheckHost {
+    fn disks(&self, context: &Context) -> Vec<Disk> {
+        let member = LocalMember::from_manifest().or_else(|| LocalMember::external(context));
+        let etcd = member.map(|member| member.data_dir).filter(|dir| dir.is_absolute());
+        let etcd = etcd.unwrap_or_else(|| ETCD_DATA.into());
+        let etcd = etcd.as_path();
+        let paths = [
+            Path::new(layout::KUBEADM_BACKUPS),
+            Path::new(layout::MANIFESTS),
+            &self.backup_folder,
+            Path::new(VAR),
+        ];
+        let mut disks: Vec<_> = paths.into_iter().filter_map(system::disk).collect();
+        if etcd.exists()
+            && let Some(disk) = system::disk(etcd)
+        {
+            disks.push(Disk { used: system::dir_size(etcd), ..disk });
+        }
+        disks
+    }
+}

@@ -1,0 +1,136 @@
+//! Queries the host's package manager about the Kubernetes packages.
+
+use std::path::Path;
+
+use super::facts::Packages;
+use crate::module_utils::glob::matches;
+use crate::module_utils::packages::{
+    self, Available, KUBERNETES, LOCK_TIMEOUT, PackageManager, Request, State,
+};
+use crate::module_utils::{Context, Failure};
+use crate::node::{host_state, kube_repository};
+use crate::version::Version;
+
+/// Returns `None` on hosts without a known package manager. `repository` is the address that `kube_repository` will
+/// configure before the upgrade, and `states` the directory of the host's saved states.
+pub(super) fn collect(
+    context: &Context,
+    version: &str,
+    repository: Option<&str>,
+    states: &Path,
+) -> Option<Result<Packages, Failure>> {
+    let manager = packages::of_kubelet(context)?;
+    let packages = query(context, manager, version, repository);
+    Some(packages.and_then(|packages| with_previous(context, packages, version, states)))
+}
+
+fn query(
+    context: &Context,
+    manager: &dyn PackageManager,
+    version: &str,
+    repository: Option<&str>,
+) -> Result<Packages, Failure> {
+    let names = KUBERNETES.map(str::to_owned);
+    let installed = manager.installed(context, &names)?;
+    let mut held = manager.held(context, &names)?;
+    held.retain(|name| installed.contains_key(name));
+    let (offered, refused) = match manager.available(context, &names) {
+        Ok(offered) => (offered, None),
+        // The server did not answer, or has no such version.
+        Err(failure) if !manager.has_repositories() => (Available::new(), Some(failure.msg)),
+        Err(failure) => return Err(failure),
+    };
+    let mut packages = Packages {
+        manager: manager.name().to_owned(),
+        held,
+        installed,
+        offered,
+        refused,
+        broken: manager.problem(context)?,
+        keys: packages::expiring_keys(context)?,
+        ..Packages::default()
+    };
+    packages.unfitting = unfitting(&packages, version);
+    if let (false, Some(address), Some(target)) =
+        (packages.unfitting.is_empty(), repository, Version::parse(version))
+    {
+        // Whether these can be installed is unknown until the repository is configured.
+        match kube_repository::available_next(context, manager, address, target, &names) {
+            Ok(available) => packages.offered.extend(available),
+            Err(failure) => packages.refused = Some(failure.msg),
+        }
+        packages.unfitting = unfitting(&packages, version);
+        return Ok(packages);
+    }
+    packages.refused = refusal_reason(context, manager, &packages, version);
+    Ok(packages)
+}
+
+/// Returns the packages without a version that matches the target.
+fn unfitting(packages: &Packages, version: &str) -> Vec<String> {
+    let fits = |found: &String| matches(version, found);
+    let has = |name: &&str| {
+        packages.installed.get(*name).is_some_and(fits)
+            || packages.offered.get(*name).is_some_and(|all| all.iter().any(fits))
+    };
+    KUBERNETES.into_iter().filter(|name| !has(name)).map(str::to_owned).collect()
+}
+
+/// Simulates the installation of the available packages; returns the reason if it would fail.
+fn refusal_reason(
+    context: &Context,
+    manager: &dyn PackageManager,
+    packages: &Packages,
+    version: &str,
+) -> Option<String> {
+    let mut names = KUBERNETES.map(str::to_owned).to_vec();
+    names.retain(|name| !packages.unfitting.contains(name));
+    if names.is_empty() {
+        return None;
+    }
+    let request = Request {
+        names: &names,
+        version: Some(version),
+        state: State::Installed,
+        hold: true,
+        update_cache: false,
+        allow_downgrade: false,
+        lock_timeout: LOCK_TIMEOUT,
+    };
+    let context = Context { check: true, ..context.clone() };
+    request.run(&context, manager).err().map(|failure| failure.msg)
+}
+
+/// Finds out whether a rollback could install the packages that the upgrade replaces.
+fn with_previous(
+    context: &Context,
+    packages: Packages,
+    version: &str,
+    states: &Path,
+) -> Result<Packages, Failure> {
+    if packages.installed.values().all(|installed| matches(version, installed)) {
+        return Ok(packages);
+    }
+    let missing = host_state::missing_packages(states, context)?;
+    Ok(Packages { not_restorable: missing.packages, previous_unread: missing.reason, ..packages })
+}
+
+/// Returns the versions of kubeadm that the configured repositories have and, if `repository` is not
+/// `keep`, the one that `kube_repository` would configure for `target`.
+pub(in crate::node) fn offered_versions(
+    context: &Context,
+    repository: &str,
+    target: Version,
+) -> Result<Vec<String>, Failure> {
+    let manager = packages::of_kubelet(context).ok_or_else(|| {
+        Failure::new("cannot list the available packages: unknown package manager")
+    })?;
+    let kubeadm = ["kubeadm".to_owned()];
+    let mut available = manager.available(context, &kubeadm)?;
+    let mut versions = available.remove("kubeadm").unwrap_or_default();
+    if repository != kube_repository::KEEP {
+        let next = kube_repository::available_next(context, manager, repository, target, &kubeadm)?;
+        versions.extend(next.into_values().flatten());
+    }
+    Ok(versions)
+}

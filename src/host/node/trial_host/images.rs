@@ -1,0 +1,181 @@
+//! Programs in the images of the container runtime.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use rustix::mount::mount_bind;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::isolation::FILES;
+use crate::module_utils::process::{Output, Process};
+use crate::module_utils::{Context, Failure, commands};
+use crate::node::etcd_snapshot::snapshotter;
+use crate::node::image_pull;
+use crate::node::precheck_host::images;
+
+/// Time limit of a request to the runtime.
+const TIMEOUT: Duration = Duration::from_secs(120);
+/// Directories with programs in images.
+const DIRECTORIES: [&str; 4] = ["usr/local/bin", "usr/bin", "bin", ""];
+/// Directory in which CRI-O stores images.
+const STORAGE: &str = "/var/lib/containers/storage";
+
+/// Held while containerd has a snapshot for the trial.
+static SNAPSHOT: Mutex<()> = Mutex::new(());
+
+/// Waits until containerd has nothing of the trial any more.
+pub(super) fn finish() {
+    // The process ends with this lock.
+    std::mem::forget(SNAPSHOT.lock().unwrap_or_else(PoisonError::into_inner));
+}
+
+/// Returns a program of an image, which is pulled if it is missing. `None` if the image does not have it.
+pub(super) fn program(
+    context: &Context,
+    image: &str,
+    name: &str,
+) -> Result<Option<PathBuf>, Failure> {
+    let directory = Path::new(FILES).join("programs").join(image.replace('/', "-"));
+    let program = directory.join(name);
+    if program.exists() {
+        return Ok(Some(program));
+    }
+    if !images::all(context).unwrap_or_default().iter().any(|known| known == image) {
+        let refused = image_pull::pull_one(context, image)?;
+        if let Some(reason) = refused {
+            return Err(Failure::new(format!("cannot pull {image}: {reason}")));
+        }
+    }
+    let failed = |error: io::Error| {
+        Failure::new(format!("cannot read {name} from the image {image}: {error}"))
+    };
+    fs::create_dir_all(&directory).and_then(|()| File::create(&program)).map_err(&failed)?;
+    let is_found = if commands::find(context, "ctr").is_some() {
+        let _snapshot = SNAPSHOT.lock().unwrap_or_else(PoisonError::into_inner);
+        let view = View::mount(context, image)?;
+        bind(std::slice::from_ref(&view.directory), name, &program)
+    } else {
+        layers(Path::new(STORAGE), image).and_then(|layers| bind(&layers, name, &program))
+    };
+    if is_found.map_err(&failed)? {
+        return Ok(Some(program));
+    }
+    fs::remove_file(&program).map_err(failed)?;
+    Ok(None)
+}
+
+/// Makes the program visible at `path`, from the first of the directories that has it.
+fn bind(roots: &[PathBuf], name: &str, path: &Path) -> io::Result<bool> {
+    let mut files = roots
+        .iter()
+        .flat_map(|root| DIRECTORIES.iter().map(move |directory| root.join(directory).join(name)));
+    let Some(file) = files.find(|file| file.is_file()) else { return Ok(false) };
+    mount_bind(&file, path)?;
+    Ok(true)
+}
+
+/// The files of an image in containerd, mounted in the trial.
+struct View<'a> {
+    context: &'a Context,
+    directory: PathBuf,
+    snapshotter: Option<String>,
+}
+
+impl<'a> View<'a> {
+    fn mount(context: &'a Context, image: &str) -> Result<Self, Failure> {
+        // The name of the directory is that of the snapshot.
+        let name = format!("kup-play-trial-{}", std::process::id());
+        let random = Path::new(FILES).join(format!("{name}-{:x}", rand::random::<u64>()));
+        fs::create_dir_all(&random)
+            .map_err(|error| crate::module_utils::files::cannot("create", &random, &error))?;
+        let view = Self { context, directory: random, snapshotter: snapshotter(context) };
+        let directory = view.directory.display().to_string();
+        let output = view.run(&["images", "mount"], &[image, &directory])?;
+        match output.success() {
+            true => Ok(view),
+            false => {
+                let reason = output.stderr.trim().to_owned();
+                Err(Failure::new(format!("cannot read the image {image}: {reason}")))
+            }
+        }
+    }
+
+    fn run(&self, command: &[&str], words: &[&str]) -> Result<Output, Failure> {
+        let mut process = Process::new("ctr").args(["-n", "k8s.io"]).args(command);
+        if let Some(snapshotter) = &self.snapshotter {
+            process = process.args(["--snapshotter", snapshotter]);
+        }
+        process.args(words).in_context(self.context).timeout(TIMEOUT).run()
+    }
+}
+
+impl Drop for View<'_> {
+    /// Removes the mount and the snapshot. The bound program stays readable.
+    fn drop(&mut self) {
+        let directory = self.directory.display().to_string();
+        let _ = rustix::mount::unmount(&self.directory, rustix::mount::UnmountFlags::DETACH);
+        let _ = self.run(&["snapshots"], &["rm", &directory]);
+        let lease = Process::new("ctr").args(["-n", "k8s.io", "leases", "rm", &directory]);
+        let _ = lease.in_context(self.context).timeout(TIMEOUT).run();
+    }
+}
+
+#[derive(Deserialize)]
+struct Image {
+    #[serde(default)]
+    names: Vec<String>,
+    layer: String,
+}
+
+#[derive(Deserialize)]
+struct Layer {
+    id: String,
+    parent: Option<String>,
+}
+
+/// Returns the directories with the layers of an image, the last one first.
+fn layers(storage: &Path, image: &str) -> io::Result<Vec<PathBuf>> {
+    fn read<T: DeserializeOwned>(path: &Path) -> io::Result<Vec<T>> {
+        Ok(serde_json::from_slice(&fs::read(path)?)?)
+    }
+    let images: Vec<Image> = read(&storage.join("overlay-images/images.json"))?;
+    let layers: Vec<Layer> = read(&storage.join("overlay-layers/layers.json"))?;
+    let image = images.into_iter().find(|one| one.names.iter().any(|name| name == image));
+    let mut next = image.map(|image| image.layer);
+    let mut directories = Vec::new();
+    while let Some(id) = next {
+        directories.push(storage.join("overlay").join(&id).join("diff"));
+        next = layers.iter().find(|layer| layer.id == id).and_then(|layer| layer.parent.clone());
+    }
+    Ok(directories)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn layers_of_an_image_are_found_in_the_storage() {
+        let storage = tempfile::tempdir().expect("create temporary directory");
+        let write = |path: &str, text: &str| {
+            let path = storage.path().join(path);
+            fs::create_dir_all(path.parent().expect("a parent")).expect("create");
+            fs::write(path, text).expect("write file");
+        };
+        let name = "registry.k8s.io/etcd:3.6.8-0";
+        write(
+            "overlay-images/images.json",
+            &format!(r#"[{{"id": "1"}}, {{"id": "2", "names": ["{name}"], "layer": "b"}}]"#)
+                .replace(r#"{"id": "1"}"#, r#"{"id": "1", "layer": "c"}"#),
+        );
+        write("overlay-layers/layers.json", r#"[{"id": "a"}, {"id": "b", "parent": "a"}]"#);
+        let found = layers(storage.path(), name).expect("layers");
+        let expected = ["overlay/b/diff", "overlay/a/diff"].map(|path| storage.path().join(path));
+        assert_eq!(found, expected);
+        assert!(layers(storage.path(), "other").expect("none").is_empty());
+    }
+}

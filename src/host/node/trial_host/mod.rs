@@ -1,0 +1,149 @@
+//! `trial_host`: runs the next version of the control plane on a copy of the cluster.
+//!
+//! The trial is a process with its own mounts, processes and network (`isolation`). Temporary files are in its memory,
+//! and nothing outside of it can reach etcd or be reached by the API server. The process ends with the agent's end of a
+//! pipe, and everything disappears with it, also if the agent is killed.
+
+mod access;
+mod control_plane;
+mod images;
+mod isolation;
+mod kubelet;
+mod launcher;
+mod manifest;
+mod memory;
+mod new_files;
+mod preparation;
+mod reason;
+mod restore;
+mod root;
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::edits::patches::Patches;
+use super::edits::render::Configuration;
+use crate::module_utils::args::{HostPath, Text};
+use crate::module_utils::programs::Source;
+use crate::module_utils::{
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+};
+pub use launcher::{COMMAND, run};
+pub use memory::Usage;
+
+/// Starts or stops a trial of the next version on a control plane.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TrialHost {
+    /// Desired state: `started` or `stopped`.
+    state: State,
+    /// Kubernetes version to try.
+    version: Option<Text>,
+    /// Version of the packages, with `*` as a wildcard.
+    package_version: Option<Text>,
+    /// Package repository, as `address` of `kube_repository`.
+    repository: Option<Text>,
+    /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
+    programs: Option<Source>,
+    /// Directory with the host's saved states, as in `kube_packages`.
+    folder: Option<HostPath>,
+    /// The configuration with which the cluster will be upgraded.
+    #[serde(default)]
+    configuration: Configuration,
+    /// The patches with which this host will be upgraded.
+    #[serde(default)]
+    patches: Patches,
+    /// Start the programs and manifests that run now instead, to find what fails only because it is in a trial.
+    #[serde(default)]
+    current: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum State {
+    Started,
+    Stopped,
+}
+
+/// Settings of a trial, which its process reads from its standard input.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Setup {
+    version: String,
+    package_version: String,
+    repository: String,
+    programs: Option<Source>,
+    folder: Option<std::path::PathBuf>,
+    configuration: Configuration,
+    patches: Patches,
+    is_current: bool,
+    group: memory::Group,
+    environment: BTreeMap<String, String>,
+    /// Arguments of the running kubelet.
+    kubelet: Vec<String>,
+}
+
+/// A component that does not start with the cluster's settings.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Refusal {
+    pub component: String,
+    /// The component's own message.
+    pub message: String,
+    /// File of the host that has the setting, if it is known.
+    #[serde(default)]
+    pub file: Option<String>,
+}
+
+impl Refusal {
+    /// Returns whether the message is about a setting. Otherwise the trial itself can be the cause.
+    pub fn is_certain(&self) -> bool {
+        const SETTINGS: [&str; 7] = [
+            "unknown flag",
+            "flag provided but not defined",
+            "invalid argument \"",
+            "feature gate",
+            "\" is unknown",
+            "invalid configuration:",
+            "refuses its input",
+        ];
+        SETTINGS.iter().any(|text| self.message.contains(text))
+    }
+}
+
+/// Result of a trial on the host.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Started {
+    /// Port on the host's loopback interface that forwards to the new API server, if it runs.
+    pub port: Option<u16>,
+    pub refusals: Vec<Refusal>,
+    /// Reason why the trial did not take place.
+    pub skipped: Option<String>,
+}
+
+impl Module for TrialHost {
+    const DECLARATION: Declaration =
+        Declaration::new("trial_host", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .internal();
+
+    fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        if self.state == State::Stopped {
+            return Ok(Outcome::default().with("memory", serde_json::json!(launcher::stop())));
+        }
+        let text = |text: Option<Text>| text.map_or_else(String::new, |text| text.0);
+        launcher::start(&Setup {
+            version: text(self.version),
+            package_version: text(self.package_version),
+            repository: text(self.repository),
+            programs: self.programs,
+            folder: self.folder.map(|folder| folder.to_path_buf()),
+            configuration: self.configuration,
+            patches: self.patches,
+            is_current: self.current,
+            group: memory::Group::new(),
+            environment: context.environment.clone(),
+            kubelet: kubelet::arguments(),
+        })
+    }
+}

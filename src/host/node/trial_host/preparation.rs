@@ -1,0 +1,92 @@
+//! Everything that the new components need, before any of them starts. It is prepared in the process namespace of the
+//! host, because systemctl does not work in another one.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::isolation::FILES;
+use super::manifest::Component;
+use super::{Refusal, Setup, Started, memory, new_files};
+use crate::module_utils::files::cannot;
+use crate::module_utils::{Context, Failure, commands};
+use crate::node::edits::render::{self, Renderer};
+use crate::node::edits::{API_SERVER, STATIC_PODS};
+use crate::node::etcd_snapshot::{Client, LocalMember};
+use crate::version::Version;
+
+/// Files and settings of a trial.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Preparation {
+    pub setup: Setup,
+    /// Image of the current etcd.
+    pub etcd: String,
+    /// Name of the node.
+    pub node: String,
+    pub snapshot: PathBuf,
+    pub kubeadm: PathBuf,
+    pub kubelet: PathBuf,
+    pub components: Vec<Component>,
+    /// Limit of the memory in bytes.
+    pub memory: u64,
+}
+
+/// Returns the context in which the programs of the host run.
+pub(super) fn context(setup: &Setup) -> Result<Context, Failure> {
+    let scratch = Path::new(FILES).join("scratch");
+    fs::create_dir_all(&scratch).map_err(|error| cannot("create", &scratch, &error))?;
+    Ok(Context { environment: setup.environment.clone(), scratch, ..Context::default() })
+}
+
+/// Takes a snapshot of etcd, and fetches the new programs and manifests. Returns the result of the trial if it ends here.
+pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Failure> {
+    let context = context(&setup)?;
+    let member = LocalMember::find(&context, None, None);
+    let client = Client::find(&context, &member)?;
+    let memory = match memory::limit(client.database_size(&context)?) {
+        Ok(limit) => limit,
+        Err(reason) => return Ok(Err(Started { skipped: Some(reason), ..Started::default() })),
+    };
+    setup.group.enter(memory)?;
+    let live = render::live();
+    if !live.contains_key(API_SERVER) {
+        return Err(Failure::new(
+            "cannot find the manifest of the API server\n\
+             hint: run this task on a control plane that kubeadm has created",
+        ));
+    }
+    let snapshot = Path::new(FILES).join("snapshot.db");
+    client.save(&context, &snapshot)?;
+    let [kubeadm, kubelet] = match setup.is_current {
+        true => [commands::program(&context, "kubeadm")?, commands::program(&context, "kubelet")?],
+        false => new_files::programs(&context, &setup)?,
+    };
+    let renderer = Renderer::new(&context, &kubeadm, &live)?;
+    let manifests = match Version::parse(&setup.version).filter(|_| !setup.is_current) {
+        Some(version) => renderer.files(version, &setup.configuration, &setup.patches),
+        None => Ok(live),
+    };
+    let manifests = match manifests {
+        Ok(manifests) => manifests,
+        Err(failure) => {
+            let refusal =
+                Refusal { component: "kubeadm".to_owned(), message: failure.msg, file: None };
+            return Ok(Err(Started { refusals: vec![refusal], ..Started::default() }));
+        }
+    };
+    let components = STATIC_PODS
+        .iter()
+        .filter_map(|(name, _)| Some(Component::parse(name, manifests.get(*name)?)));
+    let (components, node) = (components.collect::<Result<_, _>>()?, renderer.node.name);
+    Ok(Ok(Preparation {
+        setup,
+        etcd: member.image,
+        node,
+        snapshot,
+        kubeadm,
+        kubelet,
+        components,
+        memory,
+    }))
+}

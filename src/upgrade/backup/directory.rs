@@ -1,0 +1,276 @@
+//! Module `backup_directory`: creates the directory of a backup on this machine.
+
+use std::fs;
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, ToSpan};
+use kup_host::deletion::{BACKUP_BEGUN, Stored};
+use kup_host::format::{Format, Newer};
+use kup_host::paths;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, json};
+use tempfile::NamedTempFile;
+
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat, cluster,
+    lock,
+};
+use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
+
+/// Format version of the mark of an incomplete backup.
+const BEGUN_FORMAT: Format = Format(1);
+/// Name of a backup directory, as a time.
+const NAME: &str = "%Y%m%dT%H%M%SZ";
+/// Number of names that are tried.
+const NAMES: usize = 1000;
+
+/// Creates the directory of a backup, and sets `backup_dir` to it for the rest of the run, or until the playbook is
+/// repeated, even if the command line sets it. A directory that has another backup is left to it, and the next free
+/// name is used; only a backup of the same cluster and version in a directory that a user has named is replaced.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct BackupDirectory {
+    /// Preferred path on this machine.
+    path: String,
+}
+
+impl Action for BackupDirectory {
+    const DECLARATION: Declaration = Declaration::new(
+        "backup_directory",
+        Repeat::Converges,
+        Locking::Takes,
+        ClusterEffect::None,
+    );
+    const ONCE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        if self.path.trim().is_empty() {
+            return Err(Error::failed("cannot create the backup directory: backup_dir is empty"));
+        }
+        let wanted = std::path::absolute(paths::expand_home(&self.path));
+        let wanted = wanted.map_err(|error| Error::failed(error.to_string()))?;
+        let path = match context.check {
+            true => wanted,
+            false => {
+                let uid = lock::enter(context, None, None).await?;
+                let api = cluster::api(context, None, None).await?;
+                let now = Cluster { name: context.cluster_name(), ..Cluster::read(&api).await? };
+                let hosts = cluster::hosts_in(context, "ansible_play_hosts");
+                let begun = Begun {
+                    format: BEGUN_FORMAT,
+                    at: now.at.clone(),
+                    uid,
+                    name: now.name.clone(),
+                    hosts,
+                };
+                let path = create(&wanted, &begun, &now).map_err(|error| {
+                    Error::failed(format!(
+                        "cannot create the backup directory {}: {error}",
+                        wanted.display()
+                    ))
+                })?;
+                if path != wanted {
+                    context.urgent(format!(
+                        "{} has another backup; this one is in {}",
+                        wanted.display(),
+                        path.display()
+                    ));
+                }
+                path
+            }
+        };
+        let shown = path.display().to_string();
+        context.effect(Effect::Chosen(Map::from_iter([("backup_dir".to_owned(), json!(shown))])));
+        Ok(Outcome::default().with("path", shown))
+    }
+}
+
+/// Description of a backup that is not complete, in the file [`BACKUP_BEGUN`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Begun {
+    #[serde(default)]
+    pub format: Format,
+    pub at: String,
+    /// Identity and name of the cluster.
+    pub uid: String,
+    pub name: String,
+    /// Hosts whose states belong to the backup.
+    pub hosts: Vec<String>,
+}
+
+/// State of a backup directory.
+#[derive(Debug)]
+pub(crate) enum Backup {
+    /// There is none, or it has no backup.
+    None,
+    Incomplete(Begun),
+    Complete(Cluster),
+    /// Parts of a backup that do not tell their cluster.
+    Unknown,
+}
+
+impl Backup {
+    pub(crate) fn read(directory: &Path) -> Result<Self, Newer> {
+        if let Some(begun) = BEGUN_FORMAT.read_whole::<Begun>(&directory.join(BACKUP_BEGUN))? {
+            return Ok(Self::Incomplete(begun));
+        }
+        // An encrypted backup has its description outside of the archive.
+        for file in [directory.join("resources").join(CLUSTER), directory.join(CLUSTER)] {
+            if let Some(cluster) = FORMAT.read_whole::<Cluster>(&file)? {
+                return Ok(Self::Complete(cluster));
+            }
+        }
+        let is_empty = Stored::Backup.files(directory).is_ok_and(|files| files.is_empty());
+        Ok(if is_empty { Self::None } else { Self::Unknown })
+    }
+
+    /// Returns the UID of the cluster, if it is known.
+    pub(crate) fn uid(&self) -> Option<&str> {
+        let uid = match self {
+            Self::Incomplete(begun) => &begun.uid,
+            Self::Complete(cluster) => &cluster.uid,
+            Self::None | Self::Unknown => return None,
+        };
+        Some(uid.as_str()).filter(|uid| !uid.is_empty())
+    }
+}
+
+/// Creates the directory or the first free one after it, and returns its path.
+fn create(wanted: &Path, begun: &Begun, now: &Cluster) -> io::Result<PathBuf> {
+    for path in names(wanted).take(NAMES) {
+        let found = Backup::read(&path).map_err(io::Error::other)?;
+        let is_own = found.uid() == Some(&begun.uid);
+        match &found {
+            Backup::None => {}
+            // Left by a run that was interrupted: this run holds the cluster's lock.
+            Backup::Incomplete(_) if is_own => drop(Stored::Backup.delete(&path)?),
+            // An earlier version is needed for a rollback, and its directory has a name of its own.
+            Backup::Complete(cluster)
+                if is_own && cluster.has_versions_of(now) && time_of(&path).is_none() =>
+            {
+                delete(&path, begun)?;
+            }
+            _ => continue,
+        }
+        fs::create_dir_all(&path)?;
+        if time_of(&path).is_some() {
+            keep_out_of_git(&path)?;
+        }
+        let mut mark = NamedTempFile::new_in(&path)?;
+        mark.write_all(&serde_json::to_vec(begun)?)?;
+        mark.as_file().sync_all()?;
+        // Only one run can create this file.
+        match mark.persist_noclobber(path.join(BACKUP_BEGUN)) {
+            Ok(_) => return Ok(path),
+            Err(failed) if failed.error.kind() == ErrorKind::AlreadyExists => {}
+            Err(failed) => return Err(failed.error),
+        }
+    }
+    Err(io::Error::other("too many directories with names like this one have a backup"))
+}
+
+/// Lets git ignore all backups next to this one: they have the cluster's private keys. The user's own file is kept.
+fn keep_out_of_git(backup: &Path) -> io::Result<()> {
+    let path = backup.with_file_name(".gitignore");
+    match fs::File::create_new(path) {
+        Ok(mut file) => file.write_all(b"*\n"),
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
+        Err(error) => Err(error),
+    }
+}
+
+/// Deletes a backup. If this is interrupted, the rest counts as incomplete.
+pub(crate) fn delete(directory: &Path, begun: &Begun) -> io::Result<()> {
+    fs::write(directory.join(BACKUP_BEGUN), serde_json::to_vec(begun)?)?;
+    Stored::Backup.delete(directory).map(drop)
+}
+
+/// Returns the path and then similar ones that sort after it: a time is followed by the next second.
+fn names(wanted: &Path) -> impl Iterator<Item = PathBuf> {
+    let time = time_of(wanted);
+    let name = wanted.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    (0i64..).map(move |count| match (count, time) {
+        (0, _) => wanted.to_owned(),
+        (_, Some(time)) => {
+            let next = time.checked_add(count.seconds()).unwrap_or(time);
+            wanted.with_file_name(next.strftime(NAME).to_string())
+        }
+        (_, None) => wanted.with_file_name(format!("{name}-{}", count + 1)),
+    })
+}
+
+/// Returns the time that is the name of a backup directory.
+pub(crate) fn time_of(directory: &Path) -> Option<Timestamp> {
+    let name = directory.file_name()?.to_str()?;
+    let time = TimeZone::UTC.to_timestamp(DateTime::strptime(NAME, name).ok()?).ok()?;
+    (time.strftime(NAME).to_string() == name).then_some(time)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Backups(tempfile::TempDir);
+
+    impl Backups {
+        fn new() -> Self {
+            Self(tempfile::tempdir().expect("a directory"))
+        }
+
+        /// Creates a directory for a cluster at a version, and returns its name.
+        fn create(&self, name: &str, uid: &str, version: &str) -> String {
+            let begun = Begun { uid: uid.to_owned(), ..Begun::default() };
+            let now = Cluster { version: version.to_owned(), ..Cluster::default() };
+            let path = create(&self.0.path().join(name), &begun, &now).expect("created");
+            path.file_name().expect("a name").to_string_lossy().into_owned()
+        }
+
+        fn complete(&self, name: &str, uid: &str, version: &str) {
+            let directory = self.0.path().join(name);
+            fs::create_dir_all(directory.join("resources")).expect("made");
+            let cluster =
+                Cluster { uid: uid.to_owned(), version: version.to_owned(), ..Cluster::default() };
+            let text = serde_json::to_vec(&cluster).expect("JSON");
+            fs::write(directory.join("resources/cluster.json"), text).expect("written");
+            let _ = fs::remove_file(directory.join(BACKUP_BEGUN));
+        }
+    }
+
+    #[test]
+    fn directory_belongs_to_one_backup() {
+        let backups = Backups::new();
+        assert_eq!(backups.create("20261231T235959Z", "a", "v1.35.6"), "20261231T235959Z");
+        assert_eq!(backups.create("20261231T235959Z", "b", "v1.35.6"), "20270101T000000Z");
+        let ignored = fs::read_to_string(backups.0.path().join(".gitignore"));
+        assert_eq!(ignored.expect("a file for git"), "*\n");
+        backups.complete("20261231T235959Z", "a", "v1.35.6");
+        assert_eq!(backups.create("20261231T235959Z", "a", "v1.35.6"), "20270101T000001Z");
+    }
+
+    #[test]
+    fn named_directory_is_replaced_by_the_same_cluster_and_version_only() {
+        let backups = Backups::new();
+        assert_eq!(backups.create("nightly", "a", "v1.35.6"), "nightly");
+        backups.complete("nightly", "a", "v1.35.6");
+        fs::write(backups.0.path().join("nightly/notes"), "").expect("written");
+        assert_eq!(backups.create("nightly", "a", "v1.36.3"), "nightly-2");
+        assert_eq!(backups.create("nightly", "b", "v1.35.6"), "nightly-3");
+        assert_eq!(backups.create("nightly", "a", "v1.35.6"), "nightly");
+        let left = fs::read_dir(backups.0.path().join("nightly")).expect("a directory");
+        let mut left: Vec<_> = left.flatten().map(|entry| entry.file_name()).collect();
+        left.sort();
+        assert_eq!(left, ["backup-begun", "notes"]);
+    }
+
+    #[test]
+    fn backup_without_a_known_cluster_is_kept() {
+        let backups = Backups::new();
+        fs::create_dir_all(backups.0.path().join("old/cp1")).expect("made");
+        fs::write(backups.0.path().join("old/cp1/state.tar.gz"), "").expect("written");
+        assert_eq!(backups.create("old", "a", "v1.35.6"), "old-2");
+    }
+}

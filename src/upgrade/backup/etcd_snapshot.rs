@@ -1,0 +1,130 @@
+//! Module `etcd_snapshot`: takes a snapshot on the host and optionally copies it to this machine,
+//! or restores one on the host.
+
+use kup_host::node;
+use kup_host::paths;
+use std::path::Path;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json, json};
+use sha2::Sha256;
+
+use crate::actions::{Action, Context, Declaration, Error, Failure, Milestone, Outcome, fetch};
+use kup_host::module_utils::Module;
+use kup_host::module_utils::files::digest_of;
+
+/// Takes, verifies, copies and restores snapshots of etcd.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct EtcdSnapshot {
+    /// Operation to perform.
+    state: State,
+    /// Destination on this machine, required for the state copied. The file has mode 0600; its
+    /// SHA-256 checksum is stored next to it in a file with the suffix `.sha256`.
+    dest: Option<String>,
+    /// Path of the snapshot on the host, for the states checked and restored.
+    path: Option<String>,
+    /// Tag of the etcd image that will run after the restore, for the state checked, which then fails
+    /// if the host has no program for the restore. Empty: the tag in etcd's manifest.
+    image_tag: Option<String>,
+    /// Expected SHA-256 checksum of the snapshot, for the states checked and restored.
+    sha256: Option<String>,
+    /// Directory for snapshots on the host. Default: `/var/backups/kup-play`.
+    folder: Option<String>,
+    /// URL of the etcd member to query. Default: the address in the manifest of etcd.
+    endpoint: Option<String>,
+    /// Directory with the certificates of etcd. Default: the directory in the manifest of etcd.
+    pki: Option<String>,
+    /// Number of snapshots to keep on the host; older ones are deleted. Default: all are kept.
+    keep: Option<Json>,
+    /// All members of the restored cluster, each as `NAME=URL`, for the state restored.
+    initial_cluster: Option<Json>,
+    /// Token that no previous cluster has used, for the state restored.
+    initial_cluster_token: Option<String>,
+    /// Minimum revision of the store, for the state advanced.
+    revision: Option<Json>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum State {
+    /// Take and verify a snapshot on the host.
+    Saved,
+    /// Verify an existing snapshot.
+    Checked,
+    /// Take and verify a snapshot, and copy it to this machine.
+    Copied,
+    /// Replace the data of the member, and keep a copy next to it. etcd must be stopped.
+    Restored,
+    /// Write to the store until its revision exceeds `revision`, if the restore tool could not
+    /// raise revisions. Clients with a watch then read all data again.
+    Advanced,
+}
+
+impl Action for EtcdSnapshot {
+    const DECLARATION: Declaration = node::etcd_snapshot::EtcdSnapshot::DECLARATION;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let dest = match (self.state, &self.dest) {
+            (State::Copied, Some(dest)) => Some(paths::expand_home(dest)),
+            (State::Copied, None) => {
+                return Err(Error::failed("state copied requires dest, a path on this machine"));
+            }
+            (_, _) => None,
+        };
+        let outcome = context.module("etcd_snapshot", self.arguments(), Vec::new()).await?;
+        let Some(dest) = dest.filter(|_| !context.check) else {
+            return Ok(outcome);
+        };
+        let text = |key: &str| outcome.result.get(key).and_then(Json::as_str).map(str::to_owned);
+        let (Some(source), Some(sha256)) = (text("path"), text("sha256")) else {
+            return Err(Error::failed("the host did not return the path of the snapshot"));
+        };
+        fetch::download(context, Path::new(&source), &dest).await?;
+        let failed = |error: std::io::Error| Error::failed(format!("{}: {error}", dest.display()));
+        let copied = digest_of::<Sha256>(&dest).map_err(failed)?;
+        if copied != sha256 {
+            return Err(Failure::new(format!(
+                "{} is corrupt: its SHA-256 is {copied}, but the snapshot has {sha256}",
+                dest.display()
+            ))
+            .into());
+        }
+        let name = dest.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+        let checksum_file = dest.with_file_name(format!("{name}.sha256"));
+        std::fs::write(checksum_file, format!("{sha256}  {name}\n")).map_err(failed)?;
+        let backup = Milestone::Backup {
+            directory: dest.parent().unwrap_or(&dest).display().to_string(),
+            sha256: Some(sha256),
+            revision: outcome.result.get("revision").and_then(Json::as_u64),
+        };
+        Ok(outcome.with_milestones([backup]).with("dest", dest.display().to_string()))
+    }
+}
+
+impl EtcdSnapshot {
+    /// Returns the arguments of the host module.
+    fn arguments(&self) -> Map<String, Json> {
+        let state = match self.state {
+            State::Copied | State::Saved => "saved",
+            State::Checked => "checked",
+            State::Restored => "restored",
+            State::Advanced => "advanced",
+        };
+        let given = [
+            ("path", self.path.clone().map(Json::from)),
+            ("image_tag", self.image_tag.clone().map(Json::from)),
+            ("sha256", self.sha256.clone().map(Json::from)),
+            ("folder", self.folder.clone().map(Json::from)),
+            ("endpoint", self.endpoint.clone().map(Json::from)),
+            ("pki", self.pki.clone().map(Json::from)),
+            ("keep", self.keep.clone()),
+            ("initial_cluster", self.initial_cluster.clone()),
+            ("initial_cluster_token", self.initial_cluster_token.clone().map(Json::from)),
+            ("revision", self.revision.clone()),
+        ];
+        let given = given.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)));
+        given.chain([("state".to_owned(), json!(state))]).collect()
+    }
+}

@@ -1,0 +1,273 @@
+//! Module `k8s_restore`: restores objects from an export of `k8s_export`.
+
+use kup_host::paths;
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::actions::selectors::Selectors;
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
+    lock,
+};
+use crate::kubernetes::restore::{self, Done, ObjectResult, Options};
+use kup_host::module_utils::Diff;
+use kup_host::module_utils::args::{Flag, TextList};
+use kup_host::module_utils::glob;
+
+/// Maximum number of objects and fields that a warning names.
+const NAMED: usize = 10;
+/// Maximum number of objects that the message names for each reason to leave them out.
+const EXAMPLES: usize = 3;
+
+/// Applies the objects of an export in the order of their dependencies: first the definitions of
+/// kinds and namespaces, then workloads, and webhooks last. Objects that the cluster creates itself
+/// are skipped. What the cluster writes into an object stays: its status, the state of controllers, the
+/// replicas that a HorizontalPodAutoscaler sets. The result `kept` names the other fields that are not as they
+/// were saved.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct K8sRestore {
+    /// Directory of the export on this machine.
+    src: String,
+    /// Patterns for the objects to restore, matched against `NAMESPACE/KIND.GROUP/NAME` as in the
+    /// file names of the export (`shop/*`, `kube-system/configmaps/kubeadm-config`). Default: all
+    /// objects.
+    #[serde(default)]
+    include: Selectors,
+    /// Patterns for objects to exclude. Default: none.
+    #[serde(default)]
+    exclude: TextList,
+    /// Replace existing objects with the saved version. If false, fields added by others since the
+    /// export are kept (server-side apply), except in Services. Default: false.
+    #[serde(default)]
+    replace: Flag,
+    /// Delete objects that match `include` but are not in the export. Default: false.
+    #[serde(default)]
+    prune: Flag,
+    /// The export comes from another cluster. Services get new addresses, and claims new volumes, unless
+    /// several nodes can use theirs. Objects that belong to the other cluster are skipped, and programs that manage
+    /// its servers, addresses or DNS records. A pattern in `include` with the name of such an object, and
+    /// not only its namespace, restores it as well. Default: false.
+    #[serde(default)]
+    other_cluster: Flag,
+    /// Image for the containers of all programs, except for known parts of the pod network. They run without command,
+    /// environment, probes, volumes and init containers; Secrets and claims that only they use are skipped.
+    /// Default: their own images.
+    placeholder_image: Option<String>,
+    /// Patterns for programs that keep their images in spite of `placeholder_image`. Programs in kube-system, and
+    /// those that act outside of the cluster, have to be named: a pattern for their namespace is not enough.
+    /// Default: none.
+    #[serde(default)]
+    real: TextList,
+    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
+    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
+    /// node.
+    kubeconfig: Option<String>,
+    /// Context in the kubeconfig. Default: its current context.
+    context: Option<String>,
+}
+
+impl Action for K8sRestore {
+    const DECLARATION: Declaration = Declaration::new(
+        "k8s_restore",
+        Repeat::Converges,
+        Locking::TakesItself,
+        ClusterEffect::Changes,
+    );
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        if self.prune.0 && self.include.all().is_empty() {
+            return Err(Error::failed(
+                "cannot prune without include: everything created since the export would be \
+                 deleted\nhint: set include to the objects to prune",
+            ));
+        }
+        let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
+        let api = cluster::api(context, kubeconfig, kube_context).await?;
+        if !context.check {
+            lock::enter(context, kubeconfig, kube_context).await?;
+        }
+        let named =
+            |list: &[String], name: &str| list.iter().any(|pattern| glob::matches(pattern, name));
+        let wanted = |name: &str| {
+            let include = self.include.all();
+            (include.is_empty() || named(include, name)) && !named(&self.exclude.0, name)
+        };
+        let is_real = |name: &str| named(&self.real.0, name);
+        let is_named = |name: &str| {
+            let mut patterns = self.include.all().iter().chain(&self.real.0);
+            patterns.any(|pattern| names_object(pattern, name))
+        };
+        let options = Options {
+            wanted: &wanted,
+            is_real: &is_real,
+            is_named: &is_named,
+            replace: self.replace.0,
+            prune: self.prune.0,
+            is_foreign: self.other_cluster.0,
+            placeholder: self.placeholder_image.as_deref(),
+            dry: context.check,
+        };
+        let put = restore::restore(&api, &paths::expand_home(&self.src), &options).await?;
+        outcome(&put, context.diff)
+    }
+}
+
+/// Returns whether a pattern selects an object by its own name, and not only by its namespace or kind.
+fn names_object(pattern: &str, name: &str) -> bool {
+    let [own_pattern, own_name] =
+        [pattern, name].map(|text| text.rsplit('/').next().unwrap_or(text));
+    glob::matches(pattern, name)
+        && glob::matches(own_pattern, own_name)
+        && own_pattern.contains(char::is_alphanumeric)
+}
+
+/// Builds the outcome. Failures of single objects fail the task after all others have been
+/// restored.
+fn outcome(put: &[ObjectResult], shows: bool) -> Result<Outcome, Error> {
+    let mut outcome = Outcome::default();
+    let (mut changed, mut unchanged) = (Vec::new(), 0);
+    let mut left_out: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut failed = Vec::new();
+    let mut kept = BTreeMap::new();
+    for ObjectResult { name, done, kept: fields } in put {
+        if !fields.is_empty() {
+            kept.insert(name, fields);
+        }
+        match done {
+            Done::Unchanged => unchanged += 1,
+            Done::Skipped(why) => left_out.entry(why).or_default().push(name),
+            Done::Failed(why) => failed.push(format!("{name}: {why}")),
+            Done::Changed(before, after) => {
+                changed.push(name.clone());
+                if shows {
+                    let text =
+                        |object: &Option<Json>| object.as_ref().map(shown).unwrap_or_default();
+                    outcome = outcome.with_diff(Diff::of(name.clone(), text(before), text(after)));
+                }
+            }
+        }
+    }
+    outcome.changed = !changed.is_empty();
+    let mut outcome = outcome
+        .with("msg", summary(changed.len(), unchanged, &left_out))
+        .with("restored", json!(changed))
+        .with("unchanged", unchanged);
+    if !kept.is_empty() {
+        outcome = outcome.with("warnings", json!([differences(&kept)]));
+    }
+    let outcome = outcome.with("kept", json!(kept));
+    if failed.is_empty() {
+        return Ok(outcome.with("left_out", json!(left_out)));
+    }
+    let msg = format!("cannot restore {} objects: {}", failed.len(), failed.join("; "));
+    let Outcome { changed, result, .. } = outcome;
+    Err(Failure { msg, changed, result, ..Failure::default() }
+        .with("failures", json!(failed))
+        .into())
+}
+
+/// Counts the objects, and names some of those that were left out, by reason.
+fn summary(restored: usize, unchanged: usize, left_out: &BTreeMap<&str, Vec<&str>>) -> String {
+    let count: usize = left_out.values().map(Vec::len).sum();
+    let reasons = left_out.iter().map(|(why, names)| {
+        let shown = names.iter().take(EXAMPLES).copied().collect::<Vec<_>>().join(", ");
+        match names.len().saturating_sub(EXAMPLES) {
+            0 => format!("{why}: {shown}"),
+            more => format!("{why}: {shown} and {more} more"),
+        }
+    });
+    let reasons = reasons.collect::<Vec<_>>().join("; ");
+    let reasons = if count > 0 { format!(" ({reasons})") } else { reasons };
+    format!("{restored} restored, {unchanged} unchanged, {count} left out{reasons}")
+}
+
+/// Describes the fields that are not as they were saved.
+fn differences(kept: &BTreeMap<&String, &Vec<String>>) -> String {
+    let shown = kept.iter().take(NAMED).map(|(name, fields)| {
+        let more = if fields.len() > NAMED { ", …" } else { "" };
+        let fields: Vec<_> = fields.iter().take(NAMED).map(String::as_str).collect();
+        format!("{name} ({}{more})", fields.join(", "))
+    });
+    let shown = shown.collect::<Vec<_>>().join("; ");
+    let more = kept.len().saturating_sub(NAMED);
+    let more = if more > 0 { format!("; and {more} more") } else { String::new() };
+    format!("objects with fields that are not as they were saved: {shown}{more}")
+}
+
+/// Formats an object for a diff, without the data of Secrets.
+fn shown(object: &Json) -> String {
+    let mut object = object.clone();
+    if object.get("kind").and_then(Json::as_str) == Some("Secret") {
+        for key in ["data", "stringData"] {
+            let values = object.get_mut(key).and_then(Json::as_object_mut);
+            for value in values.into_iter().flat_map(|values| values.values_mut()) {
+                *value = json!("(not shown)");
+            }
+        }
+        if let Some(annotations) = object.pointer_mut("/metadata/annotations")
+            && let Some(map) = annotations.as_object_mut()
+        {
+            map.shift_remove("kubectl.kubernetes.io/last-applied-configuration");
+        }
+    }
+    kup_host::yaml::to_string(&object).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn diff_hides_secret_data_and_failure_names_object() {
+        let secret =
+            json!({"kind": "Secret", "metadata": {"name": "s"}, "data": {"key": "aHVudGVy"}});
+        let put = |done: Done| ObjectResult {
+            name: "a/secrets/s".to_owned(),
+            done,
+            kept: vec!["data.new".to_owned()],
+        };
+        let shown = outcome(&[put(Done::Changed(None, Some(secret)))], true).expect("an outcome");
+        assert!(shown.changed && !shown.diff[0].after.to_string().contains("aHVudGVy"));
+        let failed = outcome(&[put(Done::Failed("no".to_owned()))], true).expect_err("failed");
+        let Error::Failed(failure) = failed else { panic!("{failed:?}") };
+        assert!(failure.msg.contains("a/secrets/s: no"), "{}", failure.msg);
+        let warning = shown.result["warnings"][0].as_str().expect("a warning");
+        assert!(warning.ends_with("saved: a/secrets/s (data.new)"), "{warning}");
+    }
+
+    #[test]
+    fn message_names_left_out_objects_by_reason() {
+        let job = |number: usize| ObjectResult {
+            name: format!("a/jobs.batch/import-{number}"),
+            done: Done::Skipped("it has finished"),
+            kept: Vec::new(),
+        };
+        let done: Vec<_> = (1..6).map(job).collect();
+        let message = outcome(&done, false).expect("an outcome").result["msg"].clone();
+        let jobs = "a/jobs.batch/import-1, a/jobs.batch/import-2, a/jobs.batch/import-3 and 2 more";
+        assert_eq!(
+            message,
+            format!("0 restored, 0 unchanged, 5 left out (it has finished: {jobs})")
+        );
+        assert_eq!(
+            outcome(&[], false).expect("an outcome").result["msg"],
+            "0 restored, 0 unchanged, 0 left out"
+        );
+    }
+
+    #[test]
+    fn object_is_named_by_its_own_name() {
+        let name = "kube-system/deployments.apps/cluster-autoscaler";
+        for pattern in [name, "*/cluster-autoscaler", "*autoscaler*", "kube-system/*/cluster-*"] {
+            assert!(names_object(pattern, name), "{pattern}");
+        }
+        for pattern in ["*", "kube-system/*", "kube-*", "kube-system/deployments.apps/*", "shop/*"]
+        {
+            assert!(!names_object(pattern, name), "{pattern}");
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! The cluster's configuration: its ConfigMaps, and the edits that it can express.
+
+use serde_json::{Value as Json, json};
+
+use kup_host::node::edits::document::{self, ETCD_VOLUME};
+use kup_host::node::edits::render::Configuration;
+use kup_host::node::edits::survey::Change;
+use kup_host::node::edits::{ETCD, Edit, KUBELET, addons, flags, section};
+use kup_host::version::Version;
+
+pub(crate) const CLUSTER_MAP: &str = "kubeadm-config";
+const CLUSTER_KEY: &str = "ClusterConfiguration";
+
+/// Returns the name of the kubelets' ConfigMap, which had the version in it before 1.24.
+pub(crate) fn kubelet_map(cluster_map: &Json) -> String {
+    let cluster = parsed(cluster_map, CLUSTER_KEY).unwrap_or_default();
+    match cluster["kubernetesVersion"].as_str().and_then(Version::parse) {
+        Some(version) if version.minor < 24 => format!("kubelet-config-1.{}", version.minor),
+        _ => "kubelet-config".to_owned(),
+    }
+}
+
+fn parsed(map: &Json, key: &str) -> Result<Json, String> {
+    let name = map["metadata"]["name"].as_str().unwrap_or_default();
+    match document::read(map["data"][key].as_str().unwrap_or_default()) {
+        Ok(value) if value["kind"].is_string() => Ok(value),
+        Ok(_) => Err(format!("the ConfigMap {name} has no configuration in its key {key}")),
+        Err(error) => {
+            Err(format!("the key {key} of the ConfigMap {name} is not valid YAML: {error}"))
+        }
+    }
+}
+
+/// The ConfigMaps with kubeadm's input.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Maps {
+    cluster: Json,
+    kubelet: Json,
+    pub configuration: Configuration,
+}
+
+impl Maps {
+    pub(crate) fn new(cluster: Json, kubelet: Json) -> Result<Self, String> {
+        let configuration = Configuration {
+            cluster: parsed(&cluster, CLUSTER_KEY)?,
+            kubelet: parsed(&kubelet, KUBELET)?,
+        };
+        Ok(Self { cluster, kubelet, configuration })
+    }
+
+    /// Returns the last changes of the cluster's and of the kubelets' configuration.
+    pub(super) fn changes(&self) -> [Change; 2] {
+        [&self.cluster, &self.kubelet].map(|map| {
+            let (time, is_by_hand) = addons::last_change(map);
+            Change { at: time.map_or(0, jiff::Timestamp::as_second), is_by_hand }
+        })
+    }
+
+    /// Returns a merge patch for each ConfigMap that differs from a configuration, with its name. The patches fail if
+    /// somebody has changed the ConfigMap since it was read.
+    pub(crate) fn patches(
+        &self,
+        new: &Configuration,
+    ) -> Result<Vec<(String, Json)>, serde_yaml::Error> {
+        let old = &self.configuration;
+        let all = [
+            (&self.cluster, CLUSTER_KEY, &old.cluster, &new.cluster),
+            (&self.kubelet, KUBELET, &old.kubelet, &new.kubelet),
+        ];
+        let changed = all.into_iter().filter(|(_, _, old, new)| old != new);
+        let patches = changed.map(|(map, key, _, new)| {
+            let metadata = &map["metadata"];
+            let patch = json!({
+                "metadata": {"resourceVersion": metadata["resourceVersion"]},
+                "data": {key: kup_host::yaml::to_string(new)?},
+            });
+            Ok((metadata["name"].as_str().unwrap_or_default().to_owned(), patch))
+        });
+        patches.collect()
+    }
+}
+
+/// Returns whether a `ClusterConfiguration` is in v1beta4 or later, where arguments are a list.
+pub(super) fn has_lists(cluster: &Json) -> bool {
+    let version = cluster["apiVersion"].as_str().unwrap_or_default();
+    !["v1beta2", "v1beta3"].iter().any(|old| version.ends_with(old))
+}
+
+pub(super) fn set(configuration: &mut Json, path: &str, value: Option<&Json>) {
+    document::set(configuration, &path.split('.').map(str::to_owned).collect::<Vec<_>>(), value);
+}
+
+fn get<'a>(configuration: &'a Json, path: &str) -> &'a Json {
+    path.split('.').fold(configuration, |value, key| &value[key])
+}
+
+/// Adds those edits to a configuration that it can express. Variables of the environment are not among them: they can
+/// contain passwords, and every node can read the configuration.
+pub(super) fn add(configuration: &mut Configuration, edits: &[Edit]) {
+    let cluster = &mut configuration.cluster;
+    for edit in edits {
+        let value = edit.value.as_ref();
+        let Some(section) = section(&edit.component) else {
+            if edit.component == KUBELET {
+                document::set(&mut configuration.kubelet, &edit.path, value);
+            }
+            continue;
+        };
+        match (edit.flag(), edit.keys().as_slice()) {
+            // kubeadm sorts repeated flags, so a patch appends the others.
+            (Some(name), _) => {
+                set_argument(cluster, section, name, value.and_then(|it| flags::values(it).next()));
+            }
+            (_, ["spec", "volumes", ETCD_VOLUME, "hostPath", "path"]) if edit.component == ETCD => {
+                set(cluster, "etcd.local.dataDir", value);
+            }
+            (_, ["spec", "volumes", name]) if edit.component != ETCD => {
+                let list = format!("{section}.extraVolumes");
+                replace_entry(cluster, &list, name, extra_volume(edit, name, edits));
+            }
+            _ => {}
+        }
+    }
+}
+
+fn set_argument(cluster: &mut Json, section: &str, name: &str, value: Option<&str>) {
+    let list = format!("{section}.extraArgs");
+    if has_lists(cluster) {
+        replace_entry(
+            cluster,
+            &list,
+            name,
+            value.map(|value| json!({"name": name, "value": value})),
+        );
+    } else if value.is_some() || get(cluster, &list).get(name).is_some() {
+        set(cluster, &format!("{list}.{name}"), value.map(Json::from).as_ref());
+    }
+}
+
+fn replace_entry(cluster: &mut Json, list: &str, name: &str, entry: Option<Json>) {
+    let before = get(cluster, list).as_array().cloned().unwrap_or_default();
+    let others = before.iter().filter(|known| known["name"] != name).cloned();
+    let after: Vec<_> = others.chain(entry).collect();
+    if after != before {
+        set(cluster, list, Some(&json!(after)));
+    }
+}
+
+/// Returns the entry for a directory of the host, if it is mounted once and as a whole.
+fn extra_volume(volume: &Edit, name: &str, edits: &[Edit]) -> Option<Json> {
+    let host = volume.value.as_ref()?.get("hostPath")?;
+    let is_mount = |edit: &&Edit| {
+        edit.component == volume.component
+            && matches!(edit.in_container().as_deref(), Some(["volumeMounts", _]))
+    };
+    let mounts = edits.iter().filter(is_mount).filter_map(|edit| edit.value.as_ref()?.as_object());
+    let mounts: Vec<_> =
+        mounts.filter(|mount| mount.get("name").is_some_and(|it| it == name)).collect();
+    let [mount] = mounts.as_slice() else { return None };
+    let mut entry = Json::Object((*mount).clone());
+    entry["hostPath"] = host["path"].clone();
+    if let Some(kind) = host.get("type") {
+        entry["pathType"] = kind.clone();
+    }
+    mount
+        .keys()
+        .all(|key| ["name", "mountPath", "readOnly"].contains(&key.as_str()))
+        .then_some(entry)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn configured(api: &str, component: &str, live: &str, written: &str) -> Json {
+        let parse = |text| document::parse(component, text).expect("a document");
+        let cluster = json!({"apiVersion": format!("kubeadm.k8s.io/{api}")});
+        let mut configuration = Configuration { cluster, kubelet: json!({}) };
+        add(&mut configuration, &Edit::all(component, &parse(live), &parse(written)));
+        configuration.cluster
+    }
+
+    #[test]
+    fn flags_and_volumes_are_written_in_the_format_of_the_cluster() {
+        let written = "spec: {containers: [{name: kube-apiserver, command: [kube-apiserver]}]}";
+        let live = "spec: {volumes: [{name: enc, hostPath: {path: /enc, type: Directory}}], containers: [{\
+            name: kube-apiserver, command: [kube-apiserver, --v=2], env: [{name: A, value: secret}], \
+            volumeMounts: [{name: enc, mountPath: /keys, readOnly: true}]}]}";
+        let volumes = json!([
+            {"name": "enc", "mountPath": "/keys", "readOnly": true, "hostPath": "/enc", "pathType": "Directory"},
+        ]);
+        let section = |api| configured(api, "kube-apiserver", live, written)["apiServer"].take();
+        assert_eq!(section("v1beta3"), json!({"extraArgs": {"v": "2"}, "extraVolumes": volumes}));
+        let arguments = json!([{"name": "v", "value": "2"}]);
+        assert_eq!(section("v1beta4"), json!({"extraArgs": arguments, "extraVolumes": volumes}));
+    }
+
+    #[test]
+    fn moved_data_of_etcd_become_its_directory() {
+        let pod =
+            |path| format!("spec: {{volumes: [{{name: etcd-data, hostPath: {{path: {path}}}}}]}}");
+        let cluster = configured("v1beta4", ETCD, &pod("/restored"), &pod("/var/lib/etcd"));
+        assert_eq!(cluster["etcd"], json!({"local": {"dataDir": "/restored"}}));
+    }
+
+    #[test]
+    fn damaged_configuration_is_reported_with_its_place() {
+        let map = |text| json!({"metadata": {"name": CLUSTER_MAP}, "data": {CLUSTER_KEY: text}});
+        let error = Maps::new(map("kind: A\n  b: 1"), Json::Null).expect_err("not YAML");
+        assert!(
+            error.contains("kubeadm-config is not valid YAML") && error.contains("line 2"),
+            "{error}"
+        );
+    }
+}

@@ -1,0 +1,169 @@
+//! Asks the cluster and its hosts for their edits, and plans how to keep them.
+
+use std::collections::BTreeMap;
+
+use futures::future::try_join_all;
+use futures::stream::{self, StreamExt};
+use serde::de::DeserializeOwned;
+use serde_json::{Value as Json, json};
+
+use super::{ADDONS, CLUSTER_MAP, Maps, OBJECTS, Plan, Settings, kubelet_map};
+use crate::actions::{Context, Error, cluster};
+use crate::kubernetes::{Api, ApiError, CollectionPath, ObjectPath, node};
+use kup_host::module_utils::args::{Flag, Text, TextList};
+use kup_host::node::edits::keeping::Keeping;
+use kup_host::node::edits::survey::Survey;
+use kup_host::node::layout;
+use kup_host::version::Version;
+
+/// Number of hosts that are asked in parallel.
+const CONCURRENCY: usize = 50;
+
+/// Returns the settings from the arguments of a module.
+pub(crate) fn settings(
+    keep: Flag,
+    drop: &TextList,
+    patches: Option<&Text>,
+) -> Result<Settings, Error> {
+    if let Some(Text(path)) = patches.filter(|path| !path.0.starts_with('/')) {
+        return Err(Error::failed(format!(
+            "invalid directory of patches '{path}': expected an absolute path on the hosts"
+        )));
+    }
+    let usual = keep.0.then(|| layout::PATCHES.into());
+    Ok(Settings {
+        keep: keep.0,
+        drop: drop.0.clone(),
+        patches: patches.map(|it| it.0.clone().into()).or(usual),
+    })
+}
+
+pub(crate) fn path(version: &str, plural: &str, name: &str) -> Result<ObjectPath, ApiError> {
+    CollectionPath::new(version, (!plural.starts_with("cluster")).then_some("kube-system"), plural)?
+        .object(name)
+}
+
+async fn read(
+    api: &Api,
+    version: &str,
+    plural: &str,
+    name: &str,
+) -> Result<Option<Json>, ApiError> {
+    let path = path(version, plural, name)?;
+    api.get_opt(&path).await
+}
+
+/// Reads the cluster's configuration. The inner error is the reason why kubeadm cannot use it.
+async fn read_maps(api: &Api) -> Result<Result<Maps, String>, ApiError> {
+    let missing = |name: &str| Ok(Err(format!("the ConfigMap kube-system/{name} does not exist")));
+    let Some(cluster) = read(api, "v1", "configmaps", CLUSTER_MAP).await? else {
+        return missing(CLUSTER_MAP);
+    };
+    let name = kubelet_map(&cluster);
+    match read(api, "v1", "configmaps", &name).await? {
+        Some(kubelet) => Ok(Maps::new(cluster, kubelet)),
+        None => missing(&name),
+    }
+}
+
+/// Returns the plan for these hosts, or the reason why kubeadm cannot use the cluster's configuration. `packages` are the
+/// arguments with which the hosts find the target's kubeadm, if it is to check the plan.
+pub(crate) async fn create(
+    context: &Context,
+    api: &Api,
+    hosts: &[String],
+    target: Version,
+    settings: Settings,
+    packages: &Json,
+) -> Result<Result<Plan, String>, ApiError> {
+    let maps = match read_maps(api).await? {
+        Ok(maps) => maps,
+        Err(reason) => return Ok(Err(reason)),
+    };
+    let objects = OBJECTS.iter().map(|(version, plural, name)| read(api, version, plural, name));
+    let objects: Vec<_> = try_join_all(objects).await?.into_iter().flatten().collect();
+    let left_alone = ADDONS.iter().filter_map(|addon| {
+        let find = |kind: &str| {
+            objects.iter().find(|it| it["kind"] == kind && it["metadata"]["name"] == addon.name)
+        };
+        addon.left_alone(&maps.configuration.cluster, find(addon.kind), find("ConfigMap").is_some())
+    });
+    let left_alone = left_alone.collect();
+    let nodes = node::all(api).await?.into_iter().map(|node| {
+        let metadata = &node["metadata"];
+        let is = |role: &str| {
+            metadata["labels"].get(format!("node-role.kubernetes.io/{role}")).is_some()
+        };
+        (
+            metadata["name"].as_str().unwrap_or_default().to_owned(),
+            is("control-plane") || is("master"),
+        )
+    });
+    let planes = cluster::control_plane_names(context);
+    let nodes =
+        nodes.map(|(name, is_plane)| (name.clone(), is_plane || planes.contains(&name))).collect();
+    let mut plan = Plan::new(target, settings, maps, left_alone);
+
+    let first = planes.iter().find(|host| hosts.contains(host));
+    let questions = hosts.iter().map(|host| {
+        (host.clone(), json!({"state": "compared", "question": plan.question(if Some(host) == first { objects.clone() } else { Vec::new() })}))
+    });
+    let questions = questions.collect();
+    let surveys: BTreeMap<_, Option<Survey>> = ask(context, questions, &mut plan.failures).await;
+    let surveys = surveys.into_iter().filter_map(|(host, survey)| Some((host, survey?))).collect();
+    plan.add_surveys(&surveys, &nodes);
+    loop {
+        let questions = plan.hosts.iter().filter_map(|(name, host)| {
+            let wanted = plan.wanted(host);
+            let is_checked = !packages.is_null() && !host.survey.kubeadm.is_empty();
+            let mut arguments = packages.as_object().cloned().unwrap_or_default();
+            let is_asked =
+                is_checked || !wanted.edits.is_empty() || !host.survey.patches.is_empty();
+            arguments.insert("state".to_owned(), json!("planned"));
+            arguments.insert("question".to_owned(), json!(plan.question(Vec::new())));
+            arguments.insert("wanted".to_owned(), json!(wanted));
+            is_asked.then(|| (name.clone(), Json::Object(arguments)))
+        });
+        let questions = questions.collect();
+        for (name, keeping) in ask::<Keeping>(context, questions, &mut plan.failures).await {
+            plan.hosts.entry(name).and_modify(|host| host.keeping = keeping);
+        }
+        if !plan.retract() {
+            return Ok(Ok(plan));
+        }
+    }
+}
+
+/// Calls `edits_host` on hosts, each with its arguments. Returns the answers, and adds the reasons of the others to
+/// `failures`.
+pub(crate) async fn ask<T: DeserializeOwned>(
+    context: &Context,
+    questions: Vec<(String, Json)>,
+    failures: &mut BTreeMap<String, String>,
+) -> BTreeMap<String, T> {
+    let asked = questions.into_iter().map(|(host, arguments)| async move {
+        let answer = call(context, &host, arguments).await;
+        (host, answer)
+    });
+    let mut answers = BTreeMap::new();
+    for (host, answer) in
+        stream::iter(asked).buffer_unordered(CONCURRENCY).collect::<Vec<_>>().await
+    {
+        match answer {
+            Ok(answer) => drop(answers.insert(host, answer)),
+            Err(error) => drop(failures.insert(host, error.message())),
+        }
+    }
+    answers
+}
+
+async fn call<T: DeserializeOwned>(
+    context: &Context,
+    host: &str,
+    arguments: Json,
+) -> Result<T, Error> {
+    let request = context.request("edits_host", arguments.as_object().cloned().unwrap_or_default());
+    let mut result = cluster::remote(context, host)?.call(request, Vec::new()).await??.result;
+    serde_json::from_value(result.shift_remove("answer").unwrap_or_default())
+        .map_err(|error| Error::failed(format!("cannot parse the response of the host: {error}")))
+}

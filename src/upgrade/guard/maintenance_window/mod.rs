@@ -1,0 +1,87 @@
+//! Module `maintenance_window`: waits until a cluster may be changed.
+
+pub(crate) mod window;
+
+use std::time::Duration;
+
+use jiff::ZonedDateTime;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use self::window::{State, Window};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+};
+use kup_host::module_utils::args::{Flag, Text, TextList};
+
+/// Longest time between two looks at the clock, which may be set.
+const PAUSE: Duration = Duration::from_secs(60);
+
+/// Fails, or waits, while the maintenance window is closed.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct MaintenanceWindow {
+    /// Days on which the window opens, such as `[sat, sun]`. Default: every day.
+    #[serde(default)]
+    days: TextList,
+    /// Time at which it opens, such as `22:00`.
+    start: Text,
+    /// Time at which it closes; on the next day if it is earlier than `start`.
+    end: Text,
+    /// Time zone, such as `Europe/Berlin`. Default: that of this machine.
+    timezone: Option<String>,
+    /// Wait until the window opens instead of failing. Default: false.
+    #[serde(default)]
+    wait: Flag,
+}
+
+impl Action for MaintenanceWindow {
+    const DECLARATION: Declaration =
+        Declaration::new("maintenance_window", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let window =
+            Window::new(&self.days.0, &self.start.0, &self.end.0, self.timezone.as_deref())
+                .map_err(Error::failed)?;
+        let mut is_told = false;
+        loop {
+            let now = ZonedDateTime::now();
+            let state = window.at(&now).map_err(|error| Error::failed(error.to_string()))?;
+            let (opens, shown) = match &state {
+                State::Open { until } => {
+                    let msg = format!("the maintenance window is open until {}", shown(until));
+                    return Ok(Outcome::default().with("open", true).with("msg", msg));
+                }
+                State::Closed { until } => (until, shown(until)),
+            };
+            let msg = format!("the maintenance window is closed until {shown}");
+            if context.check {
+                return Ok(Outcome::default().with("open", false).with("msg", msg));
+            }
+            if !self.wait.0 {
+                return Err(Error::failed(msg));
+            }
+            if !is_told {
+                let left = left(context);
+                let nodes = if left.len() == 1 { "node is" } else { "nodes are" };
+                context.urgent(format!("{msg}; {} {nodes} left: {}", left.len(), left.join(", ")));
+                is_told = true;
+            }
+            let seconds = now.duration_until(opens).as_secs_f64().max(1.0);
+            tokio::time::sleep(Duration::from_secs_f64(seconds).min(PAUSE)).await;
+        }
+    }
+}
+
+/// Returns the hosts of the play from this batch on.
+fn left(context: &Context) -> Vec<String> {
+    let batch = cluster::hosts_in(context, "ansible_play_batch");
+    let all = cluster::hosts_in(context, "ansible_play_hosts_all");
+    all.into_iter().skip_while(|host| !batch.contains(host)).collect()
+}
+
+pub(crate) fn shown(time: &ZonedDateTime) -> String {
+    time.strftime("%a %F %H:%M %Z").to_string()
+}

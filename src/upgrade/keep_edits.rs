@@ -1,0 +1,121 @@
+//! Module `keep_edits`: prepares the cluster and its hosts so that kubeadm writes their edits again.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::edits::Plan;
+use super::edits::edit_plan;
+use super::precheck::{self, FINDINGS_WIDTH, Finding, Id, Report};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
+};
+use crate::events::EXPLANATION;
+use crate::kubernetes::Api;
+use kup_host::module_utils::args::{Flag, Text, TextList};
+use kup_host::module_utils::programs::Source;
+use kup_host::version::Version;
+
+/// Keeps edits by hand in what an upgrade writes anew on the hosts of the play. Edits of all nodes go into the cluster's
+/// configuration, the others into patches on the hosts. Add-ons that are absent, switched off or managed by something else
+/// are disabled for kubeadm. Nothing restarts. The module `kubeadm` then uses the patches, and checks the edits.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct KeepEdits {
+    /// Kubernetes version to upgrade to, with or without a leading `v`.
+    version: Text,
+    /// Keep the edits. Otherwise only the user's patches are used. Default: `true`.
+    keep: Option<Flag>,
+    /// Patterns of edits that are given up, such as `kube-apiserver:--v` or `kubelet:*`. Default: none.
+    #[serde(default)]
+    drop: TextList,
+    /// Directory with kubeadm's patches on the hosts. Default: `/etc/kubernetes/patches`.
+    patches: Option<Text>,
+    /// Ids of findings to ignore. Default: none.
+    #[serde(default)]
+    ignore: TextList,
+    /// Version of the packages, exact or with `*` as a wildcard. Default: any package of the version.
+    package_version: Option<Text>,
+    /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
+    programs: Option<Source>,
+    /// Directory with the host's saved states, as in `kube_packages`.
+    folder: Option<String>,
+    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are in this
+    /// inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane node.
+    kubeconfig: Option<String>,
+    /// Context in the kubeconfig. Default: its current context.
+    context: Option<String>,
+}
+
+impl Action for KeepEdits {
+    const DECLARATION: Declaration =
+        Declaration::new("keep_edits", Repeat::Converges, Locking::Takes, ClusterEffect::Changes);
+    const ONCE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let target = Version::parse(&self.version.0).ok_or_else(|| {
+            Error::failed(format!(
+                "invalid version '{}': expected a version such as 1.34.9",
+                self.version.0
+            ))
+        })?;
+        let ignore = Id::from_names(&self.ignore.0).map_err(Error::failed)?;
+        let keep = self.keep.unwrap_or(Flag(true));
+        let settings = edit_plan::settings(keep, &self.drop, self.patches.as_ref())?;
+        let api =
+            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let hosts = cluster::hosts_in(context, "ansible_play_hosts");
+        let package =
+            self.package_version.map_or_else(|| format!("{target}-*"), |version| version.0);
+        let mut packages =
+            json!({"package_version": package, "programs": self.programs, "folder": self.folder});
+        if context.check {
+            // The target's kubeadm would have to be downloaded.
+            packages.take();
+        }
+        let plan = edit_plan::create(context, &api, &hosts, target, settings, &packages).await?;
+        let report =
+            Report::new(None, target.to_string(), hosts, precheck::edit_findings(&plan), &ignore);
+        if report.errors > 0 {
+            let what = "cannot keep the edits of the cluster";
+            let failure = Failure::new(format!("{what}: {}", report.counts()));
+            let explanation = format!("{what}\n{}", report.stopping(FINDINGS_WIDTH));
+            return Err(failure
+                .with("findings", json!(report.findings))
+                .with(EXPLANATION, explanation)
+                .into());
+        }
+        let changed = match &plan {
+            Ok(plan) => store(context, &api, plan).await?,
+            Err(_) => false,
+        };
+        let lines: Vec<_> = report.findings.iter().map(Finding::line).collect();
+        Ok(Outcome::changed(changed).with("findings", json!(report.findings)).with("lines", lines))
+    }
+}
+
+/// Stores the patches before the configuration: its time of change tells edits from pending changes.
+async fn store(context: &Context, api: &Api, plan: &Plan) -> Result<bool, Error> {
+    let questions = plan.hosts.iter().filter(|(_, host)| !host.survey.kubeadm.is_empty()).map(|(name, host)| {
+        let (question, wanted) = (plan.question(Vec::new()), plan.wanted(host));
+        let patches = &host.keeping.patches;
+        (name.clone(), json!({"state": "stored", "question": question, "wanted": wanted, "patches": patches}))
+    });
+    let mut failures = BTreeMap::new();
+    let changed = edit_plan::ask::<bool>(context, questions.collect(), &mut failures).await;
+    if let Some((host, reason)) = failures.pop_first() {
+        return Err(Error::failed(format!("cannot keep the edits of {host}: {reason}")));
+    }
+    let patches = plan
+        .maps
+        .patches(&plan.configuration())
+        .map_err(|error| Error::failed(error.to_string()))?;
+    for (name, patch) in patches.iter().filter(|_| !context.check) {
+        api.merge(&edit_plan::path("v1", "configmaps", name)?, patch).await.map_err(|error| {
+            Error::failed(format!("cannot add the edits to the ConfigMap {name}: {error}"))
+        })?;
+    }
+    Ok(!patches.is_empty() || changed.into_values().any(|changed| changed))
+}

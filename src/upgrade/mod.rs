@@ -1,0 +1,48 @@
+//! The upgrade of a cluster and the other procedures: their playbooks, settings and actions. The host modules
+//! that they call are in `kup_host::node`.
+//!
+//! Imports go one way: `playbooks`, `procedures`, `settings`, the phases, `precheck`, `edits`.
+
+mod backup;
+mod edits;
+pub(crate) mod guard;
+mod keep_edits;
+pub(crate) mod path;
+pub(crate) mod playbooks;
+pub(crate) mod precheck;
+pub(crate) mod procedures;
+mod rollback;
+pub(crate) mod settings;
+mod trial;
+mod verify;
+
+use crate::actions::{self, OnController, Registry, spec};
+use kup_host::module_utils::Spec;
+
+/// All built-in modules.
+pub(crate) static MODULES: Registry =
+    Registry { actions: &[actions::ACTIONS, ACTIONS], on_hosts: kup_host::modules::ALL };
+
+/// The actions of the upgrade. To add an action, add it here.
+static ACTIONS: &[Spec<OnController>] = &[
+    spec::<backup::check::BackupCheck>(),
+    spec::<backup::directory::BackupDirectory>(),
+    spec::<backup::encryption::BackupEncryption>(),
+    spec::<backup::etcd_snapshot::EtcdSnapshot>(),
+    spec::<backup::export::K8sExport>(),
+    spec::<backup::identity::BackupCluster>(),
+    spec::<backup::restore::K8sRestore>(),
+    spec::<backup::retention::OldBackups>(),
+    spec::<keep_edits::KeepEdits>(),
+    spec::<guard::awaiting_nodes::AwaitingNodes>(),
+    spec::<guard::gate::UpgradeGuard>(),
+    spec::<guard::maintenance_window::MaintenanceWindow>(),
+    spec::<path::UpgradePath>(),
+    spec::<precheck::action::Precheck>(),
+    spec::<precheck::convert::K8sConvert>(),
+    spec::<rollback::action::RollbackPlan>(),
+    spec::<trial::Trial>(),
+    spec::<verify::health::K8sHealth>(),
+    spec::<verify::versions::K8sVersions>(),
+    spec::<verify::watch::K8sWatch>(),
+];

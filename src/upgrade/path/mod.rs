@@ -1,0 +1,177 @@
+//! Module `upgrade_path`: finds the versions on the way to the one that the user wants.
+
+mod choice;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Map, Value as Json, json};
+
+pub(crate) use self::choice::TargetVersion;
+use self::choice::{Installed, Kubelets, Offered};
+use super::precheck;
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Effect, Error, Failure, Locking, Milestone,
+    Outcome, Part, Repeat, cluster,
+};
+use crate::events::EXPLANATION;
+use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::kubernetes::drain::pod;
+use crate::kubernetes::{Api, ApiPath, Pod, node};
+use kup_host::module_utils::args::Text;
+use kup_host::module_utils::programs::Source;
+use kup_host::version::Version;
+
+/// Finds the next version to upgrade to, and sets `kube_version` to it for the rest of the run, or until
+/// the playbook is repeated, even if the command line sets it. Upgrades go one minor version at a time;
+/// the result lists them as `steps`, and those that upgrade the kubelets too as `kubelet_steps`. `kubelets` tells
+/// whether the next one does.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct UpgradePath {
+    /// The version to reach: `1.34.9`; `1.34` for its newest patch version; `patch` or `minor` for the
+    /// newest patch version of the current or next minor version. If it is empty, the task fails and lists
+    /// the versions that the package repositories have.
+    #[serde(default)]
+    version: Text,
+    /// Package repositories of later minor versions, as `address` of `kube_repository`. Default: `switch`.
+    #[serde(default = "switch")]
+    repository: Text,
+    /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
+    programs: Option<Source>,
+    /// Steps that upgrade the kubelets: `every`, or only the `last`, as far as kubeadm accepts older kubelets. Default:
+    /// `every`.
+    #[serde(default)]
+    kubelets: Kubelets,
+    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
+    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
+    /// node.
+    kubeconfig: Option<String>,
+    /// Context in the kubeconfig. Default: its current context.
+    context: Option<String>,
+}
+
+fn switch() -> Text {
+    Text("switch".to_owned())
+}
+
+impl Action for UpgradePath {
+    const DECLARATION: Declaration =
+        Declaration::new("upgrade_path", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .with_part(Part::Upgrade);
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let text = self.version.0.trim();
+        let target = match TargetVersion::parse(text) {
+            None if !text.is_empty() => {
+                return Err(Error::failed(format!(
+                    "kube_version must be a version such as 1.34.9 or 1.34, or patch or minor, not '{text}'"
+                )));
+            }
+            target => target,
+        };
+        let read = self.installed(context).await;
+        let is_known = read.is_ok();
+        let installed = match (read, target) {
+            (Ok(installed), _) => installed,
+            // precheck reports the problem of the cluster, with others.
+            (Err(_), Some(TargetVersion::Exact(version))) => Installed { version, kubelet: None },
+            (Err(error), _) => return Err(error),
+        };
+        let current = installed.version;
+        let Some(target) = target else {
+            let (offered, _) = self.offered(context, current.minor..=current.minor + 1).await?;
+            let msg = "kube_version is not set";
+            let explanation = format!("{msg}: {}", choice::choices(current, &offered));
+            return Err(Failure::new(msg).with(EXPLANATION, explanation).into());
+        };
+        let undecided = target.undecided(installed);
+        let (offered, reasons) = match undecided.is_empty() {
+            true => Default::default(),
+            false => self.offered(context, undecided).await?,
+        };
+        let path = target.path(installed, &offered).map_err(|missing| match reasons.first() {
+            Some(reason) => Error::failed(format!("{missing}: {reason}")),
+            None => Error::failed(missing),
+        })?;
+        let steps: Vec<_> = path.iter().map(ToString::to_string).collect();
+        let next = steps.first().cloned().unwrap_or_default();
+        context.effect(Effect::Chosen(Map::from_iter([("kube_version".to_owned(), json!(next))])));
+        let kubelets = self.kubelets.versions(&path, installed.kubelet);
+        let kubelet_steps: Vec<_> = kubelets.iter().map(ToString::to_string).collect();
+        let msg = format!("from {current} to {}", steps.join(", then "));
+        if steps.len() > 1 {
+            let drains = match kubelet_steps.len() < steps.len() {
+                true => format!("; nodes are drained only for {}", kubelet_steps.join(" and ")),
+                false => String::new(),
+            };
+            context.urgent(format!("upgrading in steps {msg}{drains}"));
+        }
+        let target = Milestone::Target {
+            current: is_known.then(|| current.to_string()),
+            steps: steps.clone(),
+        };
+        Ok(Outcome::default()
+            .with_milestones([target])
+            .with("current", current.to_string())
+            .with("version", next)
+            .with("kubelets", kubelets.first() == path.first())
+            .with("kubelet_steps", kubelet_steps)
+            .with("steps", steps)
+            .with("msg", msg))
+    }
+}
+
+impl UpgradePath {
+    async fn installed(&self, context: &Context) -> Result<Installed, Error> {
+        let api =
+            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        installed(context, &api).await
+    }
+
+    /// Asks the first control plane for the versions in its package repositories. Also returns why some could not be read.
+    async fn offered(
+        &self,
+        context: &Context,
+        minors: std::ops::RangeInclusive<u32>,
+    ) -> Result<(Offered, Vec<String>), Error> {
+        context.progress("reading the package repositories");
+        let arguments = Map::from_iter([
+            ("minors".to_owned(), json!(minors.collect::<Vec<_>>())),
+            ("repository".to_owned(), json!(self.repository.0)),
+            ("programs".to_owned(), json!(self.programs)),
+        ]);
+        let request = context.request("kube_versions", arguments);
+        let result = cluster::control_plane(context)?.call(request, Vec::new()).await??.result;
+        let mut reasons = Vec::new();
+        for (minor, error) in result.get("errors").and_then(Json::as_object).into_iter().flatten() {
+            context.urgent(format!("cannot find versions {minor}: {error}"));
+            reasons.extend(error.as_str().map(str::to_owned));
+        }
+        let versions = result.get("versions").and_then(Json::as_array).into_iter().flatten();
+        let mut offered = Offered::new();
+        for version in versions.filter_map(Json::as_str).filter_map(Version::parse) {
+            offered.entry(version.minor).or_default().push(version);
+        }
+        Ok((offered, reasons))
+    }
+}
+
+/// Reads the versions of the control planes and of the nodes in the inventory.
+async fn installed(context: &Context, api: &Api) -> Result<Installed, Error> {
+    let pods = pod::apiservers(api).await?;
+    let pods = pods.iter().map(Pod::read).collect::<Result<Vec<_>, _>>()?;
+    let served = api.get(&ApiPath::fixed("/version")).await?;
+    let served = served.get("gitVersion").and_then(Json::as_str).and_then(Version::parse);
+    let version = precheck::apiservers(&pods).into_values().min().or(served);
+    let version = version.ok_or_else(|| Error::failed("cannot find the version of the cluster"))?;
+    let hosts = &context.session.hosts;
+    let inventory = [hosts.group(CONTROL_PLANES), hosts.group(WORKERS)].concat();
+    let nodes = node::all(api).await?;
+    let own = nodes.iter().filter(|node| {
+        let name = node.pointer("/metadata/name").and_then(Json::as_str);
+        name.is_some_and(|name| inventory.iter().any(|host| host == name))
+    });
+    Ok(Installed { version, kubelet: own.filter_map(precheck::kubelet).min() })
+}

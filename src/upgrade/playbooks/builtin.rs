@@ -1,0 +1,264 @@
+//! The playbooks that the program contains.
+
+use std::fs::{self, DirBuilder, Permissions};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+
+use sha2::{Digest, Sha256};
+
+use super::{copies, variables_file};
+use crate::engine::FormerNames;
+use crate::journal;
+use crate::upgrade::procedures::Procedure;
+use kup_host::deletion::Stored;
+use kup_host::version::Version;
+
+/// A file, by its path below the directory of the playbooks.
+pub(crate) struct File {
+    pub path: &'static str,
+    pub text: &'static str,
+}
+
+macro_rules! files {
+    ($($path:literal)*) => {
+        &[$(File { path: $path, text: include_str!(concat!("../../../playbooks/", $path)) }),*]
+    };
+}
+
+pub(crate) const FILES: &[File] = files![
+    "backup.yml"
+    "bluegreen.yml"
+    "clean.yml"
+    "download.yml"
+    "edits.yml"
+    "maintenance.yml"
+    "precheck.yml"
+    "rehearse.yml"
+    "restore-etcd.yml"
+    "restore-members.yml"
+    "restore-resources.yml"
+    "rollback.yml"
+    "tasks/app-checks.yml"
+    "tasks/confirm-upgrade.yml"
+    "tasks/confirm.yml"
+    "tasks/containerd.yml"
+    "tasks/failure-hook.yml"
+    "tasks/hook.yml"
+    "tasks/kubelet-configuration.yml"
+    "tasks/kubelet.yml"
+    "tasks/maintenance-window.yml"
+    "tasks/maintenance.yml"
+    "tasks/rollback-kubelet.yml"
+    "tasks/rollback-repository.yml"
+    "tasks/start-pod.yml"
+    "tasks/upgrade-control-plane-kubelet.yml"
+    "tasks/upgrade-control-plane.yml"
+    "tasks/upgrade-worker.yml"
+    "tasks/verify.yml"
+    "templates/rehearsal.yaml.j2"
+    "templates/rollback-plan.md.j2"
+    "trial.yml"
+    "upgrade-cp.yml"
+    "upgrade-etcd.yml"
+    "upgrade-or-rollback.yml"
+    "upgrade-worker.yml"
+    "upgrade.yml"
+    "verify.yml"
+];
+
+/// Former names of the playbooks' tasks, by their current names.
+const RENAMED_TASKS: &str = include_str!("../../../playbooks/meta/renamed_tasks.yml");
+
+/// Replaces the names of built-in playbooks by their paths, unless a file of that name exists. Returns
+/// the names.
+pub(crate) fn resolve(playbooks: &mut [PathBuf]) -> io::Result<Vec<String>> {
+    let mut found = Vec::new();
+    for path in playbooks {
+        let is_known = names().any(|name| Path::new(name) == path);
+        // With the other extension, the file is probably the one that is meant.
+        if path.exists() || !is_known || path.with_extension("yaml").exists() {
+            continue;
+        }
+        let name = path.display().to_string();
+        *path = directory()?.join(&name);
+        found.push(name);
+    }
+    Ok(found)
+}
+
+/// Returns the text that names a built-in playbook.
+pub(crate) fn notice(name: &str) -> String {
+    format!("Using the built-in playbook {name}; 'kup-play init' writes a copy to edit")
+}
+
+/// Returns the playbook that a command such as `kup-play upgrade` runs: the copy in the current directory, or
+/// else the built-in one, and a text if there is a file of that name. Other files than copies do not count.
+pub(crate) fn of_command(name: &str) -> io::Result<(PathBuf, Option<String>)> {
+    let local = PathBuf::from(name);
+    if !local.exists() {
+        return Ok((directory()?.join(name), None));
+    }
+    let question = Procedure::prompt_setting(name);
+    if copies::is_copy_of(&local, name, question) {
+        return Ok((local, Some(format!("Using the playbook {name} in this directory"))));
+    }
+    let reason = match copies::is_copy_of(&local, name, None) {
+        true => "does not ask before it starts",
+        false => "is not a copy of it",
+    };
+    let text = format!(
+        "[WARNING]: using the built-in playbook {name}: the file {name} in this directory {reason}\n\
+         hint: run the file with 'kup-play ./{name}', or write a current copy with 'kup-play init'"
+    );
+    Ok((directory()?.join(name), Some(text)))
+}
+
+/// Returns the names of the built-in playbooks.
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+    // Tasks and variables are in subdirectories.
+    FILES.iter().map(|file| file.path).filter(|path| !path.contains('/'))
+}
+
+/// Returns the former names of the playbooks' tasks.
+pub(crate) fn former_task_names() -> FormerNames {
+    // A test proves that the file is valid.
+    serde_yaml::from_str(RENAMED_TASKS).unwrap_or_default()
+}
+
+/// Returns whether a path is that of a built-in playbook, of this version or another one.
+pub(crate) fn contains(path: &Path) -> bool {
+    root().is_ok_and(|root| path.starts_with(root))
+}
+
+/// Returns the directory in which all versions store their playbooks.
+fn root() -> io::Result<PathBuf> {
+    Ok(journal::state_directory()?.join("playbooks"))
+}
+
+/// Writes the playbooks to a directory of their own for each version, so that a run can be resumed
+/// after kup-play has been updated. Returns the directory.
+fn directory() -> io::Result<PathBuf> {
+    let mut hash = Sha256::new();
+    let defaults = variables_file::defaults();
+    let files = || FILES.iter().map(|file| (file.path, file.text));
+    let files = || files().chain([(variables_file::PATH, defaults.as_str())]);
+    for (path, text) in files() {
+        hash.update(path);
+        hash.update(text);
+    }
+    let hash: String = hash.finalize().iter().take(4).map(|byte| format!("{byte:02x}")).collect();
+    let directory = root()?.join(format!("{}-{hash}", env!("CARGO_PKG_VERSION")));
+    for (path, text) in files() {
+        let path = directory.join(path);
+        write(&path, text).map_err(|error| journal::unwritable(&path, &error))?;
+    }
+    Ok(directory)
+}
+
+/// Returns whether a directory has the name of a copy: the version of the program and a hash.
+fn is_copy(path: &Path) -> bool {
+    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    name.rsplit_once('-').is_some_and(|(version, hash)| {
+        let is_hash = hash.len() == 8 && hash.chars().all(|c| c.is_ascii_hexdigit());
+        is_hash && Version::parse(version).is_some()
+    })
+}
+
+/// Deletes the copies of other versions, except those that contain one of the playbooks. Returns their
+/// number; with `check`, deletes nothing.
+pub(crate) fn delete_unused(playbooks: &[PathBuf], check: bool) -> io::Result<usize> {
+    let current = directory()?;
+    let mut deleted = 0;
+    for entry in fs::read_dir(root()?)? {
+        let path = entry?.path();
+        if is_copy(&path)
+            && path != current
+            && !playbooks.iter().any(|playbook| playbook.starts_with(&path))
+        {
+            deleted += 1;
+            if !check {
+                Stored::Playbooks.delete(&path)?;
+            }
+        }
+    }
+    Ok(deleted)
+}
+
+/// Writes a file that is read-only, because changes to it would be lost. Another run may read it at
+/// the same time.
+fn write(path: &Path, text: &str) -> io::Result<()> {
+    if fs::read(path).is_ok_and(|known| known == text.as_bytes()) {
+        return Ok(());
+    }
+    let directory = path.parent().unwrap_or(Path::new("/"));
+    DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+    let mut file = tempfile::NamedTempFile::new_in(directory)?;
+    file.write_all(text.as_bytes())?;
+    file.as_file().set_permissions(Permissions::from_mode(0o444))?;
+    file.persist(path)?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn copies_have_the_version_and_a_hash_as_their_name() {
+        let is_copy = |name: &str| is_copy(&Path::new("/srv/playbooks").join(name));
+        assert!(is_copy("0.1.0-12ab34cd") && is_copy("1.2.0-rc.1-12ab34cd"));
+        assert!(!["site.yml", "roles", "0.1.0", "my-12ab34cd"].into_iter().any(is_copy));
+    }
+
+    /// Returns whether a playbook has a task with this name, which is in quotation marks if it is a template.
+    fn has_task(name: &str) -> bool {
+        let lines = [format!("- name: {name}\n"), format!("- name: \"{name}\"\n")];
+        FILES.iter().any(|file| lines.iter().any(|line| file.text.contains(line)))
+    }
+
+    #[test]
+    fn renamed_tasks_exist_under_their_current_names() {
+        for (current, former) in former_task_names() {
+            assert!(has_task(&current), "{current}");
+            for name in former {
+                assert!(!has_task(&name), "{name}");
+            }
+        }
+    }
+
+    /// The file has the names of all tasks in the playbooks of each release.
+    #[test]
+    fn released_tasks_exist_under_a_current_name() {
+        let renamed = former_task_names();
+        for name in include_str!("../../../tests/data/released-tasks.txt").lines() {
+            let is_renamed = renamed.values().flatten().any(|former| former == name);
+            assert!(is_renamed || has_task(name), "add the new name of: {name}");
+        }
+    }
+
+    #[test]
+    fn all_playbooks_are_built_in() {
+        let mut expected = Vec::new();
+        let mut directories = vec![PathBuf::from("playbooks")];
+        while let Some(directory) = directories.pop() {
+            // Declarations, which are in the program itself.
+            if directory.ends_with("meta") {
+                continue;
+            }
+            for entry in fs::read_dir(directory).expect("a directory") {
+                let path = entry.expect("an entry").path();
+                match path.is_dir() {
+                    true => directories.push(path),
+                    false => {
+                        expected.push(path.strip_prefix("playbooks").expect("a path").to_owned());
+                    }
+                }
+            }
+        }
+        expected.sort();
+        let mut built_in: Vec<_> = FILES.iter().map(|file| PathBuf::from(file.path)).collect();
+        built_in.sort();
+        assert_eq!(built_in, expected);
+    }
+}

@@ -1,0 +1,5 @@
+//! The built-in playbooks, and copies of them.
+
+pub(crate) mod builtin;
+pub(crate) mod copies;
+pub(crate) mod variables_file;

@@ -1,0 +1,451 @@
+//! Module `precheck`: finds problems that would prevent an upgrade before anything is changed.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use futures::stream::{self, StreamExt};
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Map, Value as Json, json};
+
+use super::{Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, LeftOut, Plan, Report, World};
+use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
+    Repeat, cluster,
+};
+use crate::events::EXPLANATION;
+use crate::kubernetes::drain::policy::BudgetAction;
+use crate::playbook::serial;
+use crate::upgrade::edits;
+use crate::upgrade::edits::edit_plan;
+use crate::upgrade::precheck;
+use kup_host::deadline;
+use kup_host::module_utils::args::{Flag, Number, Text, TextList};
+use kup_host::module_utils::programs::{SAVED_STATES, Source};
+use kup_host::node::precheck_host::disk;
+use kup_host::version::Version;
+
+/// Number of hosts that are checked in parallel.
+const CONCURRENCY: usize = 50;
+/// Interval between checks while temporary problems may resolve themselves.
+const PAUSE: Duration = Duration::from_secs(5);
+
+/// Checks the cluster and the hosts of the play, and fails if an upgrade would fail.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Precheck {
+    /// Kubernetes version to upgrade to, with or without a leading `v`.
+    #[serde(alias = "kube_version", alias = "to")]
+    version: Text,
+    /// Ids of findings to ignore. Default: none.
+    #[serde(default)]
+    ignore: TextList,
+    /// Inventory group with the control plane nodes. Default: `kube_control_plane`.
+    #[serde(default = "cluster::control_plane_group")]
+    control_planes: Text,
+    /// Inventory group with the workers; control plane nodes in it are ignored. Default:
+    /// `kube_node`.
+    #[serde(default = "cluster::worker_group")]
+    workers: Text,
+    /// Version of the packages to install, exact or with `*` as a wildcard. Default: any package of
+    /// the target version.
+    package_version: Option<Text>,
+    /// Package repository that `kube_repository` will configure, given as its `address`. `keep`
+    /// stands for the configured repositories. Default: `keep`.
+    #[serde(default = "keep")]
+    repository: Text,
+    /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
+    programs: Option<Source>,
+    /// Directory for backups on the hosts. Default: `/var/lib/kup-play/backup`.
+    #[serde(default = "backup_folder")]
+    backup_folder: Text,
+    /// Directory for backups on this machine. Default: its free space is not checked.
+    backup_dir: Option<String>,
+    /// Time in seconds for nodes and pods to recover before they are reported. Default: 0.
+    #[serde(default)]
+    settle: Number,
+    /// Number of workers that are drained at the same time, as in the play keyword `serial`.
+    /// Default: 1.
+    #[serde(default)]
+    serial: TextList,
+    /// Order in which the workers are drained. Default: `inventory`.
+    #[serde(default)]
+    order: Order,
+    /// Worker that is drained first. Default: that of the order.
+    canary: Option<Text>,
+    /// Pods without a controller are evicted, as with `force` of kubectl_drain. Default: false.
+    #[serde(default)]
+    force: Flag,
+    /// Pods with emptyDir volumes are evicted, as with `delete_emptydir_data` of kubectl_drain.
+    /// Default: false.
+    #[serde(default)]
+    delete_emptydir_data: Flag,
+    /// Policy for PodDisruptionBudgets that block a drain, as in kubectl_drain. Default: `wait`.
+    #[serde(default)]
+    budget_policy: BudgetAction,
+    /// Policies for individual namespaces, as in kubectl_drain. Default: none.
+    #[serde(default)]
+    budget_policies: BTreeMap<String, NamespacePolicy>,
+    /// The upgrade takes one minor version at a time, as playbooks/upgrade.yml does, and accepts a target
+    /// several minor versions ahead. Default: false.
+    #[serde(default)]
+    stepwise: Flag,
+    /// Whether the nodes are drained for the version. Otherwise they are drained for a later one, to which an upgrade over
+    /// several minor versions leads. Default: true.
+    #[serde(default = "yes")]
+    kubelets: Flag,
+    /// Minimum remaining validity of certificates in days. Default: 30.
+    #[serde(default = "default_certificate_days")]
+    certificate_days: Number,
+    /// Require that the images of the target version are already on the hosts. Default: false.
+    #[serde(default)]
+    require_images: Flag,
+    /// Pull missing images to prove that they can be pulled; not in check mode. Default: false.
+    #[serde(default)]
+    pull_images: Flag,
+    /// Version of containerd that the upgrade installs, such as `2.1.4` or `2.1`. Default: the installed one.
+    containerd_version: Option<Text>,
+    /// Versions of Kubernetes that releases of add-ons support, by the name of the add-on, in addition to those that the
+    /// precheck knows. Default: none.
+    #[serde(default)]
+    addons: Addons,
+    /// The upgrade runs the module `kube_repository_key`. Default: false.
+    #[serde(default)]
+    renew_repository_key: Flag,
+    /// The upgrade runs the module `keep_edits`. Default: false.
+    #[serde(default)]
+    keep_edits: Flag,
+    /// Patterns of edits that are given up, as `drop` of `keep_edits`. Default: none.
+    #[serde(default)]
+    drop_edits: TextList,
+    /// Directory with kubeadm's patches on the hosts, as in `keep_edits`. Default: its default with `keep_edits`,
+    /// otherwise none.
+    patches: Option<Text>,
+    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
+    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
+    /// node.
+    kubeconfig: Option<String>,
+    /// Context in the kubeconfig. Default: its current context.
+    context: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Order {
+    /// That of the group.
+    #[default]
+    Inventory,
+    /// Workers with the most free room first, so that fewer pods move to a node that is drained later.
+    Room,
+}
+
+fn backup_folder() -> Text {
+    Text(SAVED_STATES.to_owned())
+}
+
+fn yes() -> Flag {
+    Flag(true)
+}
+
+fn keep() -> Text {
+    Text("keep".to_owned())
+}
+
+fn default_certificate_days() -> Number {
+    Number(30)
+}
+
+impl Action for Precheck {
+    const DECLARATION: Declaration =
+        Declaration::new("precheck", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let target = Version::parse(&self.version.0).ok_or_else(|| {
+            Error::failed(format!(
+                "invalid version '{}': expected a version such as 1.21.2",
+                self.version.0
+            ))
+        })?;
+        let ignore = Id::from_names(&self.ignore.0).map_err(Error::failed)?;
+        let plan = self.plan(context, self.containerd()?);
+        let settings =
+            edit_plan::settings(self.keep_edits, &self.drop_edits, self.patches.as_ref())?;
+        let names = names(context, &plan);
+        let (hosts, (cluster, edits)) = tokio::join!(
+            self.hosts(context, &names, target),
+            self.cluster(context, target, Some((&names, &settings)))
+        );
+        let mut world = World { target, plan, cluster, hosts, edits, now: Timestamp::now() };
+        self.arrange(&mut world);
+        let deadline = deadline::after(Duration::from_secs(self.settle.0.try_into().unwrap_or(0)));
+        let mut report = loop {
+            let report = Report::from_world(&world, precheck::check(&world), &ignore);
+            if !report.may_heal() || Instant::now() + PAUSE > deadline {
+                break report;
+            }
+            context.progress("waiting for nodes and pods to recover");
+            tokio::time::sleep(PAUSE).await;
+            let unread = world.edits.is_none().then_some((names.as_slice(), &settings));
+            let (cluster, edits) = self.cluster(context, target, unread).await;
+            (world.cluster, world.edits) = (cluster, world.edits.or(edits));
+            self.arrange(&mut world);
+        };
+        let mut pulled = false;
+        if self.pull_images.0 && !context.check {
+            pulled = pull(context, &mut world, &report).await;
+            report = Report::from_world(&world, precheck::check(&world), &ignore);
+        }
+        let missing = world.facts().map(|(host, facts)| {
+            (host.to_owned(), json!(precheck::missing_images(&world, host, facts)))
+        });
+        let missing = missing.collect();
+        let workers = json!(world.plan.workers);
+        // The data of a large cluster take more memory than all else.
+        drop(world);
+        Ok(outcome(&report, pulled, missing)?.with("workers", workers))
+    }
+}
+
+impl Precheck {
+    fn containerd(&self) -> Result<Option<Version>, Error> {
+        let Some(Text(text)) = &self.containerd_version else { return Ok(None) };
+        let version = Version::parse(text).or_else(|| Version::parse(&format!("{text}.0")));
+        version.map(Some).ok_or_else(|| {
+            Error::failed(format!(
+                "invalid containerd_version '{text}': expected a version such as 2.1.4 or 2.1"
+            ))
+        })
+    }
+
+    fn plan(&self, context: &Context, containerd: Option<Version>) -> Plan {
+        // Other groups than the default ones are chosen on purpose.
+        let is_default = self.control_planes == cluster::control_plane_group()
+            && self.workers == cluster::worker_group();
+        let hosts = &context.session.hosts;
+        let control_planes = hosts.group(&self.control_planes.0);
+        let mut workers = hosts.group(&self.workers.0);
+        workers.retain(|host| !control_planes.contains(host));
+        let address =
+            |host: &String| Some(hosts.variable(host, "ansible_host")?.as_str()?.to_owned());
+        let with_address = |host: &String| Some((host.clone(), address(host)?));
+        let all = if is_default { hosts.group("all") } else { Vec::new() }.into_iter();
+        let others = all.filter(|host| !control_planes.contains(host) && !workers.contains(host));
+        let left_out = others.map(|host| {
+            let groups =
+                hosts.variable(&host, "group_names").and_then(|names| names.try_iter().ok());
+            LeftOut {
+                address: address(&host),
+                groups: groups.into_iter().flatten().map(|name| name.to_string()).collect(),
+                host,
+            }
+        });
+        Plan {
+            containerd,
+            addons: self.addons.clone(),
+            addresses: control_planes.iter().chain(&workers).filter_map(with_address).collect(),
+            groups: [self.control_planes.0.clone(), self.workers.0.clone()],
+            left_out: left_out.collect(),
+            control_planes,
+            workers,
+            batches: Vec::new(),
+            force: self.force.0,
+            delete_emptydir_data: self.delete_emptydir_data.0,
+            stepwise: self.stepwise.0,
+            kubelets: self.kubelets.0,
+            policies: policies(self.budget_policy, Number(0), &self.budget_policies),
+            certificate_days: self.certificate_days.0,
+            renews_key: self.renew_repository_key.0,
+            require_images: self.require_images.0,
+            backup_here: self.backup_dir.as_deref().and_then(|directory| {
+                disk(
+                    &std::path::absolute(Path::new(directory)).unwrap_or_else(|_| directory.into()),
+                )
+            }),
+        }
+    }
+
+    /// Sorts the workers, and divides the nodes into batches.
+    fn arrange(&self, world: &mut World) {
+        let Plan { control_planes, workers, .. } = &mut world.plan;
+        if self.order == Order::Room
+            && let Ok(cluster) = &world.cluster
+        {
+            precheck::sort_by_room(cluster, workers);
+        }
+        if let Some(Text(canary)) = &self.canary {
+            // The sort is stable.
+            workers.sort_by_key(|host| host != canary);
+        }
+        let sizes = self.serial.0.iter().filter_map(|text| serial::size(text, workers.len()));
+        let sizes: Vec<_> = sizes.collect();
+        let mut batches: Vec<_> = control_planes.iter().map(|host| vec![host.clone()]).collect();
+        batches.extend(serial::batches(workers, if sizes.is_empty() { &[1] } else { &sizes }));
+        world.plan.batches = batches;
+    }
+
+    /// Checks the hosts in parallel.
+    async fn hosts(
+        &self,
+        context: &Context,
+        names: &[String],
+        target: Version,
+    ) -> BTreeMap<String, Host> {
+        let version = self.package_version.clone();
+        let version = version.map_or_else(|| format!("{target}-*"), |version| version.0);
+        let mut arguments = Map::from_iter([
+            ("package_version".to_owned(), json!(version)),
+            ("backup_folder".to_owned(), json!(self.backup_folder.0)),
+        ]);
+        if let Some(programs) = &self.programs {
+            arguments.insert("programs".to_owned(), json!(programs));
+        }
+        if self.repository != keep() {
+            arguments.insert("repository".to_owned(), json!(self.repository.0));
+        }
+        let asked = names.iter().cloned().map(|host| {
+            let arguments = arguments.clone();
+            async move {
+                let asked = ask(context, &host, arguments).await;
+                let unreachable = |error: Error| Host::Unreachable(error.message());
+                (host, asked.unwrap_or_else(unreachable))
+            }
+        });
+        stream::iter(asked).buffer_unordered(CONCURRENCY).collect().await
+    }
+
+    /// Reads the cluster, and the edits of these hosts.
+    async fn cluster(
+        &self,
+        context: &Context,
+        target: Version,
+        edits: Option<(&[String], &edits::Settings)>,
+    ) -> (Result<Cluster, String>, Option<Result<edits::Plan, String>>) {
+        let read = async {
+            let api =
+                cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+            let mut cluster = precheck::collect(&api, target.minor).await?;
+            let Some((hosts, settings)) = edits else { return Ok((cluster, None)) };
+            let plan =
+                edit_plan::create(context, &api, hosts, target, settings.clone(), &Json::Null);
+            let plan = plan.await.inspect_err(|error| {
+                cluster.unread.push(format!("kubeadm's configuration and add-ons ({error})"));
+            });
+            Ok::<_, Error>((cluster, plan.ok()))
+        };
+        read.await.map_or_else(
+            |error| (Err(error.message()), None),
+            |(cluster, edits)| (Ok(cluster), edits),
+        )
+    }
+}
+
+/// Returns the hosts that belong to both the play and the upgrade.
+fn names(context: &Context, plan: &Plan) -> Vec<String> {
+    let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
+    let all = plan.control_planes.iter().chain(&plan.workers);
+    all.filter(|host| of_play.contains(host)).cloned().collect()
+}
+
+/// Queries a host, and records the controller's clock before and after.
+async fn ask(context: &Context, host: &str, arguments: Map<String, Json>) -> Result<Host, Error> {
+    let remote = cluster::remote(context, host)?;
+    let request = context.request("precheck_host", arguments);
+    // Connect before reading the clock.
+    let agent = remote.pool.agent(&remote.endpoint, remote.become_.as_ref()).await?;
+    let before = now();
+    let reply = agent.call(request, Vec::new()).await?;
+    let after = now();
+    let facts = serde_json::from_value(Json::Object(reply?.result)).map_err(|error| {
+        Error::failed(format!("cannot parse the response of the host: {error}"))
+    })?;
+    Ok(Host::Reached { facts: Box::new(facts), between: (before, after) })
+}
+
+/// Pulls missing images of the target version on all hosts with sufficient disk space; returns true
+/// if any was pulled.
+async fn pull(context: &Context, world: &mut World, report: &Report) -> bool {
+    let is_full = |host: &str| {
+        let is_for_host = |object: &str| object.split(':').next() == Some(host);
+        let mut findings = report.findings.iter();
+        findings.any(|finding| finding.id == Id::DiskSpace && is_for_host(&finding.object))
+    };
+    let with_room = world.facts().filter(|(host, _)| !is_full(host));
+    let wanted: Vec<_> = with_room
+        .map(|(host, facts)| (host.to_owned(), precheck::missing_images(world, host, facts)))
+        .filter(|(_, images)| !images.is_empty())
+        .collect();
+    context.progress("pulling missing images");
+    let answers = wanted.into_iter().map(|(host, images)| async move {
+        let answer = pull_on(context, &host, &images).await;
+        // If the request to a host fails, none of its images were pulled.
+        let none = |error: Error| {
+            let why = error.message();
+            (Vec::new(), images.iter().map(|image| (image.clone(), why.clone())).collect())
+        };
+        (host, answer.unwrap_or_else(none))
+    });
+    let answers: Vec<_> = stream::iter(answers).buffer_unordered(CONCURRENCY).collect().await;
+    let mut any = false;
+    for (host, (pulled, refused)) in answers {
+        any |= !pulled.is_empty();
+        if let Some(facts) = world.facts_mut(&host) {
+            facts.images.get_or_insert_default().extend(pulled);
+            facts.refused_images = refused;
+        }
+    }
+    any
+}
+
+/// Returns the pulled images, and those that could not be pulled with the reasons.
+async fn pull_on(
+    context: &Context,
+    host: &str,
+    images: &[String],
+) -> Result<(Vec<String>, BTreeMap<String, String>), Error> {
+    let arguments = Map::from_iter([("images".to_owned(), json!(images))]);
+    let remote = cluster::remote(context, host)?;
+    let request = context.request("image_pull", arguments);
+    let mut result = remote.call(request, Vec::new()).await??.result;
+    let mut take = |key: &str| result.shift_remove(key).unwrap_or_default();
+    let (pulled, refused) = (take("pulled"), take("refused"));
+    serde_json::from_value(json!([pulled, refused]))
+        .map_err(|error| Error::failed(format!("cannot parse the response of the host: {error}")))
+}
+
+/// Returns the current time in seconds since 1970.
+fn now() -> f64 {
+    Timestamp::now().as_duration().as_secs_f64()
+}
+
+/// Builds the outcome; findings that prevent the upgrade fail the task.
+fn outcome(
+    report: &Report,
+    changed: bool,
+    missing_images: Map<String, Json>,
+) -> Result<Outcome, Error> {
+    let result = serde_json::to_value(report).map_err(|error| Error::failed(error.to_string()))?;
+    let Json::Object(result) = result else {
+        return Err(Error::failed("the report is not a mapping"));
+    };
+    let milestones = vec![Milestone::Plan(report.milestone())];
+    if report.errors == 0 {
+        let outcome = Outcome { result, changed, milestones, ..Outcome::default() };
+        let lines: Vec<_> = report.findings.iter().map(Finding::line).collect();
+        return Ok(outcome
+            .with("msg", report.counts())
+            .with("lines", lines)
+            .with("plan", report.plan())
+            .with("missing_images", missing_images));
+    }
+    let explanation =
+        format!("the cluster is not ready for the upgrade\n{}", report.stopping(FINDINGS_WIDTH));
+    let msg = format!("the cluster is not ready for the upgrade: {}", report.counts());
+    Err(Failure { msg, changed, result, milestones: milestones.into() }
+        .with(EXPLANATION, explanation)
+        .into())
+}

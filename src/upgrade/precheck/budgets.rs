@@ -1,0 +1,276 @@
+//! PodDisruptionBudgets that would block a drain: simulates the drains of the upgrade, batch by
+//! batch.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::finding::{Finding, Id, few};
+use super::input::{Cluster, World, name, text};
+use super::owner;
+use super::scheduling::Scheduler;
+use crate::kubernetes::Pod;
+use crate::kubernetes::drain::budget::Budget;
+use crate::kubernetes::drain::policy::BudgetAction;
+use crate::kubernetes::is_ready;
+use crate::kubernetes::pod::Metadata;
+
+pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let scheduler = Scheduler::new(cluster);
+    let mut by_namespace: BTreeMap<&str, Vec<(usize, &Budget)>> = BTreeMap::new();
+    for (index, budget) in cluster.budgets.iter().enumerate() {
+        by_namespace.entry(&budget.namespace).or_default().push((index, budget));
+    }
+    let covering = |pod: &Pod| -> Vec<(usize, &Budget)> {
+        let Metadata { namespace, labels, .. } = &pod.metadata;
+        let budgets = by_namespace.get(namespace.as_str()).into_iter().flatten();
+        let covering = budgets
+            .filter(|(_, budget)| budget.selects(namespace, labels) && !budget.is_exempt(pod));
+        covering.copied().collect()
+    };
+    let mut blocked = BTreeMap::new();
+    let mut overlapping = BTreeMap::new();
+    let mut nowhere = Vec::new();
+    for batch in &world.plan.batches {
+        let drained = drained(world, cluster, batch);
+        let pods = scheduler.evicted(&drained);
+        let places = scheduler.places(&drained);
+        let mut stuck = Vec::new();
+        // The pods of each budget, and how many of them are stuck.
+        let mut covered: BTreeMap<usize, (Vec<&Pod>, i64)> = BTreeMap::new();
+        for pod in pods {
+            let is_stuck = !places.has_node_for(pod);
+            if is_stuck {
+                stuck.push(pod);
+            }
+            let budgets = covering(pod);
+            for (index, _) in &budgets {
+                let (pods, lost) = covered.entry(*index).or_default();
+                pods.push(pod);
+                *lost += i64::from(is_stuck);
+            }
+            if budgets.len() > 1 {
+                overlapping.entry(pod.name()).or_insert(budgets);
+            }
+        }
+        if !stuck.is_empty() {
+            nowhere.push(unschedulable(&drained, &stuck));
+        }
+        for (index, (pods, lost)) in covered {
+            let allowed = cluster.budgets[index].disruptions_allowed;
+            // A pod that can run on another node restores the budget that its eviction consumes.
+            if allowed <= 0 || lost > allowed {
+                let drained = drained.clone();
+                blocked.entry(index).or_insert_with(|| BlockingBudget { drained, pods, lost });
+            }
+        }
+    }
+    let blocked = blocked.into_iter();
+    let mut found: Vec<_> = blocked
+        .map(|(index, blocked)| blocked.finding(world, cluster, &cluster.budgets[index]))
+        .collect();
+    found.extend(overlapping.into_iter().map(|(pod, budgets)| {
+        let names = budgets.iter().map(|(_, budget)| format!("{}/{}", budget.namespace, budget.name));
+        let evidence = format!("selected by more than one PodDisruptionBudget: {}", few(names));
+        Finding::error(Id::BudgetsOverlap, pod, evidence).fix(
+            "Kubernetes refuses every eviction of such a pod: narrow the selectors so that only one \
+             budget selects it",
+        )
+    }));
+    found.extend(nowhere);
+    found
+}
+
+/// A budget that blocks a drain.
+struct BlockingBudget<'a> {
+    /// Nodes of the first batch in which the budget blocks.
+    drained: BTreeSet<String>,
+    pods: Vec<&'a Pod>,
+    /// Number of its pods that cannot be scheduled on another node.
+    lost: i64,
+}
+
+impl BlockingBudget<'_> {
+    fn finding(&self, world: &World, cluster: &Cluster, budget: &Budget) -> Finding {
+        let object = format!("{}/{}", budget.namespace, budget.name);
+        let owners: BTreeSet<_> =
+            self.pods.iter().map(|pod| owner::describe(cluster, pod)).collect();
+        let mut evidence = format!(
+            "{}; the drain of {} would be blocked by {} of {}",
+            budget.describe(),
+            few(&self.drained),
+            few(self.pods.iter().map(|pod| pod.name())),
+            few(&owners)
+        );
+        if self.lost > 0 {
+            evidence += &format!("; {} of them cannot be scheduled on another node", self.lost);
+        }
+        let healthy = budget.current_healthy >= budget.desired_healthy;
+        let fix = if !healthy {
+            format!(
+                "make its pods healthy first; list them with kubectl -n {} get pods",
+                budget.namespace
+            )
+        } else if self.lost > 0 {
+            "uncordon or add a node with enough capacity, or change the budget to allow more disruptions"
+                .to_owned()
+        } else {
+            format!(
+                "run one replica more than the budget requires ({}), or change the budget to allow a \
+                 disruption: kubectl -n {} edit pdb {}",
+                budget.desired_healthy + 1,
+                budget.namespace,
+                budget.name
+            )
+        };
+        let policy = world.plan.policies.for_namespace(&budget.namespace).then;
+        match policy {
+            BudgetAction::Wait => {}
+            BudgetAction::Skip => evidence += "; the drain policy is to skip the node",
+            BudgetAction::Force => evidence += "; the drain policy is to delete the pod anyway",
+        }
+        let is_starting = budget.current_healthy < budget.expected_pods.max(budget.desired_healthy)
+            || !cluster.nodes.iter().all(is_ready);
+        Finding::warning(Id::BudgetBlocksDrain, object, evidence)
+            .error_if(policy == BudgetAction::Wait)
+            .may_heal_if(is_starting)
+            .fix(fix)
+    }
+}
+
+/// Returns the nodes of a batch that are drained; nodes that already run the target version are
+/// not.
+pub(super) fn drained(world: &World, cluster: &Cluster, batch: &[String]) -> BTreeSet<String> {
+    let target = format!("v{}", world.target);
+    let nodes = cluster.nodes.iter().filter(|node| {
+        batch.iter().any(|host| host == name(node))
+            && text(node, "/status/nodeInfo/kubeletVersion") != target
+    });
+    nodes.map(|node| name(node).to_owned()).collect()
+}
+
+fn unschedulable(drained: &BTreeSet<String>, pods: &[&Pod]) -> Finding {
+    let evidence = format!(
+        "during the drain, no other node can run {}: they stay Pending until the node is uncordoned",
+        few(pods.iter().map(|pod| pod.name()))
+    );
+    Finding::warning(Id::PodNoPlace, few(drained), evidence).fix(
+        "add or uncordon a node that matches their tolerations and node selectors, or plan for the downtime",
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kubernetes::drain::budget;
+    use crate::upgrade::precheck::testing::{cluster, ids, node, pod, typed, world};
+    use serde_json::json;
+
+    fn budget(name: &str, allowed: i64, healthy: i64, desired: i64) -> Budget {
+        let object = json!({
+            "metadata": {"namespace": "default", "name": name},
+            "spec": {"selector": {"matchLabels": {"app": "app"}}},
+            "status": {"disruptionsAllowed": allowed, "currentHealthy": healthy, "desiredHealthy": desired},
+        });
+        budget::read(&object).expect("a budget")
+    }
+
+    fn three_nodes(budgets: Vec<Budget>) -> Cluster {
+        let mut cluster = cluster();
+        cluster.nodes = ["cp1", "w1", "w2"].map(|name| node(name, "v1.20.2")).to_vec();
+        cluster.pods = [pod("app-1-a", "w1"), pod("app-1-b", "w1"), pod("app-1-c", "w2")]
+            .iter()
+            .map(typed)
+            .collect();
+        let replica_set = json!({"metadata": {"namespace": "default", "name": "app-1",
+            "ownerReferences": [{"kind": "Deployment", "name": "app", "controller": true}]},
+            "spec": {"replicas": 3}});
+        let deployment =
+            json!({"metadata": {"namespace": "default", "name": "app"}, "spec": {"replicas": 3}});
+        for (kind, object) in [("ReplicaSet", replica_set), ("Deployment", deployment)] {
+            cluster.controllers.add(kind, vec![serde_json::from_value(object).expect("an object")]);
+        }
+        cluster.budgets = budgets;
+        cluster
+    }
+
+    fn found(cluster: &Cluster) -> Vec<Finding> {
+        check(&world("1.21.2", &["cp1"], &["w1", "w2"]), cluster)
+    }
+
+    #[test]
+    fn no_finding_when_budget_allows_one_disruption() {
+        assert_eq!(found(&three_nodes(vec![budget("app", 1, 3, 2)])), []);
+    }
+
+    #[test]
+    fn blocking_budget_is_reported_with_owner_and_replicas() {
+        let found = found(&three_nodes(vec![budget("app", 0, 3, 3)]));
+        assert_eq!(ids(&found), [Id::BudgetBlocksDrain]);
+        let evidence = &found[0].evidence;
+        assert!(
+            evidence.contains("the drain of w1 would be blocked by default/app-1-a"),
+            "{evidence}"
+        );
+        assert!(evidence.contains("Deployment default/app (3 replicas)"), "{evidence}");
+        assert!(found[0].fix.contains("(4)"));
+    }
+
+    #[test]
+    fn blocking_budget_may_heal_only_while_pods_or_nodes_start() {
+        assert!(!found(&three_nodes(vec![budget("app", 0, 3, 3)]))[0].may_heal);
+        let mut one_starts = budget("app", 0, 2, 2);
+        one_starts.expected_pods = 3;
+        assert!(found(&three_nodes(vec![one_starts]))[0].may_heal);
+        let mut cluster = three_nodes(vec![budget("app", 0, 3, 3)]);
+        cluster.nodes[2]["status"]["conditions"][0]["status"] = json!("Unknown");
+        assert!(found(&cluster)[0].may_heal);
+    }
+
+    #[test]
+    fn fix_names_unhealthy_pods_first() {
+        let found = found(&three_nodes(vec![budget("app", 0, 1, 2)]));
+        assert!(found[0].fix.contains("healthy first"));
+    }
+
+    #[test]
+    fn budget_is_exhausted_when_no_other_node_is_available() {
+        let mut cluster = three_nodes(vec![budget("app", 1, 3, 2)]);
+        for node in &mut cluster.nodes {
+            if name(node) != "w1" {
+                node["spec"]["unschedulable"] = json!(true);
+            }
+        }
+        let found = found(&cluster);
+        assert_eq!(ids(&found), [Id::BudgetBlocksDrain, Id::PodNoPlace]);
+        assert!(found[0].evidence.contains("2 of them cannot be scheduled on another node"));
+    }
+
+    #[test]
+    fn overlapping_budgets_are_reported_for_each_pod() {
+        let cluster = three_nodes(vec![budget("a", 1, 3, 2), budget("b", 1, 3, 2)]);
+        assert_eq!(ids(&found(&cluster)), [Id::BudgetsOverlap; 3]);
+    }
+
+    #[test]
+    fn upgraded_nodes_are_not_drained() {
+        let mut cluster = three_nodes(vec![budget("app", 0, 3, 3)]);
+        cluster.nodes = ["cp1", "w1", "w2"].map(|name| node(name, "v1.21.2")).to_vec();
+        assert_eq!(found(&cluster), []);
+    }
+
+    #[test]
+    fn unready_pod_is_evictable_when_enough_pods_are_healthy() {
+        let mut cluster = three_nodes(vec![budget("app", 0, 2, 2)]);
+        let mut unready = pod("app-1-a", "w1");
+        unready["status"]["conditions"] = json!([{"type": "Ready", "status": "False"}]);
+        cluster.pods = vec![typed(&unready)];
+        assert_eq!(found(&cluster), []);
+    }
+
+    #[test]
+    fn blocking_budget_is_warning_when_drain_policy_handles_it() {
+        let mut world = world("1.21.2", &["cp1"], &["w1", "w2"]);
+        world.plan.policies.default.then = BudgetAction::Skip;
+        let found = check(&world, &three_nodes(vec![budget("app", 0, 3, 3)]));
+        assert!(ids(&found) == [Id::BudgetBlocksDrain] && !found[0].stops());
+    }
+}

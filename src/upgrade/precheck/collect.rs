@@ -1,0 +1,195 @@
+//! Reads the data for the checks from the API.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::future::join_all;
+use serde_json::Value as Json;
+
+use super::input::{Cluster, list, text};
+use super::releases::apis::{self, Removal};
+use super::removed_apis::{self, HELM_SELECTOR, Written};
+use super::webhooks::{self, Webhook};
+use crate::kubernetes::drain::budget;
+use crate::kubernetes::{Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, node, pod};
+use kup_host::node::precheck_host::feature_gate_option;
+use kup_host::version::Version;
+
+static NAMESPACES: CollectionPath = CollectionPath::fixed("/api/v1/namespaces");
+static VOLUMES: CollectionPath = CollectionPath::fixed("/api/v1/persistentvolumes");
+static SECRETS: CollectionPath = CollectionPath::fixed("/api/v1/secrets");
+static KUBEADM_CONFIG: ObjectPath =
+    ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kubeadm-config");
+/// ConfigMaps of the node's components, each with the key of its configuration. kubeadm copies that of the kubelet
+/// to each node.
+static COMPONENTS: [(&str, ObjectPath, &str); 2] = [
+    (
+        "kube-proxy",
+        ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kube-proxy"),
+        "/data/config.conf",
+    ),
+    (
+        "kubelet-config",
+        ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kubelet-config"),
+        "/data/kubelet",
+    ),
+];
+
+/// Reads the cluster's data. Resources that cannot be read are recorded in `unread`; the function
+/// fails only if data that every check needs is missing.
+pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, ApiError> {
+    // Read the metrics first, so that the requests below are not counted.
+    let metrics = api.text(&ApiPath::fixed("/metrics"), &Query::default()).await;
+    let version = api.get(&ApiPath::fixed("/version")).await?;
+    let mut cluster =
+        Cluster { version: text(&version, "/gitVersion").to_owned(), ..Cluster::default() };
+    let all = Query::default();
+    let (nodes, pods, budgets) = tokio::join!(node::all(api), pod::all(api), budget::all(api));
+    (cluster.nodes, cluster.pods, cluster.budgets) = (nodes?, pods?, budgets?);
+    let mut unread = Unread::default();
+    for (kind, plural) in [
+        ("Deployment", "deployments"),
+        ("ReplicaSet", "replicasets"),
+        ("StatefulSet", "statefulsets"),
+    ] {
+        let path = CollectionPath::new("apps/v1", None, plural)?;
+        cluster.controllers.add(kind, unread.or_none(kind, api.list_as(&path, &all).await));
+    }
+    cluster.volumes = unread.or_none("PersistentVolume", api.list(&VOLUMES, &all).await);
+    let namespaces = unread.or_none("Namespace", api.list(&NAMESPACES, &all).await);
+    cluster.namespaces = webhooks::labels(&namespaces);
+    cluster.webhooks = read_webhooks(api, &mut unread).await;
+    match metrics {
+        Ok(page) => cluster.requested = removed_apis::requested(&page),
+        Err(error) => unread.note("metrics of the API server", &error.to_string()),
+    }
+    cluster.configuration = configuration(api).await;
+    cluster.feature_gates = feature_gates(api).await;
+    let releases = all.with_labels(HELM_SELECTOR);
+    for secret in unread.or_none("Secrets of Helm", api.list(&SECRETS, &releases).await) {
+        match removed_apis::release(&secret) {
+            Ok(release) => cluster.releases.push(release),
+            Err(why) => unread.0.push(why),
+        }
+    }
+    let current = Version::parse(&cluster.version).map_or(0, |version| version.minor);
+    let removals = apis::removed_between(current, target_minor);
+    cluster.written = written(api, removals, &mut unread).await;
+    cluster.unread = unread.0;
+    Ok(cluster)
+}
+
+/// Resources that could not be read, each with the reason.
+#[derive(Default)]
+struct Unread(Vec<String>);
+
+impl Unread {
+    fn note(&mut self, what: &str, why: &str) {
+        self.0.push(format!("{what} ({why})"));
+    }
+
+    fn or_none<T>(&mut self, what: &str, read: Result<Vec<T>, ApiError>) -> Vec<T> {
+        read.unwrap_or_else(|error| {
+            self.note(what, &error.to_string());
+            Vec::new()
+        })
+    }
+}
+
+/// Reads the webhooks that refuse new pods, with the selectors of their services.
+async fn read_webhooks(api: &Api, unread: &mut Unread) -> Vec<Webhook> {
+    let mut found = Vec::new();
+    for (kind, plural) in [
+        ("ValidatingWebhookConfiguration", "validatingwebhookconfigurations"),
+        ("MutatingWebhookConfiguration", "mutatingwebhookconfigurations"),
+    ] {
+        let configurations =
+            match CollectionPath::new("admissionregistration.k8s.io/v1", None, plural) {
+                Ok(path) => unread.or_none(kind, api.list(&path, &Query::default()).await),
+                Err(error) => unread.or_none(kind, Err(error)),
+            };
+        for (namespace, service, webhook) in
+            configurations.iter().flat_map(|it| webhooks::read(kind, it))
+        {
+            let path = CollectionPath::new("v1", Some(&namespace), "services")
+                .and_then(|it| it.object(&service));
+            let service = match path {
+                Ok(path) => api.get_opt(&path).await,
+                Err(error) => Err(error),
+            };
+            match service {
+                // Without a service, nothing serves the webhook.
+                Ok(None) => found.push(webhook),
+                // Without a selector, its endpoints are not pods.
+                Ok(Some(service)) => {
+                    let labels = service.pointer("/spec/selector");
+                    found.extend(labels.map(|labels| webhook.with_labels(labels)));
+                }
+                Err(error) => unread.note(&webhook.name, &error.to_string()),
+            }
+        }
+    }
+    found
+}
+
+/// Finds objects written in API versions that the target no longer serves. Each kind is read in a
+/// version that remains, if the server has one.
+async fn written(
+    api: &Api,
+    removals: impl Iterator<Item = &'static Removal>,
+    unread: &mut Unread,
+) -> Vec<Written> {
+    let served = served(api).await;
+    let mut by_plural: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+    for removal in removals {
+        by_plural.entry(removal.plural).or_default().push(removal);
+    }
+    let reads = by_plural.into_iter().filter_map(|(plural, removals)| {
+        // The newest version first, because reading an old one counts as a request for it.
+        let versions = removals.iter().rev().filter_map(|r| r.instead);
+        let versions = versions.chain(removals.iter().map(|r| r.api_version));
+        let version = versions.into_iter().find(|v| served.iter().any(|s| s == v))?.to_owned();
+        Some(async move {
+            let objects = match CollectionPath::new(&version, None, plural) {
+                Ok(path) => api.list(&path, &Query::default()).await,
+                Err(error) => Err(error),
+            };
+            (plural, removals, objects)
+        })
+    });
+    let mut found = Vec::new();
+    for (plural, removals, objects) in join_all(reads).await {
+        match objects {
+            Ok(objects) => found.extend(
+                objects.iter().flat_map(|object| removed_apis::used_versions(object, &removals)),
+            ),
+            // Reviews and similar resources cannot be listed.
+            Err(error) if matches!(error.code(), Some(404 | 405)) => {}
+            Err(error) => unread.note(plural, &error.to_string()),
+        }
+    }
+    found
+}
+
+/// Returns the API versions that the server offers.
+async fn served(api: &Api) -> BTreeSet<String> {
+    let groups = api.get(&ApiPath::fixed("/apis")).await.unwrap_or(Json::Null);
+    list(&groups, "/groups")
+        .flat_map(|group| list(group, "/versions"))
+        .map(|version| text(version, "/groupVersion").to_owned())
+        .collect()
+}
+
+/// Returns the `ClusterConfiguration` in the ConfigMap kubeadm-config.
+async fn configuration(api: &Api) -> Json {
+    let map = api.get_opt(&KUBEADM_CONFIG).await.ok().flatten().unwrap_or(Json::Null);
+    serde_yaml::from_str(text(&map, "/data/ClusterConfiguration")).unwrap_or(Json::Null)
+}
+
+/// Returns the feature gates in the ConfigMaps of the node's components as options, by ConfigMap.
+async fn feature_gates(api: &Api) -> BTreeMap<String, String> {
+    let maps = COMPONENTS.iter().map(|(name, path, key)| async move {
+        let map = api.get_opt(path).await.ok().flatten()?;
+        Some(((*name).to_owned(), feature_gate_option(text(&map, key))?))
+    });
+    join_all(maps).await.into_iter().flatten().collect()
+}

@@ -1,0 +1,77 @@
+//! Module `k8s_convert`: converts exported objects for another version of Kubernetes.
+
+use std::fs;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::{check_manifest, find_manifests};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
+};
+use crate::kubernetes::export;
+use crate::source;
+use kup_host::module_utils::args::{Text, TextList};
+use kup_host::module_utils::glob;
+use kup_host::paths;
+use kup_host::version::Version;
+
+/// Converts YAML files whose API versions a Kubernetes version does not serve, in place. The result lists
+/// the converted files, and those that have to be changed by hand, with the reasons.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct K8sConvert {
+    /// Directory on this machine, such as an export of `k8s_export`.
+    path: String,
+    /// Kubernetes version that has to serve the objects, with or without a leading `v`.
+    version: Text,
+    /// Patterns for objects to leave as they are, matched against `NAMESPACE/KIND.GROUP/NAME`. Default: none.
+    #[serde(default)]
+    exclude: TextList,
+}
+
+impl Action for K8sConvert {
+    const DECLARATION: Declaration =
+        Declaration::new("k8s_convert", Repeat::Converges, Locking::None, ClusterEffect::None);
+    const ONCE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let target = Version::parse(&self.version.0).ok_or_else(|| {
+            Error::failed(format!(
+                "invalid version '{}': expected a version such as 1.36.3",
+                self.version.0
+            ))
+        })?;
+        let directory = paths::expand_home(&self.path);
+        let files = find_manifests(&directory).map_err(|error| {
+            Error::failed(format!("cannot read {}: {error}", directory.display()))
+        })?;
+        let (mut converted, mut left) = (Vec::new(), Vec::new());
+        for file in files {
+            let failed = |error: &dyn std::fmt::Display| {
+                Error::failed(format!("cannot convert {}: {error}", file.display()))
+            };
+            let text = source::read_text(&file).map_err(|error| failed(&error))?;
+            let name = export::name_in(&directory, &file, &text);
+            if self.exclude.0.iter().any(|pattern| glob::matches(pattern, &name)) {
+                continue;
+            }
+            let (found, new) = check_manifest(&text, target.minor);
+            for outdated in &found {
+                let removal = outdated.removal;
+                let what = format!("{name}: {} in {}", removal.kind, removal.api_version);
+                match (outdated.instead, outdated.obstacle) {
+                    (Some(instead), None) => converted.push(format!("{what} to {instead}")),
+                    (Some(_), Some(why)) => left.push(format!("{what}: {why}")),
+                    (None, _) => left.push(format!("{what}: the kind no longer exists")),
+                }
+            }
+            if new != text && !context.check {
+                fs::write(&file, new).map_err(|error| failed(&error))?;
+            }
+        }
+        let changed = !converted.is_empty();
+        Ok(Outcome::changed(changed).with("converted", json!(converted)).with("left", json!(left)))
+    }
+}

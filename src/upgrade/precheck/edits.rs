@@ -1,0 +1,240 @@
+//! Edits by hand, patches and add-ons: what the upgrade keeps, applies, or would lose.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::finding::{Finding, Id, Severity};
+use crate::upgrade::edits::{Fate, HostPlan, LeftAlone, Plan, is_vital};
+use kup_host::node::edits::{Edit, KUBELET, file, is_file, section, units};
+use kup_host::node::layout;
+
+/// Beginnings of the settings that protect the cluster, or without which a component does not start again.
+const PROTECTIVE: [&str; 13] = [
+    "--admission-",
+    "--anonymous-auth",
+    "--audit-",
+    "--authentication-",
+    "--authorization-",
+    "--client-ca-file",
+    "--enable-admission-",
+    "--oidc-",
+    "--quota-backend-bytes",
+    "--service-account-",
+    "--token-auth-file",
+    "cpuManagerPolicy",
+    "memoryManagerPolicy",
+];
+const NOT_KEPT: &str =
+    "set keep_edits: true; a copy of the playbooks needs edits.yml: kup-play init --diff";
+
+/// Returns the findings of a plan, or about the configuration that has prevented one.
+pub(crate) fn check(plan: &Result<Plan, String>) -> Vec<Finding> {
+    let plan = match plan {
+        Ok(plan) => plan,
+        Err(reason) => {
+            let part = if reason.contains("kubelet-config") { "kubelet" } else { "kubeadm" };
+            let fix = format!(
+                "store the file with which the cluster was created, with its current version: kubeadm init phase \
+                 upload-config {part} --config FILE"
+            );
+            return vec![Finding::error(Id::ConfigurationMissing, "cluster", reason).fix(fix)];
+        }
+    };
+    let mut found: Vec<_> = plan.left_alone.iter().map(|left| left_alone(left, plan)).collect();
+    for (name, reason) in &plan.failures {
+        let evidence =
+            format!("cannot compare the host's files with those that kubeadm writes: {reason}");
+        found.push(Finding::error(Id::EditsUnknown, name, evidence).fix(
+            "fix the cause; if you ignore this finding, the upgrade may lose the host's edits",
+        ));
+    }
+    for (name, host) in &plan.hosts {
+        let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (edit, fate) in plan.fates(host) {
+            groups.entry((&edit.component, fate)).or_default().push(edit);
+        }
+        found.extend(
+            groups.into_iter().flat_map(|((_, fate), edits)| edited(name, &edits, fate, plan)),
+        );
+        found.extend(pending(name, host));
+        found.extend(host.survey.units.iter().map(|file| unit(name, file, plan)));
+        found.extend(user_patches(name, host, plan));
+    }
+    found.extend(missing_directory(plan));
+    found.extend(unused_patterns(plan));
+    found
+}
+
+fn place(edit: &Edit) -> String {
+    if is_file(edit) { file(&edit.component) } else { edit.component.clone() }
+}
+
+/// Returns the findings for edits of one component with the same fate.
+fn edited(host: &str, edits: &[&Edit], fate: Fate, plan: &Plan) -> Vec<Finding> {
+    let Some(first) = edits.first() else { return Vec::new() };
+    let (id, object) = match first.component.as_str() {
+        KUBELET => (Id::KubeletEdited, host),
+        component if section(component).is_some() => (Id::ManifestEdited, host),
+        _ => (Id::AddonEdited, "kube-system"),
+    };
+    let evidence = |edits: &[&Edit], result: &str| {
+        let mut all: Vec<_> = edits.iter().map(ToString::to_string).collect();
+        all.sort();
+        format!("{} has edits {result}: {}", place(first), all.join(", "))
+    };
+    let info = |result: &str| vec![Finding::info(id, object, evidence(edits, result))];
+    match fate {
+        Fate::Configuration if first.component == KUBELET => {
+            info("that move to the ConfigMap kubelet-config")
+        }
+        Fate::Configuration => info("that move to the ClusterConfiguration"),
+        Fate::Patch => info(&format!("that a patch in {} keeps", directory(plan).display())),
+        Fate::Addon => info("that are kept"),
+        Fate::Dropped => {
+            vec![Finding::warning(id, object, evidence(edits, "that drop_edits gives up"))]
+        }
+        Fate::Lost => {
+            let lost = |edit: &&Edit| {
+                let evidence = evidence(&[edit], "that kubeadm cannot be made to write");
+                let fix = format!("{}; or give it up: drop_edits: ['{}']", remedy(edit), edit.id());
+                Finding::error(Id::EditLost, object, evidence).fix(fix)
+            };
+            edits.iter().map(lost).collect()
+        }
+        Fate::NotKept => {
+            let is_grave = |edit: &&Edit| {
+                is_vital(edit) || PROTECTIVE.iter().any(|it| edit.name().starts_with(it))
+            };
+            let is_grave = edits.iter().any(is_grave);
+            let id = if is_grave { Id::EditLost } else { id };
+            let home = match section(&first.component) {
+                Some(section) => format!(", or move them to {section} in the ClusterConfiguration"),
+                None => String::new(),
+            };
+            let finding = Finding::warning(id, object, evidence(edits, "that the upgrade removes"));
+            vec![finding.error_if(is_grave).fix(format!("{NOT_KEPT}{home}"))]
+        }
+    }
+}
+
+fn remedy(edit: &Edit) -> String {
+    let place = place(edit);
+    match (edit.flag(), &edit.value, edit.name().as_str()) {
+        (Some(flag), None, _) => {
+            format!(
+                "kubeadm always writes --{flag}: add it to {place} with the value that you want"
+            )
+        }
+        (Some(flag), Some(_), _) => format!(
+            "a patch can only append to --{flag}: give it the same value on all control plane nodes, and in no patch"
+        ),
+        (None, _, "image") => {
+            let field = match edit.component.as_str() {
+                "etcd" => "etcd.local.imageRepository",
+                "deployment/coredns" => "dns.imageRepository",
+                _ => "imageRepository",
+            };
+            format!(
+                "set {field} in the ClusterConfiguration: kubectl -n kube-system edit configmap kubeadm-config"
+            )
+        }
+        _ => format!("check its spelling in {place}, and whether the target version still has it"),
+    }
+}
+
+fn pending(name: &str, host: &HostPlan) -> Vec<Finding> {
+    let mut by_place: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for difference in &host.pending {
+        let new = Edit { value: difference.written.clone(), ..difference.edit.clone() };
+        by_place.entry(place(&new)).or_default().push(format!("{new} (now {})", difference.edit));
+    }
+    let findings = by_place.into_iter().map(|(place, changes)| {
+        let evidence = format!(
+            "the upgrade applies changes of the cluster's configuration or of patches that {place} does not have yet: {}",
+            changes.join(", ")
+        );
+        Finding::info(Id::ConfigurationPending, name, evidence)
+    });
+    findings.collect()
+}
+
+fn unit(host: &str, file: &Path, plan: &Plan) -> Finding {
+    let evidence =
+        |result: &str| format!("{} belongs to a package and was edited: {result}", file.display());
+    if !plan.settings.keep || plan.settings.drops_unit() {
+        return Finding::warning(Id::KubeletEdited, host, evidence("the upgrade replaces it"));
+    }
+    let copy = units::copy_of(file).unwrap_or_default();
+    Finding::info(
+        Id::KubeletEdited,
+        host,
+        evidence(&format!("a copy in {} keeps it", copy.display())),
+    )
+}
+
+fn directory(plan: &Plan) -> &Path {
+    plan.settings.patches.as_deref().unwrap_or(Path::new(layout::PATCHES))
+}
+
+fn user_patches(name: &str, host: &HostPlan, plan: &Plan) -> Option<Finding> {
+    let names = Some(host.survey.patches.join(", ")).filter(|names| !names.is_empty())?;
+    let evidence =
+        |verb| format!("the upgrade {verb} the patches in {}: {names}", directory(plan).display());
+    Some(match plan.settings.patches {
+        Some(_) => Finding::info(Id::PatchesFound, name, evidence("uses")),
+        None => Finding::warning(Id::PatchesFound, name, evidence("does not use"))
+            .fix("a copy of the playbooks needs edits.yml, which uses kubeadm_patches: kup-play init --diff"),
+    })
+}
+
+/// Only some hosts may have patches, but a directory that none has is a mistake.
+fn missing_directory(plan: &Plan) -> Option<Finding> {
+    let is_missing = directory(plan) != Path::new(layout::PATCHES)
+        && plan.hosts.values().any(HostPlan::is_control_plane)
+        && plan.hosts.values().all(|host| !host.survey.has_directory);
+    is_missing.then(|| {
+        let evidence = format!("no host has the directory {}", directory(plan).display());
+        Finding::error(Id::PatchesFound, "kubeadm_patches", evidence)
+            .fix("correct the setting, or create the directory")
+    })
+}
+
+fn unused_patterns(plan: &Plan) -> Option<Finding> {
+    let has_units = plan.hosts.values().any(|host| !host.survey.units.is_empty());
+    let values =
+        plan.hosts.values().flat_map(|host| host.edits.iter().chain(&host.survey.settings));
+    let ids: Vec<_> =
+        values.map(Edit::id).chain(has_units.then(|| "kubelet:unit".to_owned())).collect();
+    let is_unused = |pattern: &&String| {
+        !ids.iter().any(|id| kup_host::module_utils::glob::matches(pattern, id))
+    };
+    let unused: Vec<_> = plan.settings.drop.iter().filter(is_unused).map(String::as_str).collect();
+    (!unused.is_empty()).then(|| {
+        Finding::warning(
+            Id::ManifestEdited,
+            "drop_edits",
+            format!("no edit matches {}", unused.join(", ")),
+        )
+        .fix("write COMPONENT:NAME, such as kube-apiserver:--v or kubelet:maxPods")
+    })
+}
+
+fn left_alone(left: &LeftAlone, plan: &Plan) -> Finding {
+    let LeftAlone { addon, reason, can_disable } = left;
+    let (name, setting) = (addon.name, format!("{}.disabled", addon.section));
+    let finding =
+        |result: &str| Finding::error(Id::AddonLeftAlone, name, format!("it {reason}: {result}"));
+    match (can_disable, plan.settings.keep) {
+        (true, true) => Finding {
+            severity: Severity::Info,
+            ..finding(&format!("the upgrade leaves it alone, and sets {setting} in the ClusterConfiguration"))
+        },
+        (true, false) => finding("kubeadm would install its own").fix(format!(
+            "set {setting}: true in the ClusterConfiguration: kubectl -n kube-system edit configmap kubeadm-config"
+        )),
+        (false, _) => finding("kubeadm would install its own").fix(format!(
+            "with a ClusterConfiguration before v1beta4, kubeadm skips it only without the ConfigMap kube-system/{name}: delete that if nothing uses \
+             it, or else give it another name in the workload"
+        )),
+    }
+}

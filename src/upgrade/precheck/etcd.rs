@@ -1,0 +1,447 @@
+//! etcd: health of the members, and a quorum that survives the loss of the next node.
+
+use super::finding::{Finding, Id, few};
+use super::input::World;
+use super::releases::etcd::{OLDEST_EXTERNAL, V3_6, V3_7};
+use kup_host::node::precheck_host::{Etcd, Facts, Member};
+use kup_host::version::Version;
+
+/// Limits of the 99 % quantile in seconds: <https://etcd.io/docs/latest/faq>
+const MAX_LOG_LATENCY: f64 = 0.010;
+const MAX_DATABASE_LATENCY: f64 = 0.025;
+
+pub(super) fn check(world: &World) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for (host, facts) in world.facts() {
+        if let Some(error) = facts.etcd.as_ref().and_then(|etcd| etcd.error.as_ref()) {
+            found.push(
+                Finding::error(
+                    Id::EtcdUnreachable,
+                    host,
+                    format!("cannot query the etcd member: {error}"),
+                )
+                .fix("check the container on the host: crictl ps -a | grep etcd, then crictl logs"),
+            );
+        }
+    }
+    found.extend(world.facts().filter_map(|(host, facts)| slow_disk(host, facts.etcd.as_ref()?)));
+    found.extend(missing_members(world));
+    // The view of one member is sufficient; use the first one that responded.
+    let view =
+        world.facts().find_map(|(_, facts)| facts.etcd.as_ref().filter(|e| e.error.is_none()));
+    if let Some(etcd) = view {
+        found.extend(members(world, etcd));
+        found.extend(quorum(etcd));
+        found.extend(etcd.alarms.iter().map(|alarm| {
+            Finding::error(Id::EtcdAlarm, "etcd", alarm).fix(
+                "for NOSPACE, compact, then run etcdctl defrag and etcdctl alarm disarm; for CORRUPT, replace the member",
+            )
+        }));
+    }
+    found
+}
+
+/// Compares the latency of the disk with the limits in etcd's documentation. kubeadm waits only a few
+/// minutes for the new components.
+fn slow_disk(host: &str, etcd: &Etcd) -> Option<Finding> {
+    let fix = "move etcd to a faster disk, or other load away from it: the upgrade may time out";
+    Some(Finding::warning(Id::EtcdDiskSlow, host, slow_writes(etcd)?).fix(fix))
+}
+
+/// Describes the writes that take longer than the limits.
+pub(crate) fn slow_writes(etcd: &Etcd) -> Option<String> {
+    let (log, database) = etcd.disk_latencies?;
+    let of_log = (log > MAX_LOG_LATENCY)
+        .then(|| format!("log {:.0} ms (limit {:.0})", log * 1e3, MAX_LOG_LATENCY * 1e3));
+    let of_database = (database > MAX_DATABASE_LATENCY).then(|| {
+        format!("database {:.0} ms (limit {:.0})", database * 1e3, MAX_DATABASE_LATENCY * 1e3)
+    });
+    let slow: Vec<_> = of_log.into_iter().chain(of_database).collect();
+    (!slow.is_empty()).then(|| format!("99 % of etcd's writes to disk take up to: {}", few(slow)))
+}
+
+/// Finds control plane nodes without an etcd member: some of them, or all (external etcd).
+fn missing_members(world: &World) -> Vec<Finding> {
+    let planes = || world.facts().filter(|(host, _)| world.plan.is_control_plane(host));
+    let has = |facts: &Facts| facts.etcd.is_some();
+    let is_external = |etcd: &&Etcd| etcd.external;
+    if let Some(etcd) = planes().find_map(|(_, facts)| facts.etcd.as_ref().filter(is_external)) {
+        return external(world, etcd).into_iter().collect();
+    }
+    if planes().any(|(_, facts)| has(facts)) {
+        let missing = planes().filter(|(_, facts)| !has(facts));
+        return missing
+            .map(|(host, _)| {
+                let evidence =
+                    "no static pod for etcd, although other control plane nodes have one";
+                Finding::error(Id::EtcdMemberMissing, host, evidence).fix(
+                    "restore the manifest of etcd, or remove the member and join the host again",
+                )
+            })
+            .collect();
+    }
+    if planes().next().is_none() {
+        return Vec::new();
+    }
+    let (target, oldest) = (world.target, oldest_external(world.target));
+    let evidence = format!(
+        "no control plane node has an etcd member, or etcdctl for an external one: health, quorum and \
+         size are not checked, and backup.yml takes no snapshot; v{target} needs etcd {oldest} or later"
+    );
+    let fix = "install etcdctl on the control planes, or check and back up the external etcd with its \
+               own tools";
+    vec![Finding::warning(Id::EtcdExternal, "etcd", evidence).fix(fix)]
+}
+
+fn oldest_external(target: Version) -> &'static str {
+    let known = OLDEST_EXTERNAL.iter().find(|(minor, _)| target.minor >= *minor);
+    known.map_or("3.2.18", |(_, version)| version)
+}
+
+/// Tells which version of an external etcd the target needs, because kubeadm does not upgrade it.
+fn external(world: &World, etcd: &Etcd) -> Option<Finding> {
+    let version = |member: &Member| Version::parse(&member.version);
+    let current = etcd.members.iter().filter_map(version).min()?;
+    let (target, oldest) = (world.target, oldest_external(world.target));
+    let evidence = format!(
+        "kubeadm does not upgrade the external etcd {current}; v{target} needs {oldest} or later"
+    );
+    if Version::parse(oldest) > Some(current) {
+        let fix = "upgrade etcd with its own tools first";
+        return Some(Finding::warning(Id::EtcdExternal, "etcd", evidence).fix(fix));
+    }
+    let fix = "nothing to do now; upgrade it with its own tools when a later version needs that";
+    Some(Finding::info(Id::EtcdExternal, "etcd", evidence).fix(fix))
+}
+
+fn members(world: &World, etcd: &Etcd) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for member in &etcd.members {
+        let name = display_name(member);
+        if !member.healthy {
+            let evidence = format!("the member is unhealthy: {}", member.error);
+            found.push(
+                Finding::error(Id::EtcdMemberUnhealthy, &name, evidence)
+                    .fix("repair it first: the upgrade takes another member down"),
+            );
+        }
+        if member.learner {
+            found.push(
+                Finding::error(
+                    Id::EtcdLearner,
+                    &name,
+                    "the member is a learner and does not vote yet",
+                )
+                .fix("wait until it is in sync and promote it, or remove it"),
+            );
+        }
+        let is_known = etcd.external || world.plan.is_control_plane(&member.name);
+        if !member.name.is_empty() && !is_known {
+            let evidence = "no control plane node in the inventory has the name of this member";
+            found.push(
+                Finding::warning(Id::EtcdMemberUnknown, &name, evidence)
+                    .fix("if its host no longer exists, run etcdctl member remove"),
+            );
+        }
+        if etcd.quota > 0 && member.database > etcd.quota / 5 * 4 {
+            let evidence = format!(
+                "the database has {} MB, with a quota of {} MB",
+                member.database >> 20,
+                etcd.quota >> 20
+            );
+            found.push(
+                Finding::warning(Id::EtcdDatabaseLarge, &name, evidence)
+                    .fix("compact and defragment the database, or raise --quota-backend-bytes"),
+            );
+        }
+    }
+    if !etcd.external {
+        found.extend(version_gate(world, etcd));
+    }
+    found
+}
+
+/// Checks whether the cluster survives the upgrades of etcd to 3.6 and 3.7.
+fn version_gate(world: &World, etcd: &Etcd) -> Vec<Finding> {
+    let version = |member: &Member| Version::parse(&member.version);
+    let Some(oldest) = etcd.members.iter().filter_map(version).min() else {
+        return Vec::new();
+    };
+    let mut found = Vec::new();
+    if world.target.minor >= V3_7.kubernetes && oldest < V3_7.safe_from {
+        found.push(gate_of_3_7(world, etcd, oldest));
+    }
+    if world.target.minor >= V3_6.kubernetes && oldest < V3_6.safe_from {
+        found.extend(gate_of_3_6(world, etcd, oldest));
+    }
+    found
+}
+
+/// Reports members that are too old for a rolling upgrade to etcd 3.7. While they still run 3.5, the upgrades before
+/// install 3.6 first.
+fn gate_of_3_7(world: &World, etcd: &Etcd, oldest: Version) -> Finding {
+    let safe = V3_7.safe_from;
+    let is_next = (oldest.major, oldest.minor) == (safe.major, safe.minor);
+    let versions =
+        etcd.members.iter().filter_map(|m| Some((display_name(m), Version::parse(&m.version)?)));
+    let old = versions.filter(|(_, version)| *version < safe);
+    let evidence = format!(
+        "v{} includes etcd 3.7, for which every member needs {safe} or later first; older are {}",
+        world.target,
+        few(old.map(|(name, version)| format!("{name} ({version})")))
+    );
+    let when = if is_next { "" } else { "once the cluster has reached v1.36, " };
+    Finding::warning(Id::EtcdVersionGate, "etcd", evidence).error_if(is_next).fix(format!(
+        "{when}run kup-play upgrade-etcd.yml -e etcd_image=registry.k8s.io/etcd:{safe}-0 with your inventory, then \
+         upgrade"
+    ))
+}
+
+/// Checks the lists of members that etcd 3.6 uses.
+fn gate_of_3_6(world: &World, etcd: &Etcd, oldest: Version) -> Vec<Finding> {
+    let version = |member: &Member| Version::parse(&member.version);
+    let target = world.target;
+    if (oldest.major, oldest.minor) < (3, 5) {
+        let old = etcd.members.iter().filter(|member| version(member) == Some(oldest));
+        let evidence = format!(
+            "the member runs etcd {oldest}; v{target} includes etcd 3.6, which can be reached only \
+             from 3.5"
+        );
+        return old
+            .map(|member| {
+                Finding::error(Id::EtcdVersionGate, display_name(member), &evidence)
+                    .fix("upgrade Kubernetes one minor version at a time")
+            })
+            .collect();
+    }
+    let fix = format!(
+        "run upgrade-etcd.yml with an image of etcd {} or later, which corrects the list, then upgrade",
+        V3_6.safe_from
+    );
+    let hosts = world.facts().filter_map(|(host, facts)| Some((host, facts.etcd.as_ref()?)));
+    let findings = hosts.filter(|(_, etcd)| etcd.error.is_none()).filter_map(|(host, own)| {
+        let finding = match &own.stale_members {
+            Some(stale) if stale.is_empty() => return None,
+            Some(stale) => {
+                let evidence = format!(
+                    "the database of this member still lists {}; etcd 3.6, which v{target} includes, \
+                     would use this list",
+                    few(stale)
+                );
+                Finding::error(Id::EtcdVersionGate, host, evidence)
+            }
+            None => {
+                let evidence = format!(
+                    "cannot read the list of members in the database of etcd {oldest}; if it still \
+                     has removed members, they return with etcd 3.6, which v{target} includes"
+                );
+                // A single member usually has always been the only one.
+                Finding::warning(Id::EtcdVersionGate, host, evidence)
+                    .error_if(etcd.members.len() > 1)
+            }
+        };
+        Some(finding.fix(&fix))
+    });
+    findings.collect()
+}
+
+fn quorum(etcd: &Etcd) -> Option<Finding> {
+    let voters: Vec<_> = etcd.members.iter().filter(|member| !member.learner).collect();
+    let healthy = voters.iter().filter(|member| member.healthy).count();
+    let (all, quorum) = (voters.len(), voters.len() / 2 + 1);
+    // One or two members cannot tolerate a loss; the cluster has to wait until the member is back.
+    if all >= 3 && healthy.saturating_sub(1) < quorum {
+        let down =
+            voters.iter().filter(|member| !member.healthy).map(|member| display_name(member));
+        let evidence = format!(
+            "{healthy} of {all} members are healthy; when the next control plane node goes down, {} \
+             remain, but the quorum is {quorum} (down: {})",
+            healthy.saturating_sub(1),
+            few(down)
+        );
+        return Some(
+            Finding::error(Id::EtcdQuorumAtRisk, "etcd", evidence)
+                .fix("repair the failed members first"),
+        );
+    }
+    let even = all > 0 && all % 2 == 0;
+    even.then(|| {
+        let evidence = format!(
+            "{all} members tolerate the loss of {}, the same as {} members",
+            (all - 1) / 2,
+            all - 1
+        );
+        Finding::warning(Id::EtcdEvenMembers, "etcd", evidence).fix(if all == 2 {
+            "add a third member: with two, etcd cannot write while either control plane node restarts"
+        } else {
+            "add a member, or remove one"
+        })
+    })
+}
+
+fn display_name(member: &Member) -> String {
+    match member.name.as_str() {
+        "" => format!("etcd member at {}", member.endpoint),
+        name => name.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::precheck::finding::Severity;
+    use crate::upgrade::precheck::testing::{ids, world_with};
+
+    fn member(name: &str, healthy: bool, version: &str) -> Member {
+        let (name, version) = (name.to_owned(), version.to_owned());
+        Member { name, healthy, version, database: 1 << 20, ..Member::default() }
+    }
+
+    fn found(target: &str, members: Vec<Member>) -> Vec<Id> {
+        let etcd = Etcd { members, quota: 2 << 30, ..Etcd::default() };
+        let facts = || Facts { etcd: Some(etcd.clone()), ..Facts::default() };
+        ids(&check(&world_with(target, vec![("a", facts()), ("b", facts()), ("c", facts())])))
+    }
+
+    #[test]
+    fn three_healthy_members_tolerate_loss_of_one() {
+        let all = ["a", "b", "c"].map(|name| member(name, true, "3.4.13")).to_vec();
+        assert_eq!(found("1.21.2", all), []);
+    }
+
+    #[test]
+    fn quorum_is_at_risk_when_one_of_three_members_is_down() {
+        let members =
+            vec![member("a", true, "3.4.13"), member("b", false, ""), member("c", true, "3.4.13")];
+        assert_eq!(found("1.21.2", members), [Id::EtcdMemberUnhealthy, Id::EtcdQuorumAtRisk]);
+    }
+
+    #[test]
+    fn five_members_tolerate_loss_of_two() {
+        let mut members: Vec<_> =
+            ["a", "b", "c", "d", "e"].iter().map(|name| member(name, true, "3.5.9")).collect();
+        members[1].healthy = false;
+        let ids = found("1.29.0", members);
+        assert!(!ids.contains(&Id::EtcdQuorumAtRisk) && ids.contains(&Id::EtcdMemberUnhealthy));
+        assert!(ids.contains(&Id::EtcdMemberUnknown), "d and e are not in the inventory");
+    }
+
+    #[test]
+    fn even_number_of_members_is_reported() {
+        let two = ["a", "b"].map(|name| member(name, true, "3.4.13")).to_vec();
+        assert_eq!(found("1.21.2", two), [Id::EtcdEvenMembers]);
+    }
+
+    #[test]
+    fn etcd_3_6_requires_a_correct_list_of_members() {
+        let found = |version: &str, members: &[&str], stale: Option<&[&str]>| {
+            let etcd = Etcd {
+                members: members.iter().map(|name| member(name, true, version)).collect(),
+                stale_members: stale.map(|all| all.iter().map(|&one| one.to_owned()).collect()),
+                quota: 2 << 30,
+                ..Etcd::default()
+            };
+            let facts = Facts { etcd: Some(etcd), ..Facts::default() };
+            let found = check(&world_with("1.34.1", vec![("a", facts)]));
+            found.iter().map(|finding| (finding.id, finding.stops())).collect::<Vec<_>>()
+        };
+        let gate = |stops| vec![(Id::EtcdVersionGate, stops)];
+        assert_eq!(found("3.5.24", &["a"], Some(&[])), []);
+        assert_eq!(found("3.5.24", &["a"], Some(&["removed member b"])), gate(true));
+        assert_eq!(found("3.5.24", &["a"], None), gate(false));
+        assert_eq!(found("3.5.26", &["a"], Some(&["removed member b"])), []);
+        assert_eq!(found("3.4.23", &["a"], Some(&[])), gate(true));
+        let several = found("3.5.24", &["a", "b", "c"], None);
+        assert!(several.contains(&(Id::EtcdVersionGate, true)), "{several:?}");
+    }
+
+    #[test]
+    fn etcd_3_7_requires_a_late_patch_of_3_6_on_every_member() {
+        let found = |target: &str, versions: [&str; 3]| {
+            let names = ["a", "b", "c"].into_iter().zip(versions);
+            let members = names.map(|(name, version)| member(name, true, version)).collect();
+            let etcd = Etcd {
+                members,
+                stale_members: Some(Vec::new()),
+                quota: 2 << 30,
+                ..Etcd::default()
+            };
+            let facts = || Facts { etcd: Some(etcd.clone()), ..Facts::default() };
+            check(&world_with(target, vec![("a", facts()), ("b", facts()), ("c", facts())]))
+        };
+        assert_eq!(found("1.37.3", ["3.6.11", "3.6.12", "3.6.11"]), []);
+        assert_eq!(found("1.36.3", ["3.6.8"; 3]), []);
+        let one = found("1.37.3", ["3.6.11", "3.6.8", "3.6.11"]);
+        assert!(ids(&one) == [Id::EtcdVersionGate] && one[0].stops());
+        assert!(one[0].evidence.ends_with("older are b (3.6.8)"), "{}", one[0].evidence);
+        assert!(one[0].fix.contains("registry.k8s.io/etcd:3.6.11-0"));
+        // The upgrades to 1.34, 1.35 and 1.36 come first.
+        let later = found("1.37.3", ["3.5.26"; 3]);
+        assert!(ids(&later) == [Id::EtcdVersionGate] && !later[0].stops());
+    }
+
+    #[test]
+    fn alarms_learners_and_large_databases_are_reported() {
+        let mut large = member("a", true, "3.4.13");
+        (large.database, large.learner) = (2 << 30, true);
+        let etcd = Etcd {
+            members: vec![large],
+            alarms: vec!["NOSPACE of member b".to_owned()],
+            quota: 2 << 30,
+            ..Etcd::default()
+        };
+        let facts = Facts { etcd: Some(etcd), ..Facts::default() };
+        let ids = ids(&check(&world_with("1.21.2", vec![("a", facts)])));
+        assert_eq!(ids, [Id::EtcdLearner, Id::EtcdDatabaseLarge, Id::EtcdAlarm]);
+    }
+
+    #[test]
+    fn slow_disk_is_a_warning() {
+        let found = |latencies| {
+            let etcd = Etcd { disk_latencies: Some(latencies), ..Etcd::default() };
+            let facts = Facts { etcd: Some(etcd), ..Facts::default() };
+            check(&world_with("1.21.2", vec![("a", facts)]))
+        };
+        assert_eq!(found((0.009, 0.024)), []);
+        let slow = found((0.0164, 0.02));
+        assert!(ids(&slow) == [Id::EtcdDiskSlow] && !slow[0].stops());
+        assert!(slow[0].evidence.ends_with("log 16 ms (limit 10)"), "{}", slow[0].evidence);
+    }
+
+    #[test]
+    fn control_planes_without_member_are_reported() {
+        let with = || Facts { etcd: Some(Etcd::default()), ..Facts::default() };
+        let found = |hosts| ids(&check(&world_with("1.21.2", hosts)));
+        assert_eq!(found(vec![("a", with()), ("b", Facts::default())]), [Id::EtcdMemberMissing]);
+        assert_eq!(
+            found(vec![("a", Facts::default()), ("b", Facts::default())]),
+            [Id::EtcdExternal]
+        );
+    }
+
+    #[test]
+    fn external_etcd_needs_a_version_of_its_own() {
+        let found = |target: &str, version: &str| {
+            let members = vec![member("etcd1", true, version)];
+            let etcd = Etcd { members, external: true, quota: 2 << 30, ..Etcd::default() };
+            // Only one of the control planes has etcdctl.
+            let facts = Facts { etcd: Some(etcd), ..Facts::default() };
+            let hosts = vec![("a", facts), ("b", Facts::default())];
+            let found = check(&world_with(target, hosts));
+            assert_eq!(ids(&found), [Id::EtcdExternal]);
+            (found[0].severity, found[0].evidence.clone())
+        };
+        let (severity, evidence) = found("1.34.9", "3.5.16");
+        assert_eq!(severity, Severity::Info);
+        assert!(evidence.ends_with("v1.34.9 needs 3.5.11 or later"), "{evidence}");
+        assert_eq!(found("1.36.3", "3.5.16").0, Severity::Warning);
+        assert_eq!(found("1.21.2", "3.4.23").0, Severity::Info);
+    }
+
+    #[test]
+    fn unreachable_member_is_reported() {
+        let etcd = Etcd { error: Some("refused".to_owned()), ..Etcd::default() };
+        let facts = Facts { etcd: Some(etcd), ..Facts::default() };
+        assert_eq!(ids(&check(&world_with("1.21.2", vec![("a", facts)]))), [Id::EtcdUnreachable]);
+    }
+}

@@ -1,0 +1,260 @@
+//! Findings of the checks.
+
+use std::fmt;
+
+use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+/// Severity of a finding.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Severity {
+    /// The upgrade would fail or cause damage, so it does not start.
+    Error,
+    Warning,
+    Info,
+}
+
+impl Severity {
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Self::Error => "error",
+            Self::Warning => "warning",
+            Self::Info => "info",
+        }
+    }
+}
+
+/// Ids of findings. They are stable, because scripts and `precheck_ignore` refer to them.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, ValueEnum, Serialize, Deserialize,
+)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Id {
+    // Versions.
+    TargetOlder,
+    MinorSkipped,
+    KubeletTooOld,
+    ApiserversDiffer,
+    NothingToDo,
+    TargetUnknown,
+    TargetDefect,
+    // Nodes.
+    ClusterUnreachable,
+    NodeMissing,
+    NodeNotInInventory,
+    NodeInOtherGroup,
+    NodeNotReady,
+    NodeCordoned,
+    NodePressure,
+    SingleControlPlane,
+    KubeletThroughBalancer,
+    // Pods.
+    BudgetBlocksDrain,
+    BudgetsOverlap,
+    BarePod,
+    PodStuck,
+    PodEmptyDir,
+    PodLocalVolume,
+    PodNoPlace,
+    PodNoRoom,
+    WebhookBlocksPods,
+    // API versions that the target no longer serves.
+    RemovedApiObject,
+    RemovedApiRequested,
+    RemovedApiHelm,
+    ApiNotRead,
+    // Settings and hosts that the target no longer supports.
+    SettingRemoved,
+    RuntimeUnsupported,
+    RuntimeStepUnsupported,
+    CgroupV1,
+    AddonUnsupported,
+    AddonUnknown,
+    // etcd.
+    EtcdUnreachable,
+    EtcdMemberUnhealthy,
+    EtcdQuorumAtRisk,
+    EtcdEvenMembers,
+    EtcdLearner,
+    EtcdMemberUnknown,
+    EtcdMemberMissing,
+    EtcdExternal,
+    EtcdAlarm,
+    EtcdDatabaseLarge,
+    EtcdDiskSlow,
+    EtcdVersionGate,
+    // Hosts.
+    HostUnreachable,
+    CertificateExpired,
+    CertificateExpiresSoon,
+    CertificateNotYetValid,
+    CertificateUnreadable,
+    CertificateNotRenewable,
+    DiskSpace,
+    KubeadmTmpElsewhere,
+    SwapActive,
+    ClockSkew,
+    ForeignManifest,
+    ManifestMissing,
+    PackageMissing,
+    PackageNotHeld,
+    PackageManagerBroken,
+    TargetRepositoryMissing,
+    PackageVersionMissing,
+    PackageNotInstallable,
+    RollbackPackageMissing,
+    ImageMissing,
+    ImageNotPullable,
+    RepositoryKey,
+    // Edits by hand.
+    ConfigurationMissing,
+    ConfigurationPending,
+    ManifestEdited,
+    KubeletEdited,
+    AddonEdited,
+    AddonLeftAlone,
+    PatchesFound,
+    EditLost,
+    EditsUnknown,
+    // Trial of the target version.
+    ComponentRefuses,
+    ObjectUnreadable,
+    ManifestRefused,
+    TrialSkipped,
+}
+
+impl Id {
+    /// Returns the id as printed, such as `node-not-ready`.
+    pub(crate) fn name(self) -> String {
+        match serde_json::to_value(self) {
+            Ok(Json::String(name)) => name,
+            _ => format!("{self:?}"),
+        }
+    }
+
+    /// Returns the ids with these names, for settings that ignore findings.
+    pub(crate) fn from_names(names: &[String]) -> Result<Vec<Self>, String> {
+        let id = |name: &String| {
+            Self::from_name(name).ok_or_else(|| {
+                format!("cannot ignore '{name}': unknown finding; the precheck prints the id of each one")
+            })
+        };
+        names.iter().map(id).collect()
+    }
+
+    /// Returns the id with this name.
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
+        serde_json::from_value(Json::String(name.to_owned())).ok()
+    }
+}
+
+impl fmt::Display for Id {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.name())
+    }
+}
+
+/// A problem found by a check.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Finding {
+    pub id: Id,
+    pub severity: Severity,
+    /// Host or object that is affected.
+    pub object: String,
+    /// Facts that show the problem.
+    pub evidence: String,
+    /// Instructions to fix the problem.
+    pub fix: String,
+    /// True if the user ignores findings with this id.
+    #[serde(default)]
+    pub ignored: bool,
+    /// True if the problem may resolve itself, for example because a node or pods are starting.
+    #[serde(skip)]
+    pub may_heal: bool,
+}
+
+impl Finding {
+    pub(crate) fn error(id: Id, object: impl Into<String>, evidence: impl Into<String>) -> Self {
+        Self::new(Severity::Error, id, object.into(), evidence.into())
+    }
+
+    pub(crate) fn warning(id: Id, object: impl Into<String>, evidence: impl Into<String>) -> Self {
+        Self::new(Severity::Warning, id, object.into(), evidence.into())
+    }
+
+    pub(crate) fn info(id: Id, object: impl Into<String>, evidence: impl Into<String>) -> Self {
+        Self::new(Severity::Info, id, object.into(), evidence.into())
+    }
+
+    fn new(severity: Severity, id: Id, object: String, evidence: String) -> Self {
+        Self { id, severity, object, evidence, fix: String::new(), ignored: false, may_heal: false }
+    }
+
+    pub(crate) fn fix(self, fix: impl Into<String>) -> Self {
+        Self { fix: fix.into(), ..self }
+    }
+
+    /// Makes the finding an error if `bad` is set, otherwise a warning.
+    pub(crate) fn error_if(self, bad: bool) -> Self {
+        let severity = if bad { Severity::Error } else { Severity::Warning };
+        Self { severity, ..self }
+    }
+
+    pub(crate) fn may_heal_if(self, starting: bool) -> Self {
+        Self { may_heal: starting, ..self }
+    }
+
+    /// Formats the finding on one line.
+    pub(crate) fn line(&self) -> String {
+        let word = if self.ignored { "ignored" } else { self.severity.word() };
+        format!("{word} {} {}: {}", self.id, self.object, self.evidence)
+    }
+
+    /// Returns true if the finding prevents the upgrade.
+    pub(crate) fn stops(&self) -> bool {
+        self.severity == Severity::Error && !self.ignored
+    }
+}
+
+/// Joins names with commas; of a long list, only the first few are shown.
+pub(super) fn few<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
+    const SHOWN: usize = 8;
+    let names: Vec<_> = names.into_iter().collect();
+    let shown: Vec<_> = names.iter().take(SHOWN).map(AsRef::as_ref).collect();
+    match names.len().saturating_sub(SHOWN) {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn documentation_lists_exactly_the_known_findings() {
+        let docs = include_str!("../../../docs/reference/precheck.md");
+        let mut documented: Vec<_> = docs
+            .lines()
+            .filter_map(|line| line.strip_prefix("| `")?.split_once('`').map(|(id, _)| id))
+            .collect();
+        let mut known: Vec<_> = Id::value_variants().iter().map(|id| id.name()).collect();
+        documented.sort_unstable();
+        known.sort_unstable();
+        assert_eq!(documented, known);
+    }
+
+    #[test]
+    fn id_is_parsed_from_its_name() {
+        assert_eq!(Id::from_name("node-not-ready"), Some(Id::NodeNotReady));
+        assert_eq!(Id::from_name("nonsense"), None);
+    }
+
+    #[test]
+    fn long_list_of_names_is_shortened() {
+        assert_eq!(few(["a", "b"]), "a, b");
+        assert!(few((0..10).map(|n| n.to_string())).ends_with("7 and 2 more"));
+    }
+}

@@ -1,0 +1,138 @@
+//! Images of the target version that are missing on the hosts or cannot be pulled.
+
+use super::finding::{Finding, Id, Severity, few};
+use super::input::{Cluster, PROXY, World, text};
+use kup_host::node::precheck_host::Facts;
+use kup_host::version::Version;
+
+/// Images that kubeadm needs on a control plane node, even in a cluster without kube-proxy.
+const CONTROL_PLANE: [&str; 4] =
+    ["kube-apiserver", "kube-controller-manager", "kube-scheduler", PROXY];
+const OLD_REGISTRY: &str = "k8s.gcr.io";
+const NEW_REGISTRY: &str = "registry.k8s.io";
+
+pub(super) fn check(world: &World) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for (host, facts) in world.facts() {
+        let refused = &facts.refused_images;
+        found.extend(
+            refused.iter().map(|(image, why)| {
+                pull_failed(host, image, why).error_if(!facts.kubelet_may_pull)
+            }),
+        );
+        let mut missing = missing(world, host, facts);
+        missing.retain(|image| !refused.contains_key(image));
+        if missing.is_empty() {
+            continue;
+        }
+        let evidence = format!("not yet on the host: {}", few(&missing));
+        let finding = Finding::info(Id::ImageMissing, host, evidence).fix(format!(
+            "they are pulled during the upgrade; to pull them in advance, use --pull \
+             (precheck_pull_images) or run kubeadm config images pull --kubernetes-version v{} on \
+             the host",
+            world.target
+        ));
+        found.push(match world.plan.require_images {
+            true => Finding { severity: Severity::Error, ..finding },
+            false => finding,
+        });
+    }
+    found
+}
+
+/// Returns the images of the target version that a host needs and does not have. Only the images of
+/// Kubernetes itself are known here; those of etcd, CoreDNS and pause are known only to kubeadm of
+/// the target version.
+pub(crate) fn missing(world: &World, host: &str, facts: &Facts) -> Vec<String> {
+    let repository = match &world.cluster {
+        Ok(cluster) => text(&cluster.configuration, "/imageRepository"),
+        Err(_) => "",
+    };
+    let (false, Some(images)) = (repository.is_empty(), &facts.images) else {
+        return Vec::new();
+    };
+    let moved = repository == OLD_REGISTRY && uses_new_registry(world.target);
+    let repository = if moved { NEW_REGISTRY } else { repository };
+    let names = match world.plan.is_control_plane(host) {
+        true => CONTROL_PLANE.as_slice(),
+        false if world.cluster.as_ref().is_ok_and(Cluster::runs_proxy) => &[PROXY],
+        false => &[],
+    };
+    let wanted = names.iter().map(|name| format!("{repository}/{name}:v{}", world.target));
+    wanted.filter(|image| !images.contains(image)).collect()
+}
+
+/// Returns whether kubeadm of this version replaces the old default registry with the new one.
+fn uses_new_registry(version: Version) -> bool {
+    let first_patch = match version.minor {
+        ..22 => return false,
+        22 => 17,
+        23 => 15,
+        24 => 9,
+        25.. => 0,
+    };
+    version.patch >= first_patch
+}
+
+fn pull_failed(host: &str, image: &str, why: &str) -> Finding {
+    Finding::error(Id::ImageNotPullable, host, format!("{image} cannot be pulled: {why}")).fix(
+        format!(
+            "run `crictl pull {image}` on the host until it succeeds: check the connection to the \
+             registry, and its mirror and credentials in the container runtime; or load the image \
+             manually"
+        ),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use serde_json::json;
+
+    use super::*;
+    use crate::upgrade::precheck::testing::{ids, world_with};
+
+    fn found(images: Option<&[&str]>, require: bool) -> Vec<Finding> {
+        let images = images.map(|all| all.iter().map(|image| (*image).to_owned()).collect());
+        let mut world = world_with("1.21.2", vec![("cp1", Facts { images, ..Facts::default() })]);
+        if let Ok(cluster) = &mut world.cluster {
+            cluster.configuration = json!({"imageRepository": OLD_REGISTRY});
+        }
+        world.plan.require_images = require;
+        check(&world)
+    }
+
+    #[test]
+    fn missing_images_are_listed() {
+        let found_ = found(Some(&["k8s.gcr.io/kube-proxy:v1.21.2"]), false);
+        assert!(ids(&found_) == [Id::ImageMissing] && !found_[0].stops());
+        assert!(!found_[0].evidence.contains("kube-proxy"));
+        assert!(found(Some(&[]), true)[0].stops());
+        assert_eq!(found(None, true), [], "the images of the host are unknown");
+    }
+
+    #[test]
+    fn default_registry_has_changed_with_patch_versions() {
+        let registry = |target: &str| uses_new_registry(Version::parse(target).expect("a version"));
+        assert!(!registry("1.21.14") && !registry("1.22.16") && registry("1.22.17"));
+        assert!(!registry("1.24.8") && registry("1.24.9") && registry("1.25.0"));
+    }
+
+    #[test]
+    fn image_that_cannot_be_pulled_is_an_error() {
+        let proxy = "k8s.gcr.io/kube-proxy:v1.21.2".to_owned();
+        let why = "failed to resolve reference: 403 Forbidden".to_owned();
+        let refused_images = BTreeMap::from([(proxy, why)]);
+        let facts = Facts { images: Some(Vec::new()), refused_images, ..Facts::default() };
+        let mut world = world_with("1.21.2", vec![("cp1", facts)]);
+        if let Ok(cluster) = &mut world.cluster {
+            cluster.configuration = json!({"imageRepository": OLD_REGISTRY});
+        }
+        let found = check(&world);
+        assert_eq!(ids(&found), [Id::ImageNotPullable, Id::ImageMissing]);
+        assert!(found[0].stops() && found[0].evidence.ends_with("403 Forbidden"));
+        assert!(found[0].fix.contains("crictl pull k8s.gcr.io/kube-proxy:v1.21.2"));
+        assert!(!found[1].evidence.contains("kube-proxy"), "it is reported only once");
+    }
+}

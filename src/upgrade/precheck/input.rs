@@ -1,0 +1,187 @@
+//! Input of the checks.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+use jiff::Timestamp;
+use serde_json::Value as Json;
+
+use super::addons::Addons;
+use super::owner::Controllers;
+use super::removed_apis::{Release, Requested, Written};
+use super::webhooks::Webhook;
+use crate::kubernetes::Pod;
+use crate::kubernetes::drain::budget::Budget;
+use crate::kubernetes::drain::policy::Policies;
+use kup_host::node::precheck_host::{Disk, Facts};
+use kup_host::version::Version;
+
+pub(super) const PROXY: &str = "kube-proxy";
+
+/// State of the cluster and its hosts, and the planned upgrade.
+#[derive(Debug)]
+pub(crate) struct World {
+    pub target: Version,
+    pub plan: Plan,
+    /// Data from the API, or the reason why it is not available.
+    pub cluster: Result<Cluster, String>,
+    /// Results of the hosts that were queried, by name.
+    pub hosts: BTreeMap<String, Host>,
+    /// Edits of the cluster, or the reason why kubeadm cannot use its configuration. `None` without the API.
+    pub edits: Option<Result<crate::upgrade::edits::Plan, String>>,
+    pub now: Timestamp,
+}
+
+/// Planned upgrade, as configured by the playbook's variables.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Plan {
+    pub control_planes: Vec<String>,
+    pub workers: Vec<String>,
+    /// Nodes that are drained at the same time, in the order of the upgrade.
+    pub batches: Vec<Vec<String>>,
+    /// The nodes are drained for the target, not for a later version.
+    pub kubelets: bool,
+    /// Evict pods without a controller.
+    pub force: bool,
+    /// Evict pods with data in emptyDir volumes.
+    pub delete_emptydir_data: bool,
+    /// The upgrade takes one minor version at a time by itself.
+    pub stepwise: bool,
+    /// Version of containerd that the upgrade installs.
+    pub containerd: Option<Version>,
+    /// Additions to the known add-ons.
+    pub addons: Addons,
+    /// Policies for budgets that block a drain.
+    pub policies: Policies,
+    /// Minimum remaining validity of certificates in days.
+    pub certificate_days: i64,
+    /// The upgrade renews the key of the package repository.
+    pub renews_key: bool,
+    /// Require that the images are already on the hosts.
+    pub require_images: bool,
+    /// File system of the backup directory on this machine.
+    pub backup_here: Option<Disk>,
+    /// Addresses of hosts whose node has another name.
+    pub addresses: BTreeMap<String, String>,
+    /// Inventory groups of the control planes and the workers.
+    pub groups: [String; 2],
+    /// Hosts of the inventory that the upgrade leaves out, because they are in neither group.
+    pub left_out: Vec<LeftOut>,
+}
+
+/// A host of the inventory that is not part of the upgrade.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LeftOut {
+    pub host: String,
+    pub address: Option<String>,
+    pub groups: Vec<String>,
+}
+
+impl Plan {
+    pub(crate) fn is_known(&self, host: &str) -> bool {
+        self.control_planes.iter().chain(&self.workers).any(|known| known == host)
+    }
+
+    pub(crate) fn is_control_plane(&self, host: &str) -> bool {
+        self.control_planes.iter().any(|known| known == host)
+    }
+}
+
+/// State of the cluster, read from the API.
+#[derive(Debug, Default)]
+pub(crate) struct Cluster {
+    /// Version of the API server that responded.
+    pub version: String,
+    pub nodes: Vec<Json>,
+    pub pods: Vec<Pod>,
+    pub budgets: Vec<Budget>,
+    pub controllers: Controllers,
+    pub volumes: Vec<Json>,
+    /// Labels of the namespaces, by name.
+    pub namespaces: BTreeMap<String, Json>,
+    /// Webhooks that refuse new pods while they do not respond.
+    pub webhooks: Vec<Webhook>,
+    /// Objects written in a removed API version.
+    pub written: Vec<Written>,
+    /// Removed API versions that clients still request.
+    pub requested: Vec<Requested>,
+    pub releases: Vec<Release>,
+    /// kubeadm's `ClusterConfiguration`.
+    pub configuration: Json,
+    /// Feature gates in the ConfigMaps of kube-proxy and the kubelet, each as an option, by ConfigMap.
+    pub feature_gates: BTreeMap<String, String>,
+    /// Resources that could not be read, each with the reason.
+    pub unread: Vec<String>,
+    pub(super) runs_proxy: OnceLock<bool>,
+}
+
+impl Cluster {
+    /// Returns whether the cluster runs kube-proxy. Others, such as Cilium's, can replace it.
+    pub(crate) fn runs_proxy(&self) -> bool {
+        let is_proxy = |pod: &Pod| text(&pod.metadata.labels, "/k8s-app") == PROXY;
+        *self.runs_proxy.get_or_init(|| self.pods.iter().any(is_proxy))
+    }
+}
+
+/// State of a host, reported by the agent.
+#[derive(Debug)]
+pub(crate) enum Host {
+    Unreachable(String),
+    Reached {
+        facts: Box<Facts>,
+        /// Controller time before and after the query, in seconds since 1970.
+        between: (f64, f64),
+    },
+}
+
+impl World {
+    /// Returns the facts of a host that responded.
+    pub(crate) fn facts_mut(&mut self, host: &str) -> Option<&mut Facts> {
+        match self.hosts.get_mut(host)? {
+            Host::Reached { facts, .. } => Some(facts.as_mut()),
+            Host::Unreachable(_) => None,
+        }
+    }
+
+    /// Returns the hosts that responded, with their facts.
+    pub(crate) fn facts(&self) -> impl Iterator<Item = (&str, &Facts)> {
+        self.hosts.iter().filter_map(|(name, host)| match host {
+            Host::Reached { facts, .. } => Some((name.as_str(), facts.as_ref())),
+            Host::Unreachable(_) => None,
+        })
+    }
+}
+
+/// Returns the value at a pointer. `Json::pointer` copies each key of it, which takes most of the time in large
+/// clusters.
+pub(super) fn value<'a>(object: &'a Json, pointer: &str) -> Option<&'a Json> {
+    if pointer.contains('~') {
+        return object.pointer(pointer);
+    }
+    pointer.split('/').skip(1).try_fold(object, |value, key| match value {
+        Json::Array(list) => list.get(key.parse::<usize>().ok()?),
+        _ => value.get(key),
+    })
+}
+
+/// Returns the string at a pointer, or an empty string.
+pub(super) fn text<'a>(object: &'a Json, pointer: &str) -> &'a str {
+    value(object, pointer).and_then(Json::as_str).unwrap_or_default()
+}
+
+/// Returns `metadata.name`.
+pub(super) fn name(object: &Json) -> &str {
+    text(object, "/metadata/name")
+}
+
+/// Iterates over the list at a pointer.
+pub(super) fn list<'a>(object: &'a Json, pointer: &str) -> impl Iterator<Item = &'a Json> {
+    value(object, pointer).and_then(Json::as_array).into_iter().flatten()
+}
+
+/// Returns the status of a condition: `True`, `False` or `Unknown`.
+pub(super) fn condition<'a>(object: &'a Json, kind: &str) -> &'a str {
+    list(object, "/status/conditions")
+        .find(|condition| text(condition, "/type") == kind)
+        .map_or("", |condition| text(condition, "/status"))
+}

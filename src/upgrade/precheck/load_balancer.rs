@@ -1,0 +1,84 @@
+//! Kubelets of control plane nodes that connect to the API servers through a load balancer.
+
+use super::finding::{Finding, Id, few};
+use super::input::{Cluster, World, list, name, text};
+
+/// Reports kubelets that are upgraded before all API servers: an older API server may respond to
+/// them, which the version skew policy does not allow (kubernetes/kubernetes#127316).
+pub(super) fn check(world: &World, cluster: &Cluster) -> Option<Finding> {
+    if world.plan.control_planes.len() < 2 {
+        return None;
+    }
+    let through: Vec<(&str, &str)> = world
+        .facts()
+        .filter(|(host, _)| world.plan.is_control_plane(host))
+        .filter_map(|(host, facts)| Some((host, facts.kubelet_server.as_deref()?)))
+        .filter(|(host, server)| !is_own(cluster, host, server))
+        .collect();
+    let (_, server) = through.first()?;
+    let hosts = few(through.iter().map(|(host, _)| host));
+    let evidence = format!(
+        "the kubelets of {hosts} connect to {server}, where an API server that has not been \
+         upgraded yet may respond"
+    );
+    Some(Finding::info(Id::KubeletThroughBalancer, "cluster", evidence).fix(
+        "upgrade these kubelets after all API servers, as playbooks/upgrade-cp.yml does; or set \
+         `server` in /etc/kubernetes/kubelet.conf of each control plane node to its own address, as \
+         kubeadm does from v1.33 on",
+    ))
+}
+
+/// Returns true if the API server's address belongs to the node itself.
+fn is_own(cluster: &Cluster, host: &str, server: &str) -> bool {
+    let Ok(uri) = server.parse::<http::Uri>() else { return false };
+    let address = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+    let node = cluster.nodes.iter().find(|node| name(node) == host);
+    let mut known = node.into_iter().flat_map(|node| list(node, "/status/addresses"));
+    matches!(address, "localhost" | "127.0.0.1" | "::1")
+        || known.any(|known| text(known, "/address") == address)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::upgrade::precheck::testing::{cluster, node, world_with};
+    use kup_host::node::precheck_host::Facts;
+
+    fn kubelet_facts(server: &str) -> Facts {
+        Facts { kubelet_server: Some(server.to_owned()), ..Facts::default() }
+    }
+
+    fn three(servers: [&str; 3]) -> Option<Finding> {
+        let mut cluster = cluster();
+        cluster.nodes = ["a", "b", "c"].map(|name| node(name, "v1.30.1")).to_vec();
+        for (number, node) in cluster.nodes.iter_mut().enumerate() {
+            let address = format!("10.0.0.{}", number + 1);
+            node["status"]["addresses"] = json!([{"type": "InternalIP", "address": address}]);
+        }
+        let [a, b, c] = servers.map(kubelet_facts);
+        check(&world_with("1.31.0", vec![("a", a), ("b", b), ("c", c)]), &cluster)
+    }
+
+    const OWN: [&str; 3] =
+        ["https://10.0.0.1:6443", "https://127.0.0.1:6443", "https://10.0.0.3:6443"];
+
+    #[test]
+    fn no_finding_when_kubelets_use_their_own_apiserver() {
+        assert_eq!(three(OWN), None);
+    }
+
+    #[test]
+    fn kubelets_behind_load_balancer_are_listed() {
+        let found = three(["https://lb.example:6443", OWN[1], "https://lb.example:6443"]);
+        let found = found.expect("a finding");
+        assert!(found.evidence.contains("a, c connect to https://lb.example:6443"), "{found:?}");
+    }
+
+    #[test]
+    fn no_finding_when_there_is_one_control_plane() {
+        let one = world_with("1.31.0", vec![("a", kubelet_facts("https://lb.example:6443"))]);
+        assert_eq!(check(&one, &cluster()), None);
+    }
+}

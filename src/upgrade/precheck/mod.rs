@@ -1,0 +1,89 @@
+//! Checks that find problems before an upgrade changes anything. Each check is a function of the
+//! known state of the cluster and its hosts.
+
+pub(super) mod action;
+mod addons;
+mod budgets;
+mod certificates;
+mod collect;
+pub(super) mod convert;
+mod disk;
+mod edits;
+mod etcd;
+mod finding;
+mod images;
+mod input;
+mod load_balancer;
+mod nodes;
+mod owner;
+mod packages;
+mod pods;
+mod releases;
+mod removed_apis;
+mod removed_settings;
+mod report;
+mod room;
+mod runtime;
+mod scheduling;
+mod steps;
+mod system;
+#[cfg(test)]
+mod testing;
+mod trial;
+mod versions;
+mod webhooks;
+
+pub(crate) use addons::Addons;
+pub(crate) use collect::collect;
+pub(crate) use edits::check as edit_findings;
+pub(crate) use etcd::slow_writes;
+pub(crate) use finding::{Finding, Id};
+pub(crate) use images::missing as missing_images;
+pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
+pub(crate) use releases::kubeadm_skew;
+pub(crate) use removed_apis::{Outdated, check_manifest, find_manifests};
+pub(crate) use report::{FINDINGS_WIDTH, Report};
+pub(crate) use room::sort as sort_by_room;
+pub(crate) use trial::{Examination, examine, refused};
+pub(crate) use versions::{apiservers, kubelet};
+
+/// Runs all checks.
+pub(crate) fn check(world: &World) -> Vec<Finding> {
+    let mut found = match &world.cluster {
+        Ok(cluster) => {
+            let checks = [
+                versions::check,
+                nodes::check,
+                runtime::check,
+                budgets::check,
+                pods::check,
+                room::check,
+                webhooks::check,
+                removed_apis::check,
+                removed_settings::check,
+                addons::check,
+            ];
+            let found = checks.into_iter().flat_map(|check| check(world, cluster));
+            found.chain(load_balancer::check(world, cluster)).collect()
+        }
+        Err(why) => vec![
+            Finding::error(Id::ClusterUnreachable, "cluster", why)
+                .fix("repair the API server first: only a healthy cluster can be upgraded")
+                .may_heal_if(true),
+        ],
+    };
+    let checks = [
+        etcd::check,
+        system::check,
+        certificates::check,
+        disk::check,
+        packages::check,
+        images::check,
+    ];
+    found.extend(checks.into_iter().flat_map(|check| check(world)));
+    // Another finding reports a host that is unreachable.
+    let is_reached = |host: &str| !matches!(world.hosts.get(host), Some(Host::Unreachable(_)));
+    let edits = world.edits.iter().flat_map(edits::check);
+    found.extend(edits.filter(|finding| is_reached(&finding.object)));
+    found
+}

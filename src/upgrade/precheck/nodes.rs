@@ -1,0 +1,218 @@
+//! Nodes: their health, and differences between the cluster and the inventory.
+
+use serde_json::Value as Json;
+
+use super::finding::{Finding, Id, few};
+use super::input::{Cluster, LeftOut, World, condition, list, name, text};
+use crate::kubernetes::node;
+
+/// Conditions that indicate a problem if they are true.
+const PRESSURES: [&str; 4] =
+    ["DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"];
+
+pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let plan = &world.plan;
+    for host in plan.control_planes.iter().chain(&plan.workers) {
+        if !cluster.nodes.iter().any(|node| name(node) == host) {
+            found.push(missing(world, cluster, host));
+        }
+    }
+    for node in &cluster.nodes {
+        found.extend(node_findings(world, node));
+    }
+    if let [only] = plan.control_planes.as_slice() {
+        let evidence =
+            "the only control plane node: the API is unavailable while its API server restarts";
+        found.push(
+            Finding::info(Id::SingleControlPlane, only, evidence)
+                .fix("choose a time at which the API may be unavailable for a minute"),
+        );
+    }
+    found
+}
+
+fn missing(world: &World, cluster: &Cluster, host: &str) -> Finding {
+    let address = world.plan.addresses.get(host).map_or(host, String::as_str);
+    let same = cluster.nodes.iter().find(|node| {
+        list(node, "/status/addresses").any(|known| text(known, "/address") == address)
+    });
+    let names = few(cluster.nodes.iter().map(name));
+    let (evidence, fix) = match same {
+        Some(node) => (
+            format!(
+                "the cluster has no node with this name; {address} belongs to node {}",
+                name(node)
+            ),
+            format!("name the host {} in the inventory, with ansible_host: {address}", name(node)),
+        ),
+        None => (
+            format!("the cluster has no node with this name; its nodes are {names}"),
+            "join the host to the cluster, or remove it from the inventory".to_owned(),
+        ),
+    };
+    Finding::error(Id::NodeMissing, host, evidence).fix(fix)
+}
+
+fn node_findings(world: &World, node: &Json) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let host = name(node);
+    if !world.plan.is_known(host) {
+        found.push(match world.plan.left_out.iter().find(|other| is_node_of(node, other)) {
+            Some(other) => in_other_group(world, node, other),
+            None => not_in_inventory(node),
+        });
+    }
+    let ready = condition(node, "Ready");
+    if ready != "True" {
+        let why = list(node, "/status/conditions")
+            .find(|condition| text(condition, "/type") == "Ready")
+            .map_or("", |condition| text(condition, "/message"));
+        let status = if ready.is_empty() { "has no Ready condition" } else { "is not Ready" };
+        let fix = format!(
+            "repair it: see kubectl describe node {host}, and journalctl -u kubelet on the host"
+        );
+        let finding = Finding::error(Id::NodeNotReady, host, format!("the node {status}: {why}"));
+        found.push(finding.fix(fix).may_heal_if(true));
+    }
+    let pressures: Vec<_> =
+        PRESSURES.into_iter().filter(|kind| condition(node, kind) == "True").collect();
+    if !pressures.is_empty() {
+        let evidence = format!("the node reports {}", pressures.join(", "));
+        found.push(
+            Finding::warning(Id::NodePressure, host, evidence)
+                .fix("free up resources: pods that move to this node may be rejected or evicted"),
+        );
+    }
+    found.extend(node::is_cordoned(node).then(|| cordoned(node, host)));
+    found
+}
+
+fn is_node_of(node: &Json, other: &LeftOut) -> bool {
+    let addresses = || list(node, "/status/addresses").map(|known| text(known, "/address"));
+    let address = other.address.as_deref().unwrap_or(&other.host);
+    name(node) == other.host || addresses().any(|known| known == address)
+}
+
+/// Reports a node that the upgrade would silently leave out, because its host is in another group.
+fn in_other_group(world: &World, node: &Json, other: &LeftOut) -> Finding {
+    let [control_planes, workers] = &world.plan.groups;
+    let group = if node::is_control_plane(node) { control_planes } else { workers };
+    let groups = match other.groups.as_slice() {
+        [] => "no group".to_owned(),
+        groups => format!("the inventory group {}", few(groups)),
+    };
+    let evidence = format!(
+        "host {} is in {groups}; the upgrade takes only {control_planes} and {workers}, and would leave the node at \
+         its old version",
+        other.host
+    );
+    let fix = format!("add the host, or its group, to {group} in the inventory");
+    Finding::error(Id::NodeInOtherGroup, name(node), evidence).fix(fix)
+}
+
+fn not_in_inventory(node: &Json) -> Finding {
+    let control_plane = node::is_control_plane(node);
+    let (what, stays) = match control_plane {
+        true => ("control plane node", "its API server would stay at the old version"),
+        false => ("node", "it would stay at the old version"),
+    };
+    let evidence = format!("the {what} is not in the inventory: {stays}");
+    Finding::warning(Id::NodeNotInInventory, name(node), evidence)
+        .error_if(control_plane)
+        .fix("add it to the group kube_control_plane or kube_node in the inventory")
+}
+
+fn cordoned(node: &Json, host: &str) -> Finding {
+    let (evidence, fix) = match node::is_cordoned_by_run(node) {
+        true => (
+            "cordoned by a kup-play run that has not restored it",
+            "nothing to do: the next run that changes the cluster restores its scheduling state"
+                .to_owned(),
+        ),
+        false => (
+            "cordoned: the node accepts no pods from drained nodes, and stays cordoned after the \
+             upgrade",
+            format!("run kubectl uncordon {host}, unless this is intended"),
+        ),
+    };
+    Finding::warning(Id::NodeCordoned, host, evidence).fix(fix)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::precheck::testing::{cluster, ids, node, world};
+    use serde_json::json;
+
+    #[test]
+    fn no_finding_when_cluster_matches_inventory() {
+        let mut cluster = cluster();
+        cluster.nodes = ["a", "b", "c"].map(|name| node(name, "v1.20.2")).to_vec();
+        assert_eq!(check(&world("1.21.2", &["a", "b"], &["c"]), &cluster), []);
+    }
+
+    #[test]
+    fn mismatched_hosts_and_nodes_are_reported() {
+        let mut cluster = cluster();
+        let mut plane = node("cp9", "v1.20.2");
+        plane["metadata"]["labels"] = json!({"node-role.kubernetes.io/master": ""});
+        let mut other = node("ip-10-0-0-5", "v1.20.2");
+        other["status"]["addresses"] = json!([{"type": "InternalIP", "address": "10.0.0.5"}]);
+        cluster.nodes = vec![plane, other, node("a", "v1.20.2")];
+        let mut world = world("1.21.2", &["a", "b"], &["w5"]);
+        world.plan.addresses.insert("w5".to_owned(), "10.0.0.5".to_owned());
+        let found = check(&world, &cluster);
+        assert_eq!(
+            ids(&found),
+            [Id::NodeMissing, Id::NodeMissing, Id::NodeNotInInventory, Id::NodeNotInInventory]
+        );
+        assert!(found[1].evidence.contains("10.0.0.5 belongs to node ip-10-0-0-5"));
+        assert!(found[2].stops() && !found[3].stops());
+    }
+
+    #[test]
+    fn node_whose_host_is_in_another_group_is_an_error() {
+        let mut cluster = cluster();
+        let mut other = node("ip-10-0-0-5", "v1.20.2");
+        other["status"]["addresses"] = json!([{"type": "InternalIP", "address": "10.0.0.5"}]);
+        cluster.nodes = ["a", "b", "w1"].map(|name| node(name, "v1.20.2")).to_vec();
+        cluster.nodes.push(other);
+        let mut world = world("1.21.2", &["a", "b"], &[]);
+        world.plan.groups = ["kube_control_plane", "kube_node"].map(str::to_owned);
+        let left_out = |host: &str, address: Option<&str>| LeftOut {
+            host: host.to_owned(),
+            address: address.map(str::to_owned),
+            groups: vec!["kube-node".to_owned()],
+        };
+        world.plan.left_out =
+            vec![left_out("w1", None), left_out("w5", Some("10.0.0.5")), left_out("db", None)];
+        let found = check(&world, &cluster);
+        assert_eq!(ids(&found), [Id::NodeInOtherGroup; 2]);
+        assert!(found[0].stops() && found[0].evidence.contains("inventory group kube-node;"));
+        assert!(found[0].fix.ends_with("to kube_node in the inventory"));
+        assert!(found[1].evidence.starts_with("host w5 "));
+    }
+
+    #[test]
+    fn unhealthy_nodes_are_reported() {
+        let mut cluster = cluster();
+        let mut sick = node("a", "v1.20.2");
+        sick["status"]["conditions"] = json!([
+            {"type": "Ready", "status": "Unknown", "message": "Kubelet stopped posting node status."},
+            {"type": "DiskPressure", "status": "True"},
+        ]);
+        let mut cordoned = node("b", "v1.20.2");
+        cordoned["spec"]["unschedulable"] = json!(true);
+        let mut left = cordoned.clone();
+        left["metadata"] = json!({"name": "c", "annotations": {node::CORDONED_BEFORE: "false"}});
+        cluster.nodes = vec![sick, cordoned, left];
+        let found = check(&world("1.21.2", &["a", "b"], &["c"]), &cluster);
+        assert_eq!(
+            ids(&found),
+            [Id::NodeNotReady, Id::NodePressure, Id::NodeCordoned, Id::NodeCordoned]
+        );
+        assert!(found[0].evidence.contains("stopped posting"));
+        assert!(found[3].evidence.contains("kup-play"));
+    }
+}

@@ -1,0 +1,207 @@
+//! Pods that a drain would delete for good, or that would lose data.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+
+use super::finding::{Finding, Id, Severity, few};
+use super::input::{Cluster, World, name, text};
+use crate::kubernetes::Pod;
+use crate::kubernetes::drain::filters::{self, Kind, Rules};
+
+/// Seconds after its grace period from which a pod is stuck. A kubelet can need minutes to unmount volumes.
+const STUCK: i64 = 300;
+const STUCK_ON_FINALIZER: i64 = 60;
+
+pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let mut data: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let local = local_claims(cluster);
+    for pod in pods_to_drain(world, cluster) {
+        let object = pod.name();
+        let node = pod.spec.node_name.as_str();
+        found.extend(stuck(world, pod));
+        if needs_option(pod, "force") {
+            found.push(bare_pod(world, &object, node));
+        }
+        if needs_option(pod, "delete_emptydir_data") {
+            data.entry(node).or_default().push(object.clone());
+        }
+        let namespace = pod.metadata.namespace.as_str();
+        let volumes =
+            pod.claims().iter().filter_map(|claim| local.get(&(namespace, claim.as_str())));
+        let volumes: BTreeSet<_> = volumes.collect();
+        if !volumes.is_empty() {
+            let evidence = format!(
+                "its volume {} exists only on node {node}: the pod stays Pending until the node is uncordoned",
+                few(volumes)
+            );
+            found.push(
+                Finding::warning(Id::PodLocalVolume, object, evidence)
+                    .fix("plan for the downtime, or fail over to another replica first"),
+            );
+        }
+    }
+    found.extend(data.into_iter().map(|(node, pods)| empty_dirs(world, node, &pods)));
+    found
+}
+
+/// Returns the pods on nodes that will be drained.
+fn pods_to_drain<'a>(world: &'a World, cluster: &'a Cluster) -> impl Iterator<Item = &'a Pod> {
+    let target = format!("v{}", world.target);
+    let nodes: BTreeSet<_> = cluster
+        .nodes
+        .iter()
+        .filter(|node| text(node, "/status/nodeInfo/kubeletVersion") != target)
+        .map(name)
+        .filter(|node| world.plan.is_known(node))
+        .collect();
+    cluster.pods.iter().filter(move |pod| nodes.contains(pod.spec.node_name.as_str()))
+}
+
+/// Returns true if the missing option is the only reason why a drain refuses the pod.
+fn needs_option(pod: &Pod, missing: &str) -> bool {
+    let rules = Rules {
+        ignore_daemonsets: true,
+        delete_emptydir_data: missing != "delete_emptydir_data",
+        force: missing != "force",
+    };
+    matches!(filters::classify(pod, rules), Kind::Refused { option, .. } if option == missing)
+}
+
+/// Reports a pod whose end the drain would wait for in vain.
+fn stuck(world: &World, pod: &Pod) -> Option<Finding> {
+    let due: Timestamp = pod.metadata.deletion_timestamp.as_ref()?.parse().ok()?;
+    let (seconds, finalizers) = (world.now.duration_since(due).as_secs(), &pod.metadata.finalizers);
+    let rules = Rules { ignore_daemonsets: true, delete_emptydir_data: true, force: true };
+    let limit = if finalizers.is_empty() { STUCK } else { STUCK_ON_FINALIZER };
+    if seconds < limit || !matches!(filters::classify(pod, rules), Kind::Evictable) {
+        return None;
+    }
+    let (node, namespace, name) =
+        (&pod.spec.node_name, &pod.metadata.namespace, &pod.metadata.name);
+    let (cause, fix) = match finalizers.is_empty() {
+        true => (
+            String::new(),
+            format!("read in the kubelet's log on {node} why it cannot end the pod"),
+        ),
+        false => (
+            format!(", with the finalizers {}", few(finalizers)),
+            format!(
+                "repair their controller, or remove them if it is gone: kubectl -n {namespace} patch pod {name} \
+                 --type=json -p '[{{\"op\":\"remove\",\"path\":\"/metadata/finalizers\"}}]'"
+            ),
+        ),
+    };
+    let evidence = format!(
+        "it should have ended at {due}, and is still Terminating{cause}: the drain of {node} would wait for it"
+    );
+    Some(Finding::error(Id::PodStuck, pod.name(), evidence).fix(fix).may_heal_if(seconds < STUCK))
+}
+
+fn bare_pod(world: &World, pod: &str, node: &str) -> Finding {
+    let forced = world.plan.force;
+    let what = match forced {
+        true => "the drain deletes it permanently (drain_force)",
+        false => "the drain refuses to evict it",
+    };
+    let evidence = format!("on node {node}, with no controller that would recreate it: {what}");
+    Finding::warning(Id::BarePod, pod, evidence)
+        .error_if(!forced)
+        .fix("delete the pod, or manage it with a Deployment or Job; drain_force: true evicts all such pods")
+}
+
+fn empty_dirs(world: &World, node: &str, pods: &[String]) -> Finding {
+    let evidence =
+        format!("the data in emptyDir volumes of {} is lost when they are evicted", few(pods));
+    let finding = Finding::info(Id::PodEmptyDir, node, evidence);
+    match world.plan.delete_emptydir_data {
+        true => finding.fix("back up the data first, unless it is only a cache"),
+        false => Finding { severity: Severity::Error, ..finding }.fix(
+            "set drain_delete_emptydir_data or delete the pods: the drain refuses to evict them",
+        ),
+    }
+}
+
+/// Returns the claims that are bound to a volume on a single node, with the name of the volume.
+fn local_claims(cluster: &Cluster) -> BTreeMap<(&str, &str), &str> {
+    let local = cluster.volumes.iter().filter(|volume| {
+        volume.pointer("/spec/local").is_some() || volume.pointer("/spec/hostPath").is_some()
+    });
+    local
+        .map(|volume| {
+            let claim =
+                (text(volume, "/spec/claimRef/namespace"), text(volume, "/spec/claimRef/name"));
+            (claim, name(volume))
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::precheck::testing::{cluster, ids, node, pod, typed, world};
+    use serde_json::{Value as Json, json};
+
+    fn with(change: impl Fn(&mut Json)) -> Cluster {
+        let mut cluster = cluster();
+        cluster.nodes = vec![node("w1", "v1.20.2")];
+        let mut pod = pod("a", "w1");
+        change(&mut pod);
+        cluster.pods = vec![typed(&pod)];
+        cluster
+    }
+
+    #[test]
+    fn pod_is_stuck_only_well_after_its_grace_period() {
+        let world = world("1.21.2", &[], &["w1"]);
+        let found = |due: &str, finalizers: &[&str]| {
+            let mut pod = pod("web", "w1");
+            pod["metadata"]["deletionTimestamp"] = format!("2025-12-31T{due}Z").into();
+            pod["metadata"]["finalizers"] = finalizers.into();
+            stuck(&world, &typed(&pod)).map(|finding| finding.evidence)
+        };
+        assert_eq!((found("23:59:30", &["a/b"]), found("23:58:00", &[])), (None, None));
+        assert!(found("23:58:00", &["a/b"]).is_some_and(|text| text.contains("finalizers a/b")));
+        assert!(found("23:50:00", &[]).is_some());
+    }
+
+    #[test]
+    fn bare_pod_is_warning_only_when_drain_is_forced() {
+        let cluster = with(|pod| pod["metadata"]["ownerReferences"] = json!([]));
+        let mut world = world("1.21.2", &[], &["w1"]);
+        let found = check(&world, &cluster);
+        assert!(ids(&found) == [Id::BarePod] && found[0].stops());
+        world.plan.force = true;
+        assert!(!check(&world, &cluster)[0].stops());
+    }
+
+    #[test]
+    fn emptydir_data_is_reported() {
+        let cluster = with(|pod| pod["spec"]["volumes"] = json!([{"name": "x", "emptyDir": {}}]));
+        let mut world = world("1.21.2", &[], &["w1"]);
+        let found = check(&world, &cluster);
+        assert_eq!((ids(&found), found[0].severity), (vec![Id::PodEmptyDir], Severity::Info));
+        world.plan.delete_emptydir_data = false;
+        assert!(check(&world, &cluster)[0].stops());
+    }
+
+    #[test]
+    fn pod_with_local_volume_is_reported() {
+        let mut cluster = with(|pod| {
+            pod["spec"]["volumes"] = json!([{"persistentVolumeClaim": {"claimName": "data"}}]);
+        });
+        cluster.volumes = vec![json!({"metadata": {"name": "pv1"}, "spec": {
+            "local": {"path": "/x"}, "claimRef": {"namespace": "default", "name": "data"}}})];
+        let found = check(&world("1.21.2", &[], &["w1"]), &cluster);
+        assert_eq!(ids(&found), [Id::PodLocalVolume]);
+        assert!(found[0].evidence.contains("pv1"));
+    }
+
+    #[test]
+    fn pods_on_upgraded_nodes_are_ignored() {
+        let mut cluster = with(|pod| pod["metadata"]["ownerReferences"] = json!([]));
+        cluster.nodes = vec![node("w1", "v1.21.2")];
+        assert_eq!(check(&world("1.21.2", &[], &["w1"]), &cluster), []);
+    }
+}

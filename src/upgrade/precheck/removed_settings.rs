@@ -1,0 +1,423 @@
+//! Settings with which the components of the target version do not start: removed flags, feature gates, admission
+//! plugins and API versions, and locked feature gates.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::finding::{Finding, Id, few};
+use super::input::{Cluster, World, text};
+use super::releases::settings::{REFUSED, Refused};
+use super::releases::{self, WITHOUT_KUBEADM_V1BETA3};
+use kup_host::node::edits::{ETCD, STATIC_PODS};
+use kup_host::version::Version;
+
+/// File of the kubelet's flags that kubeadm writes, and the only flag that it removes from it in the
+/// same upgrade in which the kubelet drops the flag.
+const KUBEADM_FLAGS: &str = "kubeadm-flags.env";
+const REMOVED_BY_KUBEADM: &str = "pod-infra-container-image";
+/// Flags in manifests of earlier versions of kubeadm, which it does not write again.
+const WRITTEN_BY_KUBEADM: [&str; 4] = [
+    "insecure-port",
+    "port",
+    "experimental-initial-corrupt-check",
+    "experimental-watch-progress-notify-interval",
+];
+
+const EDIT_CONFIGURATION: &str =
+    "change the ClusterConfiguration: kubectl -n kube-system edit configmap kubeadm-config";
+
+pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let Some(current) = Version::parse(&cluster.version) else {
+        return Vec::new();
+    };
+    let upgrade = Upgrade { from: current.minor, to: world.target.minor };
+    let mut found: Vec<_> = old_configuration(upgrade, cluster).into_iter().collect();
+    let extra: BTreeMap<_, _> = STATIC_PODS
+        .into_iter()
+        .map(|(component, section)| (component, extra_args(&cluster.configuration, section)))
+        .collect();
+    for (component, section) in STATIC_PODS {
+        let problems = upgrade.problems(component, extra.get(component).into_iter().flatten());
+        found.extend(problems.findings(
+            "kubeadm-config",
+            &format!("{section}.extraArgs"),
+            component,
+            true,
+            EDIT_CONFIGURATION,
+        ));
+    }
+    for (name, gates) in &cluster.feature_gates {
+        let component = if name == "kube-proxy" { name } else { "kubelet" };
+        let problems = upgrade.problems(component, [gates]);
+        let fix = format!("change them: kubectl -n kube-system edit configmap {name}");
+        found.extend(problems.findings(name, "the ConfigMap", component, true, &fix));
+    }
+    for (host, facts) in world.facts() {
+        for (file, options) in &facts.options {
+            let name = file.rsplit('/').next().unwrap_or(file);
+            let mut components = STATIC_PODS.into_iter().map(|(component, _)| component);
+            let component = components
+                .find(|component| name.strip_suffix(".yaml") == Some(component))
+                .unwrap_or("kubelet");
+            let configured = extra.get(component);
+            let kept = options.iter().filter(|option| {
+                let name = flag_name(option);
+                match configured {
+                    // kubeadm writes the manifest anew, with what its configuration has.
+                    Some(extra) => !extra.contains(option) && !WRITTEN_BY_KUBEADM.contains(&name),
+                    None => !(file.ends_with(KUBEADM_FLAGS) && name == REMOVED_BY_KUBEADM),
+                }
+            });
+            let plan = world.edits.as_ref().and_then(|plan| plan.as_ref().ok());
+            let (staying, leaving): (Vec<_>, Vec<_>) = kept.partition(|option| {
+                configured.is_none()
+                    || plan.is_some_and(|plan| plan.keeps_flag(host, component, flag_name(option)))
+            });
+            let is_refused =
+                |option: &&&String| !upgrade.problems(component, [**option]).certain.is_empty();
+            let refused = staying.iter().filter(is_refused);
+            let ids: Vec<_> =
+                refused.map(|option| format!("'{component}:--{}'", flag_name(option))).collect();
+            let fix = match configured {
+                Some(_) => format!(
+                    "remove them from the manifest and from its patches, or give up the edits: drop_edits: [{}]",
+                    ids.join(", ")
+                ),
+                None => "change the file: the new kubelet would not start".to_owned(),
+            };
+            found.extend(
+                upgrade.problems(component, staying).findings(host, file, component, true, &fix),
+            );
+            let fix = "nothing to do: the upgrade removes them";
+            found.extend(
+                upgrade.problems(component, leaving).findings(host, file, component, false, fix),
+            );
+        }
+    }
+    found
+}
+
+/// Finds a `ClusterConfiguration` that the target's kubeadm cannot read. Every upgrade by kubeadm 1.31 or later
+/// converts it, so this matters only for the next one.
+fn old_configuration(upgrade: Upgrade, cluster: &Cluster) -> Option<Finding> {
+    const OLD: &str = "kubeadm.k8s.io/v1beta3";
+    let is_next = upgrade.from + 1 == WITHOUT_KUBEADM_V1BETA3 && upgrade.to > upgrade.from;
+    (is_next && text(&cluster.configuration, "/apiVersion") == OLD).then(|| {
+        let evidence = format!(
+            "the ClusterConfiguration is written in {OLD}, which kubeadm cannot read from \
+             1.{WITHOUT_KUBEADM_V1BETA3} on"
+        );
+        Finding::error(Id::SettingRemoved, "kubeadm-config", evidence).fix(
+            "save it to a file, convert it with the installed kubeadm (kubeadm config migrate --old-config FILE \
+             --new-config NEW), and store it: kubeadm init phase upload-config kubeadm --config NEW",
+        )
+    })
+}
+
+/// The minor versions of an upgrade.
+#[derive(Clone, Copy)]
+struct Upgrade {
+    from: u32,
+    to: u32,
+}
+
+/// Settings that the target refuses, and those that it may refuse.
+#[derive(Default)]
+struct Problems {
+    certain: Vec<String>,
+    uncertain: Vec<String>,
+}
+
+impl Problems {
+    /// Reports the settings of a place; they are an error only if they `stay` there during the upgrade.
+    fn findings(
+        self,
+        object: &str,
+        place: &str,
+        component: &str,
+        stay: bool,
+        fix: &str,
+    ) -> Vec<Finding> {
+        let finding = |settings: Vec<String>, verb: &str, stops| {
+            let evidence =
+                format!("{place} has settings that {component} {verb}: {}", few(&settings));
+            let finding = Finding::warning(Id::SettingRemoved, object, evidence).error_if(stops);
+            (!settings.is_empty()).then(|| finding.fix(fix))
+        };
+        let certain = finding(self.certain, "no longer accepts", stay);
+        certain.into_iter().chain(finding(self.uncertain, "may no longer accept", false)).collect()
+    }
+}
+
+impl Upgrade {
+    /// Collects the options, each `--NAME=VALUE`, that these versions no longer accept.
+    fn problems<'a>(
+        self,
+        component: &str,
+        options: impl IntoIterator<Item = &'a String>,
+    ) -> Problems {
+        let mut found = Problems::default();
+        for option in options {
+            let name = flag_name(option);
+            let values = option.split_once('=').map_or("", |(_, value)| value).split(',');
+            match name {
+                _ if component == ETCD => found.certain.extend(self.etcd_flag(name)),
+                "feature-gates" => values.for_each(|gate| self.add_gate(gate, &mut found)),
+                "enable-admission-plugins" | "disable-admission-plugins" => {
+                    let removed = values.filter_map(|plugin| {
+                        self.removed("admission plugin ", plugin.trim(), |refused| refused.plugins)
+                    });
+                    found.certain.extend(removed);
+                }
+                "runtime-config" => {
+                    let removed = values.filter_map(|version| {
+                        let version = version.split('=').next().unwrap_or_default().trim();
+                        self.removed("API version ", version, |refused| refused.api_versions)
+                    });
+                    found.certain.extend(removed);
+                }
+                flag => {
+                    let flags: fn(&Refused) -> &'static str = match component {
+                        "kube-apiserver" => |refused| refused.apiserver,
+                        "kube-controller-manager" => |refused| refused.controller_manager,
+                        "kube-scheduler" => |refused| refused.scheduler,
+                        _ => |refused| refused.kubelet,
+                    };
+                    found.certain.extend(self.removed("", flag, flags));
+                }
+            }
+        }
+        found
+    }
+
+    /// Returns the minor version of the upgrade that refuses a name, if one does.
+    fn refusal(self, name: &str, names: fn(&Refused) -> &'static str) -> Option<u32> {
+        let mut refused =
+            REFUSED.iter().filter(|one| (self.from + 1..=self.to).contains(&one.minor));
+        refused.find(|one| names(one).split(' ').any(|known| known == name)).map(|one| one.minor)
+    }
+
+    fn removed(
+        self,
+        kind: &str,
+        name: &str,
+        names: fn(&Refused) -> &'static str,
+    ) -> Option<String> {
+        let minor = self.refusal(name, names)?;
+        Some(format!("{kind}{name} (removed in 1.{minor})"))
+    }
+
+    /// Adds a feature gate, given as `NAME=VALUE`, if it is removed or locked to the other value.
+    fn add_gate(self, gate: &str, found: &mut Problems) {
+        let (name, value) = gate.split_once('=').unwrap_or((gate, "true"));
+        let name = name.trim();
+        if let Some(removed) = self.removed("feature gate ", name, |refused| refused.gates) {
+            found.certain.push(removed);
+            return;
+        }
+        let is_on = matches!(value.trim(), "1" | "t" | "T" | "true" | "TRUE" | "True");
+        let locked = match is_on {
+            true => self.refusal(name, |refused| refused.gates_off),
+            false => self.refusal(name, |refused| refused.gates_on),
+        };
+        if let Some(minor) = locked {
+            found
+                .certain
+                .push(format!("feature gate {name}={is_on} (locked to {} in 1.{minor})", !is_on));
+        } else if let Some(minor) = self.refusal(name, |refused| refused.uncertain_gates) {
+            found.uncertain.push(format!("feature gate {name} (possibly removed in 1.{minor})"));
+        }
+    }
+
+    /// Describes a removed flag of etcd, with its replacement.
+    fn etcd_flag(self, flag: &str) -> Option<String> {
+        let versions = self.from + 1..=self.to;
+        let mut new =
+            releases::etcd::RELEASES.iter().filter(|one| versions.contains(&one.kubernetes));
+        new.find_map(|release| {
+            let (_, instead) = release.removed_flags.iter().find(|(name, _)| *name == flag)?;
+            let instead =
+                if instead.is_empty() { "no replacement" } else { &format!("use {instead}") };
+            Some(format!("{flag} (removed in etcd 3.{}: {instead})", release.minor))
+        })
+    }
+}
+
+fn flag_name(option: &str) -> &str {
+    let name = option.split_once('=').map_or(option, |(name, _)| name);
+    name.trim_start_matches('-')
+}
+
+/// Returns a component's extra arguments as `--NAME=VALUE`: a mapping up to v1beta3, then a list.
+fn extra_args(configuration: &Json, section: &str) -> Vec<String> {
+    let value = |value: &Json| match value {
+        Json::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    match configuration.pointer(&format!("/{}/extraArgs", section.replace('.', "/"))) {
+        Some(Json::Object(map)) => {
+            map.iter().map(|(name, text)| format!("--{name}={}", value(text))).collect()
+        }
+        Some(Json::Array(list)) => list
+            .iter()
+            .filter_map(|one| Some((one.get("name")?.as_str()?, one.get("value")?)))
+            .map(|(name, text)| format!("--{name}={}", value(text)))
+            .collect(),
+        _ => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::upgrade::precheck::testing::{cluster, world, world_with};
+    use kup_host::node::precheck_host::Facts;
+
+    fn evidence(found: &[Finding]) -> Vec<(bool, &str)> {
+        let part = |finding: &Finding| finding.evidence.find(": ").map_or(0, |at| at + 2);
+        found.iter().map(|one| (one.stops(), &one.evidence[part(one)..])).collect()
+    }
+
+    #[test]
+    fn extra_args_are_a_mapping_or_a_list() {
+        for args in [
+            json!({"feature-gates": "AppArmor=true,Other=false", "v": "2"}),
+            json!([{"name": "v", "value": "2"}, {"name": "feature-gates", "value": "AppArmor=true"}]),
+        ] {
+            let mut cluster = cluster();
+            cluster.version = "v1.32.1".to_owned();
+            cluster.configuration = json!({"apiServer": {"extraArgs": args}});
+            let found = check(&world("1.33.0", &[], &[]), &cluster);
+            assert_eq!(evidence(&found), [(true, "feature gate AppArmor (removed in 1.33)")]);
+            assert_eq!(check(&world("1.32.4", &[], &[]), &cluster), []);
+        }
+    }
+
+    #[test]
+    fn flags_of_the_kubelet_are_found_in_its_files() {
+        let facts = |file: &str, option: &str| Facts {
+            options: [(file.to_owned(), vec![option.to_owned()])].into(),
+            ..Facts::default()
+        };
+        let found = |from: &str, to: &str, file: &str, option: &str| -> Vec<(bool, String)> {
+            let mut cluster = cluster();
+            cluster.version = from.to_owned();
+            let found = check(&world_with(to, vec![("w1", facts(file, option))]), &cluster);
+            evidence(&found).into_iter().map(|(stops, text)| (stops, text.to_owned())).collect()
+        };
+        let own = "/etc/default/kubelet";
+        let flag = "--container-runtime=remote";
+        let removed = vec![(true, "container-runtime (removed in 1.27)".to_owned())];
+        assert_eq!(found("v1.26.3", "1.27.1", own, flag), removed);
+        // A component that runs cannot have what was removed before.
+        assert_eq!(found("v1.27.3", "1.28.1", own, flag), Vec::new());
+        let kubeadm = "/var/lib/kubelet/kubeadm-flags.env";
+        assert_eq!(found("v1.26.3", "1.27.1", kubeadm, flag), removed);
+        let image = "--pod-infra-container-image=registry.k8s.io/pause:3.10";
+        assert_eq!(found("v1.34.9", "1.35.6", kubeadm, image), Vec::new());
+        assert_eq!(found("v1.34.9", "1.35.6", own, image).len(), 1);
+    }
+
+    /// Returns what is found in the extra arguments of a section of kubeadm's configuration.
+    fn in_section(from: &str, to: &str, section: &str, args: &Json) -> Vec<(bool, String)> {
+        let mut cluster = cluster();
+        cluster.version = from.to_owned();
+        cluster.configuration = json!({});
+        let mut place = &mut cluster.configuration;
+        for key in section.split('.') {
+            place = &mut place[key];
+        }
+        place["extraArgs"] = args.clone();
+        let found = check(&world(to, &[], &[]), &cluster);
+        evidence(&found).into_iter().map(|(stops, text)| (stops, text.to_owned())).collect()
+    }
+
+    #[test]
+    fn feature_gate_is_refused_when_locked_to_the_other_value() {
+        let found = |to: &str, gate: &str| {
+            in_section("v1.36.3", to, "apiServer", &json!({"feature-gates": gate}))
+        };
+        let locked = "feature gate DRAPrioritizedList=false (locked to true in 1.37)";
+        assert_eq!(found("1.37.3", "DRAPrioritizedList=false"), [(true, locked.to_owned())]);
+        assert_eq!(found("1.37.3", "DRAPrioritizedList=true"), []);
+        assert_eq!(found("1.36.4", "DRAPrioritizedList=false"), []);
+        assert!(
+            found("1.37.3", "DeclarativeValidationTakeover=true")[0].1.contains("locked to false")
+        );
+        let uncertain = found("1.38.0", "JobManagedBy=true");
+        assert_eq!(
+            uncertain,
+            [(false, "feature gate JobManagedBy (possibly removed in 1.38)".to_owned())]
+        );
+    }
+
+    #[test]
+    fn removed_flags_of_etcd_are_reported_with_their_replacement() {
+        let found = |from: &str, to: &str, flag: &str| {
+            in_section(from, to, "etcd.local", &json!([{"name": flag, "value": "1000"}]))
+        };
+        let batch = "experimental-compaction-batch-limit";
+        let renamed = format!("{batch} (removed in etcd 3.7: use compaction-batch-limit)");
+        assert_eq!(found("v1.36.3", "1.37.3", batch), [(true, renamed)]);
+        assert_eq!(found("v1.35.6", "1.36.3", batch), []);
+        let removed = "enable-v2 (removed in etcd 3.6: no replacement)".to_owned();
+        assert_eq!(found("v1.33.13", "1.34.9", "enable-v2"), [(true, removed)]);
+        let gate = &found("v1.36.3", "1.37.3", "experimental-initial-corrupt-check")[0].1;
+        assert!(gate.contains("use feature-gates=InitialCorruptCheck=true"), "{gate}");
+    }
+
+    #[test]
+    fn api_version_in_runtime_config_is_refused_whatever_its_value() {
+        let args = json!({"runtime-config": "api/all=true,scheduling.k8s.io/v1alpha2=false"});
+        let found = in_section("v1.36.3", "1.37.3", "apiServer", &args);
+        assert_eq!(
+            found,
+            [(true, "API version scheduling.k8s.io/v1alpha2 (removed in 1.37)".to_owned())]
+        );
+    }
+
+    #[test]
+    fn old_configuration_of_kubeadm_is_refused_by_the_next_version() {
+        let found = |from: &str, to: &str, api_version: &str| {
+            let mut cluster = cluster();
+            cluster.version = from.to_owned();
+            cluster.configuration = json!({"apiVersion": api_version});
+            check(&world(to, &[], &[]), &cluster).len()
+        };
+        assert_eq!(found("v1.36.3", "1.37.3", "kubeadm.k8s.io/v1beta3"), 1);
+        assert_eq!(found("v1.36.3", "1.37.3", "kubeadm.k8s.io/v1beta4"), 0);
+        assert_eq!(
+            found("v1.35.6", "1.37.3", "kubeadm.k8s.io/v1beta3"),
+            0,
+            "kubeadm 1.36 converts it"
+        );
+        assert_eq!(found("v1.36.2", "1.36.3", "kubeadm.k8s.io/v1beta3"), 0);
+    }
+
+    #[test]
+    fn feature_gates_in_configmaps_are_checked() {
+        let mut cluster = cluster();
+        cluster.version = "v1.36.3".to_owned();
+        cluster.feature_gates =
+            [("kube-proxy".to_owned(), "--feature-gates=SidecarContainers=true".to_owned())].into();
+        let found = check(&world("1.37.3", &[], &[]), &cluster);
+        assert_eq!(evidence(&found), [(true, "feature gate SidecarContainers (removed in 1.37)")]);
+        assert_eq!(found[0].object, "kube-proxy");
+    }
+
+    #[test]
+    fn manifests_are_written_anew() {
+        let options =
+            vec!["--enable-admission-plugins=NodeRestriction,PodSecurityPolicy".to_owned()];
+        let file = "/etc/kubernetes/manifests/kube-apiserver.yaml".to_owned();
+        let facts = Facts { options: [(file, options)].into(), ..Facts::default() };
+        let mut cluster = cluster();
+        cluster.version = "v1.24.9".to_owned();
+        let found = check(&world_with("1.25.1", vec![("cp1", facts)]), &cluster);
+        let plugin = "admission plugin PodSecurityPolicy (removed in 1.25)";
+        assert_eq!(evidence(&found), [(false, plugin)]);
+    }
+}

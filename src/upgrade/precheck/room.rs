@@ -1,0 +1,219 @@
+//! Free resources: whether the pods of drained nodes fit on the others, by what they request.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use super::budgets::drained;
+use super::finding::{Finding, Id, few};
+use super::input::{Cluster, World, name, value};
+use super::scheduling::{Places, Scheduler};
+use crate::kubernetes::Pod;
+use crate::kubernetes::resources::Amounts;
+
+pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let room = Room::new(cluster);
+    let scheduler = Scheduler::new(cluster);
+    let batches = world.plan.batches.iter().filter_map(|batch| {
+        let drained = drained(world, cluster, batch);
+        let places = scheduler.places(&drained);
+        let pending = room.place(&places, &scheduler.evicted(&drained)).pending;
+        let largest = pending.first()?;
+        let evidence = format!(
+            "during the drain, no other node has room for {}: they stay Pending until the node is uncordoned; {} \
+             requests {}",
+            few(pending.iter().map(|pod| pod.name())),
+            largest.name(),
+            few(largest.requests().describe())
+        );
+        let finding = Finding::warning(Id::PodNoRoom, few(&drained), evidence);
+        Some(finding.fix("add a node, lower the requests, or drain fewer nodes at once (worker_serial)"))
+    });
+    batches.collect()
+}
+
+/// Sorts nodes for their upgrade. Pods of the first ones move to nodes that are drained later, so these are the nodes with
+/// the most free room.
+pub(crate) fn sort(cluster: &Cluster, nodes: &mut [String]) {
+    let room = Room::new(cluster);
+    let used = room.used.iter().zip(&room.capacity).map(|(used, capacity)| {
+        capacity.as_ref().map(|capacity| (fullest(used, capacity), used.pods))
+    });
+    let known: HashMap<_, _> = room.names.iter().copied().zip(used).collect();
+    nodes.sort_by_cached_key(|node| {
+        known.get(node.as_str()).copied().flatten().unwrap_or((i64::MAX, 0))
+    });
+}
+
+/// Capacity of the nodes, and what is requested on them; None for those that do not report their capacity.
+pub(super) struct Room<'a> {
+    names: Vec<&'a str>,
+    capacity: Vec<Option<Amounts>>,
+    used: Vec<Amounts>,
+}
+
+/// Expected places of evicted pods.
+pub(super) struct Placement<'a> {
+    /// Nodes that get pods, with what is then requested on them.
+    pub loads: Vec<Load>,
+    /// Pods for which no node has room, the largest first.
+    pub pending: Vec<&'a Pod>,
+}
+
+/// Requested resources of a node.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Load {
+    pub node: String,
+    pub cpu_percent: i64,
+    pub memory_percent: i64,
+    pub pods: i64,
+    pub max_pods: i64,
+}
+
+impl<'a> Room<'a> {
+    pub(super) fn new(cluster: &'a Cluster) -> Self {
+        let names: Vec<_> = cluster.nodes.iter().map(name).collect();
+        let positions: HashMap<_, _> = names.iter().copied().zip(0..).collect();
+        let mut used = vec![Amounts::default(); names.len()];
+        for pod in cluster.pods.iter().filter(|pod| !pod.is_finished()) {
+            if let Some(position) = positions.get(pod.spec.node_name.as_str()) {
+                used[*position].add(&pod.requests());
+            }
+        }
+        Self { names, capacity: cluster.nodes.iter().map(allocatable).collect(), used }
+    }
+
+    /// Finds a place for each pod, as the scheduler would: the largest first, on the node that has most left. Pods
+    /// that no node accepts for other reasons are left out.
+    pub(super) fn place<'p>(&self, places: &Places<'_, '_>, pods: &[&'p Pod]) -> Placement<'p> {
+        let mut pods: Vec<_> = pods.iter().map(|pod| (pod.requests(), *pod)).collect();
+        pods.sort_by_key(|(wanted, _)| Reverse((wanted.memory, wanted.cpu)));
+        let mut used = self.used.clone();
+        let mut filled = vec![false; used.len()];
+        let mut pending = Vec::new();
+        for (wanted, pod) in pods {
+            let suitable = places.positions_for(pod);
+            // Nothing is known about the room of some nodes.
+            if suitable.is_empty() || suitable.iter().any(|node| self.capacity[*node].is_none()) {
+                continue;
+            }
+            let with_room = suitable.iter().filter_map(|&node| {
+                let (capacity, used) = (self.capacity[node].as_ref()?, &used[node]);
+                capacity.has_room(used, &wanted).then_some((
+                    fullest(used, capacity),
+                    used.pods,
+                    node,
+                ))
+            });
+            let emptiest =
+                with_room.min_by_key(|(fullest, pods, node)| (*fullest, *pods, self.names[*node]));
+            match emptiest {
+                Some((_, _, node)) => {
+                    used[node].add(&wanted);
+                    filled[node] = true;
+                }
+                None => pending.push(pod),
+            }
+        }
+        let loads = (0..used.len()).filter(|node| filled[*node]).filter_map(|node| {
+            let (capacity, used) = (self.capacity[node].as_ref()?, &used[node]);
+            Some(Load {
+                node: self.names[node].to_owned(),
+                cpu_percent: percent(used.cpu, capacity.cpu),
+                memory_percent: percent(used.memory, capacity.memory),
+                pods: used.pods / 1000,
+                max_pods: capacity.pods / 1000,
+            })
+        });
+        let mut loads: Vec<_> = loads.collect();
+        loads.sort_by(|a, b| a.node.cmp(&b.node));
+        Placement { loads, pending }
+    }
+}
+
+fn allocatable(node: &Json) -> Option<Amounts> {
+    Amounts::deserialize(value(node, "/status/allocatable")?).ok()
+}
+
+/// Returns the used share of the resource of which the least is left.
+fn fullest(used: &Amounts, capacity: &Amounts) -> i64 {
+    percent(used.cpu, capacity.cpu).max(percent(used.memory, capacity.memory))
+}
+
+fn percent(used: i64, capacity: i64) -> i64 {
+    used.saturating_mul(100) / capacity.max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::precheck::testing::{cluster, ids, node, pod, typed, world};
+    use serde_json::json;
+    use std::collections::BTreeSet;
+
+    fn sized(name: &str, on: &str, cpu: &str, memory: &str) -> Json {
+        let mut pod = pod(name, on);
+        pod["spec"]["containers"] =
+            json!([{"resources": {"requests": {"cpu": cpu, "memory": memory}}}]);
+        pod
+    }
+
+    fn two_workers(pods: Vec<Json>) -> Cluster {
+        let mut cluster = cluster();
+        cluster.nodes = ["w1", "w2"].map(|name| node(name, "v1.20.2")).to_vec();
+        for node in &mut cluster.nodes {
+            node["status"]["allocatable"] = json!({"cpu": "2", "memory": "4Gi", "pods": "3"});
+        }
+        cluster.pods = pods.iter().map(typed).collect();
+        cluster
+    }
+
+    #[test]
+    fn pod_without_room_on_other_nodes_is_reported() {
+        let found = |pods| check(&world("1.21.2", &[], &["w1", "w2"]), &two_workers(pods));
+        assert_eq!(found(vec![sized("a", "w1", "1", "1Gi"), sized("b", "w2", "1", "3Gi")]), []);
+        let no_memory = found(vec![sized("a", "w1", "1", "2Gi"), sized("b", "w2", "1", "3Gi")]);
+        assert_eq!(ids(&no_memory), [Id::PodNoRoom, Id::PodNoRoom]);
+        assert!(!no_memory[0].stops() && no_memory[0].object == "w1");
+        assert!(no_memory[0].evidence.ends_with("default/a requests cpu 1, memory 2048 MiB"));
+        let full = ["a", "b", "c"].map(|name| pod(name, "w2"));
+        assert_eq!(
+            found([&full[..], &[pod("d", "w1")]].concat())[0].object,
+            "w1",
+            "three pods are the limit"
+        );
+    }
+
+    #[test]
+    fn nodes_with_the_most_room_come_first() {
+        let mut cluster = two_workers(vec![
+            sized("a", "w1", "1", "1Gi"),
+            sized("b", "w2", "500m", "1Gi"),
+            pod("c", "w3"),
+        ]);
+        cluster.nodes.push(node("w3", "v1.20.2"));
+        let mut nodes = ["w3", "w1", "w2"].map(str::to_owned);
+        sort(&cluster, &mut nodes);
+        assert_eq!(nodes, ["w2", "w1", "w3"], "nothing is known about the last one");
+    }
+
+    #[test]
+    fn loads_of_the_nodes_contain_moved_pods() {
+        let cluster =
+            two_workers(vec![sized("a", "w1", "500m", "1Gi"), sized("b", "w2", "1", "1Gi")]);
+        let drained = BTreeSet::from(["w1".to_owned()]);
+        let scheduler = Scheduler::new(&cluster);
+        let placement =
+            Room::new(&cluster).place(&scheduler.places(&drained), &scheduler.evicted(&drained));
+        let load = Load {
+            node: "w2".to_owned(),
+            cpu_percent: 75,
+            memory_percent: 50,
+            pods: 2,
+            max_pods: 3,
+        };
+        assert_eq!(placement.loads, [load]);
+    }
+}

@@ -1,0 +1,198 @@
+//! Container runtimes and control groups that the target version does not support.
+
+use serde_json::Value as Json;
+
+use super::finding::{Finding, Id};
+use super::input::{Cluster, World, name, text};
+use super::releases::containerd::{
+    NEEDS_CRI_V1, NEEDS_RUNTIME_CONFIG, WITH_CRI_V1, WITH_RUNTIME_CONFIG, is_supported_step,
+};
+use kup_host::version::Version;
+
+/// First minor version without dockershim.
+const WITHOUT_DOCKERSHIM: u32 = 24;
+/// First minor version whose kubelet refuses cgroup v1 by default.
+const WITHOUT_CGROUP_V1: u32 = 35;
+
+pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let mut found: Vec<_> = cluster.nodes.iter().flat_map(|node| runtime(node, world)).collect();
+    found.extend(world.facts().filter_map(|(host, facts)| {
+        removed_settings(host, &facts.runtime_deprecations, world.plan.containerd?)
+    }));
+    if world.target.minor >= WITHOUT_CGROUP_V1 {
+        let refused = world.facts().filter(|(_, facts)| facts.cgroup_v1 && facts.fail_cgroup_v1);
+        found.extend(refused.map(|(host, _)| {
+            let evidence = format!(
+                "the host uses cgroup v1, with which the kubelet of v{} does not start",
+                world.target
+            );
+            Finding::error(Id::CgroupV1, host, evidence).fix(
+                "boot with cgroup v2 (systemd.unified_cgroup_hierarchy=1), or set failCgroupV1: false \
+                 in the ConfigMap kubelet-config and in /var/lib/kubelet/config.yaml",
+            )
+        }));
+    }
+    found
+}
+
+fn runtime(node: &Json, world: &World) -> Vec<Finding> {
+    let reported = text(node, "/status/nodeInfo/containerRuntimeVersion");
+    match reported.split_once("://") {
+        Some(("docker", version)) => docker(node, version, world).into_iter().collect(),
+        Some(("containerd", version)) => Version::parse(version)
+            .map_or_else(Vec::new, |version| containerd(name(node), version, world)),
+        Some(("cri-o", version)) => crio(name(node), version, world.target).into_iter().collect(),
+        _ => Vec::new(),
+    }
+}
+
+fn docker(node: &Json, version: &str, world: &World) -> Option<Finding> {
+    let target = world.target;
+    // cri-dockerd reports the same name.
+    let socket = "/metadata/annotations/kubeadm.alpha.kubernetes.io~1cri-socket";
+    // From 1.34 on, kubeadm removes the annotation. A kubelet without dockershim cannot use it anyway.
+    let has_shim = super::kubelet(node).is_none_or(|version| version.minor < WITHOUT_DOCKERSHIM);
+    let refused = target.minor >= WITHOUT_DOCKERSHIM
+        && has_shim
+        && !text(node, socket).contains("cri-dockerd");
+    refused.then(|| {
+        let evidence =
+            format!("the node runs Docker {version}, which v{target} does not support by itself");
+        Finding::error(Id::RuntimeUnsupported, name(node), evidence)
+            .fix("migrate the node to containerd, or install cri-dockerd")
+    })
+}
+
+/// Each minor version of CRI-O is made for that of Kubernetes. Others usually work.
+fn crio(node: &str, installed: &str, target: Version) -> Option<Finding> {
+    let minor = target.minor;
+    (Version::parse(installed)?.minor != minor).then(|| {
+        let evidence =
+            format!("the node runs CRI-O {installed}; v{target} is supported by CRI-O 1.{minor}");
+        Finding::warning(Id::RuntimeUnsupported, node, evidence)
+            .fix("upgrade CRI-O with the kubelet: name a file with these tasks in node_tasks")
+    })
+}
+
+fn containerd(node: &str, installed: Version, world: &World) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let target = world.target;
+    // The upgrade may replace it.
+    let version = world.plan.containerd.unwrap_or(installed);
+    if !is_supported_step(installed, version) {
+        let evidence = format!(
+            "containerd does not support the step from {installed} to {version}: only to the next minor version, or \
+             from one LTS version to the next"
+        );
+        found.push(
+            Finding::warning(Id::RuntimeStepUnsupported, node, evidence)
+                .fix("set containerd_version to a version between them first"),
+        );
+    }
+    let needs = |needed: Version| {
+        format!("the node runs containerd {installed}; v{target} needs {needed} or later")
+    };
+    let fix = "set containerd_version, or upgrade containerd first";
+    if target.minor >= NEEDS_CRI_V1 && version < WITH_CRI_V1 {
+        found.push(Finding::error(Id::RuntimeUnsupported, node, needs(WITH_CRI_V1)).fix(fix));
+    } else if target.minor >= NEEDS_RUNTIME_CONFIG && version < WITH_RUNTIME_CONFIG {
+        let evidence =
+            needs(WITH_RUNTIME_CONFIG) + ", as announced for v1.38: its kubelet may not start";
+        found.push(Finding::warning(Id::RuntimeUnsupported, node, evidence).fix(fix));
+    }
+    found
+}
+
+/// Reports what the host uses and the new containerd lacks, as the installed one says.
+fn removed_settings(host: &str, deprecations: &[String], new: Version) -> Option<Finding> {
+    let is_removed = |message: &&String| {
+        let removed = message.split("removed in containerd v").nth(1).unwrap_or_default();
+        let mut numbers = removed.split(|c: char| !c.is_ascii_digit()).map(str::parse::<u32>);
+        let (Some(Ok(major)), Some(Ok(minor))) = (numbers.next(), numbers.next()) else {
+            return false;
+        };
+        (major, minor) <= (new.major, new.minor)
+    };
+    let removed: Vec<_> = deprecations.iter().filter(is_removed).map(String::as_str).collect();
+    let evidence =
+        format!("containerd {new} may ignore what this host uses: {}", removed.join(" "));
+    let fix =
+        "change /etc/containerd/config.toml first: pods may not start with the new containerd";
+    (!removed.is_empty()).then(|| Finding::warning(Id::SettingRemoved, host, evidence).fix(fix))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::precheck::testing::{cluster, ids, node, world, world_with};
+    use kup_host::node::precheck_host::Facts;
+
+    #[test]
+    fn docker_is_accepted_without_annotation_when_kubelet_has_no_dockershim() {
+        let mut node = node("w1", "v1.34.3");
+        node["status"]["nodeInfo"]["containerRuntimeVersion"] = "docker://28.2.2".into();
+        assert_eq!(runtime(&node, &world("1.35.1", &[], &["w1"])), []);
+    }
+
+    #[test]
+    fn runtimes_are_refused_from_the_version_that_drops_them() {
+        let found = |runtime: &str, socket: &str, target: &str| {
+            let mut node = node("w1", "v1.23.1");
+            node["status"]["nodeInfo"]["containerRuntimeVersion"] = runtime.into();
+            node["metadata"]["annotations"]["kubeadm.alpha.kubernetes.io/cri-socket"] =
+                socket.into();
+            let mut cluster = cluster();
+            cluster.nodes = vec![node];
+            ids(&check(&world(target, &[], &["w1"]), &cluster))
+        };
+        let shim = "/var/run/dockershim.sock";
+        assert_eq!(found("docker://20.10.7", shim, "1.23.4"), []);
+        assert_eq!(found("docker://20.10.7", shim, "1.24.1"), [Id::RuntimeUnsupported]);
+        assert_eq!(found("docker://20.10.7", "unix:///run/cri-dockerd.sock", "1.24.1"), []);
+        assert_eq!(found("cri-o://1.33.2", "", "1.33.4"), []);
+        assert_eq!(found("cri-o://1.32.2", "", "1.33.4"), [Id::RuntimeUnsupported]);
+        assert_eq!(found("containerd://1.5.9", "", "1.25.1"), []);
+        assert_eq!(found("containerd://1.5.9", "", "1.26.1"), [Id::RuntimeUnsupported]);
+        assert_eq!(found("containerd://1.6.20~ds1", "", "1.26.1"), []);
+        assert_eq!(found("containerd://1.7.28", "", "1.37.3"), []);
+        assert_eq!(found("containerd://1.7.28", "", "1.38.0"), [Id::RuntimeUnsupported]);
+        assert_eq!(found("containerd://2.0.5", "", "1.38.0"), []);
+
+        let mut cluster = cluster();
+        cluster.nodes = vec![node("w1", "v1.25.1")];
+        cluster.nodes[0]["status"]["nodeInfo"]["containerRuntimeVersion"] =
+            "containerd://1.5.9".into();
+        let mut world = world("1.26.1", &[], &["w1"]);
+        world.plan.containerd = Version::parse("1.6.20");
+        assert_eq!(check(&world, &cluster), [], "the upgrade replaces it");
+        world.plan.containerd = Version::parse("2.1.0");
+        let found = check(&world, &cluster);
+        assert!(ids(&found) == [Id::RuntimeStepUnsupported] && !found[0].stops());
+    }
+
+    #[test]
+    fn settings_that_the_new_containerd_lacks_are_reported() {
+        let message = "The `runtime_root` property is deprecated since containerd v1.3 and will be removed in \
+                       containerd v2.0. Use `options.Root` instead.";
+        let facts = Facts { runtime_deprecations: vec![message.to_owned()], ..Facts::default() };
+        let mut world = world_with("1.34.9", vec![("w1", facts)]);
+        assert_eq!(check(&world, &cluster()), []);
+        world.plan.containerd = Version::parse("1.7.28");
+        assert_eq!(check(&world, &cluster()), []);
+        world.plan.containerd = Version::parse("2.1.4");
+        let found = check(&world, &cluster());
+        assert!(ids(&found) == [Id::SettingRemoved] && !found[0].stops());
+        assert!(found[0].evidence.contains("Use `options.Root` instead."));
+    }
+
+    #[test]
+    fn cgroup_v1_is_refused_from_1_35_on() {
+        let found = |target: &str, fail_cgroup_v1| {
+            let facts = Facts { cgroup_v1: true, fail_cgroup_v1, ..Facts::default() };
+            ids(&check(&world_with(target, vec![("w1", facts)]), &cluster()))
+        };
+        assert_eq!(found("1.34.9", true), []);
+        assert_eq!(found("1.35.6", true), [Id::CgroupV1]);
+        assert_eq!(found("1.35.6", false), []);
+    }
+}

@@ -1,0 +1,252 @@
+//! Scheduling of evicted pods on other nodes, by taints, node selectors and required affinity.
+
+use std::cell::RefCell;
+use std::collections::{BTreeSet, HashMap};
+use std::rc::Rc;
+
+use serde_json::{Value as Json, json};
+
+use super::input::{Cluster, condition, list, name, text, value};
+use crate::kubernetes::drain::filters::{self, Kind, Rules};
+use crate::kubernetes::pod::Toleration;
+use crate::kubernetes::selector;
+use crate::kubernetes::{Pod, node};
+
+/// Scheduler for the pods of all drains. It remembers what does not depend on the drained nodes, because an upgrade of
+/// a large cluster has thousands of drains.
+pub(super) struct Scheduler<'a> {
+    cluster: &'a Cluster,
+    /// Pods by node.
+    pods: HashMap<&'a str, Vec<&'a Pod>>,
+    /// Meaning of the constraints of pods, which all replicas share.
+    known: RefCell<HashMap<String, Rc<Suitable>>>,
+}
+
+/// Nodes that can run a pod, as positions in the list of nodes.
+struct Suitable {
+    nodes: Vec<usize>,
+    /// Nodes with pods that the required anti-affinity excludes, with the key of the node labels in question.
+    repelled: Vec<(String, Vec<usize>)>,
+}
+
+/// Nodes that can run the pods of drained nodes. Their free resources do not count.
+pub(super) struct Places<'a, 's> {
+    scheduler: &'s Scheduler<'a>,
+    is_drained: Vec<bool>,
+    known: RefCell<HashMap<String, Rc<[usize]>>>,
+}
+
+impl<'a> Scheduler<'a> {
+    pub(super) fn new(cluster: &'a Cluster) -> Self {
+        let mut pods: HashMap<_, Vec<_>> = HashMap::new();
+        for pod in &cluster.pods {
+            pods.entry(pod.spec.node_name.as_str()).or_default().push(pod);
+        }
+        Self { cluster, pods, known: RefCell::default() }
+    }
+
+    /// Returns the pods that are evicted from these nodes.
+    pub(super) fn evicted(&self, drained: &BTreeSet<String>) -> Vec<&'a Pod> {
+        let rules = Rules { ignore_daemonsets: true, delete_emptydir_data: true, force: true };
+        let pods = drained.iter().filter_map(|node| self.pods.get(node.as_str())).flatten();
+        let moving = pods.filter(|pod| {
+            filters::classify(pod, rules) == Kind::Evictable
+                && !pod.is_finished()
+                && !pod.is_ending()
+        });
+        moving.copied().collect()
+    }
+
+    pub(super) fn places<'s>(&'s self, drained: &BTreeSet<String>) -> Places<'a, 's> {
+        let is_drained = self.cluster.nodes.iter().map(|node| drained.contains(name(node)));
+        Places { scheduler: self, is_drained: is_drained.collect(), known: RefCell::default() }
+    }
+
+    fn suitable(&self, pod: &Pod, constraints: &str) -> Rc<Suitable> {
+        if let Some(known) = self.known.borrow().get(constraints) {
+            return Rc::clone(known);
+        }
+        let nodes = self.cluster.nodes.iter().enumerate().filter(|(_, node)| {
+            !node::is_cordoned(node)
+                && condition(node, "Ready") == "True"
+                && matches_node_selector(pod, node)
+                && matches_node_affinity(pod, node)
+                && tolerates_all(pod, node)
+        });
+        let nodes = nodes.map(|(position, _)| position).collect();
+        let found = Rc::new(Suitable { nodes, repelled: self.repelled(pod) });
+        self.known.borrow_mut().insert(constraints.to_owned(), Rc::clone(&found));
+        found
+    }
+
+    fn repelled(&self, pod: &Pod) -> Vec<(String, Vec<usize>)> {
+        let terms = anti_affinity(pod).map(|term| {
+            let has_repelled = |node: &Json| {
+                let mut others = self.pods.get(name(node)).into_iter().flatten();
+                others.any(|other| !other.is_finished() && is_repelled_by(term, pod, other))
+            };
+            let nodes = self.cluster.nodes.iter().enumerate();
+            let nodes = nodes.filter(|(_, node)| has_repelled(node));
+            (text(term, "/topologyKey").to_owned(), nodes.map(|(position, _)| position).collect())
+        });
+        terms.collect()
+    }
+}
+
+impl<'a> Places<'a, '_> {
+    /// Returns true if a node that is not drained can run the pod.
+    pub(super) fn has_node_for(&self, pod: &Pod) -> bool {
+        !self.positions_for(pod).is_empty()
+    }
+
+    /// Returns the nodes that can run the pod and are not drained.
+    pub(super) fn nodes_for(&self, pod: &Pod) -> impl ExactSizeIterator<Item = &'a str> {
+        let (nodes, positions) = (&self.scheduler.cluster.nodes, self.positions_for(pod));
+        (0..positions.len()).map(move |index| name(&nodes[positions[index]]))
+    }
+
+    /// Returns the positions of these nodes in the list of nodes.
+    pub(super) fn positions_for(&self, pod: &Pod) -> Rc<[usize]> {
+        let constraints = constraints(pod);
+        if let Some(known) = self.known.borrow().get(&constraints) {
+            return Rc::clone(known);
+        }
+        let suitable = self.scheduler.suitable(pod, &constraints);
+        let nodes = &self.scheduler.cluster.nodes;
+        let repelled: Vec<(&str, BTreeSet<&str>)> = suitable
+            .repelled
+            .iter()
+            .map(|(key, near)| {
+                let near = near.iter().filter(|position| !self.is_drained[**position]);
+                let values = near.map(|position| label(&nodes[*position], key));
+                (key.as_str(), values.filter(|value| !value.is_empty()).collect())
+            })
+            .collect();
+        let is_repelled = |position: usize| {
+            repelled.iter().any(|(key, values)| values.contains(label(&nodes[position], key)))
+        };
+        let found = suitable.nodes.iter().copied();
+        let found = found.filter(|position| !self.is_drained[*position] && !is_repelled(*position));
+        let found: Rc<[usize]> = found.collect();
+        self.known.borrow_mut().insert(constraints, Rc::clone(&found));
+        found
+    }
+}
+
+/// Returns what decides about the nodes for a pod, as text.
+fn constraints(pod: &Pod) -> String {
+    let spec = &pod.spec;
+    // Anti-affinity is about the pods in the same namespace.
+    let namespace = (!spec.affinity.is_null()).then_some(&pod.metadata.namespace);
+    json!([namespace, spec.node_selector, spec.affinity, spec.tolerations]).to_string()
+}
+
+/// Returns the terms of the pod's required anti-affinity.
+fn anti_affinity(pod: &Pod) -> impl Iterator<Item = &Json> {
+    list(&pod.spec.affinity, "/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution")
+}
+
+fn label<'a>(node: &'a Json, key: &str) -> &'a str {
+    let labels = value(node, "/metadata/labels");
+    labels.and_then(|labels| labels.get(key)?.as_str()).unwrap_or_default()
+}
+
+/// Returns whether a term of the pod's anti-affinity means the other pod.
+fn is_repelled_by(term: &Json, pod: &Pod, other: &Pod) -> bool {
+    let namespace = &other.metadata.namespace;
+    let mut named = list(term, "/namespaces").peekable();
+    let is_near = match named.peek() {
+        Some(_) => named.any(|name| name == namespace),
+        None => *namespace == pod.metadata.namespace,
+    };
+    let selector = term.get("labelSelector").unwrap_or(&Json::Null);
+    is_near && selector::matches(selector, &other.metadata.labels)
+}
+
+fn matches_node_selector(pod: &Pod, node: &Json) -> bool {
+    let labels = value(node, "/metadata/labels");
+    let mut wanted = pod.spec.node_selector.as_object().into_iter().flatten();
+    wanted.all(|(key, value)| labels.and_then(|labels| labels.get(key)) == Some(value))
+}
+
+fn matches_node_affinity(pod: &Pod, node: &Json) -> bool {
+    const REQUIRED: &str = "/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution";
+    let Some(required) = value(&pod.spec.affinity, REQUIRED) else { return true };
+    let labels = value(node, "/metadata/labels").unwrap_or(&Json::Null);
+    // One of the terms is sufficient. Their only field is the node's name.
+    let fields = json!({"metadata.name": name(node)});
+    list(required, "/nodeSelectorTerms").any(|term| {
+        let by_field = json!({"matchExpressions": term.get("matchFields")});
+        selector::matches(term, labels) && selector::matches(&by_field, &fields)
+    })
+}
+
+fn tolerates_all(pod: &Pod, node: &Json) -> bool {
+    let mut hard =
+        list(node, "/spec/taints").filter(|taint| text(taint, "/effect") != "PreferNoSchedule");
+    hard.all(|taint| pod.spec.tolerations.iter().any(|toleration| tolerates(toleration, taint)))
+}
+
+fn tolerates(toleration: &Toleration, taint: &Json) -> bool {
+    let Toleration { key, operator, value, effect } = toleration;
+    let is_any = operator == "Exists";
+    // Exists without a key tolerates every taint.
+    let same_key = key == text(taint, "/key") || (key.is_empty() && is_any);
+    let same_effect = effect.is_empty() || effect == text(taint, "/effect");
+    same_key && same_effect && (is_any || value == text(taint, "/value"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::precheck::testing::{cluster, node, pod, typed};
+
+    #[test]
+    fn taints_and_node_selectors_are_respected() {
+        let mut cluster = cluster();
+        let mut tainted = node("cp1", "v1.20.2");
+        tainted["spec"]["taints"] =
+            json!([{"key": "node-role.kubernetes.io/master", "effect": "NoSchedule"}]);
+        cluster.nodes = vec![tainted, node("w1", "v1.20.2")];
+        let drained = BTreeSet::from(["w1".to_owned()]);
+        let scheduler = Scheduler::new(&cluster);
+        let has_node = |pod: &Json| scheduler.places(&drained).has_node_for(&typed(pod));
+        let mut pod = pod("a", "w1");
+        assert!(!has_node(&pod), "the taint is not tolerated");
+        pod["spec"]["tolerations"] =
+            json!([{"key": "node-role.kubernetes.io/master", "operator": "Exists"}]);
+        assert!(has_node(&pod));
+        pod["spec"]["nodeSelector"] = json!({"disk": "ssd"});
+        assert!(!has_node(&pod), "the node selector does not match");
+    }
+
+    #[test]
+    fn required_affinity_is_respected() {
+        let mut cluster = cluster();
+        cluster.nodes = ["w1", "w2", "w3"].map(|name| node(name, "v1.20.2")).to_vec();
+        cluster.nodes[2]["metadata"]["labels"]["disk"] = json!("ssd");
+        cluster.pods = [pod("a", "w1"), pod("b", "w2")].iter().map(typed).collect();
+        let drained = BTreeSet::from(["w1".to_owned()]);
+        let scheduler = Scheduler::new(&cluster);
+        let places = |affinity: Json| {
+            let mut pod = pod("a", "w1");
+            pod["spec"]["affinity"] = affinity;
+            scheduler.places(&drained).nodes_for(&typed(&pod)).collect::<Vec<_>>()
+        };
+        let required = "requiredDuringSchedulingIgnoredDuringExecution";
+        let on =
+            |term: Json| places(json!({"nodeAffinity": {required: {"nodeSelectorTerms": [term]}}}));
+        assert_eq!(
+            on(json!({"matchExpressions": [{"key": "disk", "operator": "Exists"}]})),
+            ["w3"]
+        );
+        let by_name = json!({"key": "metadata.name", "operator": "In", "values": ["w2"]});
+        assert_eq!(on(json!({"matchFields": [by_name]})), ["w2"]);
+        let away_from = |labels: Json| {
+            let term = json!({"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": labels}});
+            places(json!({"podAntiAffinity": {required: [term]}}))
+        };
+        assert_eq!(away_from(json!({"app": "app"})), ["w3"]);
+        assert_eq!(away_from(json!({"app": "other"})), ["w2", "w3"]);
+    }
+}

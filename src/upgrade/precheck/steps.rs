@@ -1,0 +1,225 @@
+//! Nodes in the order of the upgrade, and the pods that it moves.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use super::budgets::drained;
+use super::finding::few;
+use super::input::{World, name, text};
+use super::room::{Load, Room};
+use super::scheduling::{Places, Scheduler};
+use crate::kubernetes::Pod;
+
+/// Minutes that an upgrade takes, from the figures in docs/versions.md.
+const MINUTES_PER_CONTROL_PLANE: usize = 3;
+const MINUTES_PER_BATCH: usize = 1;
+
+/// Nodes that are out of service at the same time.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Step {
+    pub nodes: Vec<Node>,
+    pub is_control_plane: bool,
+    /// Expected time.
+    pub minutes: usize,
+    /// Nodes that get the pods, and how full they are then: the fullest ones.
+    #[serde(default)]
+    pub loads: Vec<Load>,
+    /// Number of the other nodes that get pods.
+    #[serde(default)]
+    pub more_loads: usize,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Node {
+    pub name: String,
+    /// Current version of its kubelet.
+    pub version: String,
+    /// Pods that are evicted from it.
+    pub pods: Vec<String>,
+    /// Nodes to which each of them can move, or some of them.
+    #[serde(default)]
+    pub destinations: BTreeMap<String, Vec<String>>,
+    /// Number of the other nodes to which each of them can move.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub more_destinations: BTreeMap<String, usize>,
+}
+
+/// Number of nodes up to which all destinations of a pod are named, and how many of more. All names would take gigabytes
+/// in large clusters.
+const NAMED_DESTINATIONS: usize = 8;
+const NAMED_OF_MORE: usize = 3;
+/// Number of loads of each step.
+const NAMED_LOADS: usize = 8;
+
+/// Returns the steps of the upgrade, without nodes that already run the target version.
+pub(super) fn from_world(world: &World) -> Vec<Step> {
+    let Ok(cluster) = &world.cluster else { return Vec::new() };
+    let room = Room::new(cluster);
+    let scheduler = Scheduler::new(cluster);
+    let steps = world.plan.batches.iter().map(|batch| {
+        let drained = drained(world, cluster, batch);
+        let evicted = scheduler.evicted(&drained);
+        let places = scheduler.places(&drained);
+        let nodes = cluster.nodes.iter().filter(|node| drained.contains(name(node)));
+        let is_control_plane = batch.iter().any(|host| world.plan.is_control_plane(host));
+        let minutes = if is_control_plane { MINUTES_PER_CONTROL_PLANE } else { MINUTES_PER_BATCH };
+        let mut loads = room.place(&places, &evicted).loads;
+        loads.sort_by_key(|load| Reverse(load.cpu_percent.max(load.memory_percent)));
+        let more_loads = loads.len().saturating_sub(NAMED_LOADS);
+        loads.truncate(NAMED_LOADS);
+        let nodes = nodes.map(|node| Node::new(node, &evicted, &places)).collect();
+        Step { nodes, is_control_plane, minutes, loads, more_loads }
+    });
+    steps.filter(|step| !step.nodes.is_empty()).collect()
+}
+
+impl Node {
+    fn new(node: &Json, evicted: &[&Pod], places: &Places<'_, '_>) -> Self {
+        let name = name(node);
+        let mut found = Self {
+            name: name.to_owned(),
+            version: text(node, "/status/nodeInfo/kubeletVersion").to_owned(),
+            pods: Vec::new(),
+            destinations: BTreeMap::new(),
+            more_destinations: BTreeMap::new(),
+        };
+        for pod in evicted.iter().filter(|pod| pod.spec.node_name == name) {
+            let nodes = places.nodes_for(pod);
+            let count = nodes.len();
+            let named = if count > NAMED_DESTINATIONS { NAMED_OF_MORE } else { count };
+            if count > named {
+                found.more_destinations.insert(pod.name(), count - named);
+            }
+            let named = nodes.take(named).map(str::to_owned).collect();
+            found.destinations.insert(pod.name(), named);
+            found.pods.push(pod.name());
+        }
+        found
+    }
+
+    /// Formats the nodes to which a pod can move.
+    pub(crate) fn destination(&self, pod: &str) -> String {
+        let mut nodes = self.destinations.get(pod).cloned().unwrap_or_default();
+        nodes.extend(self.more_destinations.get(pod).map(|more| format!("{more} others")));
+        if nodes.is_empty() { "nowhere".to_owned() } else { nodes.join(" or ") }
+    }
+}
+
+impl Step {
+    /// Formats the loads, one line each.
+    pub(crate) fn load_lines(&self) -> Vec<String> {
+        let named = self.loads.iter().map(|load| {
+            let Load { node, cpu_percent, memory_percent, pods, max_pods } = load;
+            format!(
+                "{node} then has {pods} of {max_pods} pods, {cpu_percent} % of its CPU and \
+                 {memory_percent} % of its memory requested"
+            )
+        });
+        let more = self.more_loads;
+        let rest = (more > 0).then(|| format!("{more} more nodes get pods, and are less full"));
+        named.chain(rest).collect()
+    }
+}
+
+/// Formats the steps, one line each, after a line with the versions and the expected time. `is_later` if the nodes are
+/// drained for a later version than the target.
+pub(super) fn lines(from: &str, target: &str, steps: &[Step], is_later: bool) -> Vec<String> {
+    let nodes: usize = steps.iter().map(|step| step.nodes.len()).sum();
+    let minutes: usize = steps.iter().map(|step| step.minutes).sum();
+    let some =
+        |count: usize, word: &str| format!("{count} {word}{}", if count == 1 { "" } else { "s" });
+    let mut lines = vec![match nodes {
+        0 => format!("from {from} to v{target}: no node is drained"),
+        _ if is_later => {
+            let planes = steps.iter().filter(|step| step.is_control_plane).count();
+            format!(
+                "from {from} to v{target}: only the control plane, about {}; with the last version, {} {} drained:",
+                some(planes * MINUTES_PER_CONTROL_PLANE, "minute"),
+                some(nodes, "node"),
+                if nodes == 1 { "is" } else { "are" },
+            )
+        }
+        _ => format!(
+            "from {from} to v{target}: {}, about {}",
+            some(nodes, "node"),
+            some(minutes, "minute")
+        ),
+    }];
+    lines.extend(steps.iter().enumerate().map(|(index, step)| {
+        let names = few(step.nodes.iter().map(|node| &node.name));
+        let kind = if step.is_control_plane { " (control plane)" } else { "" };
+        let pods: Vec<_> = step.nodes.iter().flat_map(|node| &node.pods).collect();
+        let pods = match pods.len() {
+            0 => "no pod moves".to_owned(),
+            1 => format!("1 pod moves: {}", few(pods)),
+            count => format!("{count} pods move: {}", few(pods)),
+        };
+        format!("{}. {names}{kind}: {pods}", index + 1)
+    }));
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::precheck::testing::{cluster, node, pod, typed, world};
+    use serde_json::json;
+
+    #[test]
+    fn steps_name_nodes_to_upgrade_and_pods_that_move() {
+        let mut world = world("1.21.2", &["cp1"], &["w1", "w2", "w3"]);
+        world.plan.batches = [&["cp1"][..], &["w1"], &["w2", "w3"]]
+            .map(|batch| batch.iter().map(|host| (*host).to_owned()).collect())
+            .to_vec();
+        let mut cluster = cluster();
+        cluster.nodes = vec![
+            node("cp1", "v1.20.2"),
+            node("w1", "v1.21.2"),
+            node("w2", "v1.20.2"),
+            node("w3", "v1.20.2"),
+        ];
+        cluster.pods = [pod("a", "w1"), pod("b", "w2"), pod("c", "w3")].iter().map(typed).collect();
+        for node in &mut cluster.nodes {
+            node["status"]["allocatable"] = json!({"cpu": "2", "memory": "4Gi", "pods": "110"});
+        }
+        world.cluster = Ok(cluster);
+        let steps = from_world(&world);
+        let load = "cp1 then has 2 of 110 pods, 0 % of its CPU and 0 % of its memory requested";
+        assert_eq!(steps[1].load_lines(), [load]);
+        let many =
+            Step { loads: vec![steps[1].loads[0].clone(); 8], more_loads: 2, ..steps[1].clone() };
+        let shown = many.load_lines();
+        assert_eq!((shown.len(), &*shown[8]), (9, "2 more nodes get pods, and are less full"));
+        assert_eq!(
+            lines("v1.20.2", "1.21.2", &from_world(&world), false),
+            [
+                "from v1.20.2 to v1.21.2: 3 nodes, about 4 minutes",
+                "1. cp1 (control plane): no pod moves",
+                "2. w2, w3: 2 pods move: default/b, default/c",
+            ]
+        );
+        assert_eq!(
+            lines("v1.20.2", "1.21.2", &from_world(&world), true)[0],
+            "from v1.20.2 to v1.21.2: only the control plane, about 3 minutes; with the last version, 3 nodes are drained:"
+        );
+    }
+
+    #[test]
+    fn steps_of_large_cluster_name_only_some_destinations() {
+        let names: Vec<_> = (0..300).map(|number| format!("w{number:03}")).collect();
+        let names: Vec<_> = names.iter().map(String::as_str).collect();
+        let mut world = world("1.21.2", &[], &names);
+        let mut cluster = cluster();
+        cluster.nodes = names.iter().map(|name| node(name, "v1.20.2")).collect();
+        cluster.pods = names.iter().map(|name| typed(&pod(&format!("on-{name}"), name))).collect();
+        world.cluster = Ok(cluster);
+        let steps = from_world(&world);
+        let named = steps.iter().flat_map(|step| step.nodes[0].destinations.values());
+        assert_eq!((steps.len(), named.map(Vec::len).sum::<usize>()), (300, 300 * 3));
+        let to = "w001 or w002 or w003 or 296 others";
+        assert_eq!(steps[0].nodes[0].destination("default/on-w000"), to);
+    }
+}

@@ -1,0 +1,215 @@
+//! Findings of a trial: the next version on a copy of the cluster.
+
+use std::collections::BTreeSet;
+
+use futures::stream::{self, StreamExt};
+use serde_json::Value as Json;
+
+use super::finding::{Finding, Id};
+use super::input::text;
+use super::removed_apis;
+use crate::kubernetes::discovery::{self, Served};
+use crate::kubernetes::{Api, ApiError, ApiPath, CollectionPath, Query, Resource};
+use kup_host::node::edits::{self, Edit};
+use kup_host::node::trial_host::{Refusal, Usage};
+
+/// Number of collections that are read at the same time.
+const CONCURRENCY: usize = 4;
+static SERVICES: CollectionPath =
+    CollectionPath::fixed("/apis/apiregistration.k8s.io/v1/apiservices");
+
+/// Findings about the new API server, and the number of things that it has read.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Examination {
+    pub findings: Vec<Finding>,
+    pub kinds: usize,
+    pub objects: usize,
+    pub memory: Option<Usage>,
+}
+
+/// Returns the finding for a component that does not start, with the place of its setting.
+pub(crate) fn refused(
+    host: &str,
+    refusal: &Refusal,
+    configuration: &Json,
+    edits: &[Edit],
+) -> Finding {
+    let Refusal { component, message, file } = refusal;
+    let finding = Finding::error(Id::ComponentRefuses, format!("{host}:{component}"), message);
+    let is_named = |edit: &&Edit| {
+        let value = edit.value.as_ref().map(plain_words).unwrap_or_default();
+        edit.component == *component && edit.flag().is_some_and(|flag| names(message, flag, &value))
+    };
+    if let Some(edit) = edits.iter().find(is_named) {
+        let (name, file, id) = (edit.name(), edits::file(component), edit.id());
+        return finding
+            .fix(format!("change {name} in {file}, or give it up: drop_edits: ['{id}']"));
+    }
+    let section = edits::section(component);
+    let argument = section
+        .and_then(|section| Some((section, named_argument(configuration, section, message)?)));
+    match (argument, file) {
+        (Some((section, name)), _) => finding.fix(format!(
+            "change {section}.extraArgs.{name} in the ClusterConfiguration: kubectl -n kube-system \
+             edit configmap kubeadm-config"
+        )),
+        (None, Some(file)) => finding.fix(format!("change the setting in {file} on {host}")),
+        (None, None) => finding.fix(format!(
+            "change this setting of {component} before the upgrade; it would not start afterwards"
+        )),
+    }
+}
+
+/// Returns the extra argument of a component that a message names, or whose value it names.
+fn named_argument(configuration: &Json, section: &str, message: &str) -> Option<String> {
+    let pointer = format!("/{}/extraArgs", section.replace('.', "/"));
+    let arguments: Vec<(String, String)> = match configuration.pointer(&pointer)? {
+        Json::Object(map) => map.iter().map(|(name, value)| (name.clone(), plain(value))).collect(),
+        Json::Array(all) => {
+            all.iter().map(|one| (text(one, "/name").to_owned(), plain(&one["value"]))).collect()
+        }
+        _ => return None,
+    };
+    arguments.into_iter().find(|(name, value)| names(message, name, value)).map(|(name, _)| name)
+}
+
+/// Returns whether a message names a flag, or a gate or a plugin in its value.
+fn names(message: &str, flag: &str, value: &str) -> bool {
+    let words: Vec<_> = message.split(|c: char| !c.is_alphanumeric() && c != '-').collect();
+    let mut parts = value.split([',', '=']).filter(|part| part.len() > 5);
+    words.iter().any(|word| word.trim_start_matches('-') == flag)
+        || parts.any(|part| message.contains(part))
+}
+
+fn plain_words(flag: &Json) -> String {
+    edits::flags::values(flag).collect::<Vec<_>>().join(",")
+}
+
+fn plain(value: &Json) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Compares the new API server with the current one, and lets it read every object.
+pub(crate) async fn examine(current: &Api, new: &Api) -> Result<Examination, ApiError> {
+    let aggregated = aggregated_groups(current).await?;
+    let (before, after) = tokio::try_join!(discovery::served(current), discovery::served(new))?;
+    let is_own = |one: &&Served| !aggregated.contains(&one.group);
+    let mut examination = Examination::default();
+    let metrics = current.text(&ApiPath::fixed("/metrics"), &Query::default()).await;
+    let requested = removed_apis::requested(&metrics.unwrap_or_default());
+    let gone = before.iter().filter(is_own).filter(|one| {
+        let is_same = |other: &&Served| {
+            (&other.group, &other.version, &other.plural) == (&one.group, &one.version, &one.plural)
+        };
+        after.iter().find(is_same).is_none()
+    });
+    for served in gone {
+        let version = api_version(served);
+        let remains =
+            after.iter().any(|one| (&one.group, &one.plural) == (&served.group, &served.plural));
+        let object = format!("{} in {version}", served.kind);
+        if !remains {
+            let path = CollectionPath::new(&version, None, &served.plural)?;
+            // Reviews cannot be listed.
+            let count = current.count(&path).await.unwrap_or_default();
+            if count > 0 {
+                let evidence =
+                    format!("the new API server does not serve the kind of {count} objects");
+                examination.findings.push(
+                    Finding::error(Id::RemovedApiObject, object, evidence)
+                        .fix("replace these objects and delete them first: they stop working with the upgrade"),
+                );
+            }
+        } else if requested.iter().any(|one| one.is(&served.plural, &version)) {
+            let evidence = "the new API server does not serve this version, and clients request it";
+            examination.findings.push(
+                Finding::warning(Id::RemovedApiRequested, object, evidence)
+                    .fix("find the clients in the audit log, and change them to another version"),
+            );
+        }
+    }
+    let resources = discovery::all(new).await?;
+    let resources = resources
+        .into_iter()
+        .filter(|resource| resource.can("list") && !aggregated.contains(resource.group()));
+    let reads = resources.map(|resource| async move {
+        let count = match resource.collection(None) {
+            Ok(path) => new.count(&path).await,
+            Err(error) => Err(error),
+        };
+        (resource, count)
+    });
+    let mut reads = stream::iter(reads).buffer_unordered(CONCURRENCY);
+    while let Some((resource, count)) = reads.next().await {
+        examination.kinds += 1;
+        match count {
+            Ok(count) => examination.objects += count,
+            // The copy has ended, or is overloaded.
+            Err(error) if matches!(error.code(), None | Some(429 | 502..=504)) => {
+                return Err(error);
+            }
+            Err(error) => examination.findings.extend(unreadable(&resource, &error)),
+        }
+    }
+    Ok(examination)
+}
+
+/// Returns the finding for a kind whose objects the new API server cannot read.
+fn unreadable(resource: &Resource, error: &ApiError) -> Option<Finding> {
+    let message = error.to_string();
+    // The trial cannot reach webhooks, and resources without storage cannot be listed.
+    if message.contains("conversion webhook") || matches!(error.code(), Some(404 | 405)) {
+        return None;
+    }
+    let object = resource.full_name();
+    Some(Finding::error(Id::ObjectUnreadable, object, message).fix(
+        "repair or delete the object that the message names, with the current version: after the \
+         upgrade, no client could list this kind",
+    ))
+}
+
+fn api_version(served: &Served) -> String {
+    match served.group.as_str() {
+        "" => served.version.clone(),
+        group => format!("{group}/{}", served.version),
+    }
+}
+
+/// Returns the groups that other servers serve, which the trial cannot reach.
+async fn aggregated_groups(api: &Api) -> Result<BTreeSet<String>, ApiError> {
+    let services = api.list(&SERVICES, &Query::default()).await?;
+    let others =
+        services.iter().filter(|one| one.pointer("/spec/service").is_some_and(Json::is_object));
+    Ok(others.map(|service| text(service, "/spec/group").to_owned()).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn refusal(component: &str, message: &str) -> Refusal {
+        Refusal { component: component.to_owned(), message: message.to_owned(), file: None }
+    }
+
+    #[test]
+    fn refused_setting_is_found_in_the_configuration() {
+        let configuration = json!({
+            "apiServer": {"extraArgs": [{"name": "enable-admission-plugins", "value": "NodeRestriction,Unknown"}]},
+            "etcd": {"local": {"extraArgs": {"enable-v2": "false"}}},
+        });
+        let fix = |component: &str, message: &str| {
+            refused("cp1", &refusal(component, message), &configuration, &[]).fix
+        };
+        let plugin =
+            fix("kube-apiserver", "enable-admission-plugins plugin \"Unknown\" is unknown");
+        assert!(
+            plugin.starts_with("change apiServer.extraArgs.enable-admission-plugins"),
+            "{plugin}"
+        );
+        let flag = fix("etcd", "flag provided but not defined: -enable-v2");
+        assert!(flag.starts_with("change etcd.local.extraArgs.enable-v2"), "{flag}");
+        assert!(fix("kube-scheduler", "x").starts_with("change this setting of kube-scheduler"));
+    }
+}

@@ -1,0 +1,77 @@
+//! Procedures: playbooks that have a command. A playbook `NAME.yml`, or a directory `playbooks/procedures/NAME`, becomes
+//! the command `kup-play NAME` with an entry in [`PROCEDURES`].
+
+/// A command that runs the playbook of its name.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Procedure {
+    pub name: &'static str,
+    /// Name of a run in reports, such as `verification`.
+    pub noun: &'static str,
+    /// Summary for the help.
+    pub about: &'static str,
+    /// Setting that `--yes` sets.
+    pub confirmation: Option<&'static str>,
+    /// Whether the playbook prompts before its first change. A copy without the prompt is not used.
+    pub prompts: bool,
+    /// Setting that `--to` sets, and the help of the option.
+    pub target: Option<(&'static str, &'static str)>,
+    /// Whether the playbook takes the cluster lock, so that the command has `--break-lock`.
+    pub locks: bool,
+}
+
+/// The upgrade, whose command has more options.
+pub(crate) const UPGRADE: Procedure = Procedure::new("upgrade", "upgrade", "")
+    .with_prompt("upgrade_confirm")
+    .with_target("kube_version", "");
+
+/// The other procedures, in the order of the help.
+pub(crate) const PROCEDURES: &[Procedure] = &[
+    Procedure::new("rollback", "rollback", "Rolls back the last upgrade: shows the plan, asks once, and starts")
+        .with_prompt("rollback_confirm")
+        .with_target("rollback_version", "Kubernetes version to go back to [default: that of the newest backup]"),
+    Procedure::new("backup", "backup", "Backs up a cluster: etcd, all objects, and the state of every host"),
+    Procedure::new("verify", "verification", "Checks that a cluster is healthy and all nodes run the same version")
+        .with_target("verify_version", "Kubernetes version to expect [default: that of the first control plane]")
+        .without_lock(),
+    Procedure::new(
+        "maintenance",
+        "maintenance",
+        "Updates the operating system of each node and reboots it if necessary, one after the other",
+    )
+    .with_countdown("maintenance_confirm"),
+];
+
+impl Procedure {
+    pub(crate) const fn new(name: &'static str, noun: &'static str, about: &'static str) -> Self {
+        Self { name, noun, about, confirmation: None, prompts: false, target: None, locks: true }
+    }
+
+    /// Adds `--yes`, for a playbook that prompts unless this setting is true.
+    pub(crate) const fn with_prompt(self, setting: &'static str) -> Self {
+        Self { prompts: true, ..self.with_countdown(setting) }
+    }
+
+    /// Adds `--yes`, for a playbook that leaves time for Ctrl-C unless this setting is true.
+    const fn with_countdown(self, setting: &'static str) -> Self {
+        Self { confirmation: Some(setting), ..self }
+    }
+
+    const fn with_target(self, setting: &'static str, help: &'static str) -> Self {
+        Self { target: Some((setting, help)), ..self }
+    }
+
+    const fn without_lock(self) -> Self {
+        Self { locks: false, ..self }
+    }
+
+    /// Returns the file name of the playbook.
+    pub(crate) fn playbook(&self) -> String {
+        format!("{}.yml", self.name)
+    }
+
+    /// Returns the setting that answers the prompt of a playbook.
+    pub(super) fn prompt_setting(playbook: &str) -> Option<&'static str> {
+        let mut all = PROCEDURES.iter().chain([&UPGRADE]);
+        all.find(|procedure| procedure.prompts && procedure.playbook() == playbook)?.confirmation
+    }
+}

@@ -1,0 +1,285 @@
+//! Module `rollback_plan`: determines the extent of an upgrade and the steps to roll it back.
+
+use crate::actions::Remote;
+use crate::upgrade::backup::{SNAPSHOT, SNAPSHOT_SUM};
+use kup_host::paths;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+use futures::stream::{self, StreamExt};
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Map, Value as Json, json};
+
+use super::{Backup, Case, Host, Plan, World};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
+    Repeat, cluster,
+};
+use crate::events::EXPLANATION;
+use crate::kubernetes::Api;
+use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
+use kup_host::module_utils::PlannedStep;
+use kup_host::module_utils::args::Text;
+use kup_host::module_utils::programs::SAVED_STATES;
+use kup_host::node::precheck_host::Etcd;
+use kup_host::version::Version;
+
+/// Number of hosts that are queried in parallel.
+const CONCURRENCY: usize = 20;
+/// Number of attempts to reach the API, and the delay between them.
+const TRIES: usize = 3;
+const PAUSE: Duration = Duration::from_secs(3);
+/// Minutes that the rollback of a node takes, for the progress line.
+const MINUTES_PER_NODE: u64 = 1;
+
+/// Reads the saved states, the hosts and the cluster, and returns the rollback case and its steps.
+/// Changes nothing.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RollbackPlan {
+    /// Inventory group with the control plane nodes. Default: `kube_control_plane`.
+    #[serde(default = "cluster::control_plane_group")]
+    control_planes: Text,
+    /// Inventory group with the workers; control plane nodes in it are ignored. Default:
+    /// `kube_node`.
+    #[serde(default = "cluster::worker_group")]
+    workers: Text,
+    /// Directory with the saved states on the hosts. Default: `/var/lib/kup-play/backup`.
+    #[serde(default = "folder")]
+    folder: Text,
+    /// Directory on this machine that contains one subdirectory per backup.
+    backups: String,
+    /// Directory of the backup to use. Default: the latest matching one in `backups`.
+    backup: Option<String>,
+    /// Version to roll back to. Default: the latest saved version that is older than the newest
+    /// version in the cluster.
+    version: Option<Text>,
+    /// Rollback case; `C` forces a restore of etcd. Default: the case that the state of the cluster
+    /// requires.
+    case: Option<Case>,
+    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
+    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
+    /// node.
+    kubeconfig: Option<String>,
+    /// Context in the kubeconfig. Default: its current context.
+    context: Option<String>,
+}
+
+fn folder() -> Text {
+    Text(SAVED_STATES.to_owned())
+}
+
+impl Action for RollbackPlan {
+    const DECLARATION: Declaration =
+        Declaration::new("rollback_plan", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .with_part(Part::Rollback);
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let given = self.version.as_ref().map(|text| text.0.as_str()).filter(|t| !t.is_empty());
+        let wanted = given.map(|text| {
+            Version::parse(text).ok_or_else(|| {
+                Error::failed(format!(
+                    "invalid version '{text}': expected a version such as 1.20.2"
+                ))
+            })
+        });
+        let inventory = &context.session.hosts;
+        let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
+        let mut control_planes = inventory.group(&self.control_planes.0);
+        let mut workers = inventory.group(&self.workers.0);
+        workers.retain(|host| !control_planes.contains(host) && of_play.contains(host));
+        control_planes.retain(|host| of_play.contains(host));
+        let all = control_planes.iter().chain(&workers).cloned().collect();
+        let (hosts, cluster) = tokio::join!(self.hosts(context, all), self.cluster(context));
+        let world = World {
+            control_planes,
+            workers,
+            hosts,
+            cluster,
+            backups: self.backups()?,
+            named: self.named().is_some(),
+            wanted: wanted.transpose()?,
+            case: self.case,
+            time: Timestamp::now(),
+        };
+        outcome(Plan::from_world(&world), &world)
+    }
+}
+
+impl RollbackPlan {
+    async fn hosts(
+        &self,
+        context: &Context,
+        names: Vec<String>,
+    ) -> BTreeMap<String, Result<Host, String>> {
+        let asked = names.into_iter().map(|name| async move {
+            let host = self.host(context, &name).await.map_err(|error| message(&error));
+            (name, host)
+        });
+        stream::iter(asked).buffer_unordered(CONCURRENCY).collect().await
+    }
+
+    async fn host(&self, context: &Context, name: &str) -> Result<Host, Error> {
+        let remote = cluster::remote(context, name)?;
+        let arguments = Map::from_iter([
+            ("state".to_owned(), json!("listed")),
+            ("folder".to_owned(), json!(self.folder.0)),
+        ]);
+        let mut state = ask(&remote, context.request("host_state", arguments)).await?;
+        let etcd = ask(&remote, context.request("etcd_status", Map::new())).await;
+        // An unresponsive member is one of the failures that a rollback has to handle.
+        let has_no_member = etcd.as_ref().is_ok_and(|found| {
+            let is_none = |key: &str| found.get(key).is_none_or(Json::is_null);
+            is_none("member") && is_none("service")
+        });
+        let etcd = etcd.ok().and_then(|mut found| found.shift_remove("etcd"));
+        let mut part = |key: &str| state.shift_remove(key).unwrap_or_default();
+        let unread = |error: serde_json::Error| {
+            Error::failed(format!("cannot parse the response of the host: {error}"))
+        };
+        Ok(Host {
+            now: serde_json::from_value(part("now")).map_err(unread)?,
+            certificates: serde_json::from_value(part("certificates")).map_err(unread)?,
+            saved: serde_json::from_value(part("saved")).map_err(unread)?,
+            repository_switched: part("repository_switched") == Json::Bool(true),
+            etcd: etcd.and_then(|etcd| serde_json::from_value::<Option<Etcd>>(etcd).ok()?),
+            has_no_member,
+        })
+    }
+
+    async fn cluster(&self, context: &Context) -> Result<Cluster, String> {
+        let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
+        let api = cluster::api(context, kubeconfig, kube_context).await;
+        let api = api.map_err(|error| message(&error))?;
+        check_api(&api).await?;
+        Cluster::read(&api).await.map_err(|error| error.to_string())
+    }
+
+    fn named(&self) -> Option<&str> {
+        self.backup.as_deref().filter(|named| !named.is_empty())
+    }
+
+    /// Returns the chosen backup, or all backups.
+    fn backups(&self) -> Result<Vec<Backup>, Error> {
+        if let Some(named) = self.named() {
+            let directory = paths::expand_home(named);
+            let found = read(&directory)?.ok_or_else(|| {
+                Error::failed(format!(
+                    "invalid backup {}: it has no resources/{CLUSTER}",
+                    directory.display()
+                ))
+            })?;
+            return Ok(vec![found]);
+        }
+        let directory = paths::expand_home(&self.backups);
+        let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
+        entries.filter_map(|entry| read(&entry.path()).transpose()).collect()
+    }
+}
+
+/// Checks that the API responds, with fewer retries than other requests, to detect an unavailable
+/// API quickly.
+async fn check_api(api: &Api) -> Result<(), String> {
+    let mut last_error = String::new();
+    for _ in 0..TRIES {
+        match api.ready().await {
+            Ok(()) => return Ok(()),
+            Err(error) => last_error = error.to_string(),
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+    Err(last_error)
+}
+
+async fn ask(
+    remote: &Remote,
+    request: kup_host::agent::protocol::Request,
+) -> Result<Map<String, Json>, Error> {
+    Ok(remote.call(request, Vec::new()).await??.result)
+}
+
+/// Reads the backup in a directory; returns None if there is no complete one.
+fn read(directory: &Path) -> Result<Option<Backup>, Error> {
+    let plain = directory.join("resources").join(CLUSTER);
+    // An encrypted backup has no other directories.
+    let file = if plain.exists() { plain } else { directory.join(CLUSTER) };
+    let cluster = FORMAT.read_whole::<Cluster>(&file);
+    let cluster = cluster.map_err(|newer| Error::failed(newer.to_string()))?;
+    let snapshot = directory.join(SNAPSHOT);
+    let has_snapshot = snapshot.is_file() || directory.join(SNAPSHOT_SUM).is_file();
+    Ok(cluster.map(|cluster| Backup {
+        directory: directory.to_owned(),
+        cluster,
+        snapshot: has_snapshot.then_some(snapshot),
+    }))
+}
+
+fn message(error: &Error) -> String {
+    match error {
+        Error::Failed(failure) => failure.msg.clone(),
+        Error::Unreachable(msg) => msg.clone(),
+    }
+}
+
+fn outcome(plan: Result<Plan, Vec<String>>, world: &World) -> Result<Outcome, Error> {
+    let plan = plan.map_err(|problems| {
+        let explanation = format!("cannot roll back:\n  {}", problems.join("\n  "));
+        let msg = format!("cannot roll back: {}", problems.join("; "));
+        Failure::new(msg).with("problems", json!(problems)).with(EXPLANATION, explanation)
+    })?;
+    let mut reasons = plan.reasons.clone();
+    if let Err(why) = &world.cluster {
+        reasons.push(format!("the API does not respond: {why}"));
+    }
+    let word = match plan.case {
+        Case::Nothing => "nothing to roll back".to_owned(),
+        case => format!("case {case:?}, roll back to {}", plan.version),
+    };
+    let result = serde_json::to_value(&plan).map_err(|error| Error::failed(error.to_string()))?;
+    let Json::Object(result) = result else {
+        return Err(Error::failed("the plan is not a mapping"));
+    };
+    let version = plan.then.last().unwrap_or(&plan.version).clone();
+    let milestones = vec![Milestone::Rollback { version, steps: steps(&plan, world) }];
+    let outcome = Outcome { result, milestones, ..Outcome::default() };
+    Ok(outcome
+        .with("reasons", json!(reasons))
+        .with("msg", format!("{word}: {}", reasons.join("; "))))
+}
+
+/// Returns the nodes that are drained, in their order. Each of them is a step.
+fn steps(plan: &Plan, world: &World) -> Vec<PlannedStep> {
+    let hosts = world.workers.iter().chain(world.control_planes.iter().rev());
+    let drained =
+        hosts.filter(|host| plan.api && plan.hosts.get(*host).is_some_and(|back| back.kubelet));
+    let step = |host: &String| PlannedStep {
+        nodes: vec![host.clone()],
+        minutes: MINUTES_PER_NODE,
+        is_control_plane: world.control_planes.contains(host),
+        ..PlannedStep::default()
+    };
+    drained.map(step).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backup_is_rejected_when_format_is_newer() {
+        let backup = read(Path::new("tests/data/written-by-0.1.0/backup")).expect("read");
+        assert_eq!(backup.expect("a backup").cluster.version, "v1.30.2");
+        let directory = tempfile::tempdir().expect("a directory");
+        assert!(read(directory.path()).expect("read").is_none());
+        let resources = directory.path().join("resources");
+        std::fs::create_dir(&resources).expect("made");
+        std::fs::write(resources.join(CLUSTER), r#"{"format": 2}"#).expect("written");
+        let error = read(directory.path()).expect_err("a later format").message();
+        assert!(error.contains("format 2 is newer than this kup-play"), "{error}");
+    }
+}

@@ -1,0 +1,75 @@
+//! Input for a rollback plan.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use jiff::Timestamp;
+
+use crate::kubernetes::cluster::Cluster;
+use kup_host::node::host_state::{Now, Record};
+use kup_host::node::precheck_host::{Certificate, Etcd};
+use kup_host::version::Version;
+
+use super::Case;
+
+/// State of the hosts and the cluster, and the saved states.
+#[derive(Debug)]
+pub(crate) struct World {
+    /// In the order of the inventory.
+    pub control_planes: Vec<String>,
+    pub workers: Vec<String>,
+    /// Results of the hosts that were queried; an error holds the reason.
+    pub hosts: BTreeMap<String, Result<Host, String>>,
+    /// State of the cluster, or the reason why the API is not available.
+    pub cluster: Result<Cluster, String>,
+    /// Backups on this machine, oldest first.
+    pub backups: Vec<Backup>,
+    /// True if the user has chosen the only backup in the list.
+    pub named: bool,
+    /// Version to roll back to, if the user has chosen one.
+    pub wanted: Option<Version>,
+    /// Rollback case, if the user has chosen one.
+    pub case: Option<Case>,
+    /// Current time on this machine.
+    pub time: Timestamp,
+}
+
+/// State of a host, reported by the agent.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Host {
+    pub now: Now,
+    /// Certificates below /etc/kubernetes.
+    pub certificates: Vec<Certificate>,
+    /// Saved states, oldest first.
+    pub saved: Vec<Record>,
+    /// An interrupted upgrade has switched the package repositories, and changed nothing else.
+    pub repository_switched: bool,
+    /// Members of etcd, as seen by the member on this host.
+    pub etcd: Option<Etcd>,
+    /// The host has no member of etcd, neither a static pod nor a service.
+    pub has_no_member: bool,
+}
+
+/// A backup that `backup.yml` stored on this machine.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Backup {
+    pub directory: PathBuf,
+    pub cluster: Cluster,
+    /// Path of the etcd snapshot, if there is one.
+    pub snapshot: Option<PathBuf>,
+}
+
+impl World {
+    /// Returns the hosts that responded.
+    pub(crate) fn reachable(&self) -> impl Iterator<Item = (&str, &Host)> {
+        self.hosts.iter().filter_map(|(name, host)| Some((name.as_str(), host.as_ref().ok()?)))
+    }
+
+    /// Returns the control plane nodes that responded, in the order of the inventory.
+    pub(crate) fn reachable_control_planes(&self) -> impl Iterator<Item = (&str, &Host)> {
+        self.control_planes.iter().filter_map(|name| {
+            let host = self.hosts.get(name)?.as_ref().ok()?;
+            Some((name.as_str(), host))
+        })
+    }
+}

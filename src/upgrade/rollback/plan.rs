@@ -1,0 +1,606 @@
+//! Rollback plan: the case, and what is restored on each host.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use jiff::{SignedDuration, Timestamp};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::certificates;
+use super::input::{Backup, Host, World};
+use super::storage;
+use super::versions::{kubelet_version, previous_version, versions_between};
+use crate::kubernetes::cluster::Cluster;
+use kup_host::node::layout;
+use kup_host::version::Version;
+
+/// Maximum time between the first saved host state and the snapshot of the same backup.
+const MAX_LAG: SignedDuration = SignedDuration::from_hours(1);
+
+/// Extent of the upgrade that is rolled back.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) enum Case {
+    /// Nothing has changed.
+    #[default]
+    #[serde(rename = "nothing")]
+    Nothing,
+    /// No control plane node has been upgraded.
+    A,
+    /// Control plane nodes have been upgraded, but the previous API servers can read the stored
+    /// objects.
+    B,
+    /// The data of etcd has to be restored too.
+    C,
+}
+
+/// A rollback plan.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(crate) struct Plan {
+    pub case: Case,
+    /// Version to roll back to, without a leading `v`.
+    pub version: String,
+    /// Version that the kubelets get. It is older if an upgrade over several minor versions has upgraded them last.
+    pub kubelet_version: String,
+    /// Versions to which the control planes are rolled back afterwards, one after another.
+    pub then: Vec<String>,
+    /// Reasons for the case.
+    pub reasons: Vec<String>,
+    /// Steps of the rollback, in order.
+    pub steps: Vec<String>,
+    pub hosts: BTreeMap<String, HostPlan>,
+    /// True if the API responds.
+    pub api: bool,
+    /// Directory of the backup on this machine.
+    pub backup: Option<PathBuf>,
+    pub resources: Option<PathBuf>,
+    pub snapshot: Option<PathBuf>,
+    /// Minor version to which etcd converts its data while it runs.
+    pub etcd_downgrade: Option<String>,
+    /// Time of the backup, in RFC 3339 format.
+    pub taken: String,
+}
+
+/// Changes that restore the previous state of a host.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub(crate) struct HostPlan {
+    /// Directory of the saved state on the host; empty if nothing has to be restored.
+    pub state: String,
+    /// Directory of the saved state with the packages and the configuration of the kubelet.
+    pub kubelet_state: String,
+    /// Time at which the state was saved.
+    pub saved_at: String,
+    /// Saved versions of all packages.
+    pub packages: BTreeMap<String, String>,
+    /// Packages to change: current and restored version.
+    pub changes: BTreeMap<String, (String, String)>,
+    /// True if only the package repositories have to be restored.
+    pub repository: bool,
+    /// True if the kubelet changes, so that the node has to be drained.
+    pub kubelet: bool,
+    /// Image tags of the static pods in the saved state.
+    pub components: BTreeMap<String, String>,
+    /// Static pods to change: current and restored image tag.
+    pub pods: BTreeMap<String, (String, String)>,
+    /// Files that are kept, because the saved certificates have expired or expire soon.
+    pub keep: Vec<String>,
+}
+
+impl Plan {
+    /// Creates the plan, or returns all problems that prevent a rollback.
+    pub(crate) fn from_world(world: &World) -> Result<Self, Vec<String>> {
+        let mut problems: Vec<_> = world
+            .hosts
+            .iter()
+            .filter_map(|(name, host)| {
+                host.as_ref().err().map(|why| format!("cannot query {name}: {why}"))
+            })
+            .collect();
+        let Some(version) = world.wanted.or_else(|| previous_version(world)) else {
+            problems.push(
+                "cannot roll back: no host has a saved state, which backup.yml creates".to_owned(),
+            );
+            return Err(problems);
+        };
+        let kubelet = kubelet_version(world, version);
+        let mut hosts = BTreeMap::new();
+        for (name, host) in world.reachable() {
+            match host_plan(host, version, kubelet) {
+                Ok(back) => drop(hosts.insert(name.to_owned(), back)),
+                Err(why) => problems.push(format!("{name} {why}")),
+            }
+        }
+        let mut plan = Self {
+            version: version.to_string(),
+            kubelet_version: kubelet.to_string(),
+            then: versions_between(world, version, kubelet),
+            api: world.cluster.is_ok(),
+            hosts,
+            ..Self::default()
+        };
+        let backup = latest_backup(world, version);
+        plan.decide(world, version, backup);
+        if let Some(backup) = backup {
+            plan.backup = Some(backup.directory.clone());
+            plan.resources = Some(backup.directory.join("resources"));
+            plan.snapshot = backup.snapshot.clone();
+            plan.taken.clone_from(&backup.cluster.at);
+        }
+        if plan.case == Case::C && plan.snapshot.is_none() {
+            problems.push(format!(
+                "cannot roll back: case C restores etcd, but there is no backup of this cluster at \
+                 {version} with a snapshot; reason for case C: {}",
+                plan.reasons.join("; ")
+            ));
+        }
+        if plan.case == Case::C {
+            problems.extend(without_members(world, &plan));
+            problems.extend(older_than_states(world, &plan));
+            problems.extend(ambiguous_clusters(world, version));
+        }
+        let case = plan.case;
+        for (name, host) in world.reachable_control_planes() {
+            let back = plan.hosts.get_mut(name);
+            if let Some(back) = back.filter(|back| case == Case::C || !back.pods.is_empty())
+                && let Some(saved) = host.saved.iter().find(|saved| saved.path == back.state)
+            {
+                match certificates::files_to_keep(host, saved, world.time) {
+                    Ok(keep) => back.keep = keep,
+                    Err(why) => problems.extend(why.iter().map(|why| format!("{name}: {why}"))),
+                }
+            }
+        }
+        if !problems.is_empty() {
+            return Err(problems);
+        }
+        plan.steps = super::steps::list(world, &plan);
+        Ok(plan)
+    }
+
+    fn decide(&mut self, world: &World, version: Version, backup: Option<&Backup>) {
+        let upgraded: Vec<_> = self
+            .hosts
+            .iter()
+            .filter(|(_, back)| layout::COMPONENTS.iter().any(|name| back.pods.contains_key(*name)))
+            .map(|(name, _)| name.clone())
+            .collect();
+        let mut restores = reasons_to_restore(world, version, backup);
+        match etcd_upgrade(world, self) {
+            Some(upgrade) if restores.is_empty() && upgrade.is_reversible(world) => {
+                self.etcd_downgrade = Some(format!("{}.{}", upgrade.from.0, upgrade.from.1));
+            }
+            Some(upgrade) => restores.push(format!(
+                "the data format of etcd is {}.{}, but was {}.{} before the upgrade",
+                upgrade.to.0, upgrade.to.1, upgrade.from.0, upgrade.from.1
+            )),
+            None => {}
+        }
+        let any_change = self
+            .hosts
+            .values()
+            .any(|back| !back.changes.is_empty() || !back.pods.is_empty() || back.repository);
+        let case = match (restores.is_empty(), upgraded.is_empty(), any_change) {
+            (false, _, _) => Case::C,
+            (true, false, _) => Case::B,
+            (true, true, true) => Case::A,
+            (true, true, false) => Case::Nothing,
+        };
+        self.reasons = restores;
+        // The user can choose a full restore, but no case that does less than the facts demand.
+        self.case = match world.case {
+            Some(Case::C) => {
+                self.reasons.insert(0, "case C was requested".to_owned());
+                self.etcd_downgrade = None;
+                Case::C
+            }
+            _ => case,
+        };
+        self.reasons.extend(match self.case {
+            Case::Nothing => vec![format!("every host runs {version}")],
+            Case::A => vec![format!("every API server still runs {version}")],
+            Case::B => vec![
+                format!("upgraded control plane nodes: {}", upgraded.join(", ")),
+                format!("{version} can read all stored objects"),
+            ],
+            Case::C => Vec::new(),
+        });
+    }
+}
+
+fn host_plan(host: &Host, version: Version, kubelet: Version) -> Result<HostPlan, String> {
+    let find = |version: Version| {
+        let wanted = version.to_string();
+        host.saved.iter().rev().find(|record| record.version == wanted)
+    };
+    // Workers have no state of a version that their kubelet has skipped. The kubelets of a cluster can be older than
+    // its control plane from the beginning.
+    let (of_version, of_kubelet) = (find(version), find(kubelet));
+    let (Some(record), Some(with_kubelet)) = (of_version.or(of_kubelet), of_kubelet.or(of_version))
+    else {
+        if host.now.whole().is_some_and(|now| now == version || now == kubelet) {
+            return Ok(HostPlan::default());
+        }
+        let saved: Vec<_> = host.saved.iter().map(|record| record.version.as_str()).collect();
+        return Err(match saved.as_slice() {
+            [] => "has no saved state".to_owned(),
+            some => format!("has no saved state of {version}, only of {}", some.join(", ")),
+        });
+    };
+    let differ = |now: &BTreeMap<String, String>, then: &BTreeMap<String, String>| {
+        let changed = then.iter().filter(|(name, was)| now.get(*name) != Some(was));
+        let pair = |(name, was): (&String, &String)| {
+            let is = now.get(name).cloned().unwrap_or_else(|| "nothing".to_owned());
+            (name.clone(), (is, was.clone()))
+        };
+        changed.map(pair).collect::<BTreeMap<_, _>>()
+    };
+    let changes = differ(&host.now.packages, &with_kubelet.host.packages);
+    Ok(HostPlan {
+        state: record.path.clone(),
+        kubelet_state: with_kubelet.path.clone(),
+        saved_at: record.at.clone(),
+        kubelet: changes.contains_key("kubelet") || host.now.kubelet != with_kubelet.host.kubelet,
+        packages: with_kubelet.host.packages.clone(),
+        pods: differ(&host.now.components, &record.host.components),
+        components: record.host.components.clone(),
+        repository: changes.is_empty() && host.repository_switched,
+        changes,
+        keep: Vec::new(),
+    })
+}
+
+/// Returns the latest backup of this cluster at the given version.
+fn latest_backup(world: &World, version: Version) -> Option<&Backup> {
+    matching_backups(world, version).max_by(|a, b| a.cluster.at.cmp(&b.cluster.at))
+}
+
+/// Returns the backups that match the cluster and the version. Backups from the middle of an
+/// upgrade are excluded: an API server of the newer version may have written their data.
+fn matching_backups(world: &World, version: Version) -> impl Iterator<Item = &Backup> {
+    let is_of_cluster = |backup: &Backup| match &world.cluster {
+        Ok(now) => backup.cluster.uid == now.uid,
+        // Without the API, compare the names of the control plane nodes.
+        Err(_) => world.control_planes.iter().all(|host| backup.cluster.nodes.contains(host)),
+    };
+    let is_version = move |text: &String| Version::parse(text) == Some(version);
+    world.backups.iter().filter(move |backup| {
+        let Cluster { version, apiservers, .. } = &backup.cluster;
+        is_version(version) && apiservers.iter().all(is_version) && is_of_cluster(backup)
+    })
+}
+
+/// Reports an external etcd on other hosts, which cannot be restored from the control planes.
+fn without_members(world: &World, plan: &Plan) -> Option<String> {
+    let planes = world.reachable_control_planes().filter(|(_, host)| host.has_no_member);
+    let planes: Vec<_> = planes.map(|(name, _)| name).collect();
+    (!planes.is_empty()).then(|| {
+        format!(
+            "cannot roll back: case C restores etcd, which is external and does not run on {}: restore \
+             it with its own tools, then the hosts with their saved states; reason for case C: {}",
+            planes.join(", "),
+            plan.reasons.join("; ")
+        )
+    })
+}
+
+/// Reports a backup that is older than the saved host states. Host states are saved just before the
+/// snapshot, and not again for upgraded hosts; so if they are newer, the matching backup is
+/// elsewhere, and this one would lose more data than expected.
+fn older_than_states(world: &World, plan: &Plan) -> Option<String> {
+    let time = |text: &str| text.parse::<Timestamp>().ok();
+    let upgraded = plan.hosts.values().filter(|back| !back.pods.is_empty());
+    let states = upgraded.filter_map(|back| time(&back.saved_at)).max()?;
+    let taken = time(&plan.taken)?;
+    let lag = states.duration_since(taken);
+    (!world.named && lag > MAX_LAG).then(|| {
+        format!(
+            "the latest matching backup ({}) was taken at {taken}, but host states were saved at \
+             {states}, so a newer backup must exist; provide it, or choose this one with \
+             rollback_backup",
+            plan.backup
+                .as_ref()
+                .map_or("none".to_owned(), |directory| directory.display().to_string())
+        )
+    })
+}
+
+/// Reports backups of several clusters whose control plane nodes have the same names, if the API is
+/// not available to identify the cluster.
+fn ambiguous_clusters(world: &World, version: Version) -> Option<String> {
+    let uids: BTreeSet<_> =
+        matching_backups(world, version).map(|backup| &backup.cluster.uid).collect();
+    (world.cluster.is_err() && uids.len() > 1).then(|| {
+        format!(
+            "cannot identify the cluster, because the API does not respond and {} clusters with \
+             these control plane nodes have backups; choose one with rollback_backup",
+            uids.len()
+        )
+    })
+}
+
+/// Returns the reasons why the previous API servers could not use the current data of etcd.
+fn reasons_to_restore(world: &World, version: Version, backup: Option<&Backup>) -> Vec<String> {
+    let mut reasons = Vec::new();
+    let stopped = world.reachable_control_planes().filter(|(_, host)| !host.now.stopped.is_empty());
+    reasons.extend(stopped.map(|(name, host)| {
+        format!(
+            "a previous restore was interrupted: on {name}, these components are stopped: {}",
+            host.now.stopped.join(", ")
+        )
+    }));
+    let alarms: BTreeSet<_> = world
+        .reachable_control_planes()
+        .filter_map(|(_, host)| host.etcd.as_ref())
+        .flat_map(|etcd| etcd.alarms.iter().filter(|alarm| alarm.contains("CORRUPT")))
+        .collect();
+    reasons.extend(alarms.into_iter().map(|alarm| format!("etcd reports the alarm {alarm}")));
+    let apiservers = world
+        .reachable_control_planes()
+        .filter_map(|(_, host)| Version::parse(host.now.components.get("kube-apiserver")?));
+    let newest = apiservers.max();
+    if let Some(newest) = newest
+        && (newest.major, newest.minor) > (version.major, version.minor + 1)
+    {
+        reasons.push(format!(
+            "{newest} is more than one minor version ahead of {version}, which cannot read its data"
+        ));
+    }
+    if let (Ok(now), Some(backup)) = (&world.cluster, backup)
+        && newest > Some(version)
+    {
+        let unreadable = storage::unreadable(&backup.cluster.served, &now.served);
+        if !unreadable.is_empty() {
+            reasons.push(format!(
+                "stored in API versions that {version} does not support: {}",
+                unreadable.join(", ")
+            ));
+        }
+    }
+    reasons
+}
+
+/// First minor version of etcd that can convert its data to the previous one.
+const REVERSIBLE: (u32, u32) = (3, 6);
+
+/// A change of etcd's data format: the minor versions before the upgrade and now.
+struct EtcdUpgrade {
+    from: (u32, u32),
+    to: (u32, u32),
+}
+
+impl EtcdUpgrade {
+    /// Returns whether etcd can convert its data while it runs. For that, all members have to be healthy.
+    fn is_reversible(&self, world: &World) -> bool {
+        let mut seen = world.reachable_control_planes().filter_map(|(_, host)| host.etcd.as_ref());
+        let is_healthy = seen.any(|etcd| {
+            !etcd.members.is_empty() && etcd.members.iter().all(|member| member.healthy)
+        });
+        let is_previous = (self.from.0, self.from.1 + 1) == self.to;
+        is_healthy && is_previous && self.to >= REVERSIBLE && world.cluster.is_ok()
+    }
+}
+
+/// Detects an upgraded data format of etcd. The format changes only when all members run the new
+/// minor version; until then, members can be rolled back individually.
+fn etcd_upgrade(world: &World, plan: &Plan) -> Option<EtcdUpgrade> {
+    let minor = |text: &str| Version::parse(text).map(|version| (version.major, version.minor));
+    let from = plan.hosts.values().filter_map(|back| minor(back.components.get("etcd")?)).max()?;
+    // The versions reported by the members are more reliable than the image tags in their
+    // manifests.
+    let members: Vec<_> = world
+        .reachable_control_planes()
+        .filter_map(|(_, host)| host.etcd.as_ref())
+        .find_map(|etcd| {
+            let known = etcd.members.iter().map(|member| minor(&member.version));
+            known.collect::<Option<Vec<_>>>().filter(|known| !known.is_empty())
+        })
+        .unwrap_or_else(|| {
+            let tags = world
+                .reachable_control_planes()
+                .filter_map(|(_, host)| host.now.components.get("etcd"));
+            tags.filter_map(|tag| minor(tag)).collect()
+        });
+    let to = members.into_iter().min()?;
+    (to > from).then_some(EtcdUpgrade { from, to })
+}
+
+#[cfg(test)]
+mod tests {
+    use kup_host::node::host_state::Record;
+    use kup_host::node::precheck_host::{Etcd, Member};
+
+    use super::*;
+    use crate::upgrade::rollback::testing::{host, upgraded, world};
+
+    fn plan(world: &World) -> Plan {
+        Plan::from_world(world).unwrap_or_else(|problems| panic!("{problems:?}"))
+    }
+
+    #[test]
+    fn plan_is_empty_when_nothing_has_changed() {
+        let plan = plan(&world(&[("cp1", host()), ("w1", host())]));
+        assert_eq!((plan.case, plan.version.as_str()), (Case::Nothing, "1.20.2"));
+        assert!(plan.steps.is_empty());
+    }
+
+    #[test]
+    fn plan_is_empty_after_several_versions_were_rolled_back() {
+        let mut host = host();
+        let newer = upgraded("3.4.13-0").now;
+        let at = "2024-05-01T12:00:00Z".to_owned();
+        let version = "1.21.2".to_owned();
+        host.saved.push(Record { at, version, host: newer, ..Record::default() });
+        let plan = plan(&world(&[("cp1", host)]));
+        assert_eq!((plan.case, plan.version.as_str()), (Case::Nothing, "1.20.2"));
+    }
+
+    #[test]
+    fn case_is_a_when_only_kubeadm_is_upgraded() {
+        let mut changed = host();
+        changed.now.kubeadm = Some("1.21.2".to_owned());
+        changed.now.packages.insert("kubeadm".to_owned(), "1.21.2-00".to_owned());
+        let plan = plan(&world(&[("cp1", changed), ("w1", host())]));
+        assert_eq!((plan.case, plan.version.as_str()), (Case::A, "1.20.2"));
+        let back = &plan.hosts["cp1"];
+        assert!(!back.kubelet && back.pods.is_empty());
+        assert_eq!(back.changes["kubeadm"], ("1.21.2-00".to_owned(), "1.20.2-00".to_owned()));
+    }
+
+    #[test]
+    fn case_is_a_when_only_repositories_were_switched() {
+        // The cluster has been upgraded from 1.20.2 before, and is at the beginning of the next upgrade.
+        let mut switched = upgraded("3.4.13-0");
+        let mut saved = switched.saved[0].clone();
+        saved.at = "2024-05-01T12:00:00Z".to_owned();
+        saved.version = "1.21.2".to_owned();
+        saved.host = switched.now.clone();
+        switched.saved.push(saved);
+        let ended = plan(&world(&[("cp1", switched.clone())]));
+        assert_eq!((ended.case, ended.version.as_str()), (Case::B, "1.20.2"));
+        switched.repository_switched = true;
+        let plan = plan(&world(&[("cp1", switched)]));
+        assert_eq!((plan.case, plan.version.as_str()), (Case::A, "1.21.2"));
+        assert_eq!(plan.steps[0], "cp1: restore the package repositories");
+    }
+
+    #[test]
+    fn case_is_b_when_apiservers_are_upgraded() {
+        let plan = plan(&world(&[("cp1", upgraded("3.4.13-0")), ("w1", host())]));
+        assert_eq!(plan.case, Case::B);
+        assert!(plan.hosts["cp1"].pods.contains_key("kube-apiserver"));
+        assert_eq!(plan.hosts["w1"].changes.len(), 0);
+    }
+
+    #[test]
+    fn case_is_c_when_all_etcd_members_are_upgraded() {
+        let both = [("cp1", upgraded("3.5.1-0")), ("cp2", upgraded("3.5.1-0"))];
+        assert_eq!(plan(&world(&both)).case, Case::C);
+        let one = [("cp1", upgraded("3.5.1-0")), ("cp2", host())];
+        assert_eq!(plan(&world(&one)).case, Case::B);
+    }
+
+    #[test]
+    fn case_is_b_when_etcd_can_convert_its_data() {
+        let with = |etcd: &str, healthy| {
+            let mut host = upgraded(etcd);
+            host.saved[0].host.components.insert("etcd".to_owned(), "3.5.24-0".to_owned());
+            let version = etcd.trim_end_matches("-0").to_owned();
+            let member = Member { version, healthy, ..Member::default() };
+            host.etcd = Some(Etcd { members: vec![member], ..Etcd::default() });
+            plan(&world(&[("cp1", host)]))
+        };
+        let reversible = with("3.6.5-0", true);
+        assert_eq!((reversible.case, reversible.etcd_downgrade.as_deref()), (Case::B, Some("3.5")));
+        let converts =
+            reversible.steps.iter().any(|step| step.contains("convert the data of etcd"));
+        assert!(converts, "{:#?}", reversible.steps);
+        assert_eq!(with("3.6.5-0", false).case, Case::C, "etcd is unhealthy");
+        assert_eq!(with("3.7.0-0", true).case, Case::C, "two minor versions");
+    }
+
+    #[test]
+    fn older_backup_is_restored_only_when_chosen_by_user() {
+        let mut late = upgraded("3.5.1-0");
+        late.saved[0].at = "2024-06-01T10:00:00Z".to_owned();
+        let mut world = world(&[("cp1", late)]);
+        let problems = Plan::from_world(&world).expect_err("a newer backup must exist");
+        assert!(problems[0].contains("a newer backup must exist"), "{problems:?}");
+        world.named = true;
+        assert_eq!(plan(&world).case, Case::C);
+    }
+
+    #[test]
+    fn case_is_c_when_previous_restore_was_interrupted() {
+        let mut stopped = host();
+        stopped.now.stopped = vec!["etcd".to_owned()];
+        assert_eq!(plan(&world(&[("cp1", stopped)])).case, Case::C);
+    }
+
+    #[test]
+    fn case_is_c_when_stored_version_is_unsupported() {
+        let mut world = world(&[("cp1", upgraded("3.4.13-0"))]);
+        let served = |version: &str, storage: Option<&str>| crate::kubernetes::discovery::Served {
+            group: "batch".to_owned(),
+            version: version.to_owned(),
+            kind: "CronJob".to_owned(),
+            plural: "cronjobs".to_owned(),
+            storage: storage.map(str::to_owned),
+        };
+        world.backups[0].cluster.served = vec![served("v1beta1", None)];
+        if let Ok(now) = &mut world.cluster {
+            now.served = vec![served("v1", Some("another"))];
+        }
+        let plan = plan(&world);
+        assert_eq!(plan.case, Case::C);
+        assert!(plan.reasons[0].contains("cronjobs.batch"), "{:?}", plan.reasons);
+    }
+
+    #[test]
+    fn restore_is_refused_without_snapshot_of_this_cluster() {
+        let mut world = world(&[("cp1", upgraded("3.5.1-0"))]);
+        world.backups[0].cluster.uid = "another".to_owned();
+        let problems = Plan::from_world(&world).expect_err("refused");
+        assert!(problems[0].contains("no backup of this cluster"), "{problems:?}");
+        world.cluster = Err("it does not answer".to_owned());
+        assert_eq!(plan(&world).case, Case::C, "the names of the control plane nodes match");
+        let mut of_another = world.backups[0].clone();
+        of_another.cluster.uid = "a third".to_owned();
+        world.backups.push(of_another);
+        let problems = Plan::from_world(&world).expect_err("refused");
+        assert!(problems[0].contains("choose one with rollback_backup"), "{problems:?}");
+        world.backups.pop();
+        world.backups[0].cluster.nodes = vec!["other1".to_owned()];
+        assert!(Plan::from_world(&world).is_err());
+    }
+
+    #[test]
+    fn restore_is_refused_when_etcd_runs_elsewhere() {
+        let external = |etcd: &str| {
+            let mut host = Host { has_no_member: true, ..upgraded(etcd) };
+            host.now.components.remove("etcd");
+            host
+        };
+        let mut world = world(&[("cp1", external(""))]);
+        assert_eq!(plan(&world).case, Case::B);
+        world.case = Some(Case::C);
+        let problems = Plan::from_world(&world).expect_err("refused");
+        assert!(problems[0].contains("external and does not run on cp1"), "{problems:?}");
+        world.hosts.insert("cp1".to_owned(), Ok(Host { has_no_member: false, ..external("") }));
+        assert_eq!(plan(&world).case, Case::C, "a service can be restored");
+    }
+
+    #[test]
+    fn backup_from_middle_of_upgrade_is_ignored() {
+        let mut world = world(&[("cp1", upgraded("3.5.1-0"))]);
+        let mut later = world.backups[0].clone();
+        later.directory = "/backups/2".into();
+        later.cluster.at = "2099-01-01T00:00:00Z".to_owned();
+        later.cluster.apiservers = vec!["v1.20.2".to_owned(), "v1.21.2".to_owned()];
+        let whole = world.backups[0].directory.clone();
+        world.backups.push(later);
+        assert_eq!(plan(&world).backup, Some(whole));
+    }
+
+    #[test]
+    fn all_hosts_without_saved_state_are_reported() {
+        let mut without = upgraded("3.4.13-0");
+        without.saved.clear();
+        let mut world = world(&[("cp1", upgraded("3.4.13-0")), ("cp2", without)]);
+        world.hosts.insert("w1".to_owned(), Err("no route".to_owned()));
+        let problems = Plan::from_world(&world).expect_err("refused");
+        assert_eq!(problems.len(), 2, "{problems:?}");
+        assert!(problems.iter().any(|problem| problem.contains("no saved state")));
+    }
+
+    #[test]
+    fn requested_case_can_only_extend_rollback() {
+        let mut world = world(&[("cp1", upgraded("3.4.13-0"))]);
+        world.case = Some(Case::C);
+        assert_eq!(plan(&world).case, Case::C);
+        world.hosts.insert("cp1".to_owned(), Ok(upgraded("3.5.1-0")));
+        world.case = Some(Case::A);
+        assert_eq!(plan(&world).case, Case::C);
+        world.wanted = Version::parse("1.19.0");
+        assert!(Plan::from_world(&world).is_err(), "there is no saved state of 1.19.0");
+    }
+}

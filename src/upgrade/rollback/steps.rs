@@ -1,0 +1,172 @@
+//! Description of the steps of a rollback.
+
+use std::collections::BTreeMap;
+
+use super::input::World;
+use super::plan::{Case, HostPlan, Plan};
+
+/// Lists the steps in order: kubelets are downgraded before API servers, because a kubelet must not
+/// be newer than its API server.
+pub(super) fn list(world: &World, plan: &Plan) -> Vec<String> {
+    let mut steps = Vec::new();
+    if plan.case == Case::Nothing {
+        return steps;
+    }
+    let back = |host: &String| plan.hosts.get(host);
+    let workers = world.workers.iter();
+    let planes = || world.control_planes.iter().rev();
+    for host in workers.chain(planes()) {
+        if let Some(back) = back(host)
+            && (!back.changes.is_empty() || back.kubelet)
+        {
+            steps.push(packages(host, back, plan.api));
+        } else if back(host).is_some_and(|back| back.repository) {
+            steps.push(format!("{host}: restore the package repositories"));
+        }
+    }
+    if let Some(version) = &plan.etcd_downgrade {
+        steps.push(format!("convert the data of etcd to {version}, without losing any"));
+    }
+    if matches!(plan.case, Case::A | Case::B) {
+        for host in planes() {
+            if let Some(back) = back(host).filter(|back| !back.pods.is_empty()) {
+                let pods = changes(&back.pods);
+                let state = &back.state;
+                steps.push(format!(
+                    "{host}: {pods}; restore certificates and kubeconfigs from {state}"
+                ));
+                steps.extend(kept_certificates(host, back));
+            }
+        }
+    }
+    match plan.case {
+        Case::B => {
+            steps.push(match &plan.resources {
+                Some(directory) => format!(
+                    "restore the ConfigMaps of kubeadm, kubelet, kube-proxy and CoreDNS, and the \
+                     objects of kube-proxy and CoreDNS, from {}",
+                    directory.display()
+                ),
+                None => {
+                    "keep the ConfigMaps of kubeadm, kubelet, kube-proxy and CoreDNS: there is no \
+                     export of this cluster at the previous version"
+                        .to_owned()
+                }
+            });
+        }
+        Case::C => steps.extend(restore(world, plan)),
+        Case::A | Case::Nothing => {}
+    }
+    steps.push(format!("verify that every node is Ready with {}", plan.kubelet_version));
+    if !plan.then.is_empty() {
+        let then = plan.then.join(", then ");
+        steps.push(format!("roll back the control planes to {then}, in the same way"));
+    }
+    steps
+}
+
+fn restore(world: &World, plan: &Plan) -> Vec<String> {
+    let all = world.control_planes.join(", ");
+    let snapshot = plan.snapshot.as_ref().map(|path| path.display().to_string());
+    let taken = &plan.taken;
+    let kept = plan.hosts.iter().filter_map(|(host, back)| kept_certificates(host, back));
+    let begin = [
+        format!("{all}: stop API servers, controller managers and schedulers, then etcd"),
+        format!("{all}: restore manifests, certificates and kubeconfigs from the saved states"),
+    ];
+    let end = [
+        format!(
+            "{all}: restore {} on every member and keep a copy of the current data; everything \
+             written since {taken} is lost",
+            snapshot.unwrap_or_default()
+        ),
+        format!(
+            "{all}: start etcd, wait until all members have the same revision, then start the other components"
+        ),
+        "restart every kubelet and verify a write to the API".to_owned(),
+    ];
+    begin.into_iter().chain(kept).chain(end).collect()
+}
+
+/// Describes the certificates that are kept, because the saved ones expire too soon.
+fn kept_certificates(host: &str, back: &HostPlan) -> Option<String> {
+    (!back.keep.is_empty()).then(|| {
+        format!(
+            "{host}: keep the renewed {}, because the saved ones have expired or expire soon",
+            back.keep.join(", ")
+        )
+    })
+}
+
+fn packages(host: &str, back: &HostPlan, api: bool) -> String {
+    let packages = changes(&back.changes);
+    match (back.kubelet, api) {
+        (true, true) => {
+            format!("{host}: drain; {packages}; restart the kubelet; restore the scheduling state")
+        }
+        (true, false) => {
+            format!(
+                "{host}: {packages}; restart the kubelet, without a drain because the API does not respond"
+            )
+        }
+        (false, _) => format!("{host}: {packages}"),
+    }
+}
+
+/// Formats changes as `kubeadm 1.21.2-00 -> 1.20.2-00, …`.
+fn changes(changes: &BTreeMap<String, (String, String)>) -> String {
+    let words: Vec<_> =
+        changes.iter().map(|(name, (now, then))| format!("{name} {now} -> {then}")).collect();
+    words.join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::rollback::testing::{host, upgraded, world};
+
+    #[test]
+    fn kubelets_are_downgraded_before_apiservers() {
+        let all = ["cp1", "cp2", "w1"].map(|name| (name, upgraded("3.4.13-0")));
+        let plan = Plan::from_world(&world(&all)).expect("a plan");
+        let begins: Vec<_> =
+            plan.steps.iter().map(|step| step.split(' ').next().unwrap_or_default()).collect();
+        assert_eq!(
+            begins,
+            ["w1:", "cp2:", "cp1:", "cp2:", "cp1:", "restore", "verify"],
+            "{:#?}",
+            plan.steps
+        );
+        assert!(
+            plan.steps[0].contains("drain; kubeadm 1.21.2-00 -> 1.20.2-00"),
+            "{}",
+            plan.steps[0]
+        );
+    }
+
+    #[test]
+    fn steps_include_etcd_when_only_etcd_is_upgraded() {
+        let mut half = upgraded("3.5.1-0");
+        let etcd = half.now.components["etcd"].clone();
+        half.now.components = host().now.components;
+        half.now.components.insert("etcd".to_owned(), etcd);
+        let plan = Plan::from_world(&world(&[("cp1", half), ("cp2", host())])).expect("a plan");
+        assert_eq!(plan.case, Case::A);
+        let has_step = |text: &str| plan.steps.iter().any(|step| step.starts_with(text));
+        assert!(
+            has_step("cp1: etcd 3.5.1-0 -> 3.4.13-0; restore certificates"),
+            "{:#?}",
+            plan.steps
+        );
+    }
+
+    #[test]
+    fn restore_steps_name_time_of_data_loss() {
+        let plan = Plan::from_world(&world(&[("cp1", upgraded("3.5.1-0"))])).expect("a plan");
+        assert!(
+            plan.steps.iter().any(|step| step.contains("written since 2024-05-01T10:05")),
+            "{:#?}",
+            plan.steps
+        );
+    }
+}

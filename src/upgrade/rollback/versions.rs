@@ -1,0 +1,133 @@
+//! Versions to which a cluster can be rolled back.
+
+use std::collections::BTreeSet;
+
+use super::input::{Host, World};
+use kup_host::node::host_state::Record;
+use kup_host::version::Version;
+
+/// Returns the version of the latest saved state that is older than the newest version in the
+/// cluster, or whose package repositories an upgrade has replaced; or else of the latest saved state.
+pub(super) fn previous_version(world: &World) -> Option<Version> {
+    let reached = world.reachable().flat_map(|(_, host)| component_versions(host)).max();
+    let saved = || world.reachable().flat_map(|(_, host)| &host.saved);
+    let version = |record: &Record| Version::parse(&record.version);
+    let left: BTreeSet<_> = world
+        .reachable()
+        .filter(|(_, host)| host.repository_switched)
+        .filter_map(|(_, host)| host.now.whole())
+        .collect();
+    let is_older = |record: &&Record| {
+        let version = version(record);
+        version < reached || version.is_some_and(|version| left.contains(&version))
+    };
+    let latest = |states: &mut dyn Iterator<Item = &Record>| {
+        states.max_by(|a, b| a.at.cmp(&b.at)).and_then(version)
+    };
+    // Newer states are left from an upgrade that was rolled back.
+    latest(&mut saved().filter(is_older))
+        .or_else(|| latest(&mut saved().filter(|record| version(record) <= reached)))
+        .or_else(|| latest(&mut saved()))
+}
+
+/// Returns the version of the kubelets in the saved states of this version.
+pub(super) fn kubelet_version(world: &World, version: Version) -> Version {
+    let wanted = version.to_string();
+    let saved = world.reachable_control_planes().flat_map(|(_, host)| &host.saved);
+    let of_version = saved.filter(|record| record.version == wanted);
+    let kubelets = of_version.filter_map(|record| Version::parse(record.host.kubelet.as_ref()?));
+    kubelets.min().unwrap_or(version)
+}
+
+/// Returns the versions of the control planes between a version and the older one of the kubelets, which is the last.
+pub(super) fn versions_between(world: &World, version: Version, kubelet: Version) -> Vec<String> {
+    let saved = || world.reachable_control_planes().flat_map(|(_, host)| &host.saved);
+    let mut found: Vec<String> = Vec::new();
+    let mut reached = version;
+    while reached > kubelet {
+        let older =
+            saved().filter_map(|record| Some((&record.at, Version::parse(&record.version)?)));
+        let older = older.filter(|(_, saved)| (kubelet..reached).contains(saved));
+        let Some((_, next)) = older.max() else { break };
+        found.push(next.to_string());
+        reached = next;
+    }
+    found
+}
+
+/// Returns the versions of the Kubernetes components on a host.
+fn component_versions(host: &Host) -> Vec<Version> {
+    let now = &host.now;
+    let tags = now.components.iter().filter(|(name, _)| name.as_str() != "etcd");
+    let texts = tags.map(|(_, tag)| tag).chain(&now.kubelet).chain(&now.kubeadm);
+    texts.filter_map(|text| Version::parse(text)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use kup_host::node::host_state::Now;
+
+    use super::*;
+    use crate::upgrade::rollback::Plan;
+    use crate::upgrade::rollback::testing::world;
+
+    fn plan(world: &World) -> Plan {
+        Plan::from_world(world).unwrap_or_else(|problems| panic!("{problems:?}"))
+    }
+
+    /// Returns a host whose kubelet was upgraded from 1.33.4 with the last of three steps.
+    fn upgraded_in_steps(is_control_plane: bool) -> Host {
+        let now = |version: &str, kubelet: &str| {
+            let packages = [("kubeadm", version), ("kubelet", kubelet), ("kubectl", version)];
+            let components =
+                is_control_plane.then(|| ("kube-apiserver".to_owned(), format!("v{version}")));
+            Now {
+                packages: packages
+                    .map(|(name, version)| (name.to_owned(), format!("{version}-1.1")))
+                    .into(),
+                kubeadm: Some(version.to_owned()),
+                kubelet: Some(kubelet.to_owned()),
+                components: components.into_iter().collect(),
+                ..Now::default()
+            }
+        };
+        let versions =
+            if is_control_plane { &["1.33.4", "1.34.3", "1.35.6"][..] } else { &["1.33.4"] };
+        let record = |(index, version): (usize, &&str)| Record {
+            at: format!("2024-05-01T1{index}:00:00Z"),
+            version: (*version).to_owned(),
+            host: now(version, "1.33.4"),
+            path: format!("/states/{version}"),
+            ..Record::default()
+        };
+        let saved = versions.iter().enumerate().map(record).collect();
+        Host { now: now("1.36.3", "1.36.3"), saved, ..Host::default() }
+    }
+
+    #[test]
+    fn kubelets_are_rolled_back_once_and_control_planes_in_steps() {
+        let mut world =
+            world(&[("cp1", upgraded_in_steps(true)), ("w1", upgraded_in_steps(false))]);
+        let first = plan(&world);
+        assert_eq!((first.version.as_str(), first.kubelet_version.as_str()), ("1.35.6", "1.33.4"));
+        assert_eq!(first.then, ["1.34.3", "1.33.4"]);
+        let (plane, worker) = (&first.hosts["cp1"], &first.hosts["w1"]);
+        assert_eq!((&*plane.state, &*plane.kubelet_state), ("/states/1.35.6", "/states/1.33.4"));
+        assert_eq!(plane.pods["kube-apiserver"], ("v1.36.3".to_owned(), "v1.35.6".to_owned()));
+        assert_eq!(plane.packages["kubeadm"], "1.33.4-1.1");
+        assert!(worker.kubelet && worker.kubelet_state == "/states/1.33.4");
+
+        // After the first step.
+        for host in world.hosts.values_mut().flatten() {
+            let apiserver = host.now.components.get("kube-apiserver").map(|_| "v1.35.6".to_owned());
+            host.now = host.saved[0].host.clone();
+            host.now.components.extend(apiserver.map(|tag| ("kube-apiserver".to_owned(), tag)));
+        }
+        let second = plan(&world);
+        assert_eq!(
+            (second.version.as_str(), &*second.then),
+            ("1.34.3", &["1.33.4".to_owned()][..])
+        );
+        assert!(second.hosts.values().all(|host| !host.kubelet && host.changes.is_empty()));
+    }
+}

@@ -1,0 +1,227 @@
+//! Checks the settings of the built-in playbooks before the run connects to a host.
+
+mod files;
+mod values;
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use indexmap::IndexSet;
+
+use crate::engine::{LoadError, Prepared, UsedSettings, play_hosts};
+use crate::exit_code;
+use crate::inventory::Level;
+use crate::playbook::Play;
+use crate::source::{Error, Node, Yaml};
+use crate::template::{self, Layer, Scope, Templar, Variable};
+use crate::vars::{BatchVars, Declarations, TaskLayers, error_at, node_of};
+
+/// Settings that apply to the whole run, so that values of single hosts have no effect.
+const OF_RUN: [&str; 6] = [
+    "kube_groups",
+    "notifications",
+    "required_groups",
+    "worker_canary",
+    "worker_order",
+    "worker_serial",
+];
+/// Host whose variables apply to the whole run.
+const RUN: &str = "localhost";
+
+/// A setting that the user has set.
+struct UserSetting {
+    name: &'static str,
+    /// One of the hosts that it applies to.
+    host: String,
+    value: Arc<Node>,
+}
+
+/// The settings of a run and what is needed to render them.
+struct Settings<'a> {
+    prepared: &'a Prepared,
+    play: &'a Play,
+    /// Hosts of all plays.
+    hosts: IndexSet<String>,
+    templar: Templar,
+}
+
+/// Checks the settings that the playbooks use; adds warnings about probable mistakes.
+pub(crate) fn check(prepared: &mut Prepared) -> Result<(), LoadError> {
+    let Some(used) = &prepared.settings.used_settings else { return Ok(()) };
+    let Some(play) = prepared.plays().next() else { return Ok(()) };
+    let templar = prepared.manager.templar().without_lookups();
+    let settings = Settings { prepared, play, hosts: hosts(prepared), templar };
+    let mut warnings = settings.name_warnings();
+    let user_settings = settings.user_settings(used);
+    let checked = user_settings.iter().try_for_each(|user_setting| settings.check(user_setting));
+    let checked = checked.and_then(|()| settings.check_files(used, &mut warnings));
+    checked.map_err(|error| LoadError::from(error).with_code(exit_code::OPTIONS))?;
+    prepared.warnings.extend(warnings);
+    Ok(())
+}
+
+impl Settings<'_> {
+    /// Returns the layers of a host in which users set variables, highest precedence first.
+    fn layers(&self, host: &str) -> Vec<(Option<Level>, Arc<Layer>)> {
+        let manager = &self.prepared.manager;
+        let inventory = manager.inventory().layers(host).into_iter().rev();
+        let inventory = inventory.filter(|(level, _)| *level != Level::BuiltIn);
+        let inventory = inventory.map(|(level, layer)| (Some(level), layer));
+        std::iter::once((None, manager.extra().clone())).chain(inventory).collect()
+    }
+
+    /// Returns the values that take effect, each once.
+    fn user_settings(&self, used: &UsedSettings) -> Vec<UserSetting> {
+        let mut known = HashSet::new();
+        let mut user_settings = Vec::new();
+        let hosts = self.hosts.iter().map(|host| (host.as_str(), false));
+        for (host, is_run) in std::iter::once((RUN, true)).chain(hosts) {
+            let layers = self.layers(host);
+            for name in used.iter().copied().filter(|name| is_run == OF_RUN.contains(name)) {
+                let found = layers.iter().find_map(|(_, layer)| layer.get(name));
+                let Some(value) = found.and_then(node_of) else { continue };
+                // The value of a template depends on the host.
+                let template_of = is_template(&value).then(|| host.to_owned());
+                if known.insert((name, value.span.to_string(), template_of)) {
+                    user_settings.push(UserSetting { name, host: host.to_owned(), value });
+                }
+            }
+        }
+        user_settings
+    }
+
+    /// Returns warnings about names that resemble that of a setting, and about values that others
+    /// override.
+    fn name_warnings(&self) -> Vec<String> {
+        let declarations = Declarations::get();
+        let mut warnings = BTreeMap::new();
+        let mut layers = HashSet::new();
+        for host in std::iter::once(RUN).chain(self.hosts.iter().map(String::as_str)) {
+            let all = self.layers(host);
+            let new: Vec<_> =
+                all.iter().filter(|(_, layer)| layers.insert(Arc::as_ptr(layer))).collect();
+            if new.is_empty() {
+                continue;
+            }
+            for (name, value) in new.iter().flat_map(|(_, layer)| layer.iter()) {
+                let Some(meant) = declarations.similar(name) else { continue };
+                let text = format!("'{name}' is not a setting of the playbooks");
+                let warning = at(value, text).with_help(format!("did you mean '{meant}'?"));
+                warnings.entry(name.clone()).or_insert_with(|| warning.to_string());
+            }
+            for (name, warning) in self.overridden(&all).into_iter().chain(self.partial(host, &all))
+            {
+                warnings.entry(name).or_insert(warning);
+            }
+        }
+        warnings.into_values().collect()
+    }
+
+    /// Returns warnings about values of the inventory that have no effect, because group_vars/all overrides
+    /// them: an old copy of the playbooks sets all settings to their defaults there.
+    fn overridden(&self, layers: &[(Option<Level>, Arc<Layer>)]) -> Vec<(String, String)> {
+        let copy = self.prepared.directory().join("group_vars");
+        let is_all =
+            |level: &Option<Level>| matches!(level, Some(Level::PlaybookAll | Level::InventoryAll));
+        let mut lower = layers.iter().skip_while(|(level, _)| !is_all(level));
+        let Some((_, all)) = lower.next() else { return Vec::new() };
+        let mut warnings = Vec::new();
+        for (name, value) in &**all {
+            let (Some(setting), Variable::Source(value)) =
+                (Declarations::get().setting(name), value)
+            else {
+                continue;
+            };
+            // The same file can be next to the inventory and next to the playbook.
+            let hidden = lower.clone().find_map(|(_, layer)| match layer.get(name) {
+                Some(Variable::Source(node)) if node.span.path() != value.span.path() => Some(node),
+                _ => None,
+            });
+            let Some(hidden) = hidden else { continue };
+            let is_copied =
+                value.span.path().starts_with(&copy) || value.to_json() == setting.default;
+            if is_copied && hidden.to_json() != value.to_json() {
+                let text = format!("'{name}' has no effect here: {} overrides it", value.span);
+                let help = format!("delete {name} there; defaults apply without being set");
+                let warning = error_at(&hidden.span, text).with_help(help);
+                warnings.push((name.clone(), warning.to_string()));
+            }
+        }
+        warnings
+    }
+
+    /// Returns warnings about settings of the whole run that are set only for some hosts.
+    fn partial(&self, host: &str, layers: &[(Option<Level>, Arc<Layer>)]) -> Vec<(String, String)> {
+        let run = self.layers(RUN);
+        let find = |layers: &[(Option<Level>, Arc<Layer>)], name| {
+            layers.iter().find_map(|(_, layer)| layer.get(name)).and_then(node_of)
+        };
+        let settings = OF_RUN.into_iter().filter(|_| host != RUN);
+        let settings = settings.filter_map(|name| {
+            let value = find(layers, name)?;
+            let is_used = find(&run, name).is_some_and(|used| used.span == value.span);
+            let text = format!("'{name}' has no effect here: it applies to the whole run");
+            let warning = error_at(&value.span, text).with_help("set it for all hosts");
+            (!is_used).then(|| (name.to_owned(), warning.to_string()))
+        });
+        settings.collect()
+    }
+
+    /// Returns the variables of a host as the playbook's tasks see them.
+    fn scope(&self, host: &str) -> Arc<dyn Scope> {
+        let batch = BatchVars {
+            of_play: true,
+            playbook_dir: self.play.directory().display().to_string(),
+            ..BatchVars::default()
+        };
+        let layers = TaskLayers { play: vec![self.play.vars.clone()], ..TaskLayers::default() };
+        Arc::new(self.prepared.manager.task_scope(host, &Arc::new(batch), &layers))
+    }
+
+    /// Renders a value, unless that needs a host or has side effects.
+    fn rendered(&self, value: &Node, host: &str) -> Option<Node> {
+        if !is_template(value) {
+            return Some(value.clone());
+        }
+        let rendered = self.templar.render(value, &self.scope(host)).ok()?;
+        let is_known = !rendered.is_undefined() && !template::is_omit(&rendered);
+        let json = is_known.then(|| template::to_json(&rendered).ok())??;
+        Some(Node::from_json(&json, &value.span))
+    }
+
+    /// Renders the path in a setting, also if it has its default.
+    fn path(&self, name: &str, host: &str) -> Option<String> {
+        let scope = self.scope(host);
+        let value = match scope.lookup(name)? {
+            Variable::Data(value) => value,
+            Variable::Source(node) => self.templar.render(&node, &scope).ok()?,
+        };
+        value.as_str().map(str::to_owned).filter(|path| !path.trim().is_empty())
+    }
+}
+
+/// Returns the hosts of all plays.
+fn hosts(prepared: &Prepared) -> IndexSet<String> {
+    // An invalid pattern is reported when its play begins.
+    let hosts = prepared.plays().filter_map(|play| play_hosts(prepared, play).ok());
+    hosts.flat_map(|(hosts, _)| hosts).collect()
+}
+
+/// Creates an error about the value of a variable.
+fn at(value: &Variable, text: String) -> Error {
+    match value {
+        Variable::Source(node) => error_at(&node.span, text),
+        Variable::Data(_) => Error::new(text),
+    }
+}
+
+/// Returns whether a value contains a template or a secret, which has to be rendered.
+fn is_template(node: &Node) -> bool {
+    match &node.value {
+        Yaml::Str(text) => text.contains("{{") || text.contains("{%"),
+        Yaml::Vault(_) => true,
+        Yaml::Seq(items) => items.iter().any(is_template),
+        Yaml::Map(entries) => entries.iter().any(|(_, value)| is_template(value)),
+        _ => false,
+    }
+}
