@@ -40,13 +40,14 @@ instructions: build
 test: deps
 	tests/run
 
-# KUP_CHAOS_KILLS: number of kills. KUP_CHAOS_SEED: seed for their times, random by default.
+# KUP_CHAOS_KILLS: number of kills. KUP_CHAOS_SEED: seed for their times, random by default. PART=2/4 runs a quarter of the tests.
+chaos: RUN = tests/run --profile chaos $(if $(PART),--partition count:$(PART) --no-tests pass)
 chaos: export KUP_CHAOS_KILLS ?= 40
 chaos: deps
-	KUP_LAB_KUBERNETES= tests/run --profile chaos --run-ignored all -E '(binary(lab) & !test(/^edits::/)) | binary(conformance)'
-	KUP_LAB_KUBERNETES=$$(tests/lab/lab download --minors 3) tests/run --profile chaos --run-ignored all -E 'binary(lab) & test(/^edits::.*furnished/)'
-	tests/run --profile chaos --run-ignored only -E 'binary(lab) & test(/^edits::/) & !test(furnished)'
-	KUP_LAB_KUBERNETES= KUP_LAB_TO=1.22.2 tests/run --profile chaos --run-ignored only -E 'binary(lab) & test(nodes_are_drained)'
+	KUP_LAB_KUBERNETES= $(RUN) --run-ignored all -E '(binary(lab) & !test(/^edits::/)) | binary(conformance)'
+	KUP_LAB_KUBERNETES=$$(tests/lab/lab download --minors 3) $(RUN) --run-ignored all -E 'binary(lab) & test(/^edits::.*furnished/)'
+	$(RUN) --run-ignored only -E 'binary(lab) & test(/^edits::/) & !test(furnished)'
+	KUP_LAB_KUBERNETES= KUP_LAB_TO=1.22.2 $(RUN) --run-ignored only -E 'binary(lab) & test(nodes_are_drained)'
 
 # FROM and TO choose versions of the directory; TESTS is a filter of cargo-nextest.
 .PHONY: test-versions

@@ -1,23 +1,64 @@
-//! Compiles the agent into release builds, such as those of `cargo install`. It is static, so it runs on
+//! Lists the files of the playbooks, and compiles the agent into release builds, such as those of `cargo install`. It is static, so it runs on
 //! hosts with any libc, whatever the program itself was linked with. `make build` attaches the agent
 //! afterwards instead (KUP_PLAY_AGENT=attached), because that compiles the common crates only once.
 
-use std::env;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::{env, fs, io};
 
-fn main() {
+fn main() -> io::Result<()> {
+    println!("cargo:rerun-if-changed=playbooks");
+    list_playbooks()?;
     println!("cargo:rustc-check-cfg=cfg(compiled_agent)");
     println!("cargo:rerun-if-env-changed=KUP_PLAY_AGENT");
     println!("cargo:rerun-if-changed=src/host");
     let is_release = env::var("PROFILE").is_ok_and(|profile| profile == "release");
     if !is_release || env::var("KUP_PLAY_AGENT").is_ok_and(|agent| agent == "attached") {
-        return;
+        return Ok(());
     }
     match compile() {
         Ok(()) => println!("cargo:rustc-cfg=compiled_agent"),
         Err(error) => println!("cargo:warning=the program has no separate agent: {error}"),
     }
+    Ok(())
+}
+
+/// Writes Rust arrays with the paths and contents of the playbooks, and of the declarations of their settings.
+fn list_playbooks() -> io::Result<()> {
+    let root = Path::new("playbooks").canonicalize()?;
+    let mut paths = Vec::new();
+    collect(&root, &mut paths)?;
+    paths.sort();
+    let (mut files, mut settings) = (Vec::new(), Vec::new());
+    for path in &paths {
+        let name = path.strip_prefix(&root).map_err(io::Error::other)?.display().to_string();
+        let entry = format!("({name:?}, include_str!({:?}))", path.display().to_string());
+        match name.split('/').collect::<Vec<_>>()[..] {
+            ["meta", "argument_specs.yml"] | ["procedures", _, "settings.yml"] => {
+                settings.push(entry)
+            }
+            ["meta", ..] => {}
+            _ => files.push(entry),
+        }
+    }
+    let out = PathBuf::from(env::var_os("OUT_DIR").unwrap_or_default());
+    fs::write(out.join("playbooks.rs"), format!("[{}]", files.join(",\n")))?;
+    fs::write(out.join("settings.rs"), format!("[{}]", settings.join(",\n")))
+}
+
+/// Collects playbooks and templates, but not what a run from the source tree has stored next to them.
+fn collect(directory: &Path, paths: &mut Vec<PathBuf>) -> io::Result<()> {
+    for entry in fs::read_dir(directory)? {
+        let path = entry?.path();
+        let is_users = ["backups", "group_vars", "hooks"].iter().any(|name| path.ends_with(name));
+        if path.is_dir() && !is_users {
+            collect(&path, paths)?;
+        } else if path.extension().is_some_and(|extension| extension == "yml" || extension == "j2")
+        {
+            paths.push(path);
+        }
+    }
+    Ok(())
 }
 
 fn compile() -> Result<(), String> {
@@ -40,7 +81,7 @@ fn compile() -> Result<(), String> {
         .env_remove("CARGO_ENCODED_RUSTFLAGS"))?;
     let agent = directory.join(target).join("release/kup-play-agent");
     let attached = out.join("agent");
-    std::fs::write(&attached, "").map_err(|error| format!("{}: {error}", attached.display()))?;
+    fs::write(&attached, "").map_err(|error| format!("{}: {error}", attached.display()))?;
     let script = project.join("src/transport/attach-agent.sh");
     run(Command::new("sh").args([&*script, &*agent, Path::new(&attached)]))
 }

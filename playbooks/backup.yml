@@ -1,3 +1,4 @@
+# kup-play: backup.yml
 # Saves everything that a rollback needs on this machine, before the first change. If precheck.yml
 # found nothing to upgrade, nothing is saved.
 - name: Back up the hosts
@@ -10,7 +11,7 @@
     - name: Check that the backup can be encrypted
       backup_encryption:
         state: checked
-      when: backup_encrypt | default(false) | bool
+      when: backup_encrypt
 
     # Sets backup_dir for all hosts and tasks. Another cluster's backup that began in the same second has a
     # directory of its own.
@@ -21,7 +22,13 @@
 
     - name: Record the start time
       set_fact:
-        backup_began: "{{ lookup('pipe', 'date +%s') | int }}"
+        backup_began: "{{ '%s' | strftime | int }}"
+
+    # upgrade.yml has done that already.
+    - name: Record what works unless that is known
+      include_tasks: tasks/baseline.yml
+      when: health_before is not defined
+      run_once: true
 
     - name: Back up the host
       when: upgrade_needed | default(true)
@@ -46,11 +53,6 @@
   become: true
   gather_facts: false
   tasks:
-    - name: Record what works
-      k8s_health:
-        ignore: "{{ health_ignore | default([]) }}"
-      register: health_before
-
     - name: Back up etcd and all resources
       when: upgrade_needed | default(true)
       block:
@@ -91,12 +93,12 @@
           backup_encryption:
             state: encrypted
             path: "{{ backup_dir }}"
-          when: backup_encrypt | default(false) | bool
+          when: backup_encrypt
 
         - name: Read the versions of the cluster
           k8s_versions:
           register: kept_versions
-          when: backups_keep | default(0) | int > 0
+          when: backups_keep > 0
 
         # Not in the middle of an upgrade: a rollback needs a backup from before it.
         - name: Delete the oldest backups
@@ -104,7 +106,7 @@
             path: "{{ backup_root }}"
             keep: "{{ backups_keep | int }}"
           when:
-            - backups_keep | default(0) | int > 0
+            - backups_keep > 0
             - kept_versions.components | selectattr('name', 'in', ['kube-apiserver', 'kubelet']) | map(attribute='version') | unique | length == 1
 
         - name: Show where the backup is

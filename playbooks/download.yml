@@ -1,9 +1,11 @@
+# kup-play: download.yml
 # Downloads packages and images on all hosts before the first node is drained, so that a node is out of
 # service only for its restart. If a download fails, nothing is upgraded.
 - name: Download packages and images
   hosts: kube_control_plane:kube_node
   become: true
   any_errors_fatal: true
+  vars_files: vars/main.yml
   tasks:
     - name: Prepare the host
       when: upgrade_needed | default(true)
@@ -13,27 +15,20 @@
           when: renew_repository_key
 
         - name: Switch the package repository to this minor version
-          kube_repository:
-            version: "{{ kube_version }}"
-            address: "{{ kube_repository | default('switch') }}"
-          register: switched_repository
-          when: kube_repository | default('switch') != 'keep'
+          kube_repository: {version: "{{ kube_version }}", address: "{{ kube_repository }}"}
+          when: kube_repository != 'keep'
 
         - name: Download the packages
           kube_packages:
             packages: "{{ ['kubeadm', 'kubelet', 'kubectl'] if upgrades_kubelets else ['kubeadm', 'kubectl'] }}"
-            version: "{{ kube_package_version }}"
-            programs: "{{ kube_programs }}"
-            folder: "{{ host_backup_dir }}"
             state: downloaded
-          # With --check, the repository is not switched, so that it does not have the version.
-          when: not (ansible_check_mode and switched_repository is changed)
+          args: "{{ package_arguments }}"
 
         - name: Download containerd
-          include_tasks: tasks/containerd.yml
+          include_tasks: kubeadm/containerd-package.yml
           vars:
             download_only: true
-          when: containerd_version | default('') | string | length > 0
+          when: containerd_version | length > 0
 
         - name: Pull the images
           image_pull:
@@ -59,9 +54,8 @@
           kube_images:
             version: "{{ kube_version }}"
             package_version: "{{ kube_package_version }}"
-            programs: "{{ kube_programs }}"
-            folder: "{{ host_backup_dir }}"
             configuration: "{{ (kubeadm_config.resources | first | default({data: {}})).data.ClusterConfiguration | default('') }}"
+          args: "{{ program_arguments }}"
           register: kube_images
           when: not ansible_check_mode
 

@@ -1,3 +1,4 @@
+# kup-play: restore-members.yml
 # Restores an etcd snapshot on one or more members. restore-etcd.yml and rollback.yml ask for
 # confirmation first. Every member gets the same snapshot, and no apiserver runs until all members
 # agree.
@@ -12,49 +13,9 @@
       {{ (opened_backup.path ~ '/' ~ restore_snapshot | basename if (opened_backup | default({})).path is defined
           else restore_snapshot) | realpath }}
   tasks:
-    - name: Check that no control plane is left out
-      assert:
-        that: ansible_play_hosts_all | length == groups['kube_control_plane'] | length
-        fail_msg: "all members have to be restored together: run this without --limit"
-        quiet: true
-      run_once: true
-
     - name: Read the etcd members
-      etcd_status:
-      register: etcd_before
-
-    - name: Check that every control plane runs an etcd member
-      assert:
-        that: etcd_before.member is not none or etcd_before.service is not none
-        fail_msg: >-
-          {{ inventory_hostname }} has neither a static pod nor a service of etcd: an etcd on other hosts has
-          to be restored with its own tools
-        quiet: true
-
-    - name: Set the member's address and the new cluster's token
-      vars:
-        member: "{{ etcd_before.member or etcd_before.service }}"
-      set_fact:
-        # Empty if the member is a static pod.
-        etcd_service: "{{ member.service | default('') }}"
-        etcd_peer: "{{ member.name }}={{ member.peer_url }}"
-        etcd_token: "restored-{{ lookup('pipe', 'date -u +%Y%m%dT%H%M%SZ') }}"
-        # 0 while etcd does not answer.
-        etcd_revision: "{{ (etcd_before.etcd.members | default([], true) | map(attribute='revision') | list + [0]) | max }}"
-
-    # A member that is left out would keep serving the current data behind the same load balancer.
-    - name: Check that the inventory has every member
-      assert:
-        that: left_out | length == 0
-        fail_msg: >-
-          etcd has members that are not in the inventory: {{ left_out | join(', ') }}; add their hosts
-          to kube_control_plane, or first remove members that no longer exist (etcdctl member remove)
-        quiet: true
-      vars:
-        known: "{{ groups['kube_control_plane'] | map('extract', hostvars, 'etcd_peer') | map('split', '=') | map('first') | list }}"
-        # None while etcd does not answer.
-        members: "{{ (etcd_before.etcd | default({}, true)).members | default([]) }}"
-        left_out: "{{ members | map(attribute='name') | difference(known) }}"
+      restore_plan:
+      register: restore_plan
 
     - name: Compute the snapshot's checksum
       stat:
@@ -98,34 +59,16 @@
       etcd_snapshot:
         state: checked
         path: "{{ restore_folder }}/restore.db"
-        image_tag: "{{ restore_etcd_tag }}"
+        image_tag: "{{ restore_etcd_tag | default('') }}"
         sha256: "{{ restore_file.stat.checksum }}"
       register: restore_checked
       when: not ansible_check_mode
 
     - name: Check that API watchers will notice the restore
-      assert:
-        that: restore_checked.bumps or behind <= 1000000
-        fail_msg: >-
-          the snapshot is {{ behind }} revisions behind, too many to write one by one: install an
-          etcdutl or etcdctl of this minor version that supports --bump-revision on all control
-          planes, or set restore_far to true and afterwards restart everything that watches the API
-        quiet: true
-      vars:
-        behind: "{{ etcd_revision | int - restore_checked.revision | int }}"
-      when: not ansible_check_mode and not (restore_far | bool)
-
-    # Otherwise some members would raise their revision and others not, and they would never agree.
-    - name: Check that all control planes have the same restore tool
-      assert:
-        that: planes | map('extract', hostvars, ['restore_checked', 'bumps']) | unique | list | length == 1
-        fail_msg: >-
-          etcdutl or etcdctl supports --bump-revision on only some control planes: install the same
-          version on {{ planes | join(', ') }}
-        quiet: true
-      vars:
-        planes: "{{ groups['kube_control_plane'] }}"
-      run_once: true
+      restore_check:
+        snapshots: "{{ dict(ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, 'restore_checked'))) }}"
+        revision: "{{ restore_plan.revision }}"
+        far: "{{ restore_far }}"
       when: not ansible_check_mode
 
 - name: Stop the control plane
@@ -143,13 +86,13 @@
       static_pods:
         names: [etcd]
         state: stopped
-      when: etcd_service | length == 0
+      when: inventory_hostname not in restore_plan.services
 
     - name: Stop the service of etcd
       systemd:
-        name: "{{ etcd_service }}"
+        name: "{{ restore_plan.services[inventory_hostname] }}"
         state: stopped
-      when: etcd_service | length > 0
+      when: inventory_hostname in restore_plan.services
 
 - name: Restore the members
   hosts: kube_control_plane
@@ -164,15 +107,15 @@
         path: "{{ restore_state }}"
         parts: [pki, config, kubelet, manifests]
         keep: "{{ restore_keep }}"
-      when: restore_state | length > 0
+      when: restore_state | default('') | length > 0
 
     - name: Restore the snapshot
       etcd_snapshot:
         state: restored
         path: "{{ restore_folder }}/restore.db"
         sha256: "{{ restore_file.stat.checksum }}"
-        initial_cluster: "{{ groups['kube_control_plane'] | map('extract', hostvars, 'etcd_peer') | list }}"
-        initial_cluster_token: "{{ hostvars[groups['kube_control_plane'][0]].etcd_token }}"
+        initial_cluster: "{{ restore_plan.peers }}"
+        initial_cluster_token: "{{ restore_plan.token }}"
       register: restored
       when: not ansible_check_mode
 
@@ -180,14 +123,14 @@
       static_pods:
         names: [etcd]
         state: started
-      when: etcd_service | length == 0
+      when: inventory_hostname not in restore_plan.services
 
     # It is ready when it has reached the other members, which start at the same time.
     - name: Start the service of etcd
       systemd:
-        name: "{{ etcd_service }}"
+        name: "{{ restore_plan.services[inventory_hostname] }}"
         state: started
-      when: etcd_service | length > 0
+      when: inventory_hostname in restore_plan.services
 
     - name: Wait until all members are healthy at the same revision
       etcd_status:
@@ -207,8 +150,7 @@
     - name: Raise the revision above the previous one
       etcd_snapshot:
         state: advanced
-        revision: "{{ (groups['kube_control_plane'] | map('extract', hostvars, 'etcd_revision') | map('int') | list
-                       + groups['kube_control_plane'] | map('extract', hostvars, ['restored', 'revision_before']) | map('int') | list) | max }}"
+        revision: "{{ ansible_play_hosts | map('extract', hostvars, ['restored', 'revision_before']) | map('int') | union([restore_plan.revision]) | max }}"
       run_once: true
       when: not ansible_check_mode and not restored.bumped
 
@@ -243,38 +185,14 @@
   become: true
   gather_facts: false
   tasks:
-    - name: Read the kubelet's lease
-      k8s_info:
-        api_version: coordination.k8s.io/v1
-        kind: Lease
-        namespace: kube-node-lease
-        name: "{{ inventory_hostname }}"
-      register: lease_before
-
     - name: Restart the kubelet
       systemd:
         name: kubelet
         state: restarted
         daemon_reload: true
 
-    - name: Wait until the kubelet renews its lease
-      k8s_info:
-        api_version: coordination.k8s.io/v1
-        kind: Lease
-        namespace: kube-node-lease
-        name: "{{ inventory_hostname }}"
-        wait: true
-        wait_timeout: "{{ ready_timeout }}"
-        wait_changed_since: "{{ lease_before.resources }}"
-      when: not ansible_check_mode
-
     - name: Wait until the node is Ready
-      k8s_info:
-        kind: Node
-        name: "{{ inventory_hostname }}"
-        wait: true
-        wait_timeout: "{{ ready_timeout }}"
-      when: not ansible_check_mode
+      node_ready: {timeout: "{{ ready_timeout }}"}
 
 - name: Verify the restore
   hosts: kube_control_plane
@@ -287,7 +205,7 @@
           apiVersion: v1
           kind: ConfigMap
           metadata: {name: kup-play-restored, namespace: kube-system}
-          data: {token: "{{ etcd_token }}"}
+          data: {token: "{{ restore_plan.token }}"}
       changed_when: false
       run_once: true
 
@@ -301,7 +219,7 @@
 
     - name: Check the test object
       assert:
-        that: written.resources[0].data.token == etcd_token
+        that: written.resources[0].data.token == restore_plan.token
         quiet: true
       run_once: true
       when: not ansible_check_mode
@@ -322,7 +240,7 @@
         name: "{{ item }}-{{ inventory_hostname }}"
         wait: true
         wait_timeout: "{{ ready_timeout }}"
-      loop: "{{ ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] | reject('equalto', etcd_service) | list }}"
+      loop: "{{ ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] | reject('equalto', 'etcd' if inventory_hostname in restore_plan.services else '') | list }}"
       when: not ansible_check_mode
 
     - name: Remove the copied snapshot
@@ -334,8 +252,9 @@
       debug:
         msg: >-
           {{ inventory_hostname }}: etcd is at the snapshot's revision {{ restored.revision }} (sha256
-          {{ restored.sha256 }}), restored with {{ restored.tool }}; it was at revision
-          {{ [restored.revision_before | default(0, true), etcd_revision] | map('int') | max }}, so
-          {{ [[restored.revision_before | default(0, true), etcd_revision] | map('int') | max - restored.revision, 0] | max }}
-          writes since the snapshot are lost. The previous data directory: {{ restored.kept | default('none', true) }}.
+          {{ restored.sha256 }}), restored with {{ restored.tool }}; it was at revision {{ before }}, so
+          {{ [before - restored.revision, 0] | max }} writes since the snapshot are lost. The previous data directory:
+          {{ restored.kept | default('none', true) }}.
+      vars:
+        before: "{{ [restored.revision_before | default(0, true) | int, restore_plan.revision] | max }}"
       when: not ansible_check_mode

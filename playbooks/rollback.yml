@@ -1,3 +1,4 @@
+# kup-play: rollback.yml
 # Rolls back a complete or interrupted upgrade to the state that backup.yml saved. There are three
 # cases:
 #   A  no control plane is upgraded yet: restores packages
@@ -32,7 +33,7 @@
     - name: Ask before changing anything
       include_tasks: tasks/confirm.yml
       vars:
-        confirmed: "{{ rollback_confirm | bool or rollback_confirmed and rollback.case != 'C' }}"
+        confirmed: "{{ rollback_confirm | bool or rollback_confirmed | default(false) and rollback.case != 'C' }}"
         answer_with: rollback_confirm
         question: >-
           Case {{ rollback.case }}: the cluster will be rolled back to {{ rollback.version }}
@@ -57,35 +58,87 @@
       register: opened_backup
       when: rollback.case != 'nothing' and rollback.backup is not none
 
-# Before any node is drained.
+# Also on hosts where nothing else was changed yet. A node is then out of service only for its restart, and if a download
+# fails, nothing was rolled back.
 - name: Check the package repositories
   hosts: kube_control_plane:kube_node
   become: true
   gather_facts: false
   any_errors_fatal: true
+  vars_files: vars/main.yml
   tasks:
     - name: Check that the saved versions are available
-      include_tasks: tasks/rollback-repository.yml
-      when: rollback.case != 'nothing'
+      when: rollback.case != 'nothing' and back.state | length > 0
+      block:
+        - name: Restore the package sources
+          host_state:
+            state: restored
+            path: "{{ back.kubelet_state }}"
+            parts: [sources]
+          register: sources
 
-# A kubelet must not be newer than its apiserver, so all kubelets are rolled back first. If a whole
-# batch fails, the run ends.
+        # The saved key can have expired since.
+        - name: Renew the key of the package repository
+          kube_repository_key:
+          failed_when: false
+          when: renew_repository_key
+
+        # The saved sources can be those of the next version, if they were switched by hand before the backup. They are
+        # then switched to the previous one.
+        - name: Check that the previous version is available
+          kube_repository:
+            version: "{{ rollback.kubelet_version }}"
+            address: "{{ 'keep' if kube_repository == 'keep' else 'switch' }}"
+          register: previous_repository
+          failed_when: previous_repository is failed and not sources.packages_cached
+          when: not ansible_check_mode
+
+        - name: Download the saved versions
+          kube_packages:
+            packages: ["{{ item.key }}"]
+            version: "{{ item.value }}"
+            state: downloaded
+            allow_downgrade: true
+          args: "{{ program_arguments }}"
+          loop: "{{ back.packages | dict2items }}"
+          loop_control:
+            label: "{{ item.key }} {{ item.value }}"
+          # With --check, the package sources are not restored, so that they do not have the versions.
+          when: back.changes | default({}) | length > 0 and not (ansible_check_mode and sources is changed)
+
+# A kubelet must not be newer than its API server, so all kubelets are rolled back first: those of the workers, then those of
+# the control plane nodes. If a node fails, the run ends.
 - name: Roll back the workers' packages
   hosts: kube_node:!kube_control_plane
   serial: 1
   become: true
   gather_facts: false
+  vars_files: vars/main.yml
   tasks:
     - name: Let evicted pods prefer restored nodes
-      awaiting_nodes:
-        version: "{{ rollback.kubelet_version }}"
+      awaiting_nodes: {version: "{{ rollback.kubelet_version }}"}
       # The rollback works without it.
       failed_when: false
-      when: rollback.case != 'nothing' and rollback.api and rollback.hosts[inventory_hostname].kubelet
+      when: rollback.case != 'nothing' and rollback.api and back.kubelet
 
-    - name: Roll back the host
-      include_tasks: tasks/rollback-kubelet.yml
-      when: rollback.case != 'nothing'
+    # The next play has the same block.
+    - &packages
+      name: Roll back the packages
+      when: rollback.case != 'nothing' and back.state | length > 0
+      block:
+        - import_tasks: tasks/node.yml
+          vars:
+            node_procedure: rollback
+            node_steps: ../kubeadm/rollback-kubelet.yml
+            node_version: "{{ rollback.kubelet_version }}"
+          when: back.kubelet
+
+        - import_tasks: kubeadm/rollback-kubelet.yml
+          when: not back.kubelet and back.changes | length > 0
+      rescue:
+        - import_tasks: tasks/optional-hook.yml
+          vars: {moment: on_failure}
+      rescued_when: false
 
 - name: Roll back the control planes' packages
   hosts: kube_control_plane
@@ -93,10 +146,9 @@
   serial: 1
   become: true
   gather_facts: false
+  vars_files: vars/main.yml
   tasks:
-    - name: Roll back the host
-      include_tasks: tasks/rollback-kubelet.yml
-      when: rollback.case != 'nothing'
+    - *packages
 
 # From 3.6 on, etcd converts its data to the previous minor version while it runs.
 - name: Prepare etcd
@@ -121,11 +173,10 @@
   serial: 1
   become: true
   gather_facts: false
+  vars_files: vars/main.yml
   tasks:
     - name: Roll back the control plane
       when: rollback.case in ['A', 'B'] and back.pods | length > 0
-      vars:
-        back: "{{ rollback.hosts[inventory_hostname] }}"
       block:
         # Skipped if the API was not healthy when the plan was made: the upgrade that is being
         # rolled back may be the cause.
@@ -224,7 +275,7 @@
         restored_version: "{{ rollback.version }}"
       when: not ansible_check_mode and rollback.then | length == 0
 
-    # upgrade-or-rollback.yml would upgrade the cluster again.
+    # upgrade.yml would upgrade the cluster again.
     - name: Continue with the version before it
       meta: repeat_playbook
-      when: rollback.then | length > 0 and rollback_why | length == 0 and not ansible_check_mode
+      when: rollback.then | length > 0 and rollback_reasons | default([]) | length == 0 and not ansible_check_mode

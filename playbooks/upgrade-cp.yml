@@ -1,48 +1,89 @@
+# kup-play: upgrade-cp.yml
 - import_playbook: edits.yml
 
-# Upgrades the control planes one at a time: first the components of all of them, then the
-# kubelets. A load balancer can send a kubelet to any apiserver, and no apiserver must be older
-# than the kubelet (kubernetes/kubernetes#127316).
-# If a whole batch fails, the run ends before any worker is changed. any_errors_fatal is not set:
-# as in Ansible, it counts an unreachable host twice, which no longer equals the size of the batch,
-# and the run would continue.
+# First the components of all control plane nodes, then their kubelets: a load balancer can send a kubelet to any API
+# server, and none of them must be older than the kubelet (kubernetes/kubernetes#127316).
+# If a whole batch fails, the run ends before any worker is changed. any_errors_fatal is not set: as in Ansible, it counts
+# an unreachable host twice, which does not equal the size of the batch, and the run would continue.
 - name: Upgrade the control planes
   hosts: kube_control_plane
   serial: 1
   become: true
+  vars_files: vars/main.yml
+  vars:
+    is_first: "{{ inventory_hostname == groups['kube_control_plane'][0] }}"
   tasks:
-    - name: Upgrade the control plane
-      block:
-        - name: Run the upgrade
-          import_tasks: tasks/upgrade-control-plane.yml
+    - name: Decide whether to roll back
+      rollback_decision:
+      args: "{{ decision_arguments }}"
 
-        - name: Record the success
-          set_fact:
-            upgraded_part: "control plane {{ kube_version }}"
-      always:
-        - name: Run your own tasks after a failure
-          import_tasks: tasks/hook.yml
-          vars:
-            moment: on_failure
-          when: upgraded_part | default('') != 'control plane ' ~ kube_version
+    - when: not is_rolling_back
+      block:
+        - name: Wait for the maintenance window
+          maintenance_window: {wait: true}
+          args: "{{ maintenance_window }}"
+          when: maintenance_window | length > 0
+
+        - name: Wait until this control plane can be taken down
+          upgrade_guard:
+          args: "{{ guard_arguments }}"
+
+        - name: Switch the package repository to this minor version
+          kube_repository: {version: "{{ kube_version }}", address: "{{ kube_repository }}"}
+          when: kube_repository != 'keep'
+
+        # kubectl must not be older than the API server by more than one minor version.
+        - name: Install kubeadm
+          kube_packages: {packages: [kubeadm, kubectl]}
+          args: "{{ package_arguments }}"
+
+        - name: Plan the upgrade
+          kubeadm: {command: plan}
+          args: "{{ kubeadm_arguments }}"
+          when: is_first and not ansible_check_mode
+          changed_when: false
+
+        - name: Upgrade the control plane components
+          kubeadm: {command: "{{ 'apply' if is_first else 'node' }}"}
+          args: "{{ kubeadm_arguments }}"
+
+        # kubeadm copies the database of etcd at each upgrade, and never deletes the copies.
+        - name: Delete kubeadm's old backups
+          stored_files: {state: absent, kubeadm_backups: "{{ kubeadm_backups_keep }}"}
+          when: kubeadm_backups_keep > 0
+      rescue:
+        - import_tasks: tasks/failure.yml
+      rescued_when: rollback_automatically
 
 - name: Upgrade the control planes' kubelets
   hosts: kube_control_plane
   serial: 1
   become: true
+  vars_files: vars/main.yml
   tasks:
-    - name: Upgrade the control plane's kubelet
-      when: upgrades_kubelets
-      block:
-        - name: Run the upgrade
-          import_tasks: tasks/upgrade-control-plane-kubelet.yml
+    - name: Decide whether to roll back
+      rollback_decision:
+      args: "{{ decision_arguments }}"
 
-        - name: Record the success
-          set_fact:
-            upgraded_part: "kubelet {{ kube_version }}"
-      always:
-        - name: Run your own tasks after a failure
-          import_tasks: tasks/hook.yml
+    - when: upgrades_kubelets and not is_rolling_back
+      block:
+        - name: Find the nodes whose kubelet is outdated
+          outdated_nodes: {version: "{{ kube_version }}", containerd_version: "{{ containerd_version }}"}
+          register: outdated
+
+        - meta: end_host
+          when: inventory_hostname not in outdated.nodes
+
+        # The kubelet itself is replaced after the drain: if that fails, a restart must not start the new version.
+        - name: Prepare the kubelet's package
+          kube_packages: {packages: [kubelet], state: prepared}
+          args: "{{ package_arguments }}"
+
+        - import_tasks: tasks/node.yml
           vars:
-            moment: on_failure
-          when: upgraded_part | default('') != 'kubelet ' ~ kube_version
+            node_procedure: upgrade
+            node_steps: ../kubeadm/control-plane-kubelet.yml
+            node_version: "{{ kube_version }}"
+      rescue:
+        - import_tasks: tasks/failure.yml
+      rescued_when: rollback_automatically

@@ -1,37 +1,54 @@
-# Again, for edits that were made while the control planes were upgraded.
+# kup-play: upgrade-worker.yml
 - import_playbook: edits.yml
 
-# A kubelet that skips this version gets its configuration nevertheless.
-- name: Prepare the workers for a later version
-  hosts: kube_node:!kube_control_plane
-  become: true
-  max_fail_percentage: 0
-  tasks:
-    - name: Upgrade the kubelet's configuration
-      import_tasks: tasks/kubelet-configuration.yml
-      when: not upgrades_kubelets
-
-# Upgrades the workers in rolling batches, in the order of the precheck.
 - name: Upgrade the workers
-  hosts: >-
-    {{ hostvars[groups['kube_control_plane'] | default([]) | first | default('')].precheck.workers
-       | default('kube_node:!kube_control_plane', true) }}
-  serial: "{{ worker_serial | default([1, '25%']) }}"
+  hosts: "{{ workers_in_order }}"
+  serial: "{{ worker_serial }}"
   become: true
   max_fail_percentage: 0
+  vars_files: vars/main.yml
   tasks:
-    - name: Upgrade the worker
-      when: upgrades_kubelets
-      block:
-        - name: Run the upgrade
-          import_tasks: tasks/upgrade-worker.yml
+    - name: Decide whether to roll back
+      rollback_decision:
+      args: "{{ decision_arguments }}"
 
-        - name: Record the success
-          set_fact:
-            upgraded_part: "worker {{ kube_version }}"
-      always:
-        - name: Run your own tasks after a failure
-          import_tasks: tasks/hook.yml
-          vars:
-            moment: on_failure
-          when: upgraded_part | default('') != 'worker ' ~ kube_version
+    - when: not is_rolling_back
+      block:
+        - name: Wait until the API servers run the version
+          upgrade_guard: {kubelet_version: "{{ kube_version }}"}
+          args: "{{ guard_arguments }}"
+
+        - name: Switch the package repository to this minor version
+          kube_repository: {version: "{{ kube_version }}", address: "{{ kube_repository }}"}
+          when: kube_repository != 'keep'
+
+        - name: Install kubeadm
+          kube_packages: {packages: "{{ tool_packages }}"}
+          args: "{{ package_arguments }}"
+
+        - name: Upgrade the kubelet's configuration
+          kubeadm: {command: node}
+          args: "{{ kubeadm_arguments }}"
+
+        - name: Find the nodes whose kubelet is outdated
+          outdated_nodes: {version: "{{ kube_version }}", containerd_version: "{{ containerd_version }}"}
+          register: outdated
+
+        - meta: end_host
+          when: not upgrades_kubelets or inventory_hostname not in outdated.nodes
+
+        - name: Let evicted pods prefer upgraded nodes
+          awaiting_nodes: {version: "{{ kube_version }}"}
+
+        - name: Prepare the kubelet's package
+          kube_packages: {packages: [kubelet], state: prepared}
+          args: "{{ package_arguments }}"
+
+        - import_tasks: tasks/node.yml
+          vars: {node_procedure: upgrade, node_steps: ../kubeadm/kubelet.yml, node_version: "{{ kube_version }}"}
+
+        - name: Wait before the next batch
+          pause: {seconds: "{{ soak_seconds }}"}
+          when: soak_seconds > 0 and not (is_last_batch or ansible_check_mode)
+      rescue: [{import_tasks: tasks/failure.yml}]
+      rescued_when: rollback_automatically

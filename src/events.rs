@@ -192,6 +192,9 @@ pub(crate) type CustomStats = IndexMap<String, Map<String, Json>>;
 /// Key for statistics of the whole run; not a valid host name.
 pub(crate) const RUN: &str = "_run";
 
+/// Key of a result with lines for the summary of the run: objects that do not work.
+pub(crate) const UNHEALTHY: &str = "reported_unhealthy";
+
 pub(crate) use kup_host::module_utils::EXPLANATION;
 
 /// Key in a failed result: the task may have made changes before it failed. If it is unsafe to

@@ -1,6 +1,6 @@
 # The settings of the built-in playbooks, in the form of Ansible's argument specifications. Defaults, checks,
 # `kup-play schema vars` and docs/reference/variables.md come from this file, so a new setting needs only an
-# entry here.
+# entry here. Settings of a single procedure are in procedures/NAME/settings.yml, in the same form.
 #
 # Additions to Ansible's form: a mapping with `elements: dict` has the same `options` for each of its values, and
 # values of a setting with `no_log` are never shown. `placeholders` has those of a string, and whether they are required.
@@ -138,10 +138,10 @@ argument_specs:
             description: "Events to report. Default: all."
       hooks_dir:
         type: path
-        default: "{{ inventory_dir | default(playbook_dir) }}/hooks"
+        default: "{{ inventory_dir | default(kup_play_dir) }}/hooks"
         description: >-
-          Directory with your own tasks: `before_upgrade.yml`, `before_node.yml`, `after_node.yml`, `after_upgrade.yml` and
-          `on_failure.yml`. Missing files are skipped.
+          Directory with your own tasks: `before_upgrade.yml`, `before_node.yml`, `before_uncordon.yml`, `after_node.yml`,
+          `after_upgrade.yml` and `on_failure.yml`. Missing files are skipped.
 
   edits:
     short_description: Edits by hand
@@ -171,7 +171,7 @@ argument_specs:
         default: []
         no_log: true
         description: >-
-          Checks of your own applications, before and after the upgrade, from this machine or the host `from`. Each needs
+          Checks of your own applications, before and after an upgrade and after each node of a maintenance, from this machine or the host `from`. Each needs
           `http`, `tcp` or `command`.
         options: &checks
           name:
@@ -198,6 +198,13 @@ argument_specs:
           from:
             type: str
             description: "Host that runs the check. Default: the controller."
+      bluegreen_checks:
+        type: list
+        elements: dict
+        default: []
+        no_log: true
+        description: "`bluegreen.yml`: checks of the applications in the new cluster, as in `app_checks`."
+        options: *checks
       health_ignore:
         type: list
         elements: str
@@ -294,7 +301,7 @@ argument_specs:
         description: >-
           Steps of an upgrade over several minor versions for which nodes are drained and get a new kubelet: every one, or
           only the last. A kubelet can be three minor versions older than its control plane; kubeadm before 1.29 accepts one.
-          `upgrade-or-rollback.yml` upgrades the kubelets with every step.
+          With `rollback_automatically`, every step upgrades the kubelets.
       soak_seconds:
         type: int
         default: 0
@@ -334,15 +341,6 @@ argument_specs:
         type: int
         default: 3
         description: "Number of kubeadm's own backups to keep in `/etc/kubernetes/tmp`; 0: all."
-      maintenance_packages:
-        type: bool
-        default: true
-        description: "`maintenance.yml`: update all packages that are not held (apt, dnf, zypper)."
-      maintenance_reboot:
-        type: str
-        choices: [required, always, never]
-        default: required
-        description: "`maintenance.yml`: reboot hosts if updates require it, always, or never."
 
   drain:
     short_description: Drains
@@ -434,7 +432,7 @@ argument_specs:
     options:
       backup_root:
         type: path
-        default: "{{ inventory_dir | default(playbook_dir) }}/backups"
+        default: "{{ inventory_dir | default(kup_play_dir) }}/backups"
         description: Directory of the backups on this machine; each run has a subdirectory.
       backup_dir:
         type: path
@@ -502,10 +500,14 @@ argument_specs:
         description: >-
           Objects that kubeadm changes during an upgrade. A rollback restores them and deletes those that did not exist
           before it.
+      rollback_automatically:
+        type: bool
+        default: false
+        description: Roll back a failed upgrade, under the conditions in `rollback_on`. `upgrade-or-rollback.yml` sets it.
       rollback_on:
         type: dict
         default: {verify_failed: true, nodes_failed: 1, minutes: 0}
-        description: When `upgrade-or-rollback.yml` rolls back automatically. A failed control plane always suffices.
+        description: Conditions of an automatic rollback. A failed control plane always suffices.
         options:
           verify_failed:
             type: bool
@@ -565,145 +567,3 @@ argument_specs:
         type: str
         default: ""
         description: "`upgrade-etcd.yml`: image of etcd, with its tag."
-
-  bluegreen:
-    short_description: Blue-green upgrades
-    options:
-      bluegreen_from:
-        type: str
-        default: blue
-        description: Inventory group with the control planes of the old cluster.
-      bluegreen_to:
-        type: str
-        default: green
-        description: Inventory group with the control planes of the new cluster.
-      bluegreen_dir:
-        type: path
-        default: "{{ inventory_dir | default(playbook_dir) }}/bluegreen"
-        description: Directory on this machine for the exported objects.
-      bluegreen_secrets:
-        type: bool
-        default: false
-        description: Copy Secrets.
-      bluegreen_volumes:
-        type: bool
-        default: false
-        description: Copy volumes with their claims, not their data.
-      bluegreen_include:
-        type: list
-        elements: str
-        default: []
-        description: "Patterns (`NAMESPACE/KIND.GROUP/NAME`) of objects to copy. Empty: all."
-      bluegreen_exclude:
-        type: list
-        elements: str
-        default: []
-        description: Patterns of objects to leave out.
-      bluegreen_system:
-        type: list
-        elements: str
-        default:
-          - kube-*/*
-          - default/services/kubernetes
-          - default/endpoints*/kubernetes
-          - _cluster/namespaces/kube-*
-          - _cluster/clusterrole*/system:*
-          - _cluster/clusterrole*/kubeadm:*
-          - _cluster/clusterrole*/cluster-admin
-          - _cluster/clusterroles*/admin
-          - _cluster/clusterroles*/edit
-          - _cluster/clusterroles*/view
-          - _cluster/flowschemas*
-          - _cluster/prioritylevelconfigurations*
-          - _cluster/priorityclasses*/system-*
-        description: Patterns of objects that belong to the cluster itself, and are not copied.
-      bluegreen_checks:
-        type: list
-        elements: dict
-        default: []
-        no_log: true
-        description: Checks of the applications in the new cluster, as in `app_checks`.
-        options: *checks
-      bluegreen_switch:
-        type: path
-        default: ""
-        description: File of tasks that sends the traffic to the cluster `active` (blue or green).
-      bluegreen_watch:
-        type: int
-        default: 60
-        description: >-
-          Seconds for which `app_checks` are repeated after the switch. If they fail, the traffic is switched back.
-      bluegreen_confirm:
-        type: bool
-        default: false
-        description: Switch without a question.
-
-  rehearse:
-    short_description: Rehearsals
-    options:
-      rehearse_backup:
-        type: path
-        default: ""
-        description: An unencrypted backup of the cluster.
-      rehearse_options:
-        type: str
-        default: ""
-        description: More options for `kubeadm init` and `join`.
-      rehearse_init_options:
-        type: str
-        default: ""
-        description: More options for `kubeadm init` alone.
-      rehearse_confirm:
-        type: bool
-        default: false
-        description: Rehearse without a question.
-      rehearse_replaces_original:
-        type: bool
-        default: false
-        description: Rehearse even on the hosts of the original cluster, which is deleted.
-      rehearse_real:
-        type: list
-        elements: str
-        default: []
-        description: >-
-          Patterns of programs that run with their real images, next to known parts of the pod network. Those in
-          `kube-system`, and those that act outside of the cluster, have to be named: a pattern for their namespace is not
-          enough. All others get `rehearse_image`.
-      rehearse_image:
-        type: str
-        default: registry.k8s.io/pause:3.10
-        description: Image of the placeholders.
-      rehearse_exclude:
-        type: list
-        elements: str
-        default: []
-        description: Patterns of objects that are not restored.
-      rehearse_system:
-        type: list
-        elements: str
-        default:
-          - kube-public/*
-          - kube-node-lease/*
-          - kube-system/secrets/bootstrap-*
-          - default/services/kubernetes
-          - default/endpoints*/kubernetes
-          - _cluster/namespaces/kube-*
-          - _cluster/clusterrole*/system:*
-          - _cluster/*webhookconfigurations*
-          - _cluster/apiservices*
-          - _cluster/flowschemas*
-          - _cluster/prioritylevelconfigurations*
-        description: >-
-          Patterns of objects that belong to the original cluster, or would call programs that are only placeholders here.
-
-  clean:
-    short_description: Cleaning up
-    options:
-      clean_backups:
-        type: bool
-        default: false
-        description: "`clean.yml`: also delete saved states and snapshots, which a rollback needs."
-      clean_confirm:
-        type: bool
-        default: false
-        description: Delete them without a question.

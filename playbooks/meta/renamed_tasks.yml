@@ -16,8 +16,8 @@ Record the start time:
   - Note when it began
 Back up the host:
   - Save the state of the host
-"Save configuration, certificates, package sources and versions":
-  - "Save configuration, certificates, sources and versions of packages"
+Save configuration, certificates, package sources and versions:
+  - Save configuration, certificates, sources and versions of packages
 Fetch the saved state:
   - Copy the state to this machine
 Back up the cluster:
@@ -30,8 +30,6 @@ Delete kubeadm's old backups:
   - Find kubeadm's backups
 Show where the backup is:
   - Say where the backup is
-Report that the node was skipped:
-  - Say that the node keeps its kubelet
 Restore the node's scheduling state:
   - Put the node back to what it was
 Wait until this control plane can be taken down:
@@ -40,18 +38,10 @@ Plan the upgrade:
   - Plan
 Upgrade the control plane components:
   - Upgrade the components
-Wait until these workers can be taken down:
-  - Wait until these workers may go down
 Restore the package versions:
   - Read the lists of packages
   - Install the saved versions
   - Put the packages back
-Check that every node is Ready and has the expected version:
-  - "Every node is Ready, schedulable as before, and has the version"
-Read the control plane pods:
-  - Read the control plane's pods
-Check that every control plane component has the expected version:
-  - Every component has the version and is ready
 Check that a pod can start:
   - A pod can be started
 Start a test pod:
@@ -66,28 +56,19 @@ Roll back the packages:
   - Roll the packages back
 Restore the package sources:
   - Put the sources of packages back
+  - Check the packages
 Restore the kubelet configuration:
   - Put the kubelet's configuration back
-Upgrade the control planes unless one fails:
-  - Upgrade the control planes or note that one failed
-Upgrade the control planes' kubelets unless one fails:
-  - Upgrade the control planes' kubelets or note that one failed
-Upgrade the workers and record failures:
-  - Upgrade the workers or note which failed
-Verify the cluster and record failures:
-  - Verify the cluster or note that it is not as it should be
-Record that the time limit has passed:
-  - Note that the time is over
-Run the upgrade:
-  - Upgrade it
 Record the failure:
   - Note that it failed
-Record the failed check:
+  - Record the failed check
   - Note what is wrong
+  - Record the success
 Show why the cluster is rolled back:
   - Say why the cluster goes back
 Report the outcome:
   - Say how it ended
+  - Continue with the next version
 Check that the upgrade was not rolled back:
   - The upgrade stands
 Check that nothing else failed:
@@ -100,8 +81,6 @@ Show the plan:
   - Say what will be done
 Ask before changing anything:
   - Ask before anything is changed
-Roll back the host:
-  - Roll the host back
 Roll back the control plane:
   - Roll the control plane back
 Restore the saved configuration:
@@ -118,16 +97,16 @@ Wait until every node runs the restored kube-proxy:
   - Wait until kube-proxy is what it was on every node
 Copy the snapshot to every control plane:
   - Bring the snapshot to every control plane
-Check that no control plane is left out:
-  - No control plane is left out
 Read the etcd members:
   - Look at the members
-Check that every control plane runs an etcd member:
+  - Check that every control plane runs an etcd member
   - Every control plane has a member of its own
-Set the member's address and the new cluster's token:
-  - "Note the member, and a name for the new cluster"
-Check that the inventory has every member:
+  - Check that no control plane is left out
+  - No control plane is left out
+  - Check that the inventory has every member
   - The inventory names the host of every member
+  - Set the member's address and the new cluster's token
+  - Note the member, and a name for the new cluster
 Compute the snapshot's checksum:
   - Read the sum of the snapshot
 Check the snapshot against its recorded checksum:
@@ -140,7 +119,7 @@ Verify the copied snapshot:
   - Prove it there
 Check that API watchers will notice the restore:
   - What watches the API can be told that the store went back
-Check that all control planes have the same restore tool:
+  - Check that all control planes have the same restore tool
   - All control planes restore with tools of one kind
 Stop the apiservers and controllers:
   - Stop the apiservers and what works for them
@@ -150,10 +129,6 @@ Raise the revision above the previous one:
   - Put the revision past the one of before
 Start the controllers:
   - Start what works for them
-Read the kubelet's lease:
-  - Read when the kubelet was last heard of
-Wait until the kubelet renews its lease:
-  - Wait until it is heard of again
 Verify the restore:
   - Prove the restore
 Write a test object:
@@ -177,7 +152,7 @@ Check the patterns:
 Compare the objects:
   - See what differs
   - Compare the cluster with the export
-"Restore the network, and everything else with a placeholder as its image":
+Restore the network, and everything else with a placeholder as its image:
   - Restore what needs its real images
   - Restore the applications with a placeholder as their image
 Decrypt the backup until the run ends:
@@ -192,14 +167,75 @@ Report what was left out:
 Check that a snapshot is given:
   - A snapshot is named
 Download the packages:
-  - "Download kubeadm, kubelet and kubectl"
+  - Download kubeadm, kubelet and kubectl
 Install kubeadm:
-  - "Install {{ packages | default([]) | join(', ') }} {{ kube_version }}"
-"{{ 'Download' if download_only else 'Install' }} containerd {{ containerd_version }}":
-  - "{{ 'Download' if download_only else 'Install' }} containerd {{ containerd_version }} with dnf or zypper"
+  - Install {{ packages | default([]) | join(', ') }} {{ kube_version }}
+'{{ ''Download'' if download_only else ''Install'' }} containerd {{ containerd_version }}':
+  - '{{ ''Download'' if download_only else ''Install'' }} containerd {{ containerd_version }} with dnf or zypper'
 Look for updates of packages:
   - Update the lists of packages
   - Look for the file that requires a reboot
   - Ask dnf whether a reboot is required
   - Record whether a reboot is required
   - Check whether a reboot is required
+Check that nodes and control plane components are Ready with the expected version:
+  - Check that every control plane component has the expected version
+  - Every component has the version and is ready
+  - Check that every node is Ready and has the expected version
+  - Every node is Ready, schedulable as before, and has the version
+  - Determine the expected version
+  - Read the control plane pods
+  - Read the control plane's pods
+  - Verify
+Drain the node:
+  - Maintain the drained node
+  - Upgrade the kubelet of a drained node
+  - Report that the node was skipped
+  - Say that the node keeps its kubelet
+Maintain the node:
+  - Maintain the node unless it has nothing to do
+Switch the package repository to this minor version:
+  - Prepare the kubelet's configuration
+Upgrade the workers:
+  - Prepare the workers for a later version
+  - Upgrade the workers and record failures
+  - Upgrade the workers or note which failed
+Wait until the node is Ready:
+  - Read the kubelet's lease
+  - Read when the kubelet was last heard of
+  - Wait until the kubelet renews its lease
+  - Wait until it is heard of again
+  - Wait until the node is Ready with the new version
+  - Wait until the node is Ready with the saved version
+Find the nodes whose kubelet is outdated:
+  - Read the node
+  - Upgrade the kubelet
+  - Upgrade the kubelet unless it has the version
+  - Upgrade the control plane's kubelet
+  - Wait until an upgraded node is Ready
+Decide whether to roll back:
+  - Record that the time limit has passed
+  - Note that the time is over
+  - Run the upgrade
+  - Upgrade it
+  - Upgrade the control plane
+Let evicted pods prefer restored nodes:
+  - Roll back the host
+  - Roll the host back
+Run the hook {{ moment }}:
+  - Run the hook
+Upgrade the control planes:
+  - Upgrade the control planes unless one fails
+  - Upgrade the control planes or note that one failed
+Upgrade the control planes' kubelets:
+  - Upgrade the control planes' kubelets unless one fails
+  - Upgrade the control planes' kubelets or note that one failed
+Verify the cluster:
+  - Verify the cluster and record failures
+  - Verify the cluster or note that it is not as it should be
+Wait until the API servers run the version:
+  - Wait until these workers can be taken down
+  - Wait until these workers may go down
+  - Upgrade the worker
+Update the packages:
+  - Work on the drained node

@@ -10,7 +10,7 @@
     answer_with: upgrade_confirm
     question: >-
       The cluster will be upgraded to {{ upgrade_path.steps | default([kube_version]) | join(', then ') }}
-      {{- '' if upgrades_kubelets else '. Each node is drained once, for ' ~ upgrade_path.kubelet_steps | first }}.
+      {{- '' if upgrade_path.kubelets | default(true) else '. Each node is drained once, for ' ~ upgrade_path.kubelet_steps | first }}.
 
 # The variable of a host remains when the playbook is repeated for the next minor version.
 - name: Remember the confirmation

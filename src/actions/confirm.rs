@@ -1,16 +1,18 @@
 //! Module `confirm`: asks the user before something is changed.
 
+use std::time::Duration;
+
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::keyboard::Keyboard;
+use super::keyboard::{Key, Keyboard};
 use super::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
     Repeat,
 };
 use crate::events::Event;
 use crate::terminal::is_yes;
-use kup_host::module_utils::args::Flag;
+use kup_host::module_utils::args::{Flag, Number};
 
 /// Asks the user once for all hosts, and fails unless the answer is yes. In check mode, asks nothing.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -23,6 +25,8 @@ pub(super) struct Confirm {
     confirmed: Flag,
     /// Variable with which the user can do that, for the message of the failure. Default: none.
     variable: Option<String>,
+    /// Instead of asking, leave the user this many seconds for Ctrl-C; without a terminal, continue at once. Default: ask.
+    countdown: Option<Number>,
 }
 
 impl Action for Confirm {
@@ -36,9 +40,23 @@ impl Action for Confirm {
             return Ok(Outcome::default());
         }
         let unreadable = |error| Error::failed(format!("cannot read from the terminal: {error}"));
-        let reason = match Keyboard::acquire().await.map_err(unreadable)? {
-            None => ", because there is no terminal to ask on",
-            Some(mut keyboard) => {
+        let reason = match (Keyboard::acquire().await.map_err(unreadable)?, self.countdown) {
+            (None, Some(_)) => return Ok(Outcome::default()),
+            (None, None) => ", because there is no terminal to ask on",
+            (Some(mut keyboard), Some(Number(seconds))) => {
+                context.ask(format!(
+                    "{} Press Ctrl-C within {seconds} seconds to cancel.",
+                    self.question.trim()
+                ));
+                let time = Duration::from_secs(seconds.try_into().unwrap_or(0));
+                let cancelled =
+                    async { while !matches!(keyboard.key().await, Key::CtrlC | Key::End) {} };
+                if tokio::time::timeout(time, cancelled).await.is_err() {
+                    return Ok(Outcome::default());
+                }
+                ""
+            }
+            (Some(mut keyboard), None) => {
                 let text = format!("{} Type yes to continue: ", self.question.trim());
                 context.session.events.emit(Event::Asked { text });
                 let (answer, was_interrupted) = keyboard.line(true).await.map_err(unreadable)?;

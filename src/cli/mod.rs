@@ -8,6 +8,8 @@ mod error;
 mod journals;
 #[cfg(test)]
 mod new_modules;
+#[cfg(test)]
+mod new_procedures;
 mod options;
 mod runner;
 

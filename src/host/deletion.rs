@@ -75,8 +75,10 @@ impl Stored {
             (Self::Export, [name], false) => [EXPORT_BEGUN, CLUSTER].contains(name),
             (Self::Export, [_, _, name], false) => name.ends_with(".yaml"),
             (Self::Journal, [name], false) => name.starts_with("journal.jsonl"),
-            (Self::Playbooks, [_], true) => true,
-            (Self::Playbooks, [name] | [_, name], false) => {
+            // Version 0.1.0 has stored backups there.
+            (Self::Playbooks, ["backups" | "bluegreen", ..], _) => false,
+            (Self::Playbooks, [_] | ["procedures", ..], true) => true,
+            (Self::Playbooks, [name] | [_, name] | ["procedures", .., name], false) => {
                 [".yml", ".j2"].iter().any(|end| name.ends_with(end)) || is_temporary(name)
             }
             _ => false,

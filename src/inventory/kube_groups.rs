@@ -83,6 +83,7 @@ mod tests {
         let path = directory.path().join("hosts.yml");
         std::fs::write(&path, format!("{HOSTS}{text}\n")).expect("written");
         let reading = Reading::from_config(&Config::default()).expect("the options");
+        let reading = Reading { is_for_upgrades: true, ..reading };
         let loaded = Inventory::load(&[path.display().to_string()], &reading);
         loaded.map(|(inventory, _)| inventory)
     }

@@ -58,7 +58,11 @@ impl Inventory {
         warnings.extend(inventory.settle());
         warnings.extend(inventory.odd_group_names());
         inventory.load_vars_files()?;
-        inventory.add_kube_groups(&reading.extra)?;
+        let added = inventory.add_kube_groups(&reading.extra);
+        // In other playbooks, the variable can be the user's own.
+        if reading.is_for_upgrades {
+            added?;
+        }
         warnings.extend(inventory.directories.extension_warnings());
         if !any && reading.unparsed_warning {
             warnings

@@ -102,6 +102,8 @@ pub struct Reading {
     pub playbook_dir: Option<PathBuf>,
     /// Makes the variables next to the playbook defaults.
     pub playbook_is_built_in: bool,
+    /// The run uses the settings of the built-in playbooks, so an invalid `kube_groups` is an error.
+    pub is_for_upgrades: bool,
     /// Enabled plugins. The first one that can read a source is used.
     pub(crate) plugins: Vec<Plugin>,
     /// Enabled plugins that do not exist.
@@ -142,6 +144,7 @@ impl Reading {
         Ok(Self {
             playbook_dir: None,
             playbook_is_built_in: false,
+            is_for_upgrades: false,
             plugins,
             unknown_plugins,
             any_unparsed_fails: config.is_set(any_unparsed).then(|| config.flag(any_unparsed)),

@@ -95,6 +95,7 @@ fn plan(result: &Values) -> Plan {
     let ignored = result.list("findings").filter(|finding| finding["ignored"] == true);
     let missing = result.list("findings").filter(|finding| finding["id"] == NOT_RESTORABLE);
     Plan {
+        later: Vec::new(),
         first: None,
         steps: steps.collect(),
         ignored: ignored

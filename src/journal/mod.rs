@@ -19,7 +19,9 @@ pub(crate) use record::{
     Access, FORMAT, Interruption, Key, NotedFailure, Record, Start, Unfinished, now,
 };
 pub(crate) use scrub::{scrub, scrubbed_variables};
-pub(crate) use store::{State, Store, Summary, hash_of, operator, state_directory, unwritable};
+pub(crate) use store::{
+    State, Store, Summary, hash_of, operator, playbooks_directory, state_directory, unwritable,
+};
 pub(crate) use writer::Journal;
 
 /// Journal of the current run, and the state of the sessions that it continues.

@@ -71,6 +71,11 @@ pub(crate) struct Summary {
     pub history: Result<History, Newer>,
 }
 
+/// Returns the directory in which all versions store their built-in playbooks.
+pub(crate) fn playbooks_directory() -> io::Result<PathBuf> {
+    Ok(state_directory()?.join("playbooks"))
+}
+
 /// Returns the directory for data that kup-play keeps between runs.
 pub(crate) fn state_directory() -> io::Result<PathBuf> {
     let variable = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty());

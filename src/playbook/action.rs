@@ -68,6 +68,8 @@ pub(crate) struct Action {
     pub written: String,
     pub arguments: Option<Node>,
     pub free_form: Option<Node>,
+    /// Template of more arguments, which those in `arguments` override.
+    pub variable_arguments: Option<Node>,
     /// Set for `local_action`.
     pub local: bool,
 }
@@ -231,6 +233,7 @@ fn named(key: &str, module: &str, value: &Node) -> Action {
         written: module.to_owned(),
         arguments,
         free_form,
+        variable_arguments: None,
         local: key == "local_action",
     }
 }
@@ -305,6 +308,10 @@ fn add_args(task: &Node, action: &mut Action) -> Result<(), Error> {
             action.arguments = Some(args.clone());
             Ok(())
         }
+        _ if is_template(args) => {
+            action.variable_arguments = Some(args.clone());
+            Ok(())
+        }
         _ => Err(args.span.error(format!(
             "'args' must be a mapping of the arguments of {}, not {}",
             action.written,
@@ -340,7 +347,8 @@ fn add_missing(action: &mut Action, more: &[(Node, Node)], position: &Node) {
 /// Adds arguments from `module_defaults`. The innermost defaults of a module replace all others for
 /// it. The defaults of its group have a lower precedence.
 fn add_defaults<'a>(action: &mut Action, defaults: impl Iterator<Item = &'a Node>) {
-    if action.arguments.as_ref().is_some_and(|arguments| arguments.as_map().is_none()) {
+    let is_template = |arguments: &Node| arguments.as_map().is_none();
+    if action.arguments.iter().chain(&action.variable_arguments).any(is_template) {
         return;
     }
     let declaration = action.declaration;

@@ -49,6 +49,9 @@ impl Loader<'_> {
             known_argument(name, action, module)?;
             self.check_argument(module, name, value)?;
         }
+        if let Some(node) = &action.variable_arguments {
+            return self.names.check_template(node);
+        }
         let dynamic = action.free_form.iter().chain(arguments).any(has_template);
         if dynamic { Ok(()) } else { validate(key, action, module) }
     }

@@ -6,10 +6,12 @@ use super::Statement;
 use super::action::Action;
 use super::keywords::{COMMON, DELEGATION, unknown};
 use super::load::{Context, Loader};
-use super::{Block, Item};
+use super::{Block, Item, list_of};
 use crate::source::{Error, Node, Yaml};
 
 const PARTS: &[&str] = &["block", "rescue", "always"];
+/// Keyword of blocks that Ansible does not have.
+const RESCUED_WHEN: &str = "rescued_when";
 
 impl Loader<'_> {
     /// Reads the tasks and blocks in a list. `section` is the list's key.
@@ -82,6 +84,7 @@ impl Loader<'_> {
                         .error(format!("'{name}' keyword cannot be used without 'block'")));
                 }
                 "rescue" | "always" => {}
+                RESCUED_WHEN if node.get("rescue").is_some() => self.check("when", value)?,
                 name if COMMON.contains(&name) || DELEGATION.contains(&name) => {
                     self.check(name, value)?;
                 }
@@ -96,7 +99,8 @@ impl Loader<'_> {
             ..context.clone()
         };
         let guarded = Context { rescued: true, ..inner.clone() };
-        let rescued = node.get("rescue").is_some();
+        let rescued_when = node.get(RESCUED_WHEN).map(list_of).unwrap_or_default();
+        let rescued = node.get("rescue").is_some() && rescued_when.is_empty();
         self.check_parts(node)?;
         let part = |name: &str| match node.get(name) {
             Some(list) if name == "block" && rescued => self.items(list, name, &guarded),
@@ -108,6 +112,7 @@ impl Loader<'_> {
             block: part("block")?,
             rescue: part("rescue")?,
             always: part("always")?,
+            rescued_when,
             span: node.span.clone(),
         })
     }

@@ -113,6 +113,8 @@ pub struct Block {
     pub block: Vec<Item>,
     pub rescue: Vec<Item>,
     pub always: Vec<Item>,
+    /// Conditions under which `rescue` handles a failure. Otherwise it runs, and the host stays failed.
+    pub rescued_when: Vec<Node>,
     pub span: Span,
 }
 
@@ -132,6 +134,8 @@ pub struct Task {
     pub arguments: Option<Node>,
     /// Text after the name of a module with a free form, such as `command`.
     pub free_form: Option<Node>,
+    /// Template of more arguments (`args`), which those in `arguments` override.
+    pub variable_arguments: Option<Node>,
     /// Keywords of the task and the inherited ones.
     pub keywords: Arc<Keywords>,
     /// Inherited keywords only. The tasks of included files inherit these.
@@ -221,6 +225,7 @@ impl Task {
             written_module: module.to_owned(),
             arguments: None,
             free_form: None,
+            variable_arguments: None,
             outer: keywords.clone(),
             keywords,
             loop_: None,

@@ -74,6 +74,7 @@ impl Loader<'_> {
             written_module: action.written,
             arguments: action.arguments,
             free_form: action.free_form,
+            variable_arguments: action.variable_arguments,
             notify: keywords.notify.as_ref().map(list_of).unwrap_or_default(),
             keywords: Arc::new(keywords),
             loop_: read_loop,

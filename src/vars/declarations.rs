@@ -6,11 +6,12 @@ use indexmap::IndexMap;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use crate::source::{self, Error, Node};
+use crate::source::{self, Error};
 use crate::template::{Layer, Variable, layer_of};
 
-const SPECIFICATIONS: &str = include_str!("../../playbooks/meta/argument_specs.yml");
-const COMPUTED: &str = include_str!("../../playbooks/meta/computed.yml");
+/// Paths and contents of the files that declare settings, which `build.rs` lists.
+const SPECIFICATIONS: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/settings.rs"));
+const RELEASED: &str = include_str!("../../playbooks/meta/released.yml");
 
 /// A setting, or a key within one. The fields are those of Ansible's argument specifications.
 #[derive(Debug, Deserialize)]
@@ -65,7 +66,7 @@ pub struct Section {
 #[derive(Debug, Default)]
 pub struct Declarations {
     pub sections: Vec<Section>,
-    /// Defaults of the settings, and variables that the playbooks compute.
+    /// Defaults of the settings, and variables that released copies of the playbooks need.
     pub defaults: Arc<Layer>,
 }
 
@@ -80,8 +81,11 @@ impl Declarations {
 
     fn parse() -> Result<Self, Error> {
         let file = |name: &str| std::path::PathBuf::from(format!("built-in playbooks/{name}"));
-        let document = source::load_str(SPECIFICATIONS, &file("argument_specs.yml"))?;
-        let sections = document.get("argument_specs").and_then(Node::as_map).unwrap_or_default();
+        let documents =
+            SPECIFICATIONS.iter().map(|(path, text)| source::load_str(text, &file(path)));
+        let documents = documents.collect::<Result<Vec<_>, _>>()?;
+        let sections =
+            documents.iter().filter_map(|it| it.get("argument_specs")?.as_map()).flatten();
         let mut defaults = Layer::new();
         let mut parsed = Vec::new();
         for (_, section) in sections {
@@ -95,14 +99,15 @@ impl Declarations {
             }
             parsed.push(read);
         }
-        defaults.extend(layer_of(&source::load_str(COMPUTED, &file("computed.yml"))?));
+        defaults.extend(layer_of(&source::load_str(RELEASED, &file("meta/released.yml"))?));
         Ok(Self { sections: parsed, defaults: Arc::new(defaults) })
     }
 
     /// Returns the names of all settings. They are found without parsing the declarations, because every
     /// playbook is searched for them.
     pub fn names() -> impl Iterator<Item = &'static str> {
-        let lines = SPECIFICATIONS.lines().filter_map(|line| line.strip_prefix("      "));
+        let lines = SPECIFICATIONS.iter().flat_map(|(_, text)| text.lines());
+        let lines = lines.filter_map(|line| line.strip_prefix("      "));
         lines.filter(|line| !line.starts_with(' ')).filter_map(|line| line.strip_suffix(':'))
     }
 

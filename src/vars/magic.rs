@@ -30,6 +30,8 @@ pub struct RunVars {
     pub merge_hashes: bool,
     /// Path of the `ansible.cfg` in use.
     pub config_file: Option<String>,
+    /// Current directory, if the run's playbook is built in.
+    pub own_directory: Option<String>,
 }
 
 /// Values that apply to a play's batch of hosts.
@@ -156,7 +158,10 @@ pub(super) fn lookup(scope: &TaskScope, name: &str) -> Option<Value> {
         "ansible_inventory_sources" => list(&run.inventory_sources),
         "inventory_dir" => Value::from(manager.inventory().source_dir(host)?),
         "inventory_file" => Value::from(manager.inventory().source_file(host)?),
-        // Not in NAMES, because Ansible has no such variable.
+        // Not in NAMES, because Ansible has no such variables.
+        "kup_play_dir" => {
+            Value::from(run.own_directory.as_deref().unwrap_or(top_of_copy(&batch.playbook_dir)))
+        }
         "kup_play_cluster" => cluster_name(scope)?,
         "ansible_search_path" => {
             let search = scope.place().search.iter();
@@ -171,6 +176,13 @@ pub(super) fn lookup(scope: &TaskScope, name: &str) -> Option<Value> {
         }
         _ => return role_variable(scope, name),
     })
+}
+
+/// Returns the directory with a copy of the playbooks, also for a play in `procedures/NAME`.
+fn top_of_copy(playbook_dir: &str) -> &str {
+    let procedure =
+        playbook_dir.rsplit_once("/procedures/").filter(|(_, name)| !name.contains('/'));
+    procedure.map_or(playbook_dir, |(top, _)| top)
 }
 
 /// Returns the name of the cluster: the variable `cluster_name`, or else what its inventory is called.

@@ -158,8 +158,8 @@ fn run_warns_of_missing_modules_before_its_first_task() {
 fn edited_upgrade_with_a_mistake_in_an_included_file_does_not_start() {
     let test = Test::new();
     test.arg("init").run();
-    let worker = test.read("tasks/kubelet.yml").replacen("ansible.builtin.", "", 1);
-    let test = test.file("tasks/kubelet.yml", format!("{worker}\n- kube_package: {{}}\n"));
+    let worker = test.read("kubeadm/kubelet.yml");
+    let test = test.file("kubeadm/kubelet.yml", format!("{worker}\n- kube_package: {{}}\n"));
     let hosts = "kube_control_plane: {hosts: {a1: {ansible_connection: local}}}\n";
     let output = test.file("hosts.yml", hosts).args("upgrade.yml -i hosts.yml").code(4).run();
     assert!(output.contains("did you mean 'kube_packages'?"), "{output}");

@@ -255,14 +255,14 @@ fn backup_and_verification_of_an_upgrade_need_no_version() {
     let hosts = "[kube_control_plane]\nn1 ansible_connection=local ansible_become=false\n";
     let upgrade = Path::new(env!("CARGO_MANIFEST_DIR")).join("playbooks/upgrade.yml");
     for (tags, code, is_missing) in
-        [("backup", 2, false), ("verify", 2, false), ("backup,download", 2, true)]
+        [("backup", 2, false), ("verify", 0, false), ("backup,download", 2, true)]
     {
         let run = on(&test, &prod, "prod")
             .file("prod.ini", hosts)
             .arg(&upgrade)
             .args("--check -e ready_timeout=1 -e guard_timeout=1 --tags")
             .arg(tags);
-        // This machine has no Kubernetes, so a later task fails.
+        // This machine has no Kubernetes, so its backup fails.
         let output = run.code(code).run();
         assert_eq!(output.contains("kube_version is not set"), is_missing, "{tags}: {output}");
     }

@@ -21,6 +21,7 @@ mod delegation;
 mod deprecations;
 mod docs;
 mod earlier_releases;
+mod edited_playbooks;
 mod encodings;
 mod export;
 mod helm;

@@ -108,7 +108,10 @@ fn verification_before_a_rollback_can_be_skipped() {
     let test = Test::new()
         .file("inv.ini", "[kube_control_plane]\nc1\n[kube_node]\nw1\n")
         .args("upgrade-or-rollback.yml -i inv.ini --list-tasks");
-    let (check, next) = ("      Verify\tTAGS", "      Show why the cluster is rolled back\tTAGS");
+    let (check, next) = (
+        "      Run your own tasks after the upgrade\tTAGS: [verify]",
+        "      Show why the cluster is rolled back\tTAGS",
+    );
     let run = test.run();
     assert!(run.contains(check) && run.contains(next), "{run}");
     let run = test.args("--skip-tags verify").run();

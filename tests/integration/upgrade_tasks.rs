@@ -16,26 +16,84 @@ fn tasks(test: &Test, name: &str, variables: &str) -> Test {
     test.args("-i hosts")
 }
 
+/// Runs the hook of a moment, as a rollback does.
+fn hook(test: &Test, variables: &str) -> Test {
+    let playbooks = concat!(env!("CARGO_MANIFEST_DIR"), "/playbooks");
+    let playbook = format!(
+        "# kup-play: upgrade.yml\n- hosts: all\n  gather_facts: false\n  vars: {variables}\n  \
+         vars_files: {playbooks}/vars/main.yml\n  tasks:\n    - import_tasks: {playbooks}/tasks/optional-hook.yml\n"
+    );
+    test.file("hosts", "a ansible_connection=local\n").playbook(&playbook).args("-i hosts")
+}
+
 #[test]
 fn hook_runs_if_its_file_exists() {
     let test = Test::new().file(
         "hooks/before_node.yml",
         "- debug: {msg: '{{ moment }} of {{ inventory_hostname }}'}\n",
     );
-    tasks(&test, "hook.yml", "{moment: before_node}").stdout_contains("before_node of a").run();
+    hook(&test, "{moment: before_node}").stdout_contains("before_node of a").run();
     let other = test.file("hooks/on_failure.yaml", "- debug: {msg: 'other ending'}\n");
-    tasks(&other, "hook.yml", "{moment: on_failure}").stdout_contains("other ending").run();
-    let missing = tasks(&test, "hook.yml", "{moment: after_node}").run();
+    hook(&other, "{moment: on_failure}").stdout_contains("other ending").run();
+    let missing = hook(&test, "{moment: after_node}").run();
     assert!(missing.contains("skipping: [a]"), "{missing}");
-    let other = tasks(&test, "hook.yml", "{moment: before_node, hooks_dir: /none}").run();
+    let other = hook(&test, "{moment: before_node, hooks_dir: /none}").run();
     assert!(other.contains("skipping: [a]"), "{other}");
 }
 
 #[test]
 fn failed_hook_does_not_stop_what_follows_a_failure() {
     let test = Test::new().file("hooks/on_failure.yml", "- fail: {msg: no mail}\n");
-    let run = tasks(&test, "failure-hook.yml", "{}").run();
+    let run = hook(&test, "{moment: on_failure}").run();
     assert!(run.contains("the hook on_failure failed: no mail"), "{run}");
+}
+
+#[test]
+fn rescue_handles_a_failure_only_under_its_condition() {
+    let playbook = "- hosts: all\n  gather_facts: false\n  tasks:\n    - block:\n        \
+        - command: sh -c 'echo tried >> {{ playbook_dir }}/log; test -e {{ playbook_dir }}/fixed'\n      rescue:\n        \
+        - shell: echo rescue >> {{ playbook_dir }}/log\n      always:\n        \
+        - shell: echo always >> {{ playbook_dir }}/log\n      rescued_when: handles | bool\n    \
+        - shell: echo after >> {{ playbook_dir }}/log\n";
+    let run = |handles| {
+        Test::new()
+            .playbook(playbook)
+            .args(&format!("-i a, -c local --journal -e handles={handles}"))
+    };
+    let handled = run(true);
+    handled.stdout_contains("rescued=1").run();
+    assert_eq!(handled.read("log"), "tried\nrescue\nalways\nafter\n");
+    let kept = run(false);
+    kept.code(2).stdout_contains("rescued=0").run();
+    assert_eq!(kept.read("log"), "tried\nrescue\nalways\n");
+}
+
+#[test]
+fn arguments_of_a_task_override_those_of_a_variable() {
+    let playbook = "- hosts: all\n  gather_facts: false\n  vars: {shared: {content: shared, dest: other}}\n  tasks:\n    \
+        - copy: {dest: '{{ playbook_dir }}/own'}\n      args: '{{ shared }}'\n";
+    let test = Test::new().playbook(playbook).args("-i a, -c local");
+    test.run();
+    assert_eq!((&*test.read("own"), test.path("other").exists()), ("shared", false));
+}
+
+#[test]
+fn countdown_leaves_time_only_on_a_terminal() {
+    let playbook = |seconds: u32| {
+        format!(
+            "- hosts: all\n  gather_facts: false\n  tasks:\n    - confirm: {{question: It starts., countdown: {seconds}}}\n    \
+             - debug: {{msg: has started}}\n"
+        )
+    };
+    let run = |seconds| {
+        Test::new().env("TERM", "dumb").playbook(&playbook(seconds)).args("-i a, -c local")
+    };
+    run(3600).stdout_contains("has started").run();
+    let cancelled =
+        run(3600).run_on_terminal(&[("It starts. Press Ctrl-C within 3600 seconds", "\x03")]);
+    assert!(cancelled.code == Some(2) && !cancelled.contains("has started"), "{cancelled}");
+    let waited = run(1).run_on_terminal(&[]);
+    assert!(waited.is_success() && waited.contains("has started"), "{waited}");
 }
 
 #[test]
@@ -54,10 +112,11 @@ fn application_checks_use_commands_and_ports() {
 fn closed_window_stops_the_start_and_an_open_one_does_not() {
     let test = Test::new();
     let window = |window: &str| {
-        let variables = format!("{{wait_for_window: false, maintenance_window: {window}}}");
-        tasks(&test, "maintenance-window.yml", &variables)
+        let tasks = format!(
+            "- hosts: all\n  gather_facts: false\n  tasks:\n    - maintenance_window:\n      args: '{{{{ window }}}}'\n  vars: {{window: {window}}}\n"
+        );
+        test.playbook(&tasks).args("-i a, -c local")
     };
-    window("{}").run();
     // One of the two is open at any time.
     let halves = [
         "{start: '00:00', end: '12:00', timezone: UTC}",

@@ -5,6 +5,7 @@
 mod ansible;
 pub(crate) mod apiserver;
 pub(crate) mod busy;
+pub(crate) mod hooks;
 pub(crate) mod journal;
 pub(crate) mod kills;
 pub(crate) mod lab;

@@ -332,11 +332,13 @@ impl KubectlDrain {
     fn skipped(&self, name: &str, result: &DrainResult) -> Outcome {
         let is_blocked = |status: &PodStatus| matches!(status, PodStatus::Blocked(_));
         let blocked = result.left.iter().filter(|(_, status)| is_blocked(status));
+        let msg = format!("skipped node {name}: {}", list(blocked));
         Outcome::changed(!result.evicted.is_empty())
             .with_milestones([drained(name, result)])
             .with("name", name)
             .with("node_skipped", true)
-            .with("msg", format!("skipped node {name}: {}", list(blocked)))
+            .with("warnings", json!([msg]))
+            .with("msg", msg)
             .with("left", json!(result.left))
             .with("forced", json!(result.forced))
             .with("evicted", json!(result.evicted))

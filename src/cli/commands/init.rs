@@ -74,10 +74,10 @@ fn write_inventory(directory: &Path, source: &str) -> Result<String> {
 /// Writes the files that do not exist. Changes nothing if one of them exists with other contents.
 fn write(directory: &Path) -> Result<String> {
     let mut edited = Vec::new();
-    for file in FILES {
-        let path = directory.join(file.path);
+    for file in &*FILES {
+        let path = directory.join(&*file.path);
         if path.exists() && read(&path)? != file.text {
-            edited.push(file.path);
+            edited.push(&*file.path);
         }
     }
     if !edited.is_empty() {
@@ -89,7 +89,7 @@ fn write(directory: &Path) -> Result<String> {
         );
     }
     let variables = variables_file::template();
-    let files = FILES.iter().map(|file| (file.path, file.text));
+    let files = FILES.iter().map(|file| (&*file.path, &*file.text));
     // Variables that were set there are not a reason to stop: they belong to the user.
     let files = files.chain([(variables_file::PATH, &*variables), (INVENTORY, EXAMPLE)]);
     let mut text = String::new();
@@ -164,14 +164,14 @@ fn hosts_of(source: &str) -> Result<String> {
 /// Returns the differences between this version's files and those of the directory.
 fn diff(directory: &Path) -> Result<String> {
     let mut text = String::new();
-    for file in FILES {
-        let path = directory.join(file.path);
+    for file in &*FILES {
+        let path = directory.join(&*file.path);
         if !path.exists() {
             text += &format!("{} does not exist\n", path.display());
             continue;
         }
         let edited = read(&path)?;
-        text += &TextDiff::from_lines(file.text, &edited)
+        text += &TextDiff::from_lines(&*file.text, &edited)
             .unified_diff()
             .header(&format!("built-in {}", file.path), &path.display().to_string())
             .to_string();

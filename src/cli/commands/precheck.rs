@@ -12,8 +12,13 @@ use crate::exit_code;
 use crate::upgrade::precheck::Report;
 
 /// Play that the command runs.
-const QUESTION: Question =
-    Question { play: include_str!("precheck.yml"), module: "precheck", next: Some("upgrade.yml") };
+const QUESTION: Question = Question {
+    hosts: question::NODES,
+    groups: &["kube_control_plane", "kube_node"],
+    tasks: &[question::VERSION, include_str!("../../../playbooks/tasks/precheck.yml")],
+    module: "precheck",
+    next: Some("upgrade.yml"),
+};
 
 /// Finds problems that would block or break an upgrade; changes nothing unless --pull is given.
 #[derive(Debug, Parser)]

@@ -14,8 +14,13 @@ use crate::exit_code;
 use crate::upgrade::precheck::{Id, Report};
 
 /// Play that the command runs.
-const QUESTION: Question =
-    Question { play: include_str!("trial.yml"), module: "trial", next: Some("upgrade.yml") };
+const QUESTION: Question = Question {
+    hosts: "kube_control_plane[0]",
+    groups: &["kube_control_plane", "kube_node"],
+    tasks: &[question::VERSION, include_str!("../../../playbooks/tasks/trial.yml")],
+    module: "trial",
+    next: Some("upgrade.yml"),
+};
 
 /// Starts a version on a copy of the cluster, and finds what would not work after an upgrade.
 ///

@@ -13,8 +13,13 @@ use crate::exit_code;
 use crate::kubernetes::components::{Component, Support, by_version};
 
 /// Play that the command runs.
-const QUESTION: Question =
-    Question { play: include_str!("versions.yml"), module: "k8s_versions", next: None };
+const QUESTION: Question = Question {
+    hosts: question::NODES,
+    groups: &["kube_control_plane"],
+    tasks: &["- k8s_versions:"],
+    module: "k8s_versions",
+    next: None,
+};
 /// Number of hosts that a line names.
 const NAMED: usize = 5;
 

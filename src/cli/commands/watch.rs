@@ -10,8 +10,13 @@ use crate::cli::runner::question::{self, Question};
 use crate::terminal::on_one_line;
 
 /// Play that the command runs.
-const QUESTION: Question =
-    Question { play: include_str!("watch.yml"), module: "k8s_watch", next: None };
+const QUESTION: Question = Question {
+    hosts: question::NODES,
+    groups: &["kube_control_plane"],
+    tasks: &["- k8s_watch: {interval: '{{ watch_interval }}', once: '{{ watch_once }}'}"],
+    module: "k8s_watch",
+    next: None,
+};
 
 /// Shows nodes, moving pods, blocking budgets, events and the kubelet's log, until Ctrl-C.
 #[derive(Debug, Parser)]

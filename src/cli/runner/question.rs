@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 
 use super::start;
 use crate::cli::options::common::Common;
@@ -16,14 +16,35 @@ use crate::settings::Config;
 use crate::template::{Variable, from_json};
 use crate::upgrade::playbooks::copies;
 
+/// Hosts of all nodes.
+pub(crate) const NODES: &str = "kube_control_plane:kube_node";
+/// Tasks of the upgrade that choose the version.
+pub(crate) const VERSION: &str = include_str!("../../../playbooks/tasks/version.yml");
+
 /// A question about a cluster.
 pub(crate) struct Question {
-    /// The play that answers it.
-    pub play: &'static str,
+    /// Pattern of the hosts that answer it.
+    pub hosts: &'static str,
+    /// Groups that must have hosts.
+    pub groups: &'static [&'static str],
+    /// Lists of tasks in YAML.
+    pub tasks: &'static [&'static str],
     /// Module whose result is the answer.
     pub module: &'static str,
     /// Built-in playbook whose settings are checked too, because its next run would fail with wrong ones.
     pub next: Option<&'static str>,
+}
+
+impl Question {
+    /// Returns the play that answers the question.
+    fn play(&self) -> String {
+        let Self { hosts, groups, tasks, .. } = self;
+        let vars = json!({"required_groups": groups, "only_asks": true});
+        let tasks = textwrap::indent(&tasks.concat(), "    ");
+        format!(
+            "- hosts: {hosts}\n  gather_facts: false\n  become: true\n  vars: {vars}\n  tasks:\n{tasks}"
+        )
+    }
 }
 
 /// Runs the play and returns the result of the last task with the module, even if it failed. Without a result,
@@ -81,14 +102,15 @@ fn prepare(
     let passwords = common.passwords(config)?;
     common.vault.install(config, false)?;
     let mut settings = common.settings(config, passwords)?;
-    let mut used = copies::settings_in(question.play);
+    let play = question.play();
+    let mut used = copies::settings_in(&play);
     used.extend(question.next.into_iter().flat_map(copies::built_in_settings));
     settings.used_settings = Some(used);
     let mut extra = extra_vars::parse(&common.extra_vars)?;
     for (name, value) in variables {
         extra.insert(name.to_owned(), Variable::Data(from_json(&value)));
     }
-    let mut prepared = Prepared::load_ad_hoc(question.play, Path::new("."), settings, extra)?;
+    let mut prepared = Prepared::load_ad_hoc(&play, Path::new("."), settings, extra)?;
     crate::upgrade::settings::check(&mut prepared)?;
     Ok(prepared)
 }

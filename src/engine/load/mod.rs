@@ -237,6 +237,8 @@ impl Prepared {
                 private_key: settings.private_key.as_ref().map(|path| path.display().to_string()),
                 password: settings.password.clone(),
             },
+            own_directory: (settings.playbook_is_built_in)
+                .then(|| absolute(Path::new(".")).display().to_string()),
             inject_facts: settings.inject_facts,
             merge_hashes: settings.merge_hashes,
             config_file: settings.config_file.as_ref().map(|path| path.display().to_string()),
@@ -359,6 +361,7 @@ pub(in crate::engine) fn reading(
     let mut reading = Reading::from_config(&settings.config)?;
     reading.playbook_dir = directory.map(PathBuf::from);
     reading.playbook_is_built_in = settings.playbook_is_built_in;
+    reading.is_for_upgrades = settings.used_settings.is_some();
     reading.templar = templar.clone();
     reading.extra = extra.clone();
     let cache = settings.fact_cache.clone();

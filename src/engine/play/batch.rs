@@ -25,7 +25,9 @@ use crate::engine::task::keywords::{BooleanKeyword, RUN_ONCE, render_number};
 use crate::engine::task::{HostTask, TaskOutcome};
 use crate::events::{Delegate, Event, HostResult, Status, TaskInfo};
 use crate::journal::{self, Key, Record};
+use crate::playbook::Tasks;
 use crate::playbook::{Block, Item, Play, Role, RoleTasks, Task};
+use crate::source::Node;
 use crate::template::Scope;
 use crate::vars::Layer;
 use kup_host::module_utils::Repeat;
@@ -211,12 +213,15 @@ impl<'a> Batch<'a> {
         hosts: Vec<String>,
         position: &Position,
     ) -> Result<(), Stop> {
-        let has_rescue = !block.rescue.is_empty();
-        let has_always = position.has_always || !block.always.is_empty();
+        let is_handled = self.is_rescued(block, &hosts, position)?;
+        let has_rescue = !block.rescue.is_empty() && is_handled;
+        // A `rescue` section that does not handle the failure runs like `always`, but only on failed hosts.
+        let ends_with_tasks = !block.always.is_empty() || !is_handled;
+        let has_always = position.has_always || ends_with_tasks;
         let rescuable = position.rescuable || has_rescue;
         let inner = Position { rescuable, has_always, ..position.clone() };
         let again = self.repeating.clone();
-        let keys = self.enter_block(block, &hosts);
+        let keys = if ends_with_tasks { self.enter_block(block, &hosts) } else { Vec::new() };
         self.run_items(&block.block, hosts.clone(), inner).await?;
         let not_rescuable = std::mem::take(&mut self.hosts.beyond_rescue);
         if has_rescue {
@@ -229,7 +234,7 @@ impl<'a> Batch<'a> {
             }
         }
         let failed_in_rescue = std::mem::take(&mut self.hosts.beyond_rescue);
-        if !block.always.is_empty() {
+        if ends_with_tasks {
             // A failed host runs the `always` section, and stays failed.
             let finishing = self.hosts.states.finishing();
             let failed = hosts.iter().filter(|host| self.hosts.states.get(host).has_failed());
@@ -239,7 +244,11 @@ impl<'a> Batch<'a> {
             self.leave_block(&keys, &running_always, position);
             self.repeating = again;
             self.hosts.states.start_finishing(&running_always);
-            let result = self.run_items(&block.always, hosts, position.clone()).await;
+            let failed = if is_handled { Vec::new() } else { running_always };
+            let result = match self.run_items(&block.rescue, failed, position.clone()).await {
+                Ok(()) => self.run_items(&block.always, hosts, position.clone()).await,
+                stopped => stopped,
+            };
             self.hosts.states.restore_finishing(&finishing);
             self.hosts.beyond_rescue.clear();
             result?;
@@ -247,11 +256,53 @@ impl<'a> Batch<'a> {
         Ok(())
     }
 
+    /// Evaluates the keyword `rescued_when` of a block, for the first host.
+    fn is_rescued(
+        &self,
+        block: &Block,
+        hosts: &[String],
+        position: &Position,
+    ) -> Result<bool, Stop> {
+        if block.rescued_when.is_empty() {
+            return Ok(true);
+        }
+        let task = block.rescue.iter().flat_map(|item| item.tasks(Tasks::All)).next();
+        let (Some(task), Some(host)) = (task, hosts.first()) else { return Ok(true) };
+        let scope: Arc<dyn Scope> = Arc::new(self.scope(host, task, position));
+        self.are_true(&block.rescued_when, &scope)
+    }
+
+    /// Returns whether all conditions hold.
+    pub(super) fn are_true(
+        &self,
+        conditions: &[Node],
+        scope: &Arc<dyn Scope>,
+    ) -> Result<bool, Stop> {
+        for condition in conditions {
+            let held = self.run.services.templar().condition(condition, scope);
+            if !held.map_err(|error| Stop::Error(error.to_string()))? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns whether the condition of the play's import is false for all hosts, so that it would skip every task.
+    pub(super) fn is_skipped(&self) -> bool {
+        let conditions = &self.play.keywords.when;
+        let task = self.play.tasks.iter().flat_map(|item| item.tasks(Tasks::All)).next();
+        let Some(task) = task.filter(|_| !conditions.is_empty()) else { return false };
+        let vars = self.vars();
+        self.hosts.names.iter().all(|host| {
+            let scope: Arc<dyn Scope> =
+                Arc::new(self.scope_with(host, task, &Position::default(), &vars));
+            // A task reports the error.
+            matches!(self.are_true(conditions, &scope), Ok(false))
+        })
+    }
+
     /// Returns the journal keys of a block on these hosts, and marks the hosts that run it again.
     fn enter_block(&mut self, block: &Block, hosts: &[String]) -> Vec<Key> {
-        if block.always.is_empty() {
-            return Vec::new();
-        }
         let recorder = &self.run.services.recorder;
         let keys = hosts.iter().filter_map(|host| recorder.next_key(host, &block.span));
         let keys: Vec<Key> = keys.collect();

@@ -34,7 +34,7 @@ pub(super) async fn run(
             let text = format!("{} task does not support when conditional", action.name());
             batch.run.services.warn(text);
         }
-        if action.is_unconditional() || is_condition_true(batch, task, &scope)? {
+        if action.is_unconditional() || batch.are_true(&task.keywords.when, &scope)? {
             emit(batch, message(action, host, position));
             selected.push(host.clone());
             continue;
@@ -169,16 +169,6 @@ fn consequence(action: MetaAction, host: &str, position: &Position) -> String {
             String::new()
         }
     }
-}
-
-fn is_condition_true(batch: &Batch<'_>, task: &Task, scope: &Arc<dyn Scope>) -> Result<bool, Stop> {
-    for condition in &task.keywords.when {
-        let held = batch.run.services.templar().condition(condition, scope);
-        if !held.map_err(|error| Stop::Error(error.to_string()))? {
-            return Ok(false);
-        }
-    }
-    Ok(true)
 }
 
 fn emit(batch: &Batch<'_>, text: String) {

@@ -97,6 +97,10 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
         let connections = settings.forks.max(batch.len().min(CONNECTIONS));
         services.session.pool.keep_at_most(connections);
         let mut batch = Batch::new(&active_play, batch, size, first_task.clone())?;
+        // An upgrade does not list the plays of a rollback that is not needed. Ansible lists every skipped task.
+        if settings.used_settings.is_some() && batch.is_skipped() {
+            continue;
+        }
         events.emit(started(batch.hosts.names.clone()));
         services.recorder.put(|| Record::Play {
             at: journal::now(),

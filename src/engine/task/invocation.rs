@@ -94,7 +94,9 @@ impl Invocation {
             Some(found) => found,
             None => module_of_collection(services, task, &name, templar)?,
         };
-        if task.arguments.as_ref().is_some_and(|given| given.as_str().is_some()) {
+        let mut given = task.arguments.iter().chain(&task.variable_arguments);
+        // The variables of the built-in playbooks take precedence over facts, which a host could forge.
+        if given.any(|node| node.as_str().is_some()) && services.settings.used_settings.is_none() {
             services.warn(
                 "Using a variable for a task's 'args' is unsafe in some situations (see \
                  https://docs.ansible.com/ansible/devel/reference_appendices/faq.html#argsplat-unsafe)",
@@ -356,12 +358,12 @@ fn render_arguments(
         Some((argument, _)) => Cow::Owned(given.without(argument)),
         None => Cow::Borrowed(given),
     });
-    if let Some(node) = given.as_deref() {
+    for node in task.variable_arguments.iter().chain(given.as_deref()) {
         let value = templar.render_arguments(node, scope).map_err(explained)?;
         rendered = value.clone();
         match template::to_json(&value).map_err(failure)? {
             Json::Object(map) => {
-                arguments = map;
+                arguments.extend(map);
                 if spec.declaration.quirks.displays
                     && let Some(msg) = value.get_attr("msg").ok().filter(Value::is_tuple)
                 {

@@ -90,8 +90,13 @@ impl HostTask<'_> {
         let Some(name) = &self.task.register else { return false };
         let task = self.task;
         let keywords = &task.keywords;
-        let nodes =
-            [&task.arguments, &task.free_form, &keywords.delegate_to, &keywords.become_user];
+        let nodes = [
+            &task.arguments,
+            &task.variable_arguments,
+            &task.free_form,
+            &keywords.delegate_to,
+            &keywords.become_user,
+        ];
         let lists = [&keywords.when, &keywords.environment, &task.notify];
         let mut nodes = nodes.into_iter().flatten().chain(lists.into_iter().flatten());
         let of_layer = |layer: &Layer| {

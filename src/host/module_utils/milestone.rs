@@ -81,6 +81,9 @@ impl Milestone {
 pub struct Plan {
     /// Nodes that are out of service at the same time.
     pub steps: Vec<PlannedStep>,
+    /// Such nodes of a later version, if none is drained for this one.
+    #[serde(skip)]
+    pub later: Vec<PlannedStep>,
     /// Findings that the user ignores.
     pub ignored: Vec<String>,
     /// Packages that a rollback could not install, by host.

@@ -260,8 +260,7 @@ mod tests {
             "rsync_opts": ["--exclude=.git"]
         }));
         let options = all.options(&Context { check: true, ..Context::default() });
-        let Ok(options) = options else { return };
-        let text = options.join(" ");
+        let text = options.expect("options").join(" ");
         let start =
             "--delay-updates -F --compress --dry-run --delete-after --archive --no-owner --rsh=";
         assert!(text.starts_with(start), "{text}");

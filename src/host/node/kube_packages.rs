@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::kube_repository::KubeRepository;
 use crate::module_utils::args::{Flag, HostPath, Number, Text, TextList};
 use crate::module_utils::packages::{self, KUBERNETES, Request, State};
 use crate::module_utils::programs::{Settings, Source};
@@ -46,6 +47,9 @@ pub(super) struct KubePackages {
     /// Directory with the host's saved states, which contains downloaded and previous programs. Default:
     /// `/var/lib/kup-play/backup`.
     folder: Option<HostPath>,
+    /// Arguments of an earlier task with `kube_repository`. In check mode, that task has not switched the repository, so
+    /// the version is not looked for if it would. Default: none.
+    repository: Option<KubeRepository>,
 }
 
 impl Module for KubePackages {
@@ -54,6 +58,13 @@ impl Module for KubePackages {
             .with_part(Part::Packages);
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        if context.check
+            && let Some(repository) = self.repository
+            && repository.run(context)?.changed
+        {
+            let msg = "the repository of the version is not configured yet";
+            return Ok(Outcome::changed(true).with("msg", msg));
+        }
         // Kubernetes can be on a host without packages, but not containerd for example.
         let is_kubernetes = |name: &String| KUBERNETES.contains(&name.as_str());
         let manager = match self.packages.0.iter().all(is_kubernetes) {

@@ -13,7 +13,7 @@ pub(super) fn table(plan: &Plan, columns: usize) -> String {
     text.push('\n');
     text.extend(plan.first.iter().map(|step| format!("{step}\n")));
     let nodes = || {
-        let steps = plan.steps.iter().enumerate();
+        let steps = plan.steps.iter().chain(&plan.later).enumerate();
         steps.flat_map(|(index, step)| step.nodes.iter().map(move |node| (index + 1, step, node)))
     };
     if nodes().next().is_none() {

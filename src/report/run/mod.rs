@@ -91,6 +91,9 @@ pub(crate) struct RunReport {
     pub backups: Vec<Backup>,
     /// Findings of the precheck that were ignored, by id and object.
     pub ignored: Vec<String>,
+    /// Objects that did not work when the cluster was verified, with the reasons.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unhealthy: Vec<String>,
     pub phases: Vec<Phase>,
     pub tasks: Vec<Task>,
     pub notes: Vec<String>,

@@ -10,6 +10,7 @@ use super::nodes::Nodes;
 use super::rollback::Rollback;
 use super::{Backup, Kind, Phase, RunReport, Span, Task, command, text};
 use crate::events::Status;
+use crate::events::UNHEALTHY;
 use crate::journal::{History, Key, NotedFailure, Record, Start, State};
 use crate::report::cause::Cause;
 use kup_host::module_utils::{Milestone, Part};
@@ -100,6 +101,10 @@ impl Reader {
                     self.nodes.restarted(&key.host);
                 }
                 self.report.has_changes |= result.get("changed") == Some(&Json::Bool(true));
+                if let Some(lines) = result.get(UNHEALTHY).and_then(Json::as_array) {
+                    self.report.unhealthy =
+                        lines.iter().filter_map(Json::as_str).map(str::to_owned).collect();
+                }
                 match part {
                     Part::Upgrade => self.report.kind = Kind::Upgrade,
                     Part::Rollback if self.report.kind == Kind::Other => {

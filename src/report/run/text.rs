@@ -111,6 +111,12 @@ impl RunReport {
         if !self.ignored.is_empty() {
             line("ignored", &self.ignored.join(", "));
         }
+        for object in self.unhealthy.iter().take(SHOWN) {
+            line("unhealthy", object);
+        }
+        if self.unhealthy.len() > SHOWN {
+            line("unhealthy", &format!("{} more objects", self.unhealthy.len() - SHOWN));
+        }
         let width = self.next.iter().map(|step| step.command.chars().count()).max().unwrap_or(0);
         for (index, NextStep { command, effect }) in self.next.iter().enumerate() {
             // As a comment, the explanation can be copied with the command.

@@ -1,6 +1,7 @@
 //! Module `upgrade_path`: finds the versions on the way to the one that the user wants.
 
 mod choice;
+pub(crate) mod outdated_nodes;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -17,12 +18,12 @@ use crate::events::EXPLANATION;
 use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::drain::pod;
 use crate::kubernetes::{Api, ApiPath, Pod, node};
-use kup_host::module_utils::args::Text;
+use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::programs::Source;
 use kup_host::version::Version;
 
 /// Finds the next version to upgrade to, and sets `kube_version` to it for the rest of the run, or until
-/// the playbook is repeated, even if the command line sets it. Upgrades go one minor version at a time;
+/// the playbook is repeated, even if the command line sets it. `kube_target_version` is the last one. Upgrades go one minor version at a time;
 /// the result lists them as `steps`, and those that upgrade the kubelets too as `kubelet_steps`. `kubelets` tells
 /// whether the next one does.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -42,6 +43,10 @@ pub(super) struct UpgradePath {
     /// `every`.
     #[serde(default)]
     kubelets: Kubelets,
+    /// Set `kube_version` to the last version. The repositories then need not have those before a complete one. Default:
+    /// false.
+    #[serde(default)]
+    direct: Flag,
     /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
     /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
     /// node.
@@ -71,6 +76,9 @@ impl Action for UpgradePath {
             }
             target => target,
         };
+        if let Some(TargetVersion::Exact(version)) = target.filter(|_| self.direct.0) {
+            return Ok(choose(context, &version.to_string(), &version.to_string()));
+        }
         let read = self.installed(context).await;
         let is_known = read.is_ok();
         let installed = match (read, target) {
@@ -96,8 +104,11 @@ impl Action for UpgradePath {
             None => Error::failed(missing),
         })?;
         let steps: Vec<_> = path.iter().map(ToString::to_string).collect();
-        let next = steps.first().cloned().unwrap_or_default();
-        context.effect(Effect::Chosen(Map::from_iter([("kube_version".to_owned(), json!(next))])));
+        let last = steps.last().cloned().unwrap_or_default();
+        if self.direct.0 {
+            return Ok(choose(context, &last, &last));
+        }
+        let chosen = choose(context, steps.first().unwrap_or(&last), &last);
         let kubelets = self.kubelets.versions(&path, installed.kubelet);
         let kubelet_steps: Vec<_> = kubelets.iter().map(ToString::to_string).collect();
         let msg = format!("from {current} to {}", steps.join(", then "));
@@ -112,15 +123,22 @@ impl Action for UpgradePath {
             current: is_known.then(|| current.to_string()),
             steps: steps.clone(),
         };
-        Ok(Outcome::default()
+        Ok(chosen
             .with_milestones([target])
             .with("current", current.to_string())
-            .with("version", next)
             .with("kubelets", kubelets.first() == path.first())
             .with("kubelet_steps", kubelet_steps)
             .with("steps", steps)
             .with("msg", msg))
     }
+}
+
+/// Sets the variables with the next version and the last one.
+fn choose(context: &Context, next: &str, target: &str) -> Outcome {
+    let variables = [("kube_version", next), ("kube_target_version", target)];
+    let variables = variables.map(|(name, version)| (name.to_owned(), json!(version)));
+    context.effect(Effect::Chosen(Map::from_iter(variables)));
+    Outcome::default().with("version", next).with("target", target)
 }
 
 impl UpgradePath {

@@ -1,9 +1,11 @@
 //! The playbooks that the program contains.
 
+use std::borrow::Cow;
 use std::fs::{self, DirBuilder, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use sha2::{Digest, Sha256};
 
@@ -16,56 +18,26 @@ use kup_host::version::Version;
 
 /// A file, by its path below the directory of the playbooks.
 pub(crate) struct File {
-    pub path: &'static str,
-    pub text: &'static str,
+    pub path: Cow<'static, str>,
+    pub text: Cow<'static, str>,
 }
 
-macro_rules! files {
-    ($($path:literal)*) => {
-        &[$(File { path: $path, text: include_str!(concat!("../../../playbooks/", $path)) }),*]
-    };
-}
+/// Paths and contents of the files in `playbooks/`, which `build.rs` lists.
+const SOURCES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/playbooks.rs"));
 
-pub(crate) const FILES: &[File] = files![
-    "backup.yml"
-    "bluegreen.yml"
-    "clean.yml"
-    "download.yml"
-    "edits.yml"
-    "maintenance.yml"
-    "precheck.yml"
-    "rehearse.yml"
-    "restore-etcd.yml"
-    "restore-members.yml"
-    "restore-resources.yml"
-    "rollback.yml"
-    "tasks/app-checks.yml"
-    "tasks/confirm-upgrade.yml"
-    "tasks/confirm.yml"
-    "tasks/containerd.yml"
-    "tasks/failure-hook.yml"
-    "tasks/hook.yml"
-    "tasks/kubelet-configuration.yml"
-    "tasks/kubelet.yml"
-    "tasks/maintenance-window.yml"
-    "tasks/maintenance.yml"
-    "tasks/rollback-kubelet.yml"
-    "tasks/rollback-repository.yml"
-    "tasks/start-pod.yml"
-    "tasks/upgrade-control-plane-kubelet.yml"
-    "tasks/upgrade-control-plane.yml"
-    "tasks/upgrade-worker.yml"
-    "tasks/verify.yml"
-    "templates/rehearsal.yaml.j2"
-    "templates/rollback-plan.md.j2"
-    "trial.yml"
-    "upgrade-cp.yml"
-    "upgrade-etcd.yml"
-    "upgrade-or-rollback.yml"
-    "upgrade-worker.yml"
-    "upgrade.yml"
-    "verify.yml"
-];
+pub(crate) static FILES: LazyLock<Vec<File>> = LazyLock::new(|| with_entries(SOURCES));
+
+/// Returns these files, and for each `procedures/NAME/main.yml` a playbook `NAME.yml` that imports it.
+pub(crate) fn with_entries(sources: &[(&'static str, &'static str)]) -> Vec<File> {
+    let entries = sources.iter().filter_map(|(main, _)| {
+        let path = format!("{}.yml", main.strip_prefix("procedures/")?.strip_suffix("/main.yml")?);
+        let text = format!("{}{path}\n- import_playbook: {main}\n", copies::MARK);
+        let exists = sources.iter().any(|(known, _)| *known == path);
+        (!exists).then(|| File { path: path.into(), text: text.into() })
+    });
+    let files = sources.iter().map(|&(path, text)| File { path: path.into(), text: text.into() });
+    files.chain(entries).collect()
+}
 
 /// Former names of the playbooks' tasks, by their current names.
 const RENAMED_TASKS: &str = include_str!("../../../playbooks/meta/renamed_tasks.yml");
@@ -117,7 +89,7 @@ pub(crate) fn of_command(name: &str) -> io::Result<(PathBuf, Option<String>)> {
 /// Returns the names of the built-in playbooks.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     // Tasks and variables are in subdirectories.
-    FILES.iter().map(|file| file.path).filter(|path| !path.contains('/'))
+    FILES.iter().map(|file| &*file.path).filter(|path| !path.contains('/'))
 }
 
 /// Returns the former names of the playbooks' tasks.
@@ -128,12 +100,7 @@ pub(crate) fn former_task_names() -> FormerNames {
 
 /// Returns whether a path is that of a built-in playbook, of this version or another one.
 pub(crate) fn contains(path: &Path) -> bool {
-    root().is_ok_and(|root| path.starts_with(root))
-}
-
-/// Returns the directory in which all versions store their playbooks.
-fn root() -> io::Result<PathBuf> {
-    Ok(journal::state_directory()?.join("playbooks"))
+    journal::playbooks_directory().is_ok_and(|root| path.starts_with(root))
 }
 
 /// Writes the playbooks to a directory of their own for each version, so that a run can be resumed
@@ -141,14 +108,15 @@ fn root() -> io::Result<PathBuf> {
 fn directory() -> io::Result<PathBuf> {
     let mut hash = Sha256::new();
     let defaults = variables_file::defaults();
-    let files = || FILES.iter().map(|file| (file.path, file.text));
+    let files = || FILES.iter().map(|file| (&*file.path, &*file.text));
     let files = || files().chain([(variables_file::PATH, defaults.as_str())]);
     for (path, text) in files() {
         hash.update(path);
         hash.update(text);
     }
     let hash: String = hash.finalize().iter().take(4).map(|byte| format!("{byte:02x}")).collect();
-    let directory = root()?.join(format!("{}-{hash}", env!("CARGO_PKG_VERSION")));
+    let directory =
+        journal::playbooks_directory()?.join(format!("{}-{hash}", env!("CARGO_PKG_VERSION")));
     for (path, text) in files() {
         let path = directory.join(path);
         write(&path, text).map_err(|error| journal::unwritable(&path, &error))?;
@@ -170,7 +138,7 @@ fn is_copy(path: &Path) -> bool {
 pub(crate) fn delete_unused(playbooks: &[PathBuf], check: bool) -> io::Result<usize> {
     let current = directory()?;
     let mut deleted = 0;
-    for entry in fs::read_dir(root()?)? {
+    for entry in fs::read_dir(journal::playbooks_directory()?)? {
         let path = entry?.path();
         if is_copy(&path)
             && path != current
@@ -213,7 +181,7 @@ mod tests {
 
     /// Returns whether a playbook has a task with this name, which is in quotation marks if it is a template.
     fn has_task(name: &str) -> bool {
-        let lines = [format!("- name: {name}\n"), format!("- name: \"{name}\"\n")];
+        let lines = [format!(" name: {name}\n"), format!(" name: \"{name}\"\n")];
         FILES.iter().any(|file| lines.iter().any(|line| file.text.contains(line)))
     }
 
@@ -235,30 +203,5 @@ mod tests {
             let is_renamed = renamed.values().flatten().any(|former| former == name);
             assert!(is_renamed || has_task(name), "add the new name of: {name}");
         }
-    }
-
-    #[test]
-    fn all_playbooks_are_built_in() {
-        let mut expected = Vec::new();
-        let mut directories = vec![PathBuf::from("playbooks")];
-        while let Some(directory) = directories.pop() {
-            // Declarations, which are in the program itself.
-            if directory.ends_with("meta") {
-                continue;
-            }
-            for entry in fs::read_dir(directory).expect("a directory") {
-                let path = entry.expect("an entry").path();
-                match path.is_dir() {
-                    true => directories.push(path),
-                    false => {
-                        expected.push(path.strip_prefix("playbooks").expect("a path").to_owned());
-                    }
-                }
-            }
-        }
-        expected.sort();
-        let mut built_in: Vec<_> = FILES.iter().map(|file| PathBuf::from(file.path)).collect();
-        built_in.sort();
-        assert_eq!(built_in, expected);
     }
 }

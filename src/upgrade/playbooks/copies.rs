@@ -1,7 +1,10 @@
-//! Recognises copies of the built-in playbooks, also edited and renamed ones, by the settings that they use.
+//! Recognises the built-in playbooks and copies of them, also edited and renamed ones.
+//!
+//! The first line of a playbook marks it. Copies from version 0.1.0 have no mark: they use modules that only kup-play has,
+//! and have kept names of files and tasks.
 
 use std::borrow::Cow;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -12,12 +15,33 @@ use crate::source;
 use crate::template::normal_path;
 use crate::vars::Declarations;
 
-/// Keywords whose line names another file of the playbook.
-const IMPORTS: [&str; 4] = ["import_playbook:", "import_tasks:", "include_tasks:", "file:"];
+/// Start of the line that marks a file; its path in the built-in playbooks follows.
+pub(super) const MARK: &str = "# kup-play: ";
+/// Keywords and variables whose line names another file of the playbook.
+const IMPORTS: [&str; 6] =
+    ["import_playbook:", "import_tasks:", "include_tasks:", "vars_files:", "node_steps:", "file:"];
+/// Modules that only kup-play has, at least one of which each released playbook uses.
+const OWN_MODULES: [&str; 12] = [
+    "etcd_snapshot",
+    "etcd_status",
+    "host_state",
+    "k8s_export",
+    "k8s_health",
+    "k8s_restore",
+    "kube_packages",
+    "kubeadm",
+    "precheck",
+    "stored_files",
+    "trial",
+    "upgrade_guard",
+];
+/// Number of names of tasks by which a renamed copy without a mark is recognised.
+const SHARED_NAMES: usize = 4;
 
-/// Settings that each built-in playbook uses.
-static BUILT_IN: LazyLock<HashMap<&str, UsedSettings>> = LazyLock::new(|| {
-    builtin::names().map(|name| (name, of_file(Path::new(name), &Embedded))).collect()
+/// Names of the plays and tasks in the built-in playbooks of all versions.
+static NAMES: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+    let current = FILES.iter().flat_map(|file| names_in(&file.text)).map(str::to_owned);
+    current.chain(builtin::former_task_names().into_values().flatten()).collect()
 });
 
 /// Access to the files of a playbook.
@@ -33,14 +57,14 @@ struct Embedded;
 
 impl Files for Embedded {
     fn read(&self, path: &Path) -> Option<Cow<'static, str>> {
-        let file = FILES.iter().find(|file| Path::new(file.path) == path)?;
-        Some(file.text.into())
+        let file = FILES.iter().find(|file| Path::new(&*file.path) == path)?;
+        Some(Cow::Borrowed(&file.text))
     }
 
     fn beginning_with(&self, path: &Path) -> Vec<PathBuf> {
         let start = path.to_string_lossy();
         let files = FILES.iter().filter(|file| file.path.starts_with(&*start));
-        files.map(|file| PathBuf::from(file.path)).collect()
+        files.map(|file| PathBuf::from(&*file.path)).collect()
     }
 }
 
@@ -63,22 +87,88 @@ impl Files for Disk {
     }
 }
 
+/// A playbook with the files that it names: their paths and contents.
+struct Playbook(Vec<(PathBuf, Cow<'static, str>)>);
+
+impl Playbook {
+    fn read(path: &Path, files: &dyn Files) -> Self {
+        let directory = path.parent().unwrap_or(Path::new(""));
+        let (mut found, mut known, mut next) = (Vec::new(), BTreeSet::new(), vec![path.to_owned()]);
+        while let Some(path) = next.pop() {
+            if !known.insert(path.clone()) {
+                continue;
+            }
+            let Some(text) = files.read(&path) else { continue };
+            let own = path.parent().unwrap_or(Path::new(""));
+            for name in text.lines().filter_map(imported) {
+                for directory in [own, &own.join("tasks"), directory, &directory.join("tasks")] {
+                    match name.split_once("{{") {
+                        None => next.push(normal(&directory.join(name))),
+                        Some(("", _)) => {}
+                        Some((start, _)) => {
+                            next.extend(files.beginning_with(&directory.join(start)))
+                        }
+                    }
+                }
+            }
+            found.push((path, text));
+        }
+        Self(found)
+    }
+
+    fn texts(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(|(_, text)| &**text)
+    }
+
+    fn lines(&self) -> impl Iterator<Item = &str> {
+        self.texts().flat_map(str::lines)
+    }
+
+    fn settings(&self) -> UsedSettings {
+        self.texts().flat_map(settings_in).collect()
+    }
+
+    /// Returns the files of the built-in playbooks whose marks it has.
+    fn marks(&self) -> impl Iterator<Item = &str> {
+        let marks =
+            self.lines().filter_map(|line| line.trim_start_matches('\u{feff}').strip_prefix(MARK));
+        marks.map(str::trim).filter(|path| path.ends_with(".yml"))
+    }
+
+    fn uses_own_modules(&self) -> bool {
+        let mut keys = self.lines().filter_map(|line| line.split_once(':'));
+        keys.any(|(key, _)| OWN_MODULES.contains(&key.trim_start_matches([' ', '-'])))
+    }
+
+    /// Returns the number of its plays and tasks that have one of these names.
+    fn count_names(&self, names: &BTreeSet<String>) -> usize {
+        let own: BTreeSet<_> = self.texts().flat_map(names_in).collect();
+        own.into_iter().filter(|name| names.contains(*name)).count()
+    }
+
+    /// Returns whether it is a built-in playbook, a copy of one, or imports one.
+    fn is_copy(&self) -> bool {
+        let has_name = |(path, _): &(PathBuf, _)| builtin::names().any(|name| path.ends_with(name));
+        let needed = || if self.0.iter().any(has_name) { 1 } else { SHARED_NAMES };
+        self.marks().next().is_some()
+            || self.uses_own_modules() && self.count_names(&NAMES) >= needed()
+    }
+}
+
 /// Returns the settings that these playbooks use, or `None` if none of them is a built-in playbook, a copy of
 /// one, or imports one.
 pub(crate) fn used_settings(playbooks: &[PathBuf]) -> Option<UsedSettings> {
-    let used: Vec<_> = playbooks.iter().map(|path| of_file(path, &Disk)).collect();
-    let is_copy = |used: &UsedSettings| BUILT_IN.values().any(|original| resembles(used, original));
-    // Most playbooks use no settings, and need no comparison.
-    used.iter().any(|used| used.len() > 1 && is_copy(used)).then(|| {
+    let playbooks: Vec<_> = playbooks.iter().map(|path| Playbook::read(path, &Disk)).collect();
+    playbooks.iter().any(Playbook::is_copy).then(|| {
         // These are used by the program itself.
         let of_run = ["kube_groups", "notifications", "required_groups"];
-        used.into_iter().flatten().chain(of_run).collect()
+        playbooks.iter().flat_map(Playbook::settings).chain(of_run).collect()
     })
 }
 
 /// Returns the settings that a built-in playbook uses.
 pub(crate) fn built_in_settings(name: &str) -> UsedSettings {
-    BUILT_IN.get(name).cloned().unwrap_or_default()
+    Playbook::read(Path::new(name), &Embedded).settings()
 }
 
 /// Returns the settings that the text of a play uses.
@@ -90,42 +180,31 @@ pub(crate) fn settings_in(text: &str) -> UsedSettings {
     Declarations::names().filter(|name| words.contains(name)).collect()
 }
 
-/// Returns whether a file is a copy of this built-in playbook. `question` is the setting that answers the
-/// question with which the playbook begins; a copy from before that question exists does not count.
-pub(crate) fn is_copy_of(path: &Path, name: &str, question: Option<&str>) -> bool {
-    let used = of_file(path, &Disk);
-    let is_copy = BUILT_IN.get(name).is_some_and(|original| resembles(&used, original));
-    is_copy && question.is_none_or(|question| used.contains(question))
+/// Returns whether a file with the name of this built-in playbook is a copy of it, or imports one. `question` is the setting
+/// that answers the question with which the playbook begins; a copy without that question does not count.
+pub(super) fn is_copy_of(path: &Path, name: &str, question: Option<&str>) -> bool {
+    let playbook = Playbook::read(path, &Disk);
+    let is_unmarked_copy = || {
+        let original = Playbook::read(Path::new(name), &Embedded);
+        // The first name is that of a play, which tells the playbooks apart.
+        let first = original.texts().flat_map(names_in).next().unwrap_or_default().to_owned();
+        let mut names = builtin::former_task_names().remove(&first).unwrap_or_default();
+        names.push(first);
+        let has_play = playbook.count_names(&names.into_iter().collect()) > 0;
+        playbook.is_copy() && (has_play || playbook.marks().next().is_none())
+    };
+    (playbook.marks().any(|mark| mark == name) || is_unmarked_copy())
+        && question.is_none_or(|question| playbook.settings().contains(question))
 }
 
-/// Returns whether a playbook uses at least half of the settings of a built-in one.
-fn resembles(used: &UsedSettings, original: &UsedSettings) -> bool {
-    original.len() > 1 && 2 * used.intersection(original).count() >= original.len()
-}
-
-/// Returns the settings that a file and those that it names use.
-fn of_file(path: &Path, files: &dyn Files) -> UsedSettings {
-    let directory = path.parent().unwrap_or(Path::new(""));
-    let (mut used, mut known, mut next) =
-        (UsedSettings::new(), BTreeSet::new(), vec![path.to_owned()]);
-    while let Some(path) = next.pop() {
-        if !known.insert(path.clone()) {
-            continue;
-        }
-        let Some(text) = files.read(&path) else { continue };
-        used.extend(settings_in(&text));
-        let own = path.parent().unwrap_or(Path::new(""));
-        for name in text.lines().filter_map(imported) {
-            for directory in [own, &own.join("tasks"), directory] {
-                match name.split_once("{{") {
-                    None => next.push(normal(&directory.join(name))),
-                    Some(("", _)) => {}
-                    Some((start, _)) => next.extend(files.beginning_with(&directory.join(start))),
-                }
-            }
-        }
-    }
-    used
+/// Returns the names of the plays and tasks in a file.
+fn names_in(text: &str) -> impl Iterator<Item = &str> {
+    let names =
+        text.lines().filter_map(|line| line.trim_start_matches([' ', '-']).strip_prefix("name: "));
+    // Others are arguments, such as the name of a service.
+    names
+        .map(|name| name.trim().trim_matches('"'))
+        .filter(|name| name.starts_with(char::is_uppercase))
 }
 
 fn normal(path: &Path) -> PathBuf {
@@ -135,7 +214,7 @@ fn normal(path: &Path) -> PathBuf {
 /// Returns the file that a line of a playbook imports or includes.
 fn imported(line: &str) -> Option<&str> {
     let (_, name) = IMPORTS.iter().find_map(|keyword| line.split_once(keyword))?;
-    let name = name.split(" #").next().unwrap_or_default().trim().trim_matches(['"', '\'']);
+    let name = name.split(" #").next()?.split(", ").next()?.trim().trim_matches(['"', '\'']);
     (!name.is_empty()).then_some(name)
 }
 
@@ -145,24 +224,38 @@ mod tests {
 
     #[test]
     fn built_in_playbooks_use_settings_of_all_their_files() {
-        let upgrade = &BUILT_IN["upgrade.yml"];
-        // In precheck.yml, tasks/upgrade-worker.yml, and tasks/kubelet.yml, which that one includes.
-        for name in
-            ["upgrade_confirm", "worker_max_unavailable", "kube_package_version", "hooks_dir"]
-        {
+        let upgrade = built_in_settings("upgrade.yml");
+        // In precheck.yml, vars/main.yml and kubeadm/kubelet.yml.
+        for name in ["upgrade_confirm", "worker_max_unavailable", "node_tasks", "hooks_dir"] {
             assert!(upgrade.contains(name), "{name} is not in {upgrade:?}");
         }
         assert!(!upgrade.contains("bluegreen_dir"), "{upgrade:?}");
-        for (name, used) in &*BUILT_IN {
-            assert!(used.len() > 1, "{name} uses only {used:?}");
+        assert!(built_in_settings("maintenance.yml").contains("maintenance_reboot"));
+    }
+
+    #[test]
+    fn built_in_playbooks_begin_with_their_mark() {
+        for name in builtin::names() {
+            let playbook = Playbook::read(Path::new(name), &Embedded);
+            assert_eq!(playbook.lines().next(), Some(&*format!("{MARK}{name}")));
         }
     }
 
     #[test]
-    fn similar_playbooks_of_others_are_not_copies() {
-        let kubespray = "kube_version drain_timeout drain_grace_period etcd_image notifications";
-        let used = settings_in(kubespray);
-        assert_eq!(used.len(), 5);
-        assert!(BUILT_IN.values().all(|original| !resembles(&used, original)));
+    fn only_one_file_drains_nodes() {
+        let draining = FILES.iter().filter(|file| file.text.contains("state: drained"));
+        assert_eq!(draining.map(|file| &*file.path).collect::<Vec<_>>(), ["tasks/node.yml"]);
+    }
+
+    #[test]
+    fn current_playbooks_define_what_released_copies_get_from_the_program() {
+        let declarations = Declarations::get();
+        let computed =
+            declarations.defaults.keys().filter(|name| declarations.setting(name).is_none());
+        let all: String = FILES.iter().map(|file| &*file.text).collect();
+        for name in computed {
+            let is_defined = all.contains(&format!("{name}: "));
+            assert!(is_defined || !all.contains(&**name), "no playbook defines {name}");
+        }
     }
 }

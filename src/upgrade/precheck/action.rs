@@ -40,6 +40,9 @@ pub(crate) struct Precheck {
     /// Kubernetes version to upgrade to, with or without a leading `v`.
     #[serde(alias = "kube_version", alias = "to")]
     version: Text,
+    /// Last version of an upgrade over several minor versions. What would stop a later step is reported now. Default:
+    /// `version`.
+    final_version: Option<Text>,
     /// Ids of findings to ignore. Default: none.
     #[serde(default)]
     ignore: TextList,
@@ -165,26 +168,38 @@ impl Action for Precheck {
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let target = Version::parse(&self.version.0).ok_or_else(|| {
-            Error::failed(format!(
-                "invalid version '{}': expected a version such as 1.21.2",
-                self.version.0
-            ))
-        })?;
+        let target = version(&self.version)?;
+        let last =
+            self.final_version.as_ref().map(version).transpose()?.filter(|last| *last > target);
         let ignore = Id::from_names(&self.ignore.0).map_err(Error::failed)?;
         let plan = self.plan(context, self.containerd()?);
         let settings =
             edit_plan::settings(self.keep_edits, &self.drop_edits, self.patches.as_ref())?;
         let names = names(context, &plan);
         let (hosts, (cluster, edits)) = tokio::join!(
-            self.hosts(context, &names, target),
+            self.hosts(context, &names, self.package(target)),
             self.cluster(context, target, Some((&names, &settings)))
         );
         let mut world = World { target, plan, cluster, hosts, edits, now: Timestamp::now() };
         self.arrange(&mut world);
         let deadline = deadline::after(Duration::from_secs(self.settle.0.try_into().unwrap_or(0)));
+        let later = match last {
+            Some(last) => self.later_findings(context, &world, &names, last).await,
+            None => Vec::new(),
+        };
+        let examine = |world: &World| {
+            let mut findings = precheck::check(world);
+            // A finding about the next version has the same cause, unless only the later one is an error.
+            let is_known = |later: &Finding| {
+                let key = |it: &Finding| (it.id, it.object.clone(), it.severity);
+                findings.iter().any(|known| key(known) == key(later))
+            };
+            let later: Vec<_> = later.iter().filter(|later| !is_known(later)).cloned().collect();
+            findings.extend(later);
+            Report::from_world(world, findings, &ignore)
+        };
         let mut report = loop {
-            let report = Report::from_world(&world, precheck::check(&world), &ignore);
+            let report = examine(&world);
             if !report.may_heal() || Instant::now() + PAUSE > deadline {
                 break report;
             }
@@ -198,7 +213,7 @@ impl Action for Precheck {
         let mut pulled = false;
         if self.pull_images.0 && !context.check {
             pulled = pull(context, &mut world, &report).await;
-            report = Report::from_world(&world, precheck::check(&world), &ignore);
+            report = examine(&world);
         }
         let missing = world.facts().map(|(host, facts)| {
             (host.to_owned(), json!(precheck::missing_images(&world, host, facts)))
@@ -211,7 +226,37 @@ impl Action for Precheck {
     }
 }
 
+fn version(Text(text): &Text) -> Result<Version, Error> {
+    Version::parse(text).ok_or_else(|| {
+        Error::failed(format!("invalid version '{text}': expected a version such as 1.21.2"))
+    })
+}
+
 impl Precheck {
+    /// Returns the version of the packages.
+    fn package(&self, target: Version) -> String {
+        self.package_version.clone().map_or_else(|| format!("{target}-*"), |version| version.0)
+    }
+
+    /// Returns the findings about the last version of an upgrade in steps.
+    async fn later_findings(
+        &self,
+        context: &Context,
+        next: &World,
+        names: &[String],
+        last: Version,
+    ) -> Vec<Finding> {
+        // A package version or an address of the user's is that of the next version.
+        let is_default = self.package(next.target) == format!("{}-*", next.target)
+            && matches!(&*self.repository.0, "keep" | "switch");
+        let package = if is_default { format!("{last}-*") } else { self.package(next.target) };
+        let (hosts, (cluster, _)) =
+            tokio::join!(self.hosts(context, names, package), self.cluster(context, last, None));
+        let plan = Plan { stepwise: true, ..self.plan(context, next.plan.containerd) };
+        let world = World { target: last, plan, cluster, hosts, edits: None, now: next.now };
+        precheck::check_last_version(&world, is_default)
+    }
+
     fn containerd(&self) -> Result<Option<Version>, Error> {
         let Some(Text(text)) = &self.containerd_version else { return Ok(None) };
         let version = Version::parse(text).or_else(|| Version::parse(&format!("{text}.0")));
@@ -293,10 +338,8 @@ impl Precheck {
         &self,
         context: &Context,
         names: &[String],
-        target: Version,
+        version: String,
     ) -> BTreeMap<String, Host> {
-        let version = self.package_version.clone();
-        let version = version.map_or_else(|| format!("{target}-*"), |version| version.0);
         let mut arguments = Map::from_iter([
             ("package_version".to_owned(), json!(version)),
             ("backup_folder".to_owned(), json!(self.backup_folder.0)),

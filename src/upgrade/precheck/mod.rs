@@ -47,6 +47,19 @@ pub(crate) use room::sort as sort_by_room;
 pub(crate) use trial::{Examination, examine, refused};
 pub(crate) use versions::{apiservers, kubelet};
 
+/// Runs the checks whose result depends on the version, for the last one of an upgrade in steps. `has_packages` if the hosts
+/// were asked for its packages.
+pub(crate) fn check_last_version(world: &World, has_packages: bool) -> Vec<Finding> {
+    let checks = [runtime::check, removed_apis::check, removed_settings::check, addons::check];
+    let clusters = world.cluster.iter();
+    let found = clusters
+        .flat_map(|cluster| checks.into_iter().flat_map(move |check| check(world, cluster)));
+    let packages = if has_packages { packages::check(world) } else { Vec::new() };
+    // Other findings about etcd can heal while the precheck waits.
+    let is_of_version = |finding: &Finding| finding.id == Id::EtcdVersionGate;
+    found.chain(etcd::check(world).into_iter().filter(is_of_version)).chain(packages).collect()
+}
+
 /// Runs all checks.
 pub(crate) fn check(world: &World) -> Vec<Finding> {
     let mut found = match &world.cluster {

@@ -91,7 +91,7 @@ impl Report {
 
     /// Returns the part of the report that reports about a run need.
     pub(crate) fn milestone(&self) -> module_utils::Plan {
-        let steps = self.steps.iter().filter(|_| !self.is_later).map(|step| PlannedStep {
+        let steps = self.steps.iter().map(|step| PlannedStep {
             nodes: step.nodes.iter().map(|node| node.name.clone()).collect(),
             minutes: step.minutes as u64,
             is_control_plane: step.is_control_plane,
@@ -101,8 +101,10 @@ impl Report {
         let ignored = ignored.map(|finding| format!("{} ({})", finding.id, finding.object));
         let missing = self.findings.iter().filter(|f| f.id == Id::RollbackPackageMissing);
         let missing = missing.map(|finding| format!("{}: {}", finding.object, finding.evidence));
+        let (later, steps) = steps.partition(|_| self.is_later);
         module_utils::Plan {
-            steps: steps.collect(),
+            steps,
+            later,
             ignored: ignored.collect(),
             not_restorable: missing.collect(),
             lines: self.plan(),

@@ -1,10 +1,11 @@
 //! Module `rollback_plan`: determines the extent of an upgrade and the steps to roll it back.
 
 use crate::actions::Remote;
+use crate::journal;
 use crate::upgrade::backup::{SNAPSHOT, SNAPSHOT_SUM};
 use kup_host::paths;
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
@@ -50,7 +51,8 @@ pub(crate) struct RollbackPlan {
     /// Directory with the saved states on the hosts. Default: `/var/lib/kup-play/backup`.
     #[serde(default = "folder")]
     folder: Text,
-    /// Directory on this machine that contains one subdirectory per backup.
+    /// Directory on this machine that contains one subdirectory per backup. Backups next to the built-in playbooks of any
+    /// version are found too.
     backups: String,
     /// Directory of the backup to use. Default: the latest matching one in `backups`.
     backup: Option<String>,
@@ -176,10 +178,18 @@ impl RollbackPlan {
             })?;
             return Ok(vec![found]);
         }
-        let directory = paths::expand_home(&self.backups);
-        let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
+        let directories = [paths::expand_home(&self.backups)].into_iter().chain(earlier_places());
+        let directories: BTreeSet<_> = directories.collect();
+        let entries = directories.iter().flat_map(std::fs::read_dir).flatten().flatten();
         entries.filter_map(|entry| read(&entry.path()).transpose()).collect()
     }
+}
+
+/// Returns the directories in which version 0.1.0 stored the backups of a run without an inventory file: next to its
+/// built-in playbooks.
+fn earlier_places() -> impl Iterator<Item = PathBuf> {
+    let versions = journal::playbooks_directory().and_then(std::fs::read_dir);
+    versions.into_iter().flatten().flatten().map(|entry| entry.path().join("backups"))
 }
 
 /// Checks that the API responds, with fewer retries than other requests, to detect an unavailable

@@ -3,8 +3,10 @@
 
 pub(super) mod action;
 mod certificates;
+pub(super) mod decision;
 mod input;
 mod plan;
+pub(super) mod restore_plan;
 mod steps;
 mod storage;
 #[cfg(test)]

@@ -15,8 +15,14 @@ use crate::vars::error_at;
 use kup_host::paths;
 
 /// Moments at which hooks run.
-const MOMENTS: [&str; 5] =
-    ["before_upgrade", "before_node", "after_node", "after_upgrade", "on_failure"];
+const MOMENTS: [&str; 6] = [
+    "before_upgrade",
+    "before_node",
+    "before_uncordon",
+    "after_node",
+    "after_upgrade",
+    "on_failure",
+];
 
 impl Settings<'_> {
     /// Checks the files of all hosts, each file once.
@@ -40,7 +46,7 @@ impl Settings<'_> {
                 let Some(path) = self.path(name, host) else { continue };
                 let path = match name {
                     "node_tasks" => self.next_to_inventory(&path, host),
-                    _ => self.next_to_playbook(&path),
+                    _ => self.next_to_playbook(&path, host),
                 };
                 if files.insert(path.clone()) {
                     self.check_tasks(&path).map_err(|error| self.of_setting(name, host, error))?;
@@ -68,12 +74,17 @@ impl Settings<'_> {
     fn next_to_inventory(&self, path: &str, host: &str) -> PathBuf {
         let inventory = self.prepared.manager.inventory();
         let directory = inventory.source_dir(host).map(PathBuf::from);
-        directory.unwrap_or_else(|| self.play.directory()).join(path)
+        directory.unwrap_or_else(|| self.own_directory(host)).join(path)
+    }
+
+    /// Returns the directory with the user's files, apart from that of the inventory.
+    fn own_directory(&self, host: &str) -> PathBuf {
+        self.path("kup_play_dir", host).unwrap_or_default().into()
     }
 
     /// Returns the path of a file that a task of the playbook includes.
-    fn next_to_playbook(&self, path: &str) -> PathBuf {
-        let directory = self.play.directory();
+    fn next_to_playbook(&self, path: &str, host: &str) -> PathBuf {
+        let directory = self.own_directory(host);
         let tasks = directory.join("tasks").join(path);
         if tasks.is_file() { tasks } else { directory.join(path) }
     }

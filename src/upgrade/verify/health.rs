@@ -10,6 +10,7 @@ use serde_json::{Value as Json, json};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
 };
+use crate::events::UNHEALTHY;
 use crate::kubernetes::health::{Health, Unhealthy};
 use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, TextList};
@@ -39,6 +40,9 @@ pub(crate) struct K8sHealth {
     /// another node has a ready pod of the new version. Default: false.
     #[serde(default)]
     accept_rollouts: Flag,
+    /// List the unhealthy objects in the summary of the run. Default: false.
+    #[serde(default)]
+    report: Flag,
     /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
     /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
     /// node.
@@ -73,7 +77,9 @@ impl Action for K8sHealth {
                 broken.retain(|one| !rollouts.is_advancing(one));
             }
             if broken.is_empty() || Instant::now() + PAUSE > deadline {
-                return outcome(&health, &broken, before.as_ref());
+                let outcome = outcome(&health, &broken, before.as_ref())?;
+                let lines: Vec<_> = health.unhealthy.iter().map(line).collect();
+                return Ok(if self.report.0 { outcome.with(UNHEALTHY, lines) } else { outcome });
             }
             context.progress(format!("waiting for {}", named(&broken)));
             tokio::time::sleep(deadline::pause(began, PAUSE)).await;
@@ -128,6 +134,10 @@ impl K8sHealth {
     }
 }
 
+fn line(one: &Unhealthy) -> String {
+    format!("{}: {}", one.object, one.reason)
+}
+
 /// Lists the unhealthy objects, one in each line, below a sentence that tells since when.
 fn lines(health: &Health, before: Option<&Health>) -> Vec<String> {
     let was_unhealthy = |one: &&Unhealthy| {
@@ -140,7 +150,7 @@ fn lines(health: &Health, before: Option<&Health>) -> Vec<String> {
     ];
     let lines =
         groups.into_iter().filter(|(_, all)| !all.is_empty()).flat_map(|(sentence, all)| {
-            let objects = all.into_iter().map(|one| format!("{}: {}", one.object, one.reason));
+            let objects = all.into_iter().map(line);
             [sentence.to_owned()].into_iter().chain(objects)
         });
     lines.collect()

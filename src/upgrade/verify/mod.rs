@@ -1,5 +1,13 @@
 //! Health and versions of a cluster.
 
 pub(crate) mod health;
+pub(crate) mod node_ready;
+pub(crate) mod verify_versions;
 pub(crate) mod versions;
 pub(crate) mod watch;
+
+use kup_host::module_utils::args::Number;
+
+fn default_timeout() -> Number {
+    Number(300)
+}

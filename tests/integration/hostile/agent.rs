@@ -71,7 +71,7 @@ proptest! {
     }
 
     #[test]
-    fn corrupt_stream_ends_with_an_error(flips in vec((any::<Index>(), any::<u8>()), 1..4), end in any::<Index>()) {
+    fn corrupt_stream_is_read_to_an_end(flips in vec((any::<Index>(), any::<u8>()), 1..4), end in any::<Index>()) {
         let request = Request { module: "ping".to_owned(), files: vec!["src".to_owned()], ..Request::default() };
         let mut bytes = json_frame(Kind::Request, &request).expect("a frame");
         bytes.extend(data_frame(Kind::Blob, 1, b"content").expect("a frame"));
@@ -80,7 +80,16 @@ proptest! {
             bytes[at] ^= byte;
         }
         bytes.truncate(end.index(bytes.len() + 1));
-        watched(&format!("{bytes:?}"), || read_all(&bytes));
+        let frames = watched(&format!("{bytes:?}"), || read_all(&bytes));
+        // Each frame has a length and a kind.
+        prop_assert!(frames <= bytes.len() / 5);
+    }
+
+    #[test]
+    fn stream_that_ends_within_a_frame_is_an_error(data in vec(any::<u8>(), 0..100), end in any::<Index>()) {
+        let bytes = data_frame(Kind::Blob, 1, &data).expect("a frame");
+        let mut part = &bytes[..=end.index(bytes.len() - 1)];
+        prop_assert!(read_frame(&mut part).is_err());
     }
 }
 

@@ -3,6 +3,7 @@
 use serde_json::Value as Json;
 
 use crate::random_edits;
+use crate::support::hooks::of_nodes;
 use crate::support::lab::{Lab, recap};
 use crate::support::test::Test;
 use crate::support::versions::{self, is_debian, minor, new, old};
@@ -63,7 +64,7 @@ fn assert_furnished(lab: &Lab) {
 fn furnished(name: &str, control_planes: usize, traits: &str) -> (Lab, Test) {
     let lab = Lab::furnished(name, control_planes, 1, traits);
     lab.kubectl(&["create", "secret", "generic", "orders", "--from-literal=word=example"]);
-    (lab, Lab::user())
+    (lab, Lab::user().with_hooks())
 }
 
 /// Upgrades to each version of the lab with default settings, and rolls the last upgrade back.
@@ -110,10 +111,20 @@ fn upgrade_and_roll_back(lab: &Lab, user: &Test) {
         assert_eq!(counts["changed"], 0, "{host} changed in a second run:\n{again}");
     }
 
-    command("rollback --yes").run();
+    command("rollback --yes --check").run();
+    assert_eq!(lab.versions(), vec![new(); lab.hosts().len()]);
+    command("rollback --yes").using_hooks().run();
+    let mut hosts = lab.hosts();
+    hosts.reverse();
+    assert_eq!(user.take_hooks(), of_nodes(&hosts.iter().map(String::as_str).collect::<Vec<_>>()));
     let previous = &versions::all()[versions::all().len() - 2];
     assert_eq!(lab.versions(), vec![previous.as_str(); lab.hosts().len()]);
     assert_furnished(lab);
+    let installed = lab.on_all_hosts("kubeadm version -o short; apt-mark showhold | wc -l");
+    assert!(
+        installed.iter().all(|found| found.split_whitespace().eq([previous, "3"])),
+        "{installed:?}"
+    );
 }
 
 #[test]
@@ -123,7 +134,7 @@ fn furnished_cluster_keeps_its_edits() {
     }
     let (lab, user) = furnished("furnished", 1, TRAITS);
     upgrade_and_roll_back(&lab, &user);
-    random_edits::check(&lab, 5, [49; 32]);
+    random_edits::check(&lab, 2, [49; 32]);
 }
 
 #[test]

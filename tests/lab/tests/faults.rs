@@ -238,7 +238,11 @@ const PHASES: [(&str, &str, &str); 4] = [
     ("backup", "Save configuration, certificates, package sources and versions", "w1"),
     ("control plane", "Upgrade the control plane components", "cp1"),
     ("worker drain", "Drain the node", "w1"),
-    ("verify", "Read the control plane pods", "cp1"),
+    (
+        "verify",
+        "Check that nodes and control plane components are Ready with the expected version",
+        "cp1",
+    ),
 ];
 
 #[test]

@@ -2,7 +2,6 @@
 //! only know their version. Needs root, and Debian's mirror for the first start.
 
 use std::net::{TcpListener, TcpStream};
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
@@ -54,10 +53,7 @@ impl Host {
         Self { process, user: user.file("hosts", inventory).args("-i hosts") }
     }
 
-    /// Runs these tasks, which may include those of the upgrade playbooks as `TASKS/…`.
     fn run(&self, tasks: &str) -> Output {
-        let directory = Path::new("playbooks/tasks").canonicalize().expect("the playbooks");
-        let tasks = tasks.replace("TASKS", &directory.display().to_string());
         let playbook = format!(
             "- hosts: rpm\n  vars:\n    kube_version: 1.34.9\n    \
              kube_package_version: \"{{{{ kube_version }}}}-*\"\n  tasks:\n{tasks}"
@@ -137,8 +133,8 @@ const ROLLBACK: &str = "    \
       register: states
     - set_fact:
         saved: \"{{ states.saved | selectattr('version', 'equalto', '1.33.13') | first }}\"
-    - include_tasks: TASKS/rollback-repository.yml
-      vars: {rollback: {version: 1.33.13, hosts: {rpm: {state: \"{{ saved.path }}\", packages: {}}}}}
+    - host_state: {state: restored, path: \"{{ saved.path }}\", parts: [sources]}
+    - kube_repository: {version: 1.33.13}
     - kube_packages: {packages: [\"{{ item.key }}\"], version: \"{{ item.value }}\", allow_downgrade: true}
       loop: \"{{ saved.packages | dict2items }}\"
 ";

@@ -48,6 +48,7 @@ fn wrong_settings() -> [&'static str; 3] {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn trial_finds_what_the_next_version_refuses() {
     let lab = Lab::new("workers", 1, 2);
     lab.apply(include_str!("../../data/trial/definition.yaml"));

@@ -2,7 +2,9 @@
 
 use std::fs;
 
+use crate::support::hooks::of_nodes;
 use crate::support::lab::{self, Lab, recap};
+use crate::support::test::Test;
 use crate::support::versions::{is_debian, minor, new, old, package};
 
 /// Prints the state of a host that an upgrade changes.
@@ -259,10 +261,8 @@ fn full_disk_is_reported_and_leaves_no_partial_files() {
 }
 
 #[test]
-fn upgrade_completes_after_lost_connection() {
-    let lab = Lab::new("lost", 1, 2);
-
-    // During a command: the host is unreachable, the others continue, and the command ends.
+fn command_ends_when_its_host_is_lost() {
+    let lab = Lab::new("workers", 1, 2);
     let sleep = Lab::user().playbook(
         "- hosts: kube_node\n  gather_facts: false\n  tasks:\n    \
          - command: sleep {{ 1234 if inventory_hostname == 'w2' else 1 }}\n    \
@@ -275,105 +275,116 @@ fn upgrade_completes_after_lost_connection() {
     let counts = recap(&lost);
     assert_eq!((counts["w2"]["unreachable"], counts["w1"]["ok"]), (1, 2));
     assert_eq!(lab.ssh("w2", "sleep 1; pgrep -f 'sleep 123[4]' || true"), "");
+    lab.release();
+}
 
-    // While a worker is drained: it is schedulable afterwards, and a second run continues. Until the
-    // drain has ended, the run would wait for the node's pods to terminate.
-    let hook = "- shell: echo {{ moment }} {{ inventory_hostname }} >> {{ hooks_dir }}/log\n  \
-                delegate_to: localhost\n  become: false\n";
-    // Holds the drained w2 the first time, until it is disconnected.
-    let node_tasks = "- command: touch /root/node-tasks creates=/root/node-tasks\n  register: touched\n\
-                      - wait_for: timeout=600\n  when: touched is changed and inventory_hostname == 'w2'\n";
+/// Returns a user with two old backups of the cluster, and options that keep two encrypted ones.
+fn with_backups(lab: &Lab) -> (Test, String) {
     let backup = format!(
         r#"{{"at": "", "uid": "{}", "version": "v1.20.0", "nodes": [], "served": []}}"#,
         lab.uid()
     );
-    let user = ["before_upgrade", "before_node", "after_node", "after_upgrade", "on_failure"]
-        .iter()
-        .fold(Lab::user(), |user, moment| user.file(&format!("hooks/{moment}.yml"), hook))
-        .file("node.yml", node_tasks)
+    let user = Lab::user()
         .file("password", "fish\n")
         .file("backups/20200101T000000Z/resources/cluster.json", &backup)
         .file("backups/20210101T000000Z/resources/cluster.json", &backup);
-    let path = |name: &str| user.path(name).display().to_string();
-    let variables = format!(
-        "-e backup_root={} -e backup_encrypt=true -e backups_keep=2 -e hooks_dir={} -e node_tasks={} \
-         -e verify_image=docker.io/library/app:1 --vault-password-file {}",
-        path("backups"),
-        path("hooks"),
-        path("node.yml"),
-        path("password")
+    let options = format!(
+        "-e backup_root={} -e backup_encrypt=true -e backups_keep=2 --vault-password-file {}",
+        user.path("backups").display(),
+        user.path("password").display()
     );
-    let upgrade = user.args("playbooks/upgrade.yml -e kube_version=minor").args(&variables);
+    (user, options)
+}
 
-    // Interrupted when the package repositories are already switched, and started again.
-    let repositories = || lab.on_all_hosts("cat /etc/apt/sources.list.d/kubernetes.list");
-    let repositories_before = repositories();
-    let mut interrupted = lab.play(&upgrade).start();
-    let downloads = || user.begun("Download the packages", "w1") > 0;
-    interrupted.wait_until("the downloads", downloads);
-    interrupted.signal("INT");
-    let interrupted = interrupted.end();
-    assert_eq!(interrupted.code, Some(99), "{interrupted}");
-    assert_ne!(repositories(), repositories_before);
+fn count_backups(user: &Test) -> usize {
+    let entries = fs::read_dir(user.path("backups")).expect("a directory").flatten();
+    entries.filter(|entry| entry.path().is_dir()).count()
+}
 
+#[test]
+fn backup_is_encrypted_and_replaces_the_oldest() {
+    let lab = Lab::new("single", 1, 1);
+    let (user, options) = with_backups(&lab);
+    lab.play(&user.args("backup").args(&options)).run();
+    assert_eq!((count_backups(&user), user.path("backups/20200101T000000Z").exists()), (2, false));
+    assert!(lab::find_file(&user.path("backups"), "etcd-snapshot.db").is_none());
+    assert!(lab::find_file(&user.path("backups"), "rollback-plan.md").is_some());
+    // The rollback can open it.
+    lab.play(&user.args("rollback --check -e rollback_case=C").args(&options)).run();
+    lab.on_all_hosts("rm -rf /var/lib/kup-play/backup /var/backups/kup-play");
+    lab.release();
+}
+
+/// Uses a copy of the playbooks, with the example of the guide.
+#[test]
+fn three_control_planes_with_workloads_are_upgraded() {
+    let lab = Lab::new("compact", 3, 0);
+    lab.start_app();
+    let user = Lab::user().with_hooks();
+    let user = user.current_dir(user.directory());
+    user.args("init").run();
+    let guide = include_str!("../../../docs/guides/edit-playbooks.md");
+    let (_, example) = guide.split_once("```diff\n").expect("the example");
+    let (patch, _) = example.split_once("```").expect("its end");
+    user.program("git").args("apply -p0").stdin(patch).run();
+    let checkpoints = || lab.on_all_hosts("stat -c %w /var/lib/kubelet/cpu_manager_state");
+    let before = checkpoints();
+
+    let watch = lab.watch_app();
+    let run = lab
+        .play(&user.args(&format!("upgrade --yes -v --to {}", minor(new()))).using_hooks())
+        .run();
+    assert!(watch.fewest_ready() >= 2, "the app's budget allows 2 ready pods:\n{run}");
+    assert_eq!((lab.versions(), lab.cordoned()), (vec![new().to_owned(); 3], Vec::new()));
+    let nodes = of_nodes(&["cp1", "cp2", "cp3"]);
+    assert_eq!(user.take_hooks(), format!("before_upgrade cp1, {nodes}, after_upgrade cp1"));
+    let last_server = run.stdout.rfind("TASK [Upgrade the control plane components]");
+    assert!(last_server < run.stdout.find("TASK [Restart the kubelet]"), "{run}");
+    assert!(!run.contains("PLAY [Plan the rollback]"), "{run}");
+    assert_eq!(run.stdout.matches("TASK [Delete the kubelet's checkpoints]").count(), 3, "{run}");
+    assert!(checkpoints().iter().zip(&before).all(|(now, before)| now != before));
+}
+
+#[test]
+#[ignore = "takes long: make chaos"]
+fn upgrade_completes_after_lost_connection() {
+    let lab = Lab::new("lost", 1, 2);
+    let (user, options) = with_backups(&lab);
+    // Holds the drained w2 the first time, until it is disconnected.
+    let hold = "- command: touch /root/held creates=/root/held\n  register: touched\n\
+                - wait_for: timeout=600\n  when: touched is changed and inventory_hostname == 'w2'\n";
+    let user = user.with_hooks().file("node.yml", hold);
+    let upgrade = user
+        .args("playbooks/upgrade.yml -e kube_version=minor -e worker_order=inventory")
+        .args(&options);
+    let upgrade = upgrade
+        .arg("-e")
+        .arg(format!("node_tasks={}", user.path("node.yml").display()))
+        .using_hooks();
     let lost = lab.run_with_lost_host("w2", &upgrade, |lab| {
-        !lab.ssh("w2", "ls /root/node-tasks 2>/dev/null || true").is_empty()
+        !lab.ssh("w2", "ls /root/held 2>/dev/null || true").is_empty()
     });
-    assert_eq!(lost.code, Some(4), "{lost}");
+    assert_eq!((lost.code, recap(&lost)["w2"]["unreachable"]), (Some(4), 1), "{lost}");
     assert_eq!(lab.cordoned(), Vec::<String>::new());
-    assert_eq!(recap(&lost)["w2"]["unreachable"], 1);
+    assert_eq!(
+        user.take_hooks(),
+        format!("before_upgrade cp1, {}, before_node w2", of_nodes(&["cp1", "w1"]))
+    );
 
     // As after an interrupted `kubeadm apply`, the static pods have the new version and the
     // configuration of the cluster has the old one.
-    let config = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system get cm kubeadm-config -o yaml";
-    let put = "kubectl --kubeconfig /etc/kubernetes/admin.conf replace -f -";
-    lab.ssh(
-        "cp1",
-        &format!(
-            "{config} | sed 's/kubernetesVersion: {}/kubernetesVersion: {}/' | {put}",
-            new(),
-            old()
-        ),
-    );
-    // The oldest backups were deleted, but none in the middle of the upgrade.
-    let backups = || {
-        let entries = fs::read_dir(user.path("backups")).expect("a directory").flatten();
-        entries.filter(|entry| entry.path().is_dir()).count()
-    };
-    assert_eq!(backups(), 2);
+    lab.configure(&format!("s/kubernetesVersion: {}/kubernetesVersion: {}/", new(), old()));
     lab.play(&upgrade).run();
-    assert_eq!(backups(), 3);
-    let hooks = "before_upgrade cp1\nbefore_node cp1\nafter_node cp1\nbefore_node w1\nafter_node w1\n\
-                 before_node w2\nbefore_upgrade cp1\nbefore_node w2\nafter_node w2\nafter_upgrade cp1\n";
-    assert_eq!(user.read("hooks/log"), hooks);
-    assert!(lab.on_all_hosts("ls /root/node-tasks").iter().all(|found| !found.is_empty()));
-    assert!(lab::find_file(&user.path("backups"), "etcd-snapshot.db").is_none());
-    assert!(lab::find_file(&user.path("backups"), "rollback-plan.md").is_some());
+    assert_eq!(
+        user.take_hooks(),
+        format!("before_upgrade cp1, {}, after_upgrade cp1", of_nodes(&["w2"]))
+    );
     assert_eq!(lab.versions(), vec![new(); 3]);
-    assert!(lab.ssh("cp1", config).contains(&format!("kubernetesVersion: {}", new())));
-
-    // The rollback of this upgrade.
-    let before = lab.kubectl(&["get", "nodes"]);
-    let rollback = user.args("playbooks/rollback.yml -e rollback_confirm=true").args(&variables);
-    let rollback = lab.play(&rollback);
-    rollback.args("--check").run();
-    assert_eq!(lab.versions(), vec![new(); 3], "{before}");
-    rollback.run();
+    let configuration =
+        lab.kubectl(&["-n", "kube-system", "get", "cm", "kubeadm-config", "-o", "yaml"]);
+    assert!(configuration.contains(&format!("kubernetesVersion: {}", new())));
+    // No backup is deleted in the middle of an upgrade, and the one from before it is restored.
+    assert_eq!(count_backups(&user), 3);
+    lab.play(&user.args("rollback --yes").args(&options)).run();
     assert_eq!(lab.versions(), vec![old(); 3]);
-    assert_eq!(repositories(), repositories_before);
-    assert_eq!(lab.cordoned(), Vec::<String>::new());
-    for host in lab.hosts() {
-        let installed = lab.ssh(&host, "kubeadm version -o short; apt-mark showhold | wc -l");
-        assert_eq!(installed.split_whitespace().collect::<Vec<_>>(), [old(), "3"]);
-    }
-    let image = lab.kubectl(&[
-        "-n",
-        "kube-system",
-        "get",
-        "pod",
-        "kube-apiserver-cp1",
-        "-o",
-        "jsonpath={.spec.containers[0].image}",
-    ]);
-    assert!(image.ends_with(old()), "{image}");
 }

@@ -37,6 +37,7 @@ fn with_definitions(mut schema: Json) -> Json {
     for section in ["block", "rescue", "always"] {
         properties.insert(section.to_owned(), json!({"$ref": "#/$defs/tasks"}));
     }
+    properties.insert("rescued_when".to_owned(), keyword("when"));
     let mut modules = Vec::new();
     let mut add = |spec: &Spec| {
         let name = spec.declaration.name;

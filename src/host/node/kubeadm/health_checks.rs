@@ -1,11 +1,31 @@
 //! Repetition of kubeadm's health checks, which start a Job in the cluster.
 
+use std::thread;
+use std::time::{Duration, Instant};
+
 use super::preflight;
+use crate::deadline;
 use crate::module_utils::Failure;
 use crate::module_utils::process::{Output, Process};
 
 /// Number of times that health checks are repeated.
 const REPETITIONS: u32 = 3;
+/// Longest interval between runs while a node is not Ready.
+const PAUSE: Duration = Duration::from_secs(10);
+
+/// Runs kubeadm like [`run`], and for this time again while a control plane node that is not Ready is its only error.
+pub(super) fn run_when_ready(process: &Process, time: Duration) -> Result<Output, Failure> {
+    let (began, end) = (Instant::now(), deadline::after(time));
+    loop {
+        let output = run(process)?;
+        if !preflight::only_unready_nodes(&preflight::findings(&output.stderr))
+            || Instant::now() >= end
+        {
+            return Ok(output);
+        }
+        thread::sleep(deadline::pause(began, PAUSE));
+    }
+}
 
 /// Runs kubeadm. It runs again if the Job of its check was deleted by somebody else, such as the end of an earlier check,
 /// and once more if it was too slow. kubeadm waits 15 seconds for it, which is also how long controllers can need to take
@@ -24,4 +44,26 @@ pub(crate) fn run(process: &Process) -> Result<Output, Failure> {
         output = process.run()?;
     }
     Ok(output)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kubeadm_is_repeated_while_a_node_is_not_ready() {
+        let runs = |error: &str, seconds| {
+            let directory = tempfile::tempdir().expect("a directory");
+            let log = directory.path().join("log").display().to_string();
+            let script = format!(
+                "echo >> {log}; [ $(wc -l < {log}) = 3 ] || {{ echo '[ERROR {error}]: no' >&2; exit 2; }}"
+            );
+            let process = Process::new("sh").args(["-c", &script]);
+            run_when_ready(&process, Duration::from_secs(seconds)).expect("an output");
+            std::fs::read_to_string(log).expect("a log").len()
+        };
+        assert_eq!(runs("ControlPlaneNodesReady", 600), 3);
+        assert_eq!(runs("ControlPlaneNodesReady", 0), 1);
+        assert_eq!(runs("ImagePull", 600), 1);
+    }
 }

@@ -76,6 +76,10 @@ pub(super) struct Kubeadm {
     /// Time limit of kubeadm in seconds. Default: `1800`.
     #[serde(default = "half_an_hour")]
     timeout: Number,
+    /// Seconds for which kubeadm is repeated while its only error is a control plane node that is not Ready, as after an
+    /// interrupted upgrade. Default: `0`.
+    #[serde(default)]
+    ready_timeout: Number,
 }
 
 fn admin_conf() -> String {
@@ -160,6 +164,12 @@ impl Kubeadm {
             .in_context(context)
             .timeout(Duration::from_secs(seconds))
             .args(words)
+    }
+
+    /// Runs kubeadm until its preflight checks have a lasting result.
+    fn run_checked(&self, process: &Process) -> Result<Output, Failure> {
+        let seconds = u64::try_from(self.ready_timeout.0).unwrap_or(0);
+        health_checks::run_when_ready(process, Duration::from_secs(seconds))
     }
 
     fn must(&self, process: Process, what: &str) -> Result<Output, Failure> {

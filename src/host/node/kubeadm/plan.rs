@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
-use super::{Kubeadm, health_checks, preflight};
+use super::{Kubeadm, preflight};
 use crate::module_utils::{Context, Failure, Outcome};
 
 impl Kubeadm {
@@ -18,7 +18,7 @@ impl Kubeadm {
         if program.minor >= 25 {
             words.push("-o=json".to_owned());
         }
-        let output = health_checks::run(&self.process(context, &words))?;
+        let output = self.run_checked(&self.process(context, &words))?;
         let output = self.judge(output, "upgrade plan")?;
         let plan = parse(&output.stdout).map_err(Failure::new)?;
         Ok(Outcome::default()

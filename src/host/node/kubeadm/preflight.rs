@@ -42,6 +42,11 @@ pub(super) fn only_slow_job(findings: &[Finding]) -> bool {
     })
 }
 
+/// Returns whether the only error is that control plane nodes are not Ready.
+pub(super) fn only_unready_nodes(findings: &[Finding]) -> bool {
+    all_errors(findings, |error| error.id == "ControlPlaneNodesReady")
+}
+
 /// Returns whether there are errors, and all of them match.
 fn all_errors(findings: &[Finding], matches: impl Fn(&Finding) -> bool) -> bool {
     let mut errors = findings.iter().filter(|finding| finding.severity == "error").peekable();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::state::{self, ControlPlane};
-use super::{Kubeadm, Safeguard, dry_run, health_checks, outage, preflight};
+use super::{Kubeadm, Safeguard, dry_run, outage, preflight};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Diff, Failure, Milestone, Outcome};
 use crate::node::precheck_host::fail_cgroup_v1;
@@ -86,7 +86,7 @@ impl Kubeadm {
         what: &str,
         process: impl Fn(&[String]) -> Process,
     ) -> Result<Output, Failure> {
-        let output = health_checks::run(&process(words))?;
+        let output = self.run_checked(&process(words))?;
         let findings = preflight::findings(&output.stderr);
         if !output.success() && preflight::only_cgroup_v1(&findings) && !fail_cgroup_v1() {
             let ignored = format!("--ignore-preflight-errors={}", preflight::SYSTEM);

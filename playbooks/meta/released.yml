@@ -1,4 +1,5 @@
-# Variables that the playbooks compute or set for each other. They are not settings.
+# Variables that copies of the playbooks from version 0.1.0 use without defining them. The current playbooks do not use
+# this file.
 
 # Set by rollback.yml: the saved state with the configuration that belongs to the snapshot,
 restore_state: ""

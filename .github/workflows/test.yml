@@ -1,0 +1,18 @@
+# Runs the tests for each pull request: docs/testing.md
+name: test
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: test-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    uses: ./.github/workflows/lab.yml
+    with: {target: test, minutes: 90}

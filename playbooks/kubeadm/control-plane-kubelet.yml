@@ -1,0 +1,7 @@
+# Steps on a drained control plane node.
+- import_tasks: kubelet.yml
+
+# A new kubelet can restart all pods.
+- name: Wait until the control plane runs with the new kubelet
+  kubelet_status: {settle: true}
+  when: not ansible_check_mode

@@ -1,0 +1,65 @@
+# kup-play: procedures/maintenance/main.yml
+# Maintains the operating systems, in rolling batches: drains a node if it has something to do, runs steps.yml, and
+# uncordons it. Kubernetes packages are held, so they remain as they are.
+#   kup-play maintenance -i inventory.yml
+- name: Plan the maintenance
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  vars:
+    planned: "{{ ansible_play_hosts | map('extract', hostvars) | selectattr('maintenance_work') | list }}"
+  tasks:
+    # Nothing is written before the run holds the lock, also if another person starts at the same time.
+    - name: Lock the cluster until the end of the run
+      lock_cluster:
+
+    - name: Look for updates of packages
+      host_updates: {state: "{{ 'listed' if maintenance_packages else 'ignored' }}"}
+      register: updates
+
+    - name: Determine what the node has to do
+      set_fact:
+        maintenance_work: >-
+          {{ ['update packages' if updates.available else '', 'run ' ~ node_tasks if node_tasks else '', reboot] | select | join(', ') }}
+      vars:
+        reboot: >-
+          {{ 'reboot' if maintenance_reboot == 'always' or maintenance_reboot == 'required' and updates.reboot_required else
+             'reboot if that is required then' if maintenance_reboot == 'required' and (updates.available or node_tasks) else '' }}
+
+    - name: Show the plan
+      debug:
+        msg: >-
+          {{ ['These nodes are drained, in this order:' if planned else 'No node has anything to do.']
+             + planned | map(attribute='inventory_hostname') | zip(planned | map(attribute='maintenance_work')) | map('join', ': ') | list }}
+      run_once: true
+
+    - import_tasks: ../../tasks/baseline.yml
+
+    - name: Check your applications
+      include_tasks: ../../tasks/app-checks.yml
+      vars: {checks: "{{ app_checks }}"}
+      when: app_checks | length > 0
+      run_once: true
+
+    - name: Leave time for Ctrl-C
+      confirm:
+        question: The maintenance will start.
+        confirmed: "{{ maintenance_confirm or planned | length == 0 }}"
+        countdown: 10
+
+- name: Maintain the control planes
+  hosts: kube_control_plane
+  serial: 1
+  become: true
+  vars_files: ../../vars/main.yml
+  tasks:
+    - import_tasks: batch.yml
+
+- name: Maintain the workers
+  hosts: kube_node:!kube_control_plane
+  serial: "{{ worker_serial }}"
+  become: true
+  max_fail_percentage: 0
+  vars_files: ../../vars/main.yml
+  tasks:
+    - import_tasks: batch.yml

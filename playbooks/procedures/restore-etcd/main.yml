@@ -1,0 +1,58 @@
+# kup-play: procedures/restore-etcd/main.yml
+# Restores an etcd snapshot on every member. Everything written to the cluster since the snapshot is
+# lost; the replaced data directories stay on the hosts.
+#   kup-play restore-etcd.yml -i inventory.yml -e restore_snapshot=FILE
+# FILE is a snapshot on this machine, as saved by backup.yml. See docs/guides/rollback.md.
+- name: Prepare the restore of etcd
+  hosts: kube_control_plane
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Check that a snapshot is given
+      assert:
+        that: restore_snapshot | length > 0
+        fail_msg: "no snapshot given: -e restore_snapshot=.../etcd-snapshot.db"
+        quiet: true
+      run_once: true
+
+    - name: Lock the cluster until the end of the run
+      lock_cluster:
+
+    # restore-members.yml restores the decrypted snapshot.
+    - name: Decrypt the backup until the run ends
+      backup_encryption:
+        state: opened
+        path: "{{ restore_snapshot | realpath | dirname }}"
+      check_mode: false
+      register: opened_backup
+
+    - name: Compare the cluster with that of the snapshot
+      backup_cluster:
+        path: "{{ opened_backup.path }}"
+        kubeconfig: group:kube_control_plane
+      register: saved_cluster
+
+    - name: Check that the snapshot is of this cluster
+      assert:
+        that: saved_cluster.is_same != false or restore_other_cluster
+        fail_msg: |-
+          cannot restore {{ restore_snapshot }}: it is of another cluster: {{ saved_cluster.description }}
+          hint: choose a backup of this cluster, or set restore_other_cluster to true
+        quiet: true
+      run_once: true
+
+    - name: Ask before changing anything
+      include_tasks: ../../tasks/confirm.yml
+      vars:
+        confirmed: "{{ restore_confirm }}"
+        answer_with: restore_confirm
+        question: >-
+          etcd on {{ ansible_play_hosts_all | join(', ') }} will be restored from {{ restore_snapshot }}
+          ({{ saved_cluster.description }}).
+          {{ {'True': '', 'False': 'This is ANOTHER cluster.'}[saved_cluster.is_same | string]
+             | default('It is not known whether this is the same cluster.') }}
+          Everything written to the cluster since then will be lost, and the API will be unavailable
+          during the restore.
+
+- import_playbook: ../../restore-members.yml

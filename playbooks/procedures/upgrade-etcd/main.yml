@@ -1,0 +1,66 @@
+# kup-play: procedures/upgrade-etcd/main.yml
+# Upgrades only etcd, to another patch version, one member at a time. Upgrades to Kubernetes 1.34 and 1.37
+# may require it first: see docs/reference/precheck.md.
+#   kup-play upgrade-etcd.yml -i inventory.yml -e etcd_image=registry.k8s.io/etcd:3.6.11-0
+- name: Upgrade etcd
+  hosts: kube_control_plane
+  serial: 1
+  become: true
+  gather_facts: false
+  vars:
+    new_tag: "{{ etcd_image | split(':') | last }}"
+    old_tag: "{{ etcd_before.member.image | split(':') | last }}"
+  tasks:
+    - name: Check that an image is given
+      assert:
+        that: etcd_image | length > 0
+        fail_msg: "no image given: -e etcd_image=registry.k8s.io/etcd:3.6.11-0"
+        quiet: true
+
+    - name: Read the etcd member
+      etcd_status:
+      register: etcd_before
+
+    - name: Check that the image is a later patch version
+      assert:
+        that:
+          - etcd_before.member is not none
+          - new_tag | regex_search('[0-9]+[.][0-9]+') == old_tag | regex_search('[0-9]+[.][0-9]+')
+          - new_tag | regex_replace('^v', '') is version(old_tag | regex_replace('^v', ''), '>=')
+        fail_msg: >-
+          {{ inventory_hostname }} runs {{ etcd_before.member.image | default('no etcd') }}, which this
+          playbook cannot replace with {{ etcd_image }}
+        quiet: true
+
+    - name: Pull the image
+      image_pull:
+        images: ["{{ etcd_image }}"]
+      register: pulled
+      failed_when: pulled.refused | default({}) | length > 0
+
+    - name: Wait until this control plane can be taken down
+      upgrade_guard:
+        timeout: "{{ guard_timeout }}"
+      when: etcd_before.member.image != etcd_image
+
+    # The next upgrade of Kubernetes writes the manifest anew, unless the etcd that belongs to it is older.
+    - name: Change the image in the manifest
+      replace:
+        path: /etc/kubernetes/manifests/etcd.yaml
+        regexp: "{{ 'image: ' ~ etcd_before.member.image | regex_escape }}$"
+        replace: "image: {{ etcd_image }}"
+
+    - name: Wait until the member runs the new version
+      k8s_info:
+        api_version: v1
+        kind: Pod
+        namespace: kube-system
+        name: "etcd-{{ inventory_hostname }}"
+        wait: true
+        wait_timeout: "{{ ready_timeout }}"
+        wait_definition:
+          spec:
+            containers:
+              - name: etcd
+                image: "{{ etcd_image }}"
+      when: not ansible_check_mode

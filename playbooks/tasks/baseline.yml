@@ -1,0 +1,5 @@
+# Later checks fail for objects that were healthy now.
+- name: Record what works
+  k8s_health: {ignore: "{{ health_ignore }}"}
+  register: health_before
+  run_once: true

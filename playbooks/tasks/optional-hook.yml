@@ -1,0 +1,9 @@
+# Runs the hook for a `moment` at which its failure must not stop the run: after another failure, and in a rollback.
+- when: hook_file is file
+  block:
+    - name: Run the hook {{ moment }}
+      include_tasks: "{{ hook_file }}"
+  rescue:
+    - name: Report that the hook failed
+      debug:
+        msg: "the hook {{ moment }} failed: {{ ansible_failed_result.msg | default('no message') }}"

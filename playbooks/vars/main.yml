@@ -1,0 +1,68 @@
+# Variables that the plays for nodes share. They are computed: settings are in group_vars/all.yml.
+
+# Results of earlier phases, with the values for a playbook that runs without them.
+first_results: "{{ hostvars[groups['kube_control_plane'] | default([]) | first | default('')] | default({}) }}"
+workers_in_order: "{{ first_results.precheck.workers | default('kube_node:!kube_control_plane', true) }}"
+# Whether the nodes are drained for kube_version. An upgrade over several minor versions can do that once, for the last.
+upgrades_kubelets: "{{ upgrade_path.kubelets | default(true) }}"
+# kubectl needs no drain, so it is installed ahead of the kubelet.
+tool_packages: "{{ ['kubeadm', 'kubectl'] if upgrades_kubelets else ['kubeadm'] }}"
+# Whether an automatic rollback is due: the module rollback_decision sets the reasons.
+is_rolling_back: "{{ rollback_reasons | default([]) | length > 0 }}"
+# The part of the rollback's plan for this host.
+back: "{{ rollback.hosts[inventory_hostname] }}"
+
+# For tasks/node.yml. A rollback has to work on a broken cluster, at any hour.
+is_rollback: "{{ node_procedure | default('') == 'rollback' }}"
+has_api: "{{ not is_rollback or rollback.api }}"
+hook_name: "{{ hooks_dir }}/{{ moment }}"
+hook_file: "{{ hook_name }}.{{ 'yaml' if (hook_name ~ '.yaml') is file else 'yml' }}"
+node_hook: "{{ 'optional-hook.yml' if is_rollback else hook_file }}"
+node_tasks_file: "{{ [inventory_dir | default(kup_play_dir), node_tasks] | path_join }}"
+is_last_batch: "{{ ansible_play_hosts_all | last in ansible_play_batch }}"
+
+# Arguments of modules, from the settings.
+repository_arguments:
+  version: "{{ kube_version }}"
+  address: "{{ kube_repository }}"
+
+program_arguments:
+  programs: "{{ kube_programs }}"
+  folder: "{{ host_backup_dir }}"
+
+package_arguments: "{{ program_arguments | combine({'version': kube_package_version, 'repository': repository_arguments}) }}"
+
+kubeadm_arguments:
+  version: "{{ kube_version }}"
+  ignore_preflight_errors: "{{ kubeadm_ignore_preflight_errors }}"
+  ready_timeout: "{{ ready_timeout }}"
+
+decision_arguments:
+  enabled: "{{ rollback_automatically }}"
+  conditions: "{{ rollback_on }}"
+  began: "{{ backup_began | default(none) }}"
+
+guard_arguments:
+  max_unavailable: "{{ worker_max_unavailable }}"
+  timeout: "{{ guard_timeout }}"
+  prometheus_url: "{{ prometheus_url }}"
+  prometheus_query: "{{ prometheus_query }}"
+
+health_arguments:
+  before: "{{ health_before | default({}) }}"
+  ignore: "{{ health_ignore }}"
+  timeout: "{{ 0 if ansible_check_mode else ready_timeout }}"
+
+drain_arguments:
+  delete_emptydir_data: "{{ drain_delete_emptydir_data }}"
+  force: "{{ drain_force }}"
+  grace_period: "{{ drain_grace_period }}"
+  timeout: "{{ drain_timeout }}"
+  # A node that a rollback skips would keep a kubelet that is newer than its API server.
+  budget_policy: "{{ 'wait' if is_rollback and drain_budget_policy == 'skip' else drain_budget_policy }}"
+  budget_timeout: "{{ drain_budget_timeout }}"
+  budget_policies: "{{ drain_budget_policies }}"
+  order: "{{ drain_order }}"
+  wait_for: "{{ drain_wait_for }}"
+  volume_timeout: "{{ drain_volume_timeout }}"
+  restart_kubelet: true

@@ -1,0 +1,154 @@
+//! Module `rollback_decision`: the policy of automatic rollbacks.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Map, json};
+
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat,
+};
+use crate::inventory::{CONTROL_PLANES, WORKERS};
+use kup_host::module_utils::args::{Flag, Number};
+
+/// Variable with the reasons for a rollback.
+const REASONS: &str = "rollback_reasons";
+
+/// Decides whether an upgrade is rolled back, from the variables `upgrade_failed` and `verify_failed` of the hosts. Sets
+/// `rollback_reasons`, which is empty if it is not, and `failed_steps` with all failures.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RollbackDecision {
+    /// Whether the upgrade rolls back by itself. Otherwise the task is skipped. Default: true.
+    #[serde(default = "Flag::yes")]
+    enabled: Flag,
+    /// Conditions, as in the setting `rollback_on`.
+    #[serde(default)]
+    conditions: Conditions,
+    /// Start of the time limit, in seconds since 1970. Default: there is no limit.
+    began: Option<Number>,
+}
+
+/// Conditions of a rollback. A failed control plane node always suffices.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Conditions {
+    /// The verification has failed. Default: true.
+    verify_failed: Option<Flag>,
+    /// This many workers have failed. Default: 1.
+    nodes_failed: Option<Number>,
+    /// This many minutes have passed; 0: no limit. Default: 0.
+    minutes: Option<Number>,
+}
+
+/// Messages of the failures so far.
+#[derive(Default)]
+struct Failures {
+    control_planes: Vec<String>,
+    workers: Vec<String>,
+    verification: Vec<String>,
+}
+
+impl Action for RollbackDecision {
+    const DECLARATION: Declaration =
+        Declaration::new("rollback_decision", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const ONCE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        if !self.enabled.0 {
+            return Ok(Outcome::default().with("skipped", true));
+        }
+        let hosts = &context.session.hosts;
+        let planes = hosts.group(CONTROL_PLANES);
+        let mut workers = hosts.group(WORKERS);
+        workers.retain(|host| !planes.contains(host));
+        let recorded = |names: &[String], variable: &str| {
+            let values = names.iter().filter_map(|host| hosts.variable(host, variable));
+            values.map(|value| value.to_string()).collect()
+        };
+        let failures = Failures {
+            control_planes: recorded(&planes, "upgrade_failed"),
+            workers: recorded(&workers, "upgrade_failed"),
+            verification: recorded(&planes, "verify_failed"),
+        };
+        let seconds = self.began.map(|began| Timestamp::now().as_second() - began.0);
+        // A decision stands.
+        let earlier =
+            hosts.variable(&context.host, REASONS).and_then(|value| value.try_iter().ok());
+        let mut reasons: Vec<_> = earlier.into_iter().flatten().map(|it| it.to_string()).collect();
+        if reasons.is_empty() {
+            reasons = self.conditions.reasons(&failures, seconds);
+        }
+        let failed = [failures.control_planes, failures.workers, failures.verification].concat();
+        let variables =
+            [(REASONS.to_owned(), json!(reasons)), ("failed_steps".to_owned(), json!(failed))];
+        context.effect(Effect::Chosen(Map::from_iter(variables)));
+        Ok(Outcome::default().with("reasons", reasons))
+    }
+}
+
+impl Conditions {
+    /// Returns the reasons for a rollback, after these failures and seconds.
+    fn reasons(&self, failures: &Failures, seconds: Option<i64>) -> Vec<String> {
+        let mut reasons = failures.control_planes.clone();
+        let tolerated = self.nodes_failed.map_or(1, |count| count.0.try_into().unwrap_or(0));
+        if failures.workers.len() >= tolerated {
+            reasons.extend_from_slice(&failures.workers);
+        }
+        if self.verify_failed.is_none_or(|flag| flag.0) {
+            reasons.extend_from_slice(&failures.verification);
+        }
+        let minutes = self.minutes.map_or(0, |minutes| minutes.0);
+        if minutes > 0 && seconds.is_some_and(|seconds| seconds > minutes.saturating_mul(60)) {
+            reasons.push(format!("{minutes} minutes have passed"));
+        }
+        reasons
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value as Json;
+
+    use super::*;
+
+    fn reasons(conditions: Json, failures: &Failures, seconds: Option<i64>) -> Vec<String> {
+        serde_json::from_value::<Conditions>(conditions)
+            .expect("conditions")
+            .reasons(failures, seconds)
+    }
+
+    #[test]
+    fn failed_control_plane_node_always_suffices() {
+        let failures = Failures { control_planes: vec!["a".to_owned()], ..Failures::default() };
+        assert_eq!(
+            reasons(json!({"nodes_failed": 5, "verify_failed": false}), &failures, None),
+            ["a"]
+        );
+    }
+
+    #[test]
+    fn workers_count_from_the_limit_on() {
+        let failures =
+            Failures { workers: vec!["a".to_owned(), "b".to_owned()], ..Failures::default() };
+        assert_eq!(reasons(json!({}), &failures, None), ["a", "b"]);
+        assert_eq!(reasons(json!({"nodes_failed": 2}), &failures, None), ["a", "b"]);
+        assert!(reasons(json!({"nodes_failed": 3}), &failures, None).is_empty());
+    }
+
+    #[test]
+    fn verification_counts_unless_switched_off() {
+        let failures = Failures { verification: vec!["v".to_owned()], ..Failures::default() };
+        assert_eq!(reasons(json!({}), &failures, None), ["v"]);
+        assert!(reasons(json!({"verify_failed": false}), &failures, None).is_empty());
+    }
+
+    #[test]
+    fn time_counts_only_with_a_limit_and_a_start() {
+        let none = Failures::default();
+        assert_eq!(reasons(json!({"minutes": 2}), &none, Some(121)), ["2 minutes have passed"]);
+        for (minutes, seconds) in [(2, Some(120)), (2, None), (0, Some(9999))] {
+            assert!(reasons(json!({"minutes": minutes}), &none, seconds).is_empty());
+        }
+    }
+}

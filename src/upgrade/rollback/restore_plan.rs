@@ -1,0 +1,211 @@
+//! Modules `restore_plan` and `restore_check`: whether a snapshot can be restored on all members of etcd.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Map, Value as Json, json};
+
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+};
+use crate::inventory::CONTROL_PLANES;
+use kup_host::module_utils::args::{Flag, Number};
+use kup_host::node::precheck_host::Etcd;
+
+/// Largest number of revisions that are written one by one, without `--bump-revision`.
+const WRITABLE: i64 = 1_000_000;
+
+/// Reads the members of etcd on the control plane nodes, and fails unless the play has all of them. Returns `peers` and a
+/// `token` for the restored cluster, the highest `revision` (0 if etcd does not respond), and `services`, by host, for members
+/// that are not static pods.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RestorePlan {}
+
+/// Result of `etcd_status`.
+#[derive(Deserialize)]
+struct Status {
+    etcd: Option<Etcd>,
+    member: Option<LocalMember>,
+    service: Option<LocalMember>,
+}
+
+#[derive(Deserialize)]
+struct LocalMember {
+    name: String,
+    peer_url: String,
+    service: Option<String>,
+}
+
+impl Action for RestorePlan {
+    const DECLARATION: Declaration =
+        Declaration::new("restore_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const ONCE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let planes = context.session.hosts.group(CONTROL_PLANES);
+        let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
+        if planes.iter().any(|host| !of_play.contains(host)) {
+            return Err(Error::failed(
+                "all members have to be restored together: run this without --limit",
+            ));
+        }
+        let statuses = planes.into_iter().map(|host| async move {
+            let request = context.request("etcd_status", Map::new());
+            let result = cluster::remote(context, &host)?.call(request, Vec::new()).await??.result;
+            let status = serde_json::from_value(Json::Object(result)).map_err(|error| {
+                Error::failed(format!("cannot parse the response of {host}: {error}"))
+            })?;
+            Ok::<_, Error>((host, status))
+        });
+        let outcome =
+            plan(&futures::future::try_join_all(statuses).await?).map_err(Error::failed)?;
+        Ok(outcome.with("token", Timestamp::now().strftime("restored-%Y%m%dT%H%M%SZ").to_string()))
+    }
+}
+
+fn plan(statuses: &[(String, Status)]) -> Result<Outcome, String> {
+    let (mut names, mut peers, mut services) = (Vec::new(), Vec::new(), Map::new());
+    for (host, status) in statuses {
+        let member = status.member.as_ref().or(status.service.as_ref()).ok_or_else(|| {
+            format!(
+                "{host} has neither a static pod nor a service of etcd: an etcd on other hosts has to be restored with its own tools"
+            )
+        })?;
+        names.push(&member.name);
+        peers.push(format!("{}={}", member.name, member.peer_url));
+        let service = member.service.as_ref().filter(|service| !service.is_empty());
+        services.extend(service.map(|service| (host.clone(), json!(service))));
+    }
+    let members =
+        || statuses.iter().flat_map(|(_, status)| &status.etcd).flat_map(|etcd| &etcd.members);
+    // A member that is left out would keep serving the current data behind the same load balancer.
+    let left_out = members().filter(|member| !names.contains(&&member.name));
+    let mut left_out: Vec<_> = left_out.map(|member| &*member.name).collect();
+    left_out.sort_unstable();
+    left_out.dedup();
+    if !left_out.is_empty() {
+        return Err(format!(
+            "etcd has members that are not in the inventory: {}; add their hosts to kube_control_plane, or first remove \
+             members that no longer exist (etcdctl member remove)",
+            left_out.join(", ")
+        ));
+    }
+    let revision = members().map(|member| member.revision).max().unwrap_or(0);
+    Ok(Outcome::default()
+        .with("peers", peers)
+        .with("services", services)
+        .with("revision", revision))
+}
+
+/// Fails unless all members can raise the revision of a restored snapshot above the current one, in the same way. Clients
+/// that watch the API would otherwise miss the restore.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RestoreCheck {
+    /// Results of `etcd_snapshot` with `state: checked`, by host.
+    snapshots: BTreeMap<String, Checked>,
+    /// Current revision of etcd.
+    revision: Number,
+    /// Accept a snapshot that is too far behind. Default: false.
+    #[serde(default)]
+    far: Flag,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Checked {
+    /// Whether the host's tool supports `--bump-revision`.
+    bumps: bool,
+    revision: Number,
+}
+
+impl Action for RestoreCheck {
+    const DECLARATION: Declaration =
+        Declaration::new("restore_check", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const ONCE: bool = true;
+
+    async fn run(self, _: &Context) -> Result<Outcome, Error> {
+        self.problem().map_or(Ok(Outcome::default()), |problem| Err(Error::failed(problem)))
+    }
+}
+
+impl RestoreCheck {
+    fn problem(&self) -> Option<String> {
+        let writing: Vec<_> = self.snapshots.values().filter(|checked| !checked.bumps).collect();
+        let behind = self.revision.0 - writing.first()?.revision.0;
+        if behind > WRITABLE && !self.far.0 {
+            return Some(format!(
+                "the snapshot is {behind} revisions behind, too many to write one by one: install an etcdutl or etcdctl of \
+                 this minor version that supports --bump-revision on all control planes, or set restore_far to true and \
+                 afterwards restart everything that watches the API"
+            ));
+        }
+        // Some members would raise their revision and others not, and they would never agree.
+        (writing.len() < self.snapshots.len()).then(|| {
+            let hosts: Vec<_> = self.snapshots.keys().map(String::as_str).collect();
+            format!(
+                "etcdutl or etcdctl supports --bump-revision on only some control planes: install the same version on {}",
+                hosts.join(", ")
+            )
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kup_host::node::precheck_host::Member;
+
+    use super::*;
+
+    /// Returns the status of a host whose member sees these members, with their revisions.
+    fn host(name: &str, service: Option<&str>, members: &[(&str, i64)]) -> (String, Status) {
+        let member = |&(name, revision): &(&str, i64)| Member {
+            name: name.to_owned(),
+            revision,
+            ..Member::default()
+        };
+        let etcd = Etcd { members: members.iter().map(member).collect(), ..Etcd::default() };
+        let local = LocalMember {
+            name: name.to_owned(),
+            peer_url: format!("https://{name}:2380"),
+            service: service.map(str::to_owned),
+        };
+        (name.to_owned(), Status { etcd: Some(etcd), member: None, service: Some(local) })
+    }
+
+    #[test]
+    fn plan_has_all_members_and_the_highest_revision() {
+        let hosts = [host("a", None, &[("a", 7), ("b", 9)]), host("b", Some("etcd"), &[])];
+        let result = Json::Object(plan(&hosts).expect("a plan").result);
+        let peers = ["a=https://a:2380", "b=https://b:2380"];
+        assert_eq!(result, json!({"peers": peers, "services": {"b": "etcd"}, "revision": 9}));
+        assert_eq!(plan(&[host("a", None, &[])]).expect("a plan").result["revision"], 0);
+    }
+
+    #[test]
+    fn plan_is_refused_when_a_member_is_left_out() {
+        let refused = plan(&[host("a", None, &[("a", 7), ("c", 7)])]).expect_err("refused");
+        assert!(refused.contains("not in the inventory: c;"), "{refused}");
+        let external = ("a".to_owned(), Status { etcd: None, member: None, service: None });
+        assert!(plan(&[external]).expect_err("refused").starts_with("a has neither"));
+    }
+
+    #[test]
+    fn members_need_one_way_to_raise_the_revision() {
+        let problem = |bumps: [bool; 2], revision: i64, far: bool| {
+            let [a, b] = bumps.map(|bumps| json!({"bumps": bumps, "revision": 10}));
+            let check = json!({"snapshots": {"a": a, "b": b}, "revision": revision, "far": far});
+            serde_json::from_value::<RestoreCheck>(check)
+                .expect("arguments")
+                .problem()
+                .unwrap_or_default()
+        };
+        assert_eq!(problem([true, true], 9_000_000, false), "");
+        assert_eq!(problem([false, false], 1_000_010, false), "");
+        assert!(problem([false, false], 1_000_011, false).contains("1000001 revisions behind"));
+        assert_eq!(problem([false, false], 9_000_000, true), "");
+        assert!(problem([true, false], 11, false).contains("only some control planes"));
+    }
+}

@@ -1,0 +1,183 @@
+//! Module `verify_versions`: checks nodes and control plane components after an upgrade or a rollback.
+
+use std::time::{Duration, Instant};
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use super::node_ready::obstacle;
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
+};
+use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::kubernetes::{CollectionPath, Query, is_ready, node};
+use kup_host::deadline;
+use kup_host::module_utils::args::{Flag, Number, Text};
+use kup_host::node::layout::{COMPONENTS, STATIC_PODS};
+
+/// Longest interval between checks.
+const PAUSE: Duration = Duration::from_secs(3);
+static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
+
+/// Checks that the nodes of the inventory and all control plane components have the expected version and are Ready, and that
+/// no run has left a node cordoned. In check mode, checks nothing.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct VerifyVersions {
+    /// Version of the control plane. Default, also if it is empty: that of the host's kubelet.
+    #[serde(default)]
+    version: Text,
+    /// Version of the kubelets. Default, also if it is empty: `version`.
+    #[serde(default)]
+    kubelet_version: Text,
+    /// Check the version of the kubelets. Default: true.
+    #[serde(default = "Flag::yes")]
+    kubelets: Flag,
+    /// Seconds to wait for components, and for nodes that were Ready a moment ago. Default: 300.
+    #[serde(default = "super::default_timeout")]
+    timeout: Number,
+    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
+    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
+    /// node.
+    kubeconfig: Option<String>,
+    /// Context in the kubeconfig. Default: its current context.
+    context: Option<String>,
+}
+
+/// A reason why the cluster is not as expected.
+#[derive(Debug, PartialEq)]
+struct Problem {
+    text: String,
+    may_heal: bool,
+}
+
+/// Time for which a node with the right version may become Ready: an interrupted run may just have restarted its kubelet.
+const NODE_TIME: Duration = Duration::from_secs(30);
+
+impl Action for VerifyVersions {
+    const DECLARATION: Declaration =
+        Declaration::new("verify_versions", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const INTERRUPTIBLE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let api =
+            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let inventory = &context.session.hosts;
+        let hosts = [inventory.group(CONTROL_PLANES), inventory.group(WORKERS)].concat();
+        let query =
+            Query::default().with_labels(&format!("component in ({})", STATIC_PODS.join(",")));
+        let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
+        let (began, end) = (Instant::now(), deadline::after(Duration::from_secs(seconds)));
+        loop {
+            let mut nodes = node::all(&api).await?;
+            // Other nodes were not changed.
+            nodes.retain(|node| hosts.iter().any(|host| node["metadata"]["name"] == **host));
+            let version = self.expected(&nodes, &context.host)?;
+            let kubelet =
+                Some(self.kubelet_version.0.trim_start_matches('v')).filter(|it| !it.is_empty());
+            let kubelet = if self.kubelets.0 { kubelet.unwrap_or(&version) } else { "" };
+            let waits = began.elapsed() < NODE_TIME;
+            let pods = api.list(&PODS, &query).await?;
+            let problems = nodes.iter().filter_map(|node| node_problem(node, kubelet, waits));
+            let problems: Vec<_> =
+                problems.chain(pods.iter().filter_map(|pod| pod_problem(pod, &version))).collect();
+            if problems.is_empty() || context.check {
+                return Ok(Outcome::default().with("version", version));
+            }
+            let texts: Vec<_> = problems.iter().map(|problem| &*problem.text).collect();
+            if Instant::now() >= end || problems.iter().any(|problem| !problem.may_heal) {
+                return Err(Failure::new(texts.join("\n")).with("problems", json!(texts)).into());
+            }
+            context.progress(format!("waiting: {}", texts.join("; ")));
+            tokio::time::sleep(deadline::pause(began, PAUSE)).await;
+        }
+    }
+}
+
+impl VerifyVersions {
+    /// Returns the expected version, without `v`.
+    fn expected(&self, nodes: &[Json], host: &str) -> Result<String, Error> {
+        let own = nodes.iter().find(|node| node["metadata"]["name"] == host);
+        let own = own.and_then(|node| node["status"]["nodeInfo"]["kubeletVersion"].as_str());
+        let version = Some(&*self.version.0).filter(|version| !version.is_empty()).or(own);
+        version.map(|version| version.trim_start_matches('v').to_owned()).ok_or_else(|| {
+            Error::failed(format!("cannot determine the version: the cluster has no node {host}"))
+        })
+    }
+}
+
+/// Checks a node; `waits` if there is time for it to become Ready.
+fn node_problem(node: &Json, kubelet: &str, waits: bool) -> Option<Problem> {
+    let name = node["metadata"]["name"].as_str().unwrap_or_default();
+    if node::is_cordoned_by_run(node) {
+        return Some(Problem {
+            text: format!("node {name}: kup-play has left it cordoned"),
+            may_heal: false,
+        });
+    }
+    let reason = obstacle(node, kubelet)?;
+    let is_only_unready = obstacle(node, "").as_ref() == Some(&reason);
+    Some(Problem { text: format!("node {name}: {reason}"), may_heal: waits && is_only_unready })
+}
+
+fn pod_problem(pod: &Json, version: &str) -> Option<Problem> {
+    let text = |pointer: &str| pod.pointer(pointer).and_then(Json::as_str).unwrap_or_default();
+    let (name, image) = (text("/metadata/name"), text("/spec/containers/0/image"));
+    let is_other = !image.split('@').next()?.ends_with(&format!(":v{version}"));
+    if is_other && COMPONENTS.contains(&text("/metadata/labels/component")) {
+        return Some(Problem {
+            text: format!("{name} runs {image}, not v{version}"),
+            may_heal: !is_ready(pod),
+        });
+    }
+    let text = format!("{name} runs {image} and is not Ready");
+    (!is_ready(pod)).then_some(Problem { text, may_heal: true })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn conditions(is_ready: bool) -> Json {
+        json!([{"type": "Ready", "status": if is_ready { "True" } else { "False" }}])
+    }
+
+    fn found(problem: Option<Problem>) -> Option<(String, bool)> {
+        problem.map(|problem| (problem.text, problem.may_heal))
+    }
+
+    #[test]
+    fn node_needs_the_version_and_is_awaited_only_with_it() {
+        let node = |version: &str, is_ready| {
+            json!({"metadata": {"name": "w1"},
+                "status": {"nodeInfo": {"kubeletVersion": version}, "conditions": conditions(is_ready)}})
+        };
+        let check = |node: Json, kubelet| found(node_problem(&node, kubelet, true));
+        assert_eq!(check(node("v1.33.4", true), "1.33.4"), None);
+        assert_eq!(check(node("v1.32.3", true), ""), None);
+        let older = "node w1: it runs kubelet v1.32.3, not v1.33.4".to_owned();
+        assert_eq!(check(node("v1.32.3", false), "1.33.4"), Some((older, false)));
+        assert_eq!(
+            check(node("v1.33.4", false), "1.33.4"),
+            Some(("node w1: it is not Ready".to_owned(), true))
+        );
+    }
+
+    #[test]
+    fn components_except_etcd_need_the_version() {
+        let check = |component: &str, image: &str, is_ready| {
+            let pod = json!({"metadata": {"name": "p", "labels": {"component": component}},
+                "spec": {"containers": [{"image": image}]}, "status": {"conditions": conditions(is_ready)}});
+            found(pod_problem(&pod, "1.33.4"))
+        };
+        assert_eq!(check("etcd", "etcd:3.5.21-0", true), None);
+        assert_eq!(check("kube-scheduler", "s:v1.33.4@sha256:00", true), None);
+        let older = "p runs s:v1.33.40, not v1.33.4".to_owned();
+        assert_eq!(check("kube-scheduler", "s:v1.33.40", true), Some((older, false)));
+        assert_eq!(
+            check("etcd", "e:3", false),
+            Some(("p runs e:3 and is not Ready".to_owned(), true))
+        );
+    }
+}

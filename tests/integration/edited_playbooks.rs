@@ -1,0 +1,115 @@
+//! Copies of the built-in playbooks, and playbooks of the user's own that resemble them.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use crate::support::test::Test;
+
+const HOSTS: &str = "[kube_control_plane]\ncp1\n[kube_node]\nw1\n";
+
+fn copy() -> Test {
+    let test = Test::new().file("hosts", HOSTS);
+    test.args("init").run();
+    test
+}
+
+/// Checks that a playbook has the settings of the built-in ones, by the error about a wrong one.
+#[track_caller]
+fn assert_has_settings(test: &Test, playbook: &str) {
+    let run = test
+        .args(playbook)
+        .args("-i hosts --syntax-check -e host_backup_dir=[] -e '{\"host_backup_dir\": []}'");
+    run.code(5).stderr_contains("cannot use 'host_backup_dir'").run();
+}
+
+#[test]
+fn own_playbook_keeps_its_meaning_with_names_of_settings() {
+    let playbook = "- hosts: all\n  gather_facts: false\n  vars: {kube_version: 1.33.4}\n  tasks:\n    \
+        - name: Drain the node\n      debug:\n        msg: >-\n          {{ containerd_version | default('1.7.24') }} \
+        {{ kube_package_version | default(kube_version ~ '-1.1') }} {{ kube_repository is defined }} {{ drain_timeout }}\n";
+    let test = Test::new()
+        .file("group_vars/all.yml", "drain_timeout: 360s\nkube_groups: [masters, nodes]\n");
+    for name in ["site.yml", "upgrade.yml"] {
+        let run = test.file(name, playbook).args(name).args("-i a, -c local");
+        run.stdout_contains("1.7.24 1.33.4-1.1 False 360s").stderr("").run();
+    }
+}
+
+#[test]
+fn own_playbook_with_our_modules_is_not_the_copy_of_a_command() {
+    let playbook = "- hosts: all\n  tasks:\n    - name: Save etcd for the auditors\n      etcd_snapshot: {state: saved}\n";
+    let test = Test::new().file("hosts", HOSTS).file("backup.yml", playbook);
+    test.args("backup -i hosts --syntax-check").stderr_contains("is not a copy of it").run();
+}
+
+#[test]
+fn copy_is_known_by_its_mark_however_it_is_edited() {
+    let test = copy();
+    let mark = test.read("verify.yml").lines().next().expect("a line").to_owned();
+    let edited = format!(
+        "\u{feff}{mark}\r\n- hosts: all\r\n  tasks:\r\n    - debug: {{var: host_backup_dir}}\r\n"
+    );
+    let test = test.file("verify.yml", &edited).file("mine.yml", &edited);
+    test.args("verify -i hosts --syntax-check")
+        .stderr_contains("Using the playbook verify.yml")
+        .run();
+    assert_has_settings(&test, "mine.yml");
+    assert_has_settings(&test.file("site.yml", "- import_playbook: backup.yml\n"), "site.yml");
+}
+
+#[test]
+fn copy_without_marks_is_known_by_its_names_and_modules() {
+    let test = copy();
+    for entry in fs::read_dir(test.directory()).expect("a directory").flatten() {
+        let Ok(text) = fs::read_to_string(entry.path()) else { continue };
+        fs::write(entry.path(), text.replace("# kup-play: ", "# ")).expect("cannot write");
+    }
+    test.args("backup -i hosts --syntax-check")
+        .stderr_contains("Using the playbook backup.yml")
+        .run();
+    assert_has_settings(&test.file("nightly.yml", test.read("backup.yml")), "nightly.yml");
+}
+
+#[test]
+fn copy_has_all_files_of_its_playbooks() {
+    let test = copy();
+    let entries = fs::read_dir(test.directory()).expect("a directory").flatten();
+    let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+    let playbooks: Vec<_> =
+        names.filter(|name| name.ends_with(".yml") && name != "inventory.yml").collect();
+    assert!(playbooks.len() > 15, "{playbooks:?}");
+    test.args("-i hosts --syntax-check").args(&playbooks.join(" ")).run();
+}
+
+#[test]
+fn upgrade_of_a_worker_is_in_three_short_files() {
+    let test = copy();
+    let files = ["upgrade-worker.yml", "tasks/node.yml", "kubeadm/kubelet.yml"];
+    let text = files.map(|file| test.read(file)).concat();
+    assert!(text.lines().count() <= 120, "{} lines", text.lines().count());
+    let listed = test.args("upgrade-worker.yml -i hosts --list-tasks").run().stdout;
+    let (_, tasks) = listed.split_once("Upgrade the workers").expect("the play");
+    let tasks: BTreeSet<_> =
+        tasks.lines().skip(2).filter_map(|line| Some(line.split_once('\t')?.0.trim())).collect();
+    assert!(tasks.contains("Drain the node") && tasks.contains("Restart the kubelet"), "{tasks:?}");
+    for task in tasks {
+        assert!(
+            text.contains(&format!("{task}\n")) || task == "meta",
+            "'{task}' is in another file"
+        );
+    }
+}
+
+#[test]
+fn upgrade_or_rollback_has_the_tasks_of_the_upgrade() {
+    let test = Test::new().file("hosts", HOSTS);
+    let tasks = |words: &str| {
+        let listed = test.args(words).args("-i hosts --list-tasks").run().stdout;
+        listed.lines().skip(2).collect::<Vec<_>>().join("\n")
+    };
+    assert_eq!(tasks("upgrade-or-rollback.yml"), tasks("upgrade.yml"));
+    for skipped in ["backup", "precheck,backup"] {
+        let listed = tasks(&format!("upgrade.yml --skip-tags {skipped}"));
+        assert!(listed.contains("Record what works"), "{listed}");
+    }
+}

@@ -1,0 +1,34 @@
+//! Runs and playbooks of the last release, which `tests/released` builds.
+
+use crate::support::lab::{self, Lab};
+use crate::support::versions::{new, old};
+
+#[test]
+#[ignore = "takes long: make chaos"]
+fn interrupted_run_and_playbooks_of_the_release_work() {
+    let built = lab::run("tests/released", &[]);
+    let program = String::from_utf8_lossy(&built.stdout).trim().to_owned();
+    let lab = Lab::new("back", 1, 1);
+    let user = Lab::user();
+    let user = user.current_dir(user.directory());
+    let upgrade = format!("upgrade --yes --to {}", new());
+
+    let mut run = lab.play(&user.program(&program).args(&upgrade)).start();
+    run.wait_until("the worker", || user.begun("Install kubelet and kubectl", "w1") > 0);
+    run.kill();
+    user.args("resume --yes").run();
+    assert_eq!((lab.versions(), lab.cordoned()), (vec![new().to_owned(); 2], Vec::new()));
+
+    user.program(&program).args("init").run();
+    let copied = |words: &str, name: &str| {
+        lab.play(&user.args(words))
+            .stderr_contains(&format!("Using the playbook {name} in this directory"))
+            .run();
+    };
+    copied("rollback --yes", "rollback.yml");
+    assert_eq!(lab.versions(), [old(), old()]);
+    copied(&upgrade, "upgrade.yml");
+    assert_eq!(lab.versions(), [new(), new()]);
+    copied("verify", "verify.yml");
+    copied("maintenance --yes -e maintenance_packages=false", "maintenance.yml");
+}
