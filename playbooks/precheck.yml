@@ -45,8 +45,8 @@
 
     - name: Find the nodes whose kubelet is outdated
       outdated_nodes: {version: "{{ kube_version }}", containerd_version: "{{ containerd_version }}"}
-      register: outdated
+      register: outdated_at_start
 
     - name: Determine whether an upgrade is needed
       set_fact:
-        upgrade_needed: "{{ outdated.nodes | length > 0 }}"
+        upgrade_needed: "{{ outdated_at_start.nodes | length > 0 }}"

@@ -69,7 +69,7 @@
       block:
         - name: Find the nodes whose kubelet is outdated
           outdated_nodes: {version: "{{ kube_version }}", containerd_version: "{{ containerd_version }}"}
-          register: outdated
+          register: outdated_now
 
         - meta: end_host
           when: inventory_hostname not in outdated.nodes

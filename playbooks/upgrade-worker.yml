@@ -32,7 +32,7 @@
 
         - name: Find the nodes whose kubelet is outdated
           outdated_nodes: {version: "{{ kube_version }}", containerd_version: "{{ containerd_version }}"}
-          register: outdated
+          register: outdated_now
 
         - meta: end_host
           when: not upgrades_kubelets or inventory_hostname not in outdated.nodes

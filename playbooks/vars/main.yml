@@ -5,6 +5,8 @@ first_results: "{{ hostvars[groups['kube_control_plane'] | default([]) | first |
 workers_in_order: "{{ first_results.precheck.workers | default('kube_node:!kube_control_plane', true) }}"
 # Whether the nodes are drained for kube_version. An upgrade over several minor versions can do that once, for the last.
 upgrades_kubelets: "{{ upgrade_path.kubelets | default(true) }}"
+# A resumed run knows them from its start, so it also completes a node that failed after its kubelet was replaced.
+outdated: "{{ outdated_at_start | default(outdated_now) }}"
 # kubectl needs no drain, so it is installed ahead of the kubelet.
 tool_packages: "{{ ['kubeadm', 'kubectl'] if upgrades_kubelets else ['kubeadm'] }}"
 # Whether an automatic rollback is due: the module rollback_decision sets the reasons.

@@ -82,8 +82,8 @@ mod tests {
         let directory = tempfile::tempdir().expect("a directory");
         let path = directory.path().join("hosts.yml");
         std::fs::write(&path, format!("{HOSTS}{text}\n")).expect("written");
-        let reading = Reading::from_config(&Config::default()).expect("the options");
-        let reading = Reading { is_for_upgrades: true, ..reading };
+        let mut reading = Reading::from_config(&Config::default()).expect("the options");
+        reading.is_for_upgrades = true;
         let loaded = Inventory::load(&[path.display().to_string()], &reading);
         loaded.map(|(inventory, _)| inventory)
     }

@@ -69,6 +69,20 @@ fn rescue_handles_a_failure_only_under_its_condition() {
 }
 
 #[test]
+fn rescue_within_always_keeps_the_earlier_failure() {
+    for (task, rescues) in [("debug", false), ("fail", true)] {
+        let playbook = format!(
+            "- hosts: all\n  gather_facts: false\n  tasks:\n    - block: [fail: ]\n      always:\n        \
+             - block: [{task}: ]\n          rescue: [debug: {{msg: inner rescue}}]\n        - debug: {{msg: rest of always}}\n    \
+             - debug: {{msg: after the block}}\n"
+        );
+        let run = Test::new().playbook(&playbook).args("-i a, -c local").code(2).run();
+        assert_eq!(run.contains("inner rescue"), rescues, "{run}");
+        assert!(run.contains("rest of always") && !run.contains("after the block"), "{run}");
+    }
+}
+
+#[test]
 fn arguments_of_a_task_override_those_of_a_variable() {
     let playbook = "- hosts: all\n  gather_facts: false\n  vars: {shared: {content: shared, dest: other}}\n  tasks:\n    \
         - copy: {dest: '{{ playbook_dir }}/own'}\n      args: '{{ shared }}'\n";

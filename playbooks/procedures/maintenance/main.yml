@@ -24,7 +24,7 @@
       vars:
         reboot: >-
           {{ 'reboot' if maintenance_reboot == 'always' or maintenance_reboot == 'required' and updates.reboot_required else
-             'reboot if that is required then' if maintenance_reboot == 'required' and (updates.available or node_tasks) else '' }}
+             'reboot if required' if maintenance_reboot == 'required' and (updates.available or node_tasks) else '' }}
 
     - name: Show the plan
       debug:

@@ -221,13 +221,18 @@ impl<'a> Batch<'a> {
         let rescuable = position.rescuable || has_rescue;
         let inner = Position { rescuable, has_always, ..position.clone() };
         let again = self.repeating.clone();
+        let failed_before = self.hosts.states.finishing();
         let keys = if ends_with_tasks { self.enter_block(block, &hosts) } else { Vec::new() };
         self.run_items(&block.block, hosts.clone(), inner).await?;
         let not_rescuable = std::mem::take(&mut self.hosts.beyond_rescue);
         if has_rescue {
             let failed = hosts.iter().filter(|host| !not_rescuable.contains(*host));
-            let rescued: Vec<_> =
-                failed.filter(|host| self.hosts.states.rescue(host)).cloned().collect();
+            let states = &mut self.hosts.states;
+            let is_rescued = |host: &&String| match failed_before.contains(*host) {
+                true => states.rescue_finishing(host),
+                false => states.rescue(host),
+            };
+            let rescued: Vec<_> = failed.filter(is_rescued).cloned().collect();
             if !rescued.is_empty() {
                 let inner = Position { has_always, ..position.clone() };
                 self.run_items(&block.rescue, rescued, inner).await?;

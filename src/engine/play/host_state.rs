@@ -85,6 +85,15 @@ impl HostStates {
         true
     }
 
+    /// Like [`Self::rescue`], for a host that had failed before the block. It keeps that failure.
+    pub(super) fn rescue_finishing(&mut self, host: &str) -> bool {
+        let has_failed_again = self.get(host) == HostState::Failed;
+        if has_failed_again {
+            self.set(host, HostState::Finishing);
+        }
+        has_failed_again
+    }
+
     /// Clears all failures. Hosts that are finishing continue with the play, other failed hosts
     /// leave it.
     pub(super) fn clear_errors(&mut self) {

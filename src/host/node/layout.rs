@@ -17,6 +17,7 @@ pub const ADMIN_CONF: &str = below!("/admin.conf");
 pub const KUBELET_CONF: &str = below!("/kubelet.conf");
 /// Directory with certificates and keys.
 pub const PKI: &str = below!("/pki");
+pub const SERVICE_ACCOUNT_KEY: &str = below!("/pki/sa.pub");
 pub const ETCD_PKI: &str = below!("/pki/etcd");
 pub const CA_CERTIFICATE: &str = below!("/pki/ca.crt");
 /// Default directory of kubeadm's patches.
@@ -28,6 +29,11 @@ pub const KUBEADM_BACKUPS: &str = below!("/tmp");
 pub const COMPONENTS: [&str; 3] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
 /// All static pods that kubeadm writes.
 pub const STATIC_PODS: [&str; 4] = ["etcd", COMPONENTS[0], COMPONENTS[1], COMPONENTS[2]];
+
+/// Returns one of these paths as it is in an archive, or below another root.
+pub const fn relative(path: &'static str) -> &'static str {
+    path.split_at(1).1
+}
 
 /// Returns the path of a file in the directory with the configuration.
 pub fn file(name: &str) -> String {

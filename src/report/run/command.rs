@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use serde_json::{Map, Value as Json};
 
 use crate::journal::Start;
+use crate::template::normal_path;
 
 /// Variables for `--to`, in journals that do not have the option itself.
 const TARGETS: [&str; 3] = ["kube_version", "rollback_version", "verify_version"];
@@ -75,7 +76,7 @@ pub(crate) fn playbook_name(path: &str) -> Cow<'_, str> {
     let name = path.split_once("/kup-play/playbooks/").or_else(|| path.split_once("/playbooks/"));
     let name = name.and_then(|(_, rest)| rest.split_once('/'));
     match name {
-        Some((directory, name)) if is_copy(directory) => name.into(),
+        Some((directory, name)) if is_copy(directory) => normal_path(name).into(),
         _ => path.into(),
     }
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flate2::read::GzDecoder;
+use kup_host::node::layout;
 use kup_host::paths;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -22,7 +23,8 @@ use crate::kubernetes::cluster::{CLUSTER, FORMAT, KUBE_SYSTEM};
 /// Time for the API to answer: it may be the reason for the restore.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Files that kubeadm creates once for each cluster.
-const KEYS: [&str; 2] = ["etc/kubernetes/pki/ca.crt", "etc/kubernetes/pki/sa.pub"];
+const KEYS: [&str; 2] =
+    [layout::relative(layout::CA_CERTIFICATE), layout::relative(layout::SERVICE_ACCOUNT_KEY)];
 /// Saved state of a host, in a directory with its name.
 const STATE: &str = "state.tar.gz";
 

@@ -20,11 +20,13 @@ pub(super) const MARK: &str = "# kup-play: ";
 /// Keywords and variables whose line names another file of the playbook.
 const IMPORTS: [&str; 6] =
     ["import_playbook:", "import_tasks:", "include_tasks:", "vars_files:", "node_steps:", "file:"];
-/// Modules that only kup-play has, at least one of which each released playbook uses.
-const OWN_MODULES: [&str; 12] = [
+/// Modules that only kup-play has, from the released playbooks.
+const OWN_MODULES: [&str; 14] = [
+    "apt_hold",
     "etcd_snapshot",
     "etcd_status",
     "host_state",
+    "image_pull",
     "k8s_export",
     "k8s_health",
     "k8s_restore",
@@ -35,7 +37,7 @@ const OWN_MODULES: [&str; 12] = [
     "trial",
     "upgrade_guard",
 ];
-/// Number of names of tasks by which a renamed copy without a mark is recognised.
+/// Number of names of tasks by which a copy without a mark is recognised if it is renamed, or has none of our modules.
 const SHARED_NAMES: usize = 4;
 
 /// Names of the plays and tasks in the built-in playbooks of all versions.
@@ -149,9 +151,12 @@ impl Playbook {
     /// Returns whether it is a built-in playbook, a copy of one, or imports one.
     fn is_copy(&self) -> bool {
         let has_name = |(path, _): &(PathBuf, _)| builtin::names().any(|name| path.ends_with(name));
-        let needed = || if self.0.iter().any(has_name) { 1 } else { SHARED_NAMES };
-        self.marks().next().is_some()
-            || self.uses_own_modules() && self.count_names(&NAMES) >= needed()
+        let is_unmarked_copy = || match (self.0.iter().any(has_name), self.uses_own_modules()) {
+            (true, true) => self.count_names(&NAMES) > 0,
+            (false, false) => false,
+            _ => self.count_names(&NAMES) >= SHARED_NAMES,
+        };
+        self.marks().next().is_some() || is_unmarked_copy()
     }
 }
 

@@ -114,10 +114,10 @@ fn last_version_is_checked_before_the_first_step() {
     let upgrade = lab.play(&Lab::user().args(&format!("upgrade -e precheck_settle=0 --to {last}")));
     let refused = upgrade.arg("--yes").code(2).run();
     assert!(
-        refused.contains("package-missing") && refused.contains("Nothing was changed"),
+        refused.contains("target-repository-missing") && refused.contains("Nothing was changed"),
         "{refused}"
     );
-    let plan = upgrade.args("--ignore package-missing").code(2).run();
+    let plan = upgrade.args("--ignore target-repository-missing").code(2).run();
     assert!(plan.contains("Step  Node  Role") && plan.contains("not confirmed"), "{plan}");
     lab.release();
 }
@@ -182,7 +182,7 @@ fn all_procedures_have_their_hooks_and_gates() {
     lab.start_app();
     let user = Lab::user().with_hooks();
     let upgrade = lab.play(&user.args(&format!("upgrade --yes --to {}", new())).using_hooks());
-    let (up, down) = (of_nodes(&["cp1", "w1"]), of_nodes(&["w1", "cp1"]));
+    let down = of_nodes(&["w1", "cp1"]);
 
     let closed = upgrade.args(&closed_window()).code(2).run();
     assert!(closed.contains("the maintenance window is closed"), "{closed}");
@@ -206,9 +206,19 @@ fn all_procedures_have_their_hooks_and_gates() {
     );
     assert_eq!(lab.versions(), [old(), old()]);
 
-    user.with_hooks();
-    upgrade.args("-e rollback_automatically=true").run();
-    assert_eq!(user.take_hooks(), format!("before_upgrade cp1, {up}, after_upgrade cp1"));
+    // A node that fails with its new kubelet is completed by the resumed run.
+    let fixed = user.path("fixed");
+    let fails = format!(
+        "- fail:\n  when: inventory_hostname == 'w1' and '{}' is not file\n",
+        fixed.display()
+    );
+    user.with_hooks().hook("before_uncordon", &fails);
+    upgrade.code(2).run();
+    let failed = "before_node w1, before_uncordon w1, on_failure w1";
+    assert_eq!(user.take_hooks(), format!("before_upgrade cp1, {first}, {failed}"));
+    assert_eq!(lab.cordoned(), Vec::<String>::new());
+    user.file("fixed", "").args("resume --yes").run();
+    assert_eq!(user.take_hooks(), of_nodes(&["w1"]) + ", after_upgrade cp1");
     lab.play(&maintenance(&user, "- ping:\n")).run();
     assert_eq!(user.take_hooks(), of_nodes(&["w1"]));
 

@@ -274,7 +274,9 @@ fn command_ends_when_its_host_is_lost() {
     assert_eq!(lost.code, Some(4), "{lost}");
     let counts = recap(&lost);
     assert_eq!((counts["w2"]["unreachable"], counts["w1"]["ok"]), (1, 2));
-    assert_eq!(lab.ssh("w2", "sleep 1; pgrep -f 'sleep 123[4]' || true"), "");
+    lab.wait_until("the command ends", |lab| {
+        lab.ssh("w2", "pgrep -f 'sleep 123[4]' || true").is_empty()
+    });
     lab.release();
 }
 
@@ -315,7 +317,7 @@ fn backup_is_encrypted_and_replaces_the_oldest() {
     lab.release();
 }
 
-/// Uses a copy of the playbooks, with the example of the guide.
+/// Uses a copy of the playbooks with the example of the guide, and would roll back, as the operator does.
 #[test]
 fn three_control_planes_with_workloads_are_upgraded() {
     let lab = Lab::new("compact", 3, 0);
@@ -332,7 +334,14 @@ fn three_control_planes_with_workloads_are_upgraded() {
 
     let watch = lab.watch_app();
     let run = lab
-        .play(&user.args(&format!("upgrade --yes -v --to {}", minor(new()))).using_hooks())
+        .play(
+            &user
+                .args(&format!(
+                    "upgrade --yes -v -e rollback_automatically=true --to {}",
+                    minor(new())
+                ))
+                .using_hooks(),
+        )
         .run();
     assert!(watch.fewest_ready() >= 2, "the app's budget allows 2 ready pods:\n{run}");
     assert_eq!((lab.versions(), lab.cordoned()), (vec![new().to_owned(); 3], Vec::new()));

@@ -10,13 +10,13 @@ use super::Part;
 use crate::module_utils::files::{cannot, digest_of, hex};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
-use crate::node::layout::STOPPED_MANIFESTS;
+use crate::node::layout::{self, STOPPED_MANIFESTS};
 use crate::node::precheck_host::{Certificate, certificates};
 
-const KUBERNETES: &str = "etc/kubernetes";
-const MANIFESTS: &str = "etc/kubernetes/manifests";
+const KUBERNETES: &str = layout::relative(layout::CONFIGURATION);
+const MANIFESTS: &str = layout::relative(layout::MANIFESTS);
 /// Backups and temporary files of kubeadm itself, which are not saved.
-const EXCLUDED: [&str; 1] = ["etc/kubernetes/tmp"];
+const EXCLUDED: [&str; 1] = [layout::relative(layout::KUBEADM_BACKUPS)];
 /// The instance's own configuration exists from 1.34 on.
 const KUBELET: [&str; 3] = [
     "var/lib/kubelet/config.yaml",
@@ -30,7 +30,7 @@ pub(super) fn classify(path: &Path) -> Option<Part> {
     let below = |dir: &str| path.starts_with(dir);
     Some(match path {
         _ if below(MANIFESTS) => Part::Manifests,
-        _ if below("etc/kubernetes/pki") => Part::Pki,
+        _ if below(layout::relative(layout::PKI)) => Part::Pki,
         _ if below(KUBERNETES) => Part::Config,
         _ if KUBELET.iter().any(|file| path == Path::new(file)) => Part::Kubelet,
         _ if SOURCES.iter().any(|dir| below(dir)) => Part::Sources,

@@ -12,7 +12,7 @@ const FILES: [&str; 3] =
     ["etc/default/kubelet", "etc/sysconfig/kubelet", "var/lib/kubelet/kubeadm-flags.env"];
 const UNITS: [&str; 3] = ["etc/systemd/system", "usr/lib/systemd/system", "lib/systemd/system"];
 const CONFIG: &str = "var/lib/kubelet/config.yaml";
-const MANIFESTS: &str = "etc/kubernetes/manifests";
+const MANIFESTS: &str = layout::relative(layout::MANIFESTS);
 
 /// Returns the options below `root`, each as `--NAME=VALUE`, by file.
 pub(super) fn all(root: &Path) -> BTreeMap<String, Vec<String>> {
