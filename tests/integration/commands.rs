@@ -64,6 +64,8 @@ fn init_writes_playbooks_and_keeps_edited_ones() {
     test.args("init mine").code(1).stderr_contains("other contents: backup.yml").run();
     test.args("init mine --diff").stdout_contains("+# mine\n").run();
     assert_eq!(test.read("mine/backup.yml"), edited);
+    let earlier = test.file("mine/tasks/kubelet.yml", "").args("init mine --diff");
+    earlier.stdout_contains("mine/tasks/kubelet.yml is not one of this version's files\n").run();
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! `kup-play init`: copies of the built-in playbooks, for editing.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -175,6 +176,14 @@ fn diff(directory: &Path) -> Result<String> {
             .unified_diff()
             .header(&format!("built-in {}", file.path), &path.display().to_string())
             .to_string();
+    }
+    // Edits in such files have to be moved by hand.
+    let tasks = fs::read_dir(directory.join("tasks")).into_iter().flatten().flatten();
+    let others = tasks
+        .map(|entry| entry.path())
+        .filter(|path| !FILES.iter().any(|file| *path == directory.join(&*file.path)));
+    for path in others.collect::<BTreeSet<_>>() {
+        text += &format!("{} is not one of this version's files\n", path.display());
     }
     text += &variable_changes(&directory.join(variables_file::PATH))?;
     if text.is_empty() {

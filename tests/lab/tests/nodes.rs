@@ -186,8 +186,9 @@ fn all_procedures_have_their_hooks_and_gates() {
 
     let closed = upgrade.args(&closed_window()).code(2).run();
     assert!(closed.contains("the maintenance window is closed"), "{closed}");
-    let mut waiting = lab.play(&maintenance(&user, "- ping:\n")).args(&closed_window()).start();
-    waiting.wait_until("the window", || user.begun("Wait for the maintenance window", "*") > 0);
+    let mut waiting =
+        lab.play(&maintenance(&user, "- ping:\n")).args(&closed_window()).arg("-v").start();
+    waiting.wait_for("the maintenance window is closed");
     waiting.signal("INT");
     assert_eq!((waiting.end().code, &*user.take_hooks()), (Some(99), ""));
 

@@ -88,6 +88,7 @@ impl Host {
             json!({"name": "leases", "kind": "Lease", "namespaced": true, "verbs": ["get"]});
         let leases = json!({"kind": "APIResourceList", "resources": [leases]});
         apiserver.put_object("/apis/coordination.k8s.io/v1", leases);
+        apiserver.put_object("/apis", json!({"groups": []}));
         let budgets = "/apis/policy/v1beta1/poddisruptionbudgets";
         apiserver.put_object(budgets, json!({"items": []}));
         let user = self.user.file("kubeconfig", apiserver.kubeconfig());
