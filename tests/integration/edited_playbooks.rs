@@ -27,17 +27,20 @@ fn own_playbook_keeps_its_meaning_with_names_of_settings() {
     let playbook = "- hosts: all\n  gather_facts: false\n  vars: {kube_version: 1.33.4}\n  tasks:\n    \
         - name: Drain the node\n      debug:\n        msg: >-\n          {{ containerd_version | default('1.7.24') }} \
         {{ kube_package_version | default(kube_version ~ '-1.1') }} {{ kube_repository is defined }} {{ drain_timeout }}\n";
+    let usual = ["Install kubeadm", "Restart the kubelet", "Wait until the node is Ready"];
+    let usual = usual.map(|name| format!("    - name: {name}\n      debug:\n")).concat();
+    let playbook = format!("{playbook}{usual}");
     let test = Test::new()
         .file("group_vars/all.yml", "drain_timeout: 360s\nkube_groups: [masters, nodes]\n");
     for name in ["site.yml", "upgrade.yml"] {
-        let run = test.file(name, playbook).args(name).args("-i a, -c local");
+        let run = test.file(name, &playbook).args(name).args("-i a, -c local");
         run.stdout_contains("1.7.24 1.33.4-1.1 False 360s").stderr("").run();
     }
 }
 
 #[test]
 fn own_playbook_with_our_modules_is_not_the_copy_of_a_command() {
-    let playbook = "- hosts: all\n  tasks:\n    - name: Save etcd for the auditors\n      etcd_snapshot: {state: saved}\n";
+    let playbook = "- hosts: all\n  tasks:\n    - name: Take a snapshot of etcd\n      etcd_snapshot: {state: saved}\n";
     let test = Test::new().file("hosts", HOSTS).file("backup.yml", playbook);
     test.args("backup -i hosts --syntax-check").stderr_contains("is not a copy of it").run();
 }

@@ -21,7 +21,7 @@ pub(super) const MARK: &str = "# kup-play: ";
 const IMPORTS: [&str; 6] =
     ["import_playbook:", "import_tasks:", "include_tasks:", "vars_files:", "node_steps:", "file:"];
 /// Modules that only kup-play has, from the released playbooks.
-const OWN_MODULES: [&str; 14] = [
+const OWN_MODULES: [&str; 13] = [
     "apt_hold",
     "etcd_snapshot",
     "etcd_status",
@@ -31,13 +31,12 @@ const OWN_MODULES: [&str; 14] = [
     "k8s_health",
     "k8s_restore",
     "kube_packages",
-    "kubeadm",
     "precheck",
     "stored_files",
     "trial",
     "upgrade_guard",
 ];
-/// Number of names of tasks by which a copy without a mark is recognised if it is renamed, or has none of our modules.
+/// Number of names of our plays and tasks that are a sign of a copy.
 const SHARED_NAMES: usize = 4;
 
 /// Names of the plays and tasks in the built-in playbooks of all versions.
@@ -148,15 +147,25 @@ impl Playbook {
         own.into_iter().filter(|name| names.contains(*name)).count()
     }
 
-    /// Returns whether it is a built-in playbook, a copy of one, or imports one.
+    /// Returns whether it has the first play of this built-in playbook, under its current or a former name.
+    fn has_play_of(&self, name: &str) -> bool {
+        let original = Self::read(Path::new(name), &Embedded);
+        let first = original.texts().flat_map(names_in).next().unwrap_or_default().to_owned();
+        let former = builtin::former_task_names().remove(&first).unwrap_or_default();
+        self.count_names(&former.into_iter().chain([first]).collect()) > 0
+    }
+
+    /// Returns whether it is a built-in playbook, a copy of one, or imports one. Without a mark, that takes two of three
+    /// signs: our modules, one of our files with its play, and several names of our tasks.
     fn is_copy(&self) -> bool {
-        let has_name = |(path, _): &(PathBuf, _)| builtin::names().any(|name| path.ends_with(name));
-        let is_unmarked_copy = || match (self.0.iter().any(has_name), self.uses_own_modules()) {
-            (true, true) => self.count_names(&NAMES) > 0,
-            (false, false) => false,
-            _ => self.count_names(&NAMES) >= SHARED_NAMES,
-        };
-        self.marks().next().is_some() || is_unmarked_copy()
+        let has_file = |name: &str| self.0.iter().any(|(path, _)| path.ends_with(name));
+        let has_playbook = || builtin::names().any(|name| has_file(name) && self.has_play_of(name));
+        let has_tasks = || self.count_names(&NAMES) >= SHARED_NAMES;
+        self.marks().next().is_some()
+            || match self.uses_own_modules() {
+                true => has_playbook() || has_tasks(),
+                false => has_playbook() && has_tasks(),
+            }
     }
 }
 
@@ -189,15 +198,8 @@ pub(crate) fn settings_in(text: &str) -> UsedSettings {
 /// that answers the question with which the playbook begins; a copy without that question does not count.
 pub(super) fn is_copy_of(path: &Path, name: &str, question: Option<&str>) -> bool {
     let playbook = Playbook::read(path, &Disk);
-    let is_unmarked_copy = || {
-        let original = Playbook::read(Path::new(name), &Embedded);
-        // The first name is that of a play, which tells the playbooks apart.
-        let first = original.texts().flat_map(names_in).next().unwrap_or_default().to_owned();
-        let mut names = builtin::former_task_names().remove(&first).unwrap_or_default();
-        names.push(first);
-        let has_play = playbook.count_names(&names.into_iter().collect()) > 0;
-        playbook.is_copy() && (has_play || playbook.marks().next().is_none())
-    };
+    let is_unmarked_copy =
+        || playbook.is_copy() && (playbook.marks().next().is_none() || playbook.has_play_of(name));
     (playbook.marks().any(|mark| mark == name) || is_unmarked_copy())
         && question.is_none_or(|question| playbook.settings().contains(question))
 }

@@ -219,7 +219,8 @@ fn all_procedures_have_their_hooks_and_gates() {
     assert_eq!(user.take_hooks(), format!("before_upgrade cp1, {first}, {failed}"));
     assert_eq!(lab.cordoned(), Vec::<String>::new());
     user.file("fixed", "").args("resume --yes").run();
-    assert_eq!(user.take_hooks(), of_nodes(&["w1"]) + ", after_upgrade cp1");
+    // The commands of the earlier hooks have completed, and are not repeated.
+    assert_eq!(user.take_hooks(), "after_node w1, after_upgrade cp1");
     lab.play(&maintenance(&user, "- ping:\n")).run();
     assert_eq!(user.take_hooks(), of_nodes(&["w1"]));
 
