@@ -2,7 +2,7 @@
 # same format: a release with its leading v, and the first and last minor version of Kubernetes, or the first one with +.
 # `images` are the last parts of the names of images whose tag is the release.
 
-# Tested versions, up to date on 2026-08-21.
+# Tested versions, up to date on 2026-08-21. Those of v3.33 are from later quotations of the page.
 Calico:
   images: [calico/node]
   source: https://docs.tigera.io/calico/latest/getting-started/kubernetes/requirements
@@ -11,13 +11,17 @@ Calico:
     v3.30: 1.31-1.35
     v3.31: 1.32-1.35
     v3.32: 1.34-1.36
+    v3.33: 1.35-1.37
 
-# Tested versions, from the documentation of v1.18.14.
+# Tested versions, from the documentation of v1.18.14. Those of later releases are from quotations of the page, up to
+# date on 2026-11-03.
 Cilium:
   images: [cilium/cilium]
   source: https://docs.cilium.io/en/stable/network/kubernetes/compatibility/
   releases:
     v1.18: 1.30-1.33
+    v1.19: 1.32-1.35
+    v1.20: 1.33-1.36
 
 Flannel:
   images: [flannel/flannel, flannel-io/flannel]
@@ -113,3 +117,55 @@ Istio:
     v1.26: 1.29-1.33
     v1.27: 1.29-1.33
     v1.28: 1.30-1.34
+
+# Minimum versions, from the release notes up to v1.13.1. Unlike the other patches of v1.11, v1.11.3 needs 1.34.
+Longhorn:
+  images: [longhornio/longhorn-manager]
+  source: https://github.com/longhorn/longhorn/releases
+  releases:
+    v1.6: 1.21+
+    v1.7: 1.21+
+    v1.8: 1.25+
+    v1.9: 1.25+
+    v1.10: 1.25+
+    v1.11: 1.25+
+    v1.12: 1.25+
+    v1.13: 1.34+
+
+# From the documentation of the last patch of each release, up to date on 2026-08-21. The versions of v1.20 and v1.21
+# are from quotations of the page in November 2026.
+Rook:
+  images: [rook/ceph]
+  source: https://rook.io/docs/rook/latest-release/Getting-Started/Prerequisites/prerequisites/
+  releases:
+    v1.13: 1.23-1.29
+    v1.14: 1.25-1.30
+    v1.15: 1.26-1.31
+    v1.16: 1.27-1.32
+    v1.17: 1.28-1.33
+    v1.18: 1.29-1.34
+    v1.19: 1.30-1.35
+    v1.20: 1.31-1.37
+    v1.21: 1.32-1.37
+
+# Supported versions, without those that are only tested, up to date on 2026-08-21.
+CloudNativePG:
+  images: [cloudnative-pg/cloudnative-pg]
+  source: https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/supported_releases.md
+  releases:
+    v1.22: 1.26-1.28
+    v1.23: 1.27-1.29
+    v1.24: 1.28-1.31
+    v1.25: 1.29-1.32
+    v1.26: 1.30-1.33
+    v1.27: 1.31-1.33
+    v1.28: 1.32-1.35
+    v1.29: 1.33-1.35
+    v1.30: 1.34-1.36
+
+# Minimum version, from the Helm chart of v0.14.9.
+MetalLB:
+  images: [metallb/controller, metallb/speaker]
+  source: https://github.com/metallb/metallb/blob/main/charts/metallb/Chart.yaml
+  releases:
+    v0.14: 1.19+
