@@ -44,9 +44,9 @@ test: deps
 chaos: RUN = tests/run --profile chaos $(if $(PART),--partition count:$(PART) --no-tests pass)
 chaos: export KUP_CHAOS_KILLS ?= 40
 chaos: deps
-	KUP_LAB_KUBERNETES= $(RUN) --run-ignored all -E '(binary(lab) & !test(/^edits::/)) | binary(conformance)'
+	KUP_LAB_KUBERNETES= $(RUN) --run-ignored all -E '(binary(lab) & !test(/^(edits|databases)::|nobody_notices/)) | binary(conformance)'
 	KUP_LAB_KUBERNETES=$$(tests/lab/lab download --minors 3) $(RUN) --run-ignored all -E 'binary(lab) & test(/^edits::.*furnished/)'
-	$(RUN) --run-ignored only -E 'binary(lab) & test(/^edits::/) & !test(furnished)'
+	$(RUN) --run-ignored only -E 'binary(lab) & test(/^(edits|databases)::|nobody_notices/) & !test(furnished)'
 	KUP_LAB_KUBERNETES= KUP_LAB_TO=1.22.2 $(RUN) --run-ignored only -E 'binary(lab) & test(nodes_are_drained)'
 
 # FROM and TO choose versions of the directory; TESTS is a filter of cargo-nextest.

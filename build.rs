@@ -35,7 +35,7 @@ fn list_playbooks() -> io::Result<()> {
         let entry = format!("({name:?}, include_str!({:?}))", path.display().to_string());
         match name.split('/').collect::<Vec<_>>()[..] {
             ["meta", "argument_specs.yml"] | ["procedures", _, "settings.yml"] => {
-                settings.push(entry)
+                settings.push(entry);
             }
             ["meta", ..] => {}
             _ => files.push(entry),

@@ -130,7 +130,7 @@ class Cluster:
         for number in range(NAMESPACES):
             self.request("POST", "/api/v1/namespaces", {"metadata": {"name": namespace(number)}})
         with concurrent.futures.ThreadPoolExecutor(CONNECTIONS) as pool:
-            for create, count in [(self.node, self.nodes), (self.budget, apps), (self.app, apps)]:
+            for create, count in [(self.node, self.nodes), (self.budget, apps), (self.app, apps), (self.service, apps)]:
                 for _ in pool.map(create, range(count)):
                     pass
 
@@ -204,6 +204,24 @@ class Cluster:
         spec = {"maxUnavailable": 10, "selector": {"matchLabels": {"app": f"app-{number}"}}}
         healthy = {"currentHealthy": PODS_PER_APP, "desiredHealthy": PODS_PER_APP - 10, "expectedPods": PODS_PER_APP}
         self.create(collection, {"metadata": {"name": f"app-{number}"}, "spec": spec}, {**healthy, "disruptionsAllowed": 10})
+
+    def service(self, number):
+        """Creates the Deployment of an app, its Service and its EndpointSlice."""
+        name, labels, place = f"app-{number}", {"app": f"app-{number}"}, f"namespaces/{namespace(number)}"
+        template = {"metadata": {"labels": labels}, "spec": {"containers": [container(kind, number) for kind in ["server", "proxy"]]}}
+        spec = {"replicas": PODS_PER_APP, "selector": {"matchLabels": labels}, "template": template}
+        status = dict.fromkeys(["replicas", "updatedReplicas", "readyReplicas", "availableReplicas"], PODS_PER_APP)
+        self.create(f"/apis/apps/v1/{place}/deployments", {"metadata": {"name": name}, "spec": spec}, {**status, "observedGeneration": 1})
+        spec = {"clusterIP": "None", "selector": labels}
+        self.request("POST", f"/api/v1/{place}/services", {"metadata": {"name": name}, "spec": spec})
+        endpoints = [
+            {"addresses": [f"10.2.0.{pod % PODS_PER_APP + 1}"], "conditions": {"ready": True}, "nodeName": self.node_of(pod),
+             "targetRef": {"kind": "Pod", "namespace": namespace(number), "name": pod_name(number, pod), "uid": f"{pod:036}"}}
+            for pod in range(number * PODS_PER_APP, (number + 1) * PODS_PER_APP)
+        ]
+        metadata = {"name": name, "labels": {"kubernetes.io/service-name": name}}
+        version = "v1beta1" if "v1.20" in PROGRAMS.name else "v1"
+        self.request("POST", f"/apis/discovery.k8s.io/{version}/{place}/endpointslices", {"metadata": metadata, "addressType": "IPv4", "endpoints": endpoints})
 
     def node_of(self, pod):
         return node_name(1 + pod % (self.nodes - 1))

@@ -1,10 +1,11 @@
 # kup-play: download.yml
 # Downloads packages and images on all hosts before the first node is drained, so that a node is out of
-# service only for its restart. If a download fails, nothing is upgraded.
+# service only for its restart. If a download fails, nothing is upgraded. No host waits for another, so that the
+# first control plane node can begin with the trial.
 - name: Download packages and images
   hosts: kube_control_plane:kube_node
   become: true
-  any_errors_fatal: true
+  strategy: free
   vars_files: vars/main.yml
   tasks:
     - name: Prepare the host
@@ -48,7 +49,6 @@
             namespace: kube-system
             name: kubeadm-config
           register: kubeadm_config
-          run_once: true
 
         - name: List the images of the new kubeadm
           kube_images:
@@ -66,3 +66,21 @@
             images: "{{ kube_images.images }}"
           failed_when: false
           when: not ansible_check_mode
+
+        # With tags, it is left to trial.yml.
+        - import_tasks: tasks/trial.yml
+          when:
+            - trial and is_followed_by_trial | default(false) and 'all' in ansible_run_tags
+            - inventory_hostname == groups['kube_control_plane'][0]
+          tags: [trial, upgrade-cp]
+
+# The strategy free has no any_errors_fatal.
+- name: Check the preparation
+  hosts: kube_control_plane:kube_node
+  gather_facts: false
+  tasks:
+    - name: Check that all hosts are prepared
+      fail:
+        msg: "nothing is upgraded, because {{ ansible_play_hosts_all | difference(ansible_play_hosts) | join(', ') }} failed"
+      when: ansible_play_hosts | length < ansible_play_hosts_all | length
+      run_once: true

@@ -12,9 +12,13 @@
   hosts: kube_control_plane:kube_node
   become: true
   any_errors_fatal: true
+  vars_files: vars/main.yml
   tasks:
     - name: Lock the cluster until the end of the run
       lock_cluster:
+
+    - name: Watch the Services until the end of the run
+      watch_services:
 
     - name: Determine how far the upgrade got
       rollback_plan:
@@ -25,9 +29,19 @@
         case: "{{ rollback_case | default(omit, true) }}"
       register: rollback
 
+    - name: Plan the drains
+      drain_plan:
+        nodes: "{{ rollback.hosts | dict2items | selectattr('value.kubelet') | map(attribute='key') | list }}"
+        repair: true
+      args: "{{ drain_plan_arguments }}"
+      register: drains
+      # The rollback works without it.
+      failed_when: false
+      when: rollback.case != 'nothing' and rollback.api
+
     - name: Show the plan
       debug:
-        msg: "{{ [rollback.msg] + rollback.steps }}"
+        msg: "{{ [rollback.msg] + rollback.steps + drains.lines | default([]) }}"
       run_once: true
 
     - name: Ask before changing anything
@@ -109,7 +123,7 @@
 # A kubelet must not be newer than its API server, so all kubelets are rolled back first: those of the workers, then those of
 # the control plane nodes. If a node fails, the run ends.
 - name: Roll back the workers' packages
-  hosts: kube_node:!kube_control_plane
+  hosts: "{{ planned_workers }}"
   serial: 1
   become: true
   gather_facts: false

@@ -6,10 +6,12 @@
   become: true
   gather_facts: false
   tasks:
-    - import_tasks: tasks/trial.yml
-      when: trial and upgrade_needed | default(true)
+    - when: trial and upgrade_needed | default(true)
+      block:
+        - name: Run the trial, unless it ran during the downloads
+          include_tasks: tasks/trial.yml
+          when: tried.target | default('') != kube_version
 
-    - name: Show the findings of the trial
-      debug:
-        msg: "{{ tried.lines }}"
-      when: tried.lines | default([]) | length > 0
+        - name: Show the findings of the trial
+          debug:
+            msg: "{{ tried.lines | default(tried.msg, true) }}"

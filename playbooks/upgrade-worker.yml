@@ -3,7 +3,7 @@
 
 - name: Upgrade the workers
   hosts: "{{ workers_in_order }}"
-  serial: "{{ worker_serial }}"
+  serial: "{{ worker_batches }}"
   become: true
   max_fail_percentage: 0
   vars_files: vars/main.yml
@@ -15,7 +15,7 @@
     - when: not is_rolling_back
       block:
         - name: Wait until the API servers run the version
-          upgrade_guard: {kubelet_version: "{{ kube_version }}"}
+          upgrade_guard: {conditions: components, kubelet_version: "{{ kube_version }}"}
           args: "{{ guard_arguments }}"
 
         - name: Switch the package repository to this minor version

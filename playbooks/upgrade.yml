@@ -29,6 +29,7 @@
   tags: backup
 
 - import_playbook: download.yml
+  vars: {is_followed_by_trial: true}
   tags: download
 
 - import_playbook: trial.yml

@@ -23,6 +23,9 @@
             kubelets: "{{ upgrades_kubelets }}"
             timeout: "{{ ready_timeout }}"
 
+        - import_tasks: tasks/data.yml
+          when: is_upgrade
+
         - name: Check that a pod can start
           include_tasks: tasks/test-pod.yml
           when: verify_image | length > 0 and verify_pod and not ansible_check_mode

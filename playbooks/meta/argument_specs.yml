@@ -214,7 +214,7 @@ argument_specs:
         type: list
         elements: str
         default: []
-        description: Ids of precheck findings to ignore.
+        description: "Findings to ignore: an id, or `ID:OBJECT` for one object, such as `budget-blocks-drain:shop/web`. `*` matches any text."
       trial:
         type: bool
         default: true
@@ -243,7 +243,7 @@ argument_specs:
         default: {}
         description: >-
           Versions of Kubernetes that releases of add-ons support, in addition to [those that the precheck
-          knows](precheck.md#add-ons), such as `{Calico: {releases: {v3.33: 1.35-1.37}}}`.
+          knows](precheck.md#add-ons), such as `{Calico: {releases: {v3.34: 1.36-1.38}}}`.
         options:
           images:
             type: list
@@ -277,7 +277,8 @@ argument_specs:
         default: [1, "25%"]
         description: >-
           Workers that are upgraded at the same time: a number, a percentage, or a list with the size of each batch. The last
-          size applies to all further batches. `100%` takes all workers at once.
+          size applies to all further batches. `100%` takes all workers at once. Workers whose pods
+          [must not be away together](../guides/databases.md#batches) are in different batches.
       worker_order:
         type: str
         choices: [room, inventory]
@@ -310,7 +311,51 @@ argument_specs:
         type: int
         default: 300
         description: >-
-          Seconds to wait for etcd, the apiservers and other workers to be healthy before a node is taken down.
+          Seconds to wait for [the gate](guard.md#before-each-node-the-gate) before a node is taken down. Unless you set it, they
+          count from the last progress, and databases and storage have an hour.
+      wait_for_objects:
+        type: list
+        elements: dict
+        default: []
+        description: >-
+          [Conditions](../guides/databases.md#your-own-conditions) that have to hold before each drain, such as
+          `[{kind: Job, namespace: batch, until: "not status.active | default(0)"}]`.
+        options:
+          kind:
+            type: str
+            required: true
+            description: "Kind or plural name, optionally with its group: `Job`, `volumes.longhorn.io`."
+          until:
+            type: str
+            required: true
+            description: Expression that has to be true for each object, whose fields are its variables.
+          api_version:
+            type: str
+            description: "Default: the version that the cluster prefers."
+          namespace:
+            type: str
+            description: "Default: all."
+          name:
+            type: str
+            description: "Name of an object, which has to exist. Default: all."
+          labels:
+            type: dict
+            description: Labels of the objects.
+          when:
+            type: str
+            description: Expression that selects the objects.
+          reason:
+            type: str
+            description: "Text to show while it waits, with expressions in single braces: `it is {status.phase}`."
+          progress:
+            type: str
+            description: Expression whose value changes while the object makes progress.
+      stateful_operators:
+        type: dict
+        default: {}
+        description: >-
+          [Operators of databases and storage](../guides/databases.md#your-own-operator) by name, in addition to the known ones. An
+          entry replaces that of the same name.
       prometheus_url:
         type: str
         default: ""
@@ -325,7 +370,9 @@ argument_specs:
       ready_timeout:
         type: int
         default: 300
-        description: Seconds to wait for a node to be Ready with the new version.
+        description: >-
+          Seconds to wait for a node to be Ready with the new version, and for objects to be healthy again. Unless you set it,
+          those for objects count from the last progress.
       node_tasks:
         type: path
         default: ""
@@ -348,7 +395,19 @@ argument_specs:
       drain_timeout:
         type: int
         default: 300
-        description: Seconds until a drain fails.
+        description: >-
+          Seconds until a drain fails. Unless you set it, they count from the last progress, and pods of databases and storage
+          have an hour.
+      drain_replace_first:
+        type: bool
+        default: true
+        description: >-
+          [Start the replacement](guard.md#the-last-pod-of-a-service) of a Service's last ready pod before its eviction. The
+          annotation `kup-play.dev/replace-first: "false"` switches that off for one Deployment.
+      drain_replacement_timeout:
+        type: int
+        default: 180
+        description: "Seconds for which the last ready pod of a Service waits for another one; 0: all pods are evicted at once."
       drain_grace_period:
         type: int
         default: -1
@@ -376,7 +435,7 @@ argument_specs:
         type: dict
         elements: dict
         default: {}
-        description: "Exceptions by namespace, such as `{batch: {policy: force, timeout: 60}}`."
+        description: "Exceptions by namespace, or by budget (`NAMESPACE/NAME`), such as `{batch: {policy: force, timeout: 60}}`."
         options:
           policy:
             type: str

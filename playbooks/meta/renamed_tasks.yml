@@ -237,5 +237,7 @@ Wait until the API servers run the version:
   - Wait until these workers can be taken down
   - Wait until these workers may go down
   - Upgrade the worker
+Wait until these nodes can be taken down:
+  - Check that nothing has stopped working
 Update the packages:
   - Work on the drained node

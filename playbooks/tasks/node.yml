@@ -1,20 +1,14 @@
 # kup-play: tasks/node.yml
 # Takes nodes out of service for a `node_procedure`, runs the file `node_steps`, and waits for the kubelet `node_version`.
-- when: not is_rollback
-  block:
-    - name: Wait for the maintenance window
-      maintenance_window: {wait: true}
-      args: "{{ maintenance_window }}"
-      when: maintenance_window | length > 0
+- name: Wait for the maintenance window
+  maintenance_window: {wait: true}
+  args: "{{ maintenance_window }}"
+  when: maintenance_window | length > 0 and not is_rollback
 
-    - name: Wait until these nodes can be taken down
-      upgrade_guard: {kubelet_version: "{{ node_version }}"}
-      args: "{{ guard_arguments }}"
-
-    - name: Check that nothing has stopped working
-      k8s_health: {accept_rollouts: true}
-      args: "{{ health_arguments }}"
-      run_once: true
+- name: Wait until these nodes can be taken down
+  upgrade_guard: {conditions: "{{ 'data' if is_rollback else 'drain' }}", kubelet_version: "{{ node_version }}"}
+  args: "{{ guard_arguments }}"
+  when: has_api
 
 - name: Run your own tasks before the node is drained
   include_tasks: "{{ node_hook }}"

@@ -3,6 +3,10 @@
 # Results of earlier phases, with the values for a playbook that runs without them.
 first_results: "{{ hostvars[groups['kube_control_plane'] | default([]) | first | default('')] | default({}) }}"
 workers_in_order: "{{ first_results.precheck.workers | default('kube_node:!kube_control_plane', true) }}"
+worker_batches: "{{ first_results.precheck.serial | default(worker_serial, true) }}"
+# The same for a maintenance and a rollback: the result of the module drain_plan.
+planned_drains: "{{ groups['all'] | map('extract', hostvars) | selectattr('drains', 'defined') | map(attribute='drains') | first | default({}) }}"
+planned_workers: "{{ planned_drains.workers | default('kube_node:!kube_control_plane', true) }}"
 # Whether the nodes are drained for kube_version. An upgrade over several minor versions can do that once, for the last.
 upgrades_kubelets: "{{ upgrade_path.kubelets | default(true) }}"
 # A resumed run knows them from its start, so it also completes a node that failed after its kubelet was replaced.
@@ -47,6 +51,14 @@ decision_arguments:
 guard_arguments:
   max_unavailable: "{{ worker_max_unavailable }}"
   timeout: "{{ guard_timeout }}"
+  # A time limit that the user has set is a hard one.
+  extend_timeout: "{{ 'guard_timeout' in kup_play_defaults }}"
+  health_before: "{{ health_before | default({}) }}"
+  health_timeout: "{{ omit if 'ready_timeout' in kup_play_defaults else ready_timeout }}"
+  health_ignore: "{{ health_ignore }}"
+  ignore: "{{ precheck_ignore }}"
+  operators: "{{ stateful_operators }}"
+  wait_for_objects: "{{ wait_for_objects }}"
   prometheus_url: "{{ prometheus_url }}"
   prometheus_query: "{{ prometheus_query }}"
 
@@ -54,12 +66,26 @@ health_arguments:
   before: "{{ health_before | default({}) }}"
   ignore: "{{ health_ignore }}"
   timeout: "{{ 0 if ansible_check_mode else ready_timeout }}"
+  extend_timeout: "{{ 'ready_timeout' in kup_play_defaults }}"
+
+drain_plan_arguments:
+  replace_first: "{{ drain_replace_first and drain_replacement_timeout > 0 }}"
+  budget_policy: "{{ drain_budget_policy }}"
+  budget_policies: "{{ drain_budget_policies }}"
+  operators: "{{ stateful_operators }}"
+  wait_for_objects: "{{ wait_for_objects }}"
+  ignore: "{{ precheck_ignore }}"
+  health_ignore: "{{ health_ignore }}"
 
 drain_arguments:
   delete_emptydir_data: "{{ drain_delete_emptydir_data }}"
   force: "{{ drain_force }}"
   grace_period: "{{ drain_grace_period }}"
   timeout: "{{ drain_timeout }}"
+  extend_timeout: "{{ 'drain_timeout' in kup_play_defaults }}"
+  replace_first: "{{ drain_replace_first }}"
+  replacement_timeout: "{{ drain_replacement_timeout }}"
+  operators: "{{ stateful_operators }}"
   # A node that a rollback skips would keep a kubelet that is newer than its API server.
   budget_policy: "{{ 'wait' if is_rollback and drain_budget_policy == 'skip' else drain_budget_policy }}"
   budget_timeout: "{{ drain_budget_timeout }}"

@@ -11,6 +11,7 @@ use super::undo::Undo;
 use super::{Failure, Remote};
 use crate::events::{Event, Events};
 use crate::kubernetes::Api;
+use crate::kubernetes::drain::handover::Turns;
 use crate::template::Value;
 use crate::transport::Pool;
 
@@ -24,6 +25,8 @@ pub(crate) struct Session {
     pub guard: Guard,
     /// API clients of connected clusters, by the source of their kubeconfig.
     pub clusters: Mutex<HashMap<String, Api>>,
+    /// Coordination of concurrent drains.
+    pub turns: Arc<Turns>,
     /// Maximum size in bytes of files that are shown in diffs.
     pub diff_limit: u64,
 }
@@ -51,6 +54,6 @@ impl Session {
             events.emit(Event::Warning { text });
         }
         let (guard, undo, clusters) = (Guard::new(run), Undo::default(), Mutex::default());
-        Self { pool, events, hosts, undo, guard, clusters, diff_limit }
+        Self { pool, events, hosts, undo, guard, clusters, turns: Arc::default(), diff_limit }
     }
 }

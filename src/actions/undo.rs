@@ -58,6 +58,12 @@ impl Undo {
     /// Removes the step for a resource that the playbook has restored itself.
     pub(crate) fn done(&self, what: &str) {
         self.steps().shift_remove(what);
+        self.temporary().shift_remove(what);
+    }
+
+    /// Returns whether something that only exists for the time of the run has been registered.
+    pub(crate) fn has_temporary(&self, what: &str) -> bool {
+        self.temporary().contains_key(what)
     }
 
     /// Removes the steps that restore a previous state, after a successful run.

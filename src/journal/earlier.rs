@@ -97,6 +97,7 @@ fn plan(result: &Values) -> Plan {
     Plan {
         later: Vec::new(),
         first: None,
+        notes: Vec::new(),
         steps: steps.collect(),
         ignored: ignored
             .map(|finding| format!("{} ({})", part(finding, "id"), part(finding, "object")))
@@ -132,7 +133,7 @@ fn drain(host: &str, result: &Values) -> Milestone {
         evicted: result.texts("evicted"),
         blocked: result.map("left").map(|(pod, why)| (pod.clone(), text(why))).collect(),
         waited: waited.map(|(name, time)| (name.clone(), time.as_u64().unwrap_or(0))).collect(),
-        origins: Vec::new(),
+        ..Drained::default()
     })
 }
 

@@ -42,7 +42,10 @@ struct Head {
 impl Head {
     /// Returns whether the record is about a single task or play: most are, and the overview does not need them.
     fn is_detail(&self) -> bool {
-        matches!(self.record.as_str(), Some("play" | "begun" | "ended" | "task" | "block" | "note"))
+        matches!(
+            self.record.as_str(),
+            Some("play" | "begun" | "ended" | "task" | "block" | "services" | "note")
+        )
     }
 }
 

@@ -123,6 +123,7 @@ impl Progress {
             Record::Run(_)
             | Record::Play { .. }
             | Record::Locked { .. }
+            | Record::Services { .. }
             | Record::Note { .. }
             | Record::End { .. } => {}
         }

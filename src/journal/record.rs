@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
 use crate::events::Status;
+use crate::kubernetes::availability::Observation;
 use kup_host::format::Format;
 use kup_host::module_utils::{Milestone, Part};
 
@@ -205,6 +206,12 @@ pub enum Record {
         /// UID of the cluster; empty if only the lock file is held.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         cluster: String,
+    },
+    /// The watch of the cluster's Services has seen a change.
+    Services {
+        at: String,
+        #[serde(flatten)]
+        observation: Observation,
     },
     /// A message that may be needed later.
     Note {

@@ -275,6 +275,12 @@ impl Api {
         self.once(&Method::POST, path.as_str(), Some(("application/json", object))).await
     }
 
+    /// Sends a POST request once, as a dry run.
+    pub async fn post_dry(&self, path: &ApiPath, object: &Json) -> Result<Json, ApiError> {
+        let path = Query::default().with("dryRun", "All").on(path);
+        self.once(&Method::POST, &path, Some(("application/json", object))).await
+    }
+
     /// Deletes an object; returns false if it does not exist.
     pub async fn delete(&self, path: &ObjectPath, options: &Json) -> Result<bool, ApiError> {
         let options = Some(("application/json", options));

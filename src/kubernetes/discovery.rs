@@ -51,12 +51,15 @@ impl Resource {
         api_version: &str,
         kind: &str,
     ) -> Result<Option<Self>, ApiError> {
-        let wanted = kind.to_lowercase();
         let Some(list) = api.get_opt(&ApiPath::from_version(api_version)?).await? else {
             return Ok(None);
         };
-        let is_it = |one: &Self| one.kind.to_lowercase() == wanted || one.plural == wanted;
-        Ok(resources_in(&list, api_version).into_iter().find(is_it))
+        Ok(resources_in(&list, api_version).into_iter().find(|one| one.is_called(kind)))
+    }
+
+    /// Returns whether this is its kind or its plural name, in any case.
+    pub(super) fn is_called(&self, name: &str) -> bool {
+        self.kind.eq_ignore_ascii_case(name) || self.plural.eq_ignore_ascii_case(name)
     }
 
     /// Returns the path of all objects, or of those in a namespace.
@@ -119,6 +122,18 @@ pub async fn all(api: &Api) -> Result<Vec<Resource>, ApiError> {
 pub async fn versions(api: &Api) -> Result<Vec<(String, Json)>, ApiError> {
     let groups = api.get(&ApiPath::fixed("/apis")).await?;
     let mut names = vec!["v1".to_owned()];
+    names.extend(group_versions(&groups));
+    let found: Vec<Option<(String, Json)>> = stream::iter(names)
+        .map(|name| async move { Ok(read_version(api, &name).await?.map(|list| (name, list))) })
+        .buffered(CONCURRENCY)
+        .try_collect()
+        .await?;
+    Ok(found.into_iter().flatten().collect())
+}
+
+/// Returns the API versions in the answer of `/apis`, the preferred one of each group first.
+pub(super) fn group_versions(groups: &Json) -> Vec<String> {
+    let mut names = Vec::new();
     for group in groups.get("groups").and_then(Json::as_array).into_iter().flatten() {
         let preferred = group.pointer("/preferredVersion/groupVersion").and_then(Json::as_str);
         let all = group.get("versions").and_then(Json::as_array).into_iter().flatten();
@@ -127,12 +142,7 @@ pub async fn versions(api: &Api) -> Result<Vec<(String, Json)>, ApiError> {
         all.sort_by_key(|version| Some(*version) != preferred);
         names.extend(all.into_iter().map(str::to_owned));
     }
-    let found: Vec<Option<(String, Json)>> = stream::iter(names)
-        .map(|name| async move { Ok(read_version(api, &name).await?.map(|list| (name, list))) })
-        .buffered(CONCURRENCY)
-        .try_collect()
-        .await?;
-    Ok(found.into_iter().flatten().collect())
+    names
 }
 
 /// Returns the resource list of a version; None if the version no longer exists, or if it belongs
@@ -150,7 +160,7 @@ async fn read_version(api: &Api, api_version: &str) -> Result<Option<Json>, ApiE
     api.get_opt(&path).await
 }
 
-fn group_of(version: &str) -> &str {
+pub(super) fn group_of(version: &str) -> &str {
     version.split_once('/').map_or("", |(group, _)| group)
 }
 
@@ -210,7 +220,7 @@ pub async fn has_version(api: &Api, api_version: &str) -> Result<bool, ApiError>
     Ok(api.get_opt(&ApiPath::from_version(api_version)?).await?.is_some())
 }
 
-fn resources_in(list: &Json, api_version: &str) -> Vec<Resource> {
+pub(super) fn resources_in(list: &Json, api_version: &str) -> Vec<Resource> {
     let resources = list.get("resources").and_then(Json::as_array).into_iter().flatten();
     resources.filter_map(|resource| read(resource, api_version)).collect()
 }

@@ -2,64 +2,119 @@
 //!
 //! After a restart, they are ready at once, but work only when the Lease of their predecessor has expired.
 
-use super::lease::{Heartbeat, Observer};
-use super::{Api, ObjectPath};
+use std::time::{Duration, Instant};
 
-static LEASES: [(&str, ObjectPath); 2] = [
-    (
-        "the controller manager",
-        ObjectPath::fixed(
-            "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-controller-manager",
-        ),
-    ),
-    (
-        "the scheduler",
-        ObjectPath::fixed(
-            "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-scheduler",
-        ),
-    ),
-];
+use jiff::Timestamp;
+use serde_json::Value as Json;
+
+use super::{Api, CollectionPath, Query};
+
+static LEASES: CollectionPath =
+    CollectionPath::fixed("/apis/coordination.k8s.io/v1/namespaces/kube-system/leases");
+static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
+/// Time within which a leader renews its Lease by default, with a margin.
+const RENEWAL: Duration = Duration::from_secs(3);
+const PAUSE: Duration = Duration::from_millis(100);
 
 /// Observes the Leases of both components.
-#[derive(Debug, Default)]
-pub struct Leaders([Observer; 2]);
+#[derive(Debug)]
+pub struct Leaders([Leader; 2]);
+
+#[derive(Debug)]
+struct Leader {
+    component: &'static str,
+    /// Last `spec` of its Lease.
+    seen: Option<Json>,
+    renewed: Option<Instant>,
+}
+
+impl Default for Leaders {
+    fn default() -> Self {
+        let leader = |component| Leader { component, seen: None, renewed: None };
+        Self(["kube-controller-manager", "kube-scheduler"].map(leader))
+    }
+}
 
 impl Leaders {
-    /// Returns the components that have not renewed their Lease since the first call. A component
-    /// without a Lease elects no leader, and one whose Lease cannot be read is left out.
-    pub async fn missing(&mut self, api: &Api) -> Vec<&'static str> {
-        let mut missing = Vec::new();
-        for ((name, path), observer) in LEASES.iter().zip(&mut self.0) {
-            if let Ok(Some(lease)) = api.get_opt(path).await
-                && observer.observe(&lease, std::time::Instant::now()) != Heartbeat::Renewed
-            {
-                missing.push(*name);
+    /// Returns the components that do not hold their Lease. If they `may_have_restarted`, a Lease that has not expired
+    /// proves nothing, and this waits for its next renewal.
+    pub async fn missing(&mut self, api: &Api, may_have_restarted: bool) -> Vec<&'static str> {
+        let leaders = self.0.iter_mut().map(|leader| async move {
+            let began = Instant::now();
+            while !leader.holds_lease(api, may_have_restarted).await {
+                if began.elapsed() >= RENEWAL {
+                    return leader.is_elected(api).await.then_some(leader.component);
+                }
+                tokio::time::sleep(PAUSE).await;
             }
+            None
+        });
+        futures::future::join_all(leaders).await.into_iter().flatten().collect()
+    }
+}
+
+impl Leader {
+    /// Looks at the Lease once. A component whose Lease is missing or cannot be read is not waited for.
+    async fn holds_lease(&mut self, api: &Api, may_have_restarted: bool) -> bool {
+        let lease = async { api.get_opt(&*LEASES.object(self.component)?).await };
+        let Ok(Some(mut lease)) = lease.await else { return true };
+        let spec = lease["spec"].take();
+        let valid = Duration::from_secs(spec["leaseDurationSeconds"].as_u64().unwrap_or(15));
+        let has_holder = spec["holderIdentity"].as_str() != Some("");
+        let renewed = spec["renewTime"].as_str().and_then(|time| time.parse::<Timestamp>().ok());
+        let is_valid = renewed
+            .is_some_and(|time| Timestamp::now().duration_since(time).unsigned_abs() < valid);
+        if self.seen.as_ref().is_some_and(|seen| *seen != spec) {
+            self.renewed = Some(Instant::now());
         }
-        missing
+        self.seen = Some(spec);
+        let is_renewed = self.renewed.is_some_and(|at| at.elapsed() < valid / 3);
+        has_holder && (is_renewed || is_valid && !may_have_restarted)
+    }
+
+    /// Returns false if the component runs without an election, so that its Lease is left from earlier.
+    async fn is_elected(&self, api: &Api) -> bool {
+        let query = Query::default().with_labels(&format!("component={}", self.component));
+        let pods = api.list(&PODS, &query).await.unwrap_or_default();
+        let commands = pods.iter().filter_map(|pod| pod.pointer("/spec/containers/0/command"));
+        !commands.filter_map(Json::as_array).flatten().any(|word| word == "--leader-elect=false")
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicU32, Ordering};
-
     use serde_json::json;
 
     use super::*;
-    use crate::testing::{api, refusal};
+    use crate::testing::{api, list, refusal};
+
+    /// Returns a cluster whose scheduler renews its Lease, and whose controller manager has just ended.
+    fn cluster(flag: &'static str) -> Api {
+        let ended = Timestamp::now();
+        api(move |request, _| {
+            if request.contains("/pods") {
+                return list(&[json!({"spec": {"containers": [{"command": [flag]}]}})]);
+            }
+            let time = if request.contains("kube-scheduler") { Timestamp::now() } else { ended };
+            Some((
+                200,
+                json!({"spec": {"renewTime": time.to_string(), "leaseDurationSeconds": 600}}),
+            ))
+        })
+    }
 
     #[tokio::test]
-    async fn component_is_missing_until_it_renews_its_lease() {
-        let renewals = AtomicU32::new(0);
-        let api = api(move |request, _| {
-            let is_working = request.contains("kube-scheduler");
-            let time = if is_working { renewals.fetch_add(1, Ordering::Relaxed) } else { 0 };
-            Some((200, json!({"spec": {"renewTime": time.to_string()}})))
-        });
-        let mut leaders = Leaders::default();
-        assert_eq!(leaders.missing(&api).await, ["the controller manager", "the scheduler"]);
-        assert_eq!(leaders.missing(&api).await, ["the controller manager"]);
+    async fn restarted_component_is_missing_until_it_renews_its_lease() {
+        let api = cluster("--leader-elect=true");
+        assert_eq!(Leaders::default().missing(&api, true).await, ["kube-controller-manager"]);
+        assert!(Leaders::default().missing(&api, false).await.is_empty());
+    }
+
+    #[tokio::test]
+    async fn component_without_election_is_not_missing() {
+        assert!(
+            Leaders::default().missing(&cluster("--leader-elect=false"), true).await.is_empty()
+        );
     }
 
     #[tokio::test]
@@ -69,7 +124,7 @@ mod tests {
                 true => Some((200, json!("ok"))),
                 false => refusal(code, "no"),
             });
-            assert!(Leaders::default().missing(&api).await.is_empty());
+            assert!(Leaders::default().missing(&api, true).await.is_empty());
         }
     }
 }

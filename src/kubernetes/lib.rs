@@ -2,9 +2,12 @@
 //! supported; the `kube` crate handles kubeconfig files, TLS and authentication.
 
 mod api;
+pub mod availability;
+pub mod catalog;
 pub mod certificate;
 pub mod cluster;
 pub mod components;
+pub mod conditions;
 mod connect;
 mod data_format;
 pub mod discovery;
@@ -17,12 +20,15 @@ pub mod lease;
 mod list;
 pub mod node;
 pub mod objects;
+pub mod operators;
 pub mod path;
+pub mod patience;
 pub mod pod;
 pub mod ready;
 pub mod resources;
 pub mod restore;
 pub mod selector;
+pub mod service;
 #[cfg(feature = "testing")]
 pub mod testing;
 pub mod view;

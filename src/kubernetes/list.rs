@@ -2,9 +2,9 @@
 
 use http::Request;
 use kube::client::Body;
-use serde::Deserialize;
-use serde::de::{DeserializeOwned, IgnoredAny};
-use serde_json::Value as Json;
+use serde::de::{DeserializeOwned, IgnoredAny, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use serde_json::{Map, Value as Json};
 
 use super::api::{collected, refusal};
 use super::{Api, ApiError, CollectionPath, Query};
@@ -42,7 +42,59 @@ impl<T: DeserializeOwned> Page<T> {
     }
 }
 
+/// An object without the managers of its fields and a node's images, which take most of its memory.
+#[derive(Deserialize)]
+struct Brief {
+    metadata: Option<BriefPart>,
+    status: Option<BriefPart>,
+    #[serde(flatten)]
+    others: Map<String, Json>,
+}
+
+struct BriefPart(Map<String, Json>);
+
+impl<'de> Deserialize<'de> for BriefPart {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(Self(Map::new()))
+    }
+}
+
+impl<'de> Visitor<'de> for BriefPart {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("a mapping")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut fields: A) -> Result<Self, A::Error> {
+        while let Some(name) = fields.next_key::<String>()? {
+            match name.as_str() {
+                "managedFields" | "images" => drop(fields.next_value::<IgnoredAny>()?),
+                _ => drop(self.0.insert(name, fields.next_value()?)),
+            }
+        }
+        Ok(self)
+    }
+}
+
+impl From<Brief> for Json {
+    fn from(Brief { metadata, status, others }: Brief) -> Self {
+        let part = |name: &str, part: Option<BriefPart>| Some((name.to_owned(), part?.0.into()));
+        let fields = part("metadata", metadata).into_iter().chain(others);
+        Self::Object(fields.chain(part("status", status)).collect())
+    }
+}
+
 impl Api {
+    /// Lists all objects like [`Api::list`], without the managers of their fields and the images of nodes.
+    pub async fn list_brief(
+        &self,
+        path: &CollectionPath,
+        query: &Query,
+    ) -> Result<Vec<Json>, ApiError> {
+        Ok(self.list_as::<Brief>(path, query).await?.into_iter().map(Json::from).collect())
+    }
+
     /// Lists all objects that match the selectors in `query`.
     pub async fn list(&self, path: &CollectionPath, query: &Query) -> Result<Vec<Json>, ApiError> {
         self.list_as(path, query).await

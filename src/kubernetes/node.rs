@@ -1,7 +1,6 @@
 //! Nodes: cordoning, and restoring their scheduling state.
 
 use futures::{StreamExt, stream};
-use serde::{Deserialize, Deserializer};
 use serde_json::{Value as Json, json};
 
 use super::data_format::{self, FORMAT_ANNOTATION};
@@ -22,25 +21,9 @@ const CONCURRENT: usize = 16;
 
 static NODES: CollectionPath = CollectionPath::fixed("/api/v1/nodes");
 
-/// A node without its images and the managers of its fields, which take most of its memory.
-struct Short(Json);
-
-impl<'de> Deserialize<'de> for Short {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut node = Json::deserialize(deserializer)?;
-        for (part, field) in [("metadata", "managedFields"), ("status", "images")] {
-            if let Some(part) = node.get_mut(part).and_then(Json::as_object_mut) {
-                part.shift_remove(field);
-            }
-        }
-        Ok(Self(node))
-    }
-}
-
 /// Lists all nodes, without their images and the managers of their fields.
 pub async fn all(api: &Api) -> Result<Vec<Json>, ApiError> {
-    let nodes = api.list_as(&NODES, &Query::default()).await?;
-    Ok(nodes.into_iter().map(|Short(node)| node).collect())
+    api.list_brief(&NODES, &Query::default()).await
 }
 
 pub async fn get(api: &Api, name: &str) -> Result<Json, ApiError> {

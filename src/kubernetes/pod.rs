@@ -35,6 +35,11 @@ impl Metadata {
     pub fn controller(&self) -> Option<&Owner> {
         self.owner_references.iter().find(|owner| owner.controller)
     }
+
+    /// Returns whether an annotation forbids starting a replacement of a pod before its eviction.
+    pub fn forbids_replacement(&self) -> bool {
+        self.annotations.replace_first.as_deref().is_some_and(|value| value != "true")
+    }
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -42,6 +47,8 @@ impl Metadata {
 struct Annotations {
     #[serde(rename = "kubernetes.io/config.mirror")]
     mirror: Option<IgnoredAny>,
+    #[serde(rename = "kup-play.dev/replace-first")]
+    replace_first: Option<Box<str>>,
 }
 
 /// Owner of an object.
@@ -63,6 +70,7 @@ pub struct Spec {
     pub tolerations: Vec<Toleration>,
     pub containers: Vec<Container>,
     pub init_containers: Vec<Container>,
+    host_network: bool,
     volumes: Volumes,
     /// Requests of the whole pod.
     pub resources: Resources,
@@ -84,6 +92,26 @@ pub struct Container {
     pub image: String,
     pub resources: Resources,
     pub restart_policy: Option<String>,
+    ports: Ports,
+}
+
+/// Facts about the ports of a container that drains need.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(from = "Vec<Port>")]
+struct Ports {
+    has_host_port: bool,
+}
+
+impl From<Vec<Port>> for Ports {
+    fn from(ports: Vec<Port>) -> Self {
+        Self { has_host_port: ports.iter().any(|port| port.host_port != 0) }
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Port {
+    host_port: u32,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -97,14 +125,19 @@ pub struct Resources {
 #[serde(from = "Vec<Volume>")]
 struct Volumes {
     has_empty_dir: bool,
+    has_host_path: bool,
+    has_writable: bool,
     claims: Vec<String>,
 }
 
 impl From<Vec<Volume>> for Volumes {
     fn from(volumes: Vec<Volume>) -> Self {
         let has_empty_dir = volumes.iter().any(|volume| volume.empty_dir.is_some());
-        let claims = volumes.into_iter().filter_map(|volume| volume.persistent_volume_claim);
-        Self { has_empty_dir, claims: claims.map(|claim| claim.claim_name).collect() }
+        let has_host_path = volumes.iter().any(|volume| volume.host_path.is_some());
+        let stores: Vec<_> = volumes.into_iter().filter_map(|volume| volume.store).collect();
+        let has_writable = stores.iter().any(|store| !store.read_only);
+        let claims = stores.into_iter().filter_map(|store| store.claim_name).collect();
+        Self { has_empty_dir, has_host_path, has_writable, claims }
     }
 }
 
@@ -112,13 +145,21 @@ impl From<Vec<Volume>> for Volumes {
 #[serde(default, rename_all = "camelCase")]
 struct Volume {
     empty_dir: Option<IgnoredAny>,
-    persistent_volume_claim: Option<Claim>,
+    host_path: Option<IgnoredAny>,
+    #[serde(rename = "persistentVolumeClaim", alias = "nfs", alias = "iscsi", alias = "fc")]
+    #[serde(alias = "rbd", alias = "cephfs", alias = "glusterfs", alias = "csi", alias = "cinder")]
+    #[serde(alias = "flexVolume", alias = "awsElasticBlockStore", alias = "gcePersistentDisk")]
+    #[serde(alias = "azureDisk", alias = "azureFile", alias = "vsphereVolume")]
+    #[serde(alias = "portworxVolume")]
+    store: Option<Store>,
 }
 
+/// A volume whose data outlive the pod.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-struct Claim {
-    claim_name: String,
+struct Store {
+    claim_name: Option<String>,
+    read_only: bool,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -187,6 +228,25 @@ impl Pod {
 
     pub fn has_empty_dir(&self) -> bool {
         self.spec.volumes.has_empty_dir
+    }
+
+    pub fn has_host_path(&self) -> bool {
+        self.spec.volumes.has_host_path
+    }
+
+    /// Returns whether it can write to a claim, or to another volume that outlives it.
+    pub fn has_writable_volume(&self) -> bool {
+        self.spec.volumes.has_writable
+    }
+
+    pub fn has_host_port(&self) -> bool {
+        let mut containers = self.spec.containers.iter().chain(&self.spec.init_containers);
+        self.spec.host_network || containers.any(|container| container.ports.has_host_port)
+    }
+
+    /// Returns whether it is ready, and is not ending.
+    pub fn is_available(&self) -> bool {
+        self.is_ready() && !self.is_ending() && !self.is_finished()
     }
 
     /// Returns the names of the claims that the pod uses.

@@ -1,6 +1,40 @@
 //! Label selectors.
 
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::Value as Json;
+
+use kup_host::module_utils::args::Text;
+use kup_host::module_utils::glob;
+
+/// Labels that an object has to have. A value can be `*`, or have alternatives: `a|b`.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(transparent)]
+pub struct Labels(BTreeMap<String, Text>);
+
+impl Labels {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn matches(&self, labels: &Json) -> bool {
+        self.0.iter().all(|(key, Text(wanted))| {
+            let value = labels.get(key).and_then(Json::as_str);
+            value.is_some_and(|value| wanted.split('|').any(|one| glob::matches(one, value)))
+        })
+    }
+
+    /// Returns a selector for the API. It has no patterns, so it can select more objects.
+    pub fn selector(&self) -> String {
+        let term = |(key, Text(wanted)): (&String, &Text)| match wanted.contains('*') {
+            true => key.clone(),
+            false => format!("{key} in ({})", wanted.replace('|', ",")),
+        };
+        self.0.iter().map(term).collect::<Vec<_>>().join(",")
+    }
+}
 
 /// Matches labels against a label selector (matchLabels and matchExpressions), or against a term of a node affinity.
 /// Null selects nothing.

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::edits::Plan;
 use super::edits::edit_plan;
-use super::precheck::{self, FINDINGS_WIDTH, Finding, Id, Report};
+use super::precheck::{self, FINDINGS_WIDTH, Finding, Ignore, Report};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
 };
@@ -33,7 +33,7 @@ pub(crate) struct KeepEdits {
     drop: TextList,
     /// Directory with kubeadm's patches on the hosts. Default: `/etc/kubernetes/patches`.
     patches: Option<Text>,
-    /// Ids of findings to ignore. Default: none.
+    /// Findings to ignore: an id, or `ID:OBJECT`. Default: none.
     #[serde(default)]
     ignore: TextList,
     /// Version of the packages, exact or with `*` as a wildcard. Default: any package of the version.
@@ -61,7 +61,7 @@ impl Action for KeepEdits {
                 self.version.0
             ))
         })?;
-        let ignore = Id::from_names(&self.ignore.0).map_err(Error::failed)?;
+        let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let keep = self.keep.unwrap_or(Flag(true));
         let settings = edit_plan::settings(keep, &self.drop, self.patches.as_ref())?;
         let api =

@@ -162,6 +162,7 @@ pub(super) fn lookup(scope: &TaskScope, name: &str) -> Option<Value> {
         "kup_play_dir" => {
             Value::from(run.own_directory.as_deref().unwrap_or(top_of_copy(&batch.playbook_dir)))
         }
+        "kup_play_defaults" => scope.unset_settings().map(Value::from).collect(),
         "kup_play_cluster" => cluster_name(scope)?,
         "ansible_search_path" => {
             let search = scope.place().search.iter();

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 
+use super::Declarations;
 use super::typed::typed;
 use super::{BatchVars, Layer, Manager, connection, magic};
 use crate::playbook::{Keywords, Role};
@@ -111,6 +112,16 @@ impl TaskScope {
         let role = self.place.role.clone();
         let place = TaskPlace { role, search: self.place.search.clone(), keywords: None };
         Self { place: Arc::new(place), ..self.clone() }
+    }
+
+    /// Returns the settings of the built-in playbooks that the user has not set, not even to their defaults.
+    pub(crate) fn unset_settings(&self) -> impl Iterator<Item = &'static str> {
+        let unset = Declarations::get().defaults.iter().filter(|(name, default)| {
+            let mut layers = std::iter::once(&self.locals).chain(&self.layers);
+            matches!((layers.find_map(|layer| layer.get(*name)), default),
+                (Some(Variable::Source(value)), Variable::Source(default)) if Arc::ptr_eq(value, default))
+        });
+        unset.map(|(name, _)| name.as_str())
     }
 
     /// Returns the value of a variable that is set explicitly.

@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{self, Child, Command, Stdio};
+use std::sync::Mutex;
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -13,6 +14,7 @@ use super::objects::{self, Objects};
 use super::requests::Requests;
 use super::run::Output;
 use super::test::Test;
+use super::users::{Results, Users};
 use super::versions::{self, old};
 
 /// A cluster that `tests/lab/lab` has created. Tests with the same name share it, one after
@@ -20,6 +22,7 @@ use super::versions::{self, old};
 pub(crate) struct Lab {
     pub(super) name: String,
     user: Test,
+    users: Mutex<Option<Users>>,
     /// Locked while the test runs.
     _lock: File,
 }
@@ -50,7 +53,7 @@ impl Lab {
         let path = std::env::temp_dir().join(format!("kup-lab-{name}.lock"));
         let lock = File::create(path).expect("cannot create the lock");
         lock.lock().expect("cannot lock the cluster");
-        let lab = Self { name, user: Self::user(), _lock: lock };
+        let lab = Self { name, user: Self::user(), users: Mutex::default(), _lock: lock };
         let exists = lab.command("status", &[]).status.success();
         if exists {
             if !lab.clean_mark().exists() {
@@ -62,7 +65,24 @@ impl Lab {
             lab.run("up", &[&hosts, options].concat());
         }
         std::fs::remove_file(lab.clean_mark()).expect("cannot remove the mark");
+        lab.take_uses();
         lab
+    }
+
+    /// Requests a Service of the namespace `default` from each node, from now on.
+    pub(crate) fn request(&self, service: &str) {
+        let address =
+            self.kubectl(&["get", "service", service, "-o", "jsonpath={.spec.clusterIP}"]);
+        let users = self.users.lock().expect("not poisoned");
+        users.as_ref().expect("a watch").request(&format!("default/{service}"), &address);
+    }
+
+    /// Returns the results of the lookups and requests, and starts anew, with only those of the cluster's DNS.
+    pub(crate) fn take_uses(&self) -> Results {
+        let mut users = self.users.lock().expect("not poisoned");
+        let results = users.take().map(|mut users| users.end().expect("the watch has no result"));
+        *users = Some(Users::start(&self.name));
+        results.unwrap_or_default()
     }
 
     /// Checks that the cluster is in its first state, so that the next test needs no reset. Tests
@@ -229,6 +249,7 @@ impl Lab {
     pub(crate) fn start_app(&self) {
         self.apply(include_str!("../lab/app.yaml"));
         self.kubectl(&["rollout", "status", "deployment/app", "--timeout=180s"]);
+        self.request("app");
     }
 
     /// Starts an app that serves a volume and ends gracefully, and sends requests to its Service through cp1.

@@ -16,5 +16,6 @@ pub(crate) mod requests;
 pub(crate) mod run;
 pub(crate) mod terminal;
 pub(crate) mod test;
+pub(crate) mod users;
 pub(crate) mod versions;
 pub(crate) mod watched;

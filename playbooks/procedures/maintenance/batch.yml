@@ -7,6 +7,8 @@
     - import_tasks: ../../tasks/node.yml
       vars: {node_procedure: maintenance, node_steps: ../procedures/maintenance/steps.yml, node_version: ""}
 
+    - import_tasks: ../../tasks/data.yml
+
     - name: Check that everything works that worked before
       k8s_health: {report: true}
       args: "{{ health_arguments }}"

@@ -6,8 +6,10 @@
   hosts: kube_control_plane:kube_node
   become: true
   gather_facts: false
+  vars_files: ../../vars/main.yml
   vars:
-    planned: "{{ ansible_play_hosts | map('extract', hostvars) | selectattr('maintenance_work') | list }}"
+    in_order: "{{ (groups['kube_control_plane'] + drains.workers | default(ansible_play_hosts)) | unique | select('in', ansible_play_hosts) }}"
+    planned: "{{ in_order | map('extract', hostvars) | selectattr('maintenance_work') | list }}"
   tasks:
     # Nothing is written before the run holds the lock, also if another person starts at the same time.
     - name: Lock the cluster until the end of the run
@@ -26,11 +28,21 @@
           {{ 'reboot' if maintenance_reboot == 'always' or maintenance_reboot == 'required' and updates.reboot_required else
              'reboot if required' if maintenance_reboot == 'required' and (updates.available or node_tasks) else '' }}
 
+    - name: Plan the drains
+      drain_plan:
+        nodes: "{{ planned | map(attribute='inventory_hostname') | list }}"
+        serial: "{{ worker_serial }}"
+        settle: "{{ precheck_settle }}"
+      args: "{{ drain_plan_arguments }}"
+      register: drains
+      when: planned | length > 0
+
     - name: Show the plan
       debug:
         msg: >-
           {{ ['These nodes are drained, in this order:' if planned else 'No node has anything to do.']
-             + planned | map(attribute='inventory_hostname') | zip(planned | map(attribute='maintenance_work')) | map('join', ': ') | list }}
+             + planned | map(attribute='inventory_hostname') | zip(planned | map(attribute='maintenance_work')) | map('join', ': ') | list
+             + drains.lines | default([]) }}
       run_once: true
 
     - import_tasks: ../../tasks/baseline.yml
@@ -56,8 +68,8 @@
     - import_tasks: batch.yml
 
 - name: Maintain the workers
-  hosts: kube_node:!kube_control_plane
-  serial: "{{ worker_serial }}"
+  hosts: "{{ planned_workers }}"
+  serial: "{{ planned_drains.serial | default(worker_serial, true) }}"
   become: true
   max_fail_percentage: 0
   vars_files: ../../vars/main.yml

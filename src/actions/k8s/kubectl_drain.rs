@@ -6,6 +6,7 @@ use std::fmt::Display;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use futures::FutureExt;
 use rustix::process::{Signal, getpid, kill_process};
 use schemars::JsonSchema;
 use serde::de::Error as _;
@@ -19,9 +20,11 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
     Repeat, cluster, lock,
 };
+use crate::kubernetes::drain::handover;
 use crate::kubernetes::drain::order::{Order, PodGroup};
 use crate::kubernetes::drain::policy::{BudgetAction, Policies, Policy};
 use crate::kubernetes::drain::{self, DrainError, DrainResult, Options, PodStatus};
+use crate::kubernetes::operators::Operators;
 use crate::kubernetes::{Api, node};
 use kup_host::module_utils::Drained;
 use kup_host::module_utils::args::{Flag, Number, TextList};
@@ -52,6 +55,22 @@ pub(crate) struct KubectlDrain {
     /// Time limit of the drain in seconds; 0 waits without a limit. Default: 0.
     #[serde(default)]
     pub(crate) timeout: Number,
+    /// Count `timeout` from the last progress: a pod has ended or is within its grace period, or a budget has more healthy
+    /// pods. Pods of databases and storage then have an hour. Default: false.
+    #[serde(default)]
+    pub(crate) extend_timeout: Flag,
+    /// Start the replacement of a Service's last ready pod before evicting it, if its Deployment does the same in a rollout.
+    /// Default: true.
+    #[serde(default = "Flag::yes")]
+    pub(crate) replace_first: Flag,
+    /// Seconds for which the last ready pod of a Service waits for another one, at most half of a `timeout` that is not
+    /// extended; 0 evicts all pods at once. Default: 180.
+    #[serde(default = "default_replacement_timeout")]
+    pub(crate) replacement_timeout: Number,
+    /// Operators of databases and storage, by name, in addition to the known ones. `force` does not delete their pods. Default:
+    /// none.
+    #[serde(default)]
+    pub(crate) operators: Operators,
     /// Label selector of the pods to evict. Default, also if it is empty: all pods.
     #[serde(default, alias = "pod_selectors", deserialize_with = "pod_selectors")]
     pub(crate) pod_selector: Selectors,
@@ -67,7 +86,7 @@ pub(crate) struct KubectlDrain {
     /// 0.
     #[serde(default)]
     pub(crate) budget_timeout: Number,
-    /// Policies for individual namespaces, such as `{batch: {policy: force, timeout: 60}}`.
+    /// Policies for individual namespaces or budgets (`NAMESPACE/NAME`), such as `{batch: {policy: force, timeout: 60}}`.
     /// Default: none.
     #[serde(default)]
     pub(crate) budget_policies: BTreeMap<String, NamespacePolicy>,
@@ -129,6 +148,10 @@ fn pod_selectors<'de, D: Deserializer<'de>>(from: D) -> Result<Selectors, D::Err
     let TextList(mut all) = Option::deserialize(from)?.unwrap_or_default();
     all.retain(|selector| !selector.trim().is_empty());
     serde_json::from_value(json!(all)).map_err(D::Error::custom)
+}
+
+fn default_replacement_timeout() -> Number {
+    Number(180)
 }
 
 pub(crate) fn default_grace_period() -> Number {
@@ -202,6 +225,8 @@ fn drained(node: &str, result: &DrainResult) -> Milestone {
             .map(|(pod, status)| (pod.clone(), status.to_string()))
             .collect(),
         waited: result.waited.clone(),
+        replaced: result.replaced.clone(),
+        unreplaced: result.unreplaced.clone(),
         origins: result.origins.clone(),
     })
 }
@@ -246,20 +271,29 @@ async fn uncordon(api: &Api, name: &str, cluster: &str, context: &Context) -> Re
 
 impl KubectlDrain {
     fn options(&self) -> Options {
+        let seconds = |number: Number| Duration::from_secs(u64::try_from(number.0).unwrap_or(0));
+        let timeout = Some(seconds(self.timeout)).filter(|time| !time.is_zero());
+        // The drain has to have time left after a replacement that fails.
+        let half =
+            timeout.filter(|_| !self.extend_timeout.0).map_or(Duration::MAX, |time| time / 2);
         Options {
             ignore_daemonsets: self.ignore_daemonsets.0,
             delete_emptydir_data: self.delete_emptydir_data.0,
             force: self.force.0,
             grace_period: Some(self.grace_period.0).filter(|seconds| *seconds >= 0),
-            timeout: u64::try_from(self.timeout.0)
-                .ok()
-                .filter(|seconds| *seconds > 0)
-                .map(Duration::from_secs),
+            timeout,
+            extends: self.extend_timeout.0,
+            operators: self.operators.with_known(),
+            handover: handover::Settings {
+                timeout: seconds(self.replacement_timeout).min(half),
+                replaces: self.replace_first.0,
+                ..handover::Settings::default()
+            },
             pod_selector: self.pod_selector.joined(),
             disable_eviction: self.disable_eviction.0,
             policies: policies(self.budget_policy, self.budget_timeout, &self.budget_policies),
             order: Order { wait_for: self.wait_for.clone(), groups: self.order.clone() },
-            volume_timeout: Duration::from_secs(u64::try_from(self.volume_timeout.0).unwrap_or(0)),
+            volume_timeout: seconds(self.volume_timeout),
         }
     }
 
@@ -275,9 +309,10 @@ impl KubectlDrain {
                 "invalid group of pods {} in drain_order or drain_wait_for: it needs namespace, labels or max_priority",
             ));
         }
-        let options = self.options();
+        let mut options = self.options();
+        options.handover.turns = context.session.turns.clone();
         // Find pods that cannot be evicted before the node is cordoned.
-        let plan = drain::plan(api, name, &options).await.map_err(|e| self.undrained(name, e))?;
+        let plan = drain::plan(api, name, &options).await.map_err(|e| undrained(name, e))?;
         if context.check {
             let cordons = node::cordon(api, name, true).await?;
             let changed = cordons || !plan.evicted.is_empty() || !plan.left.is_empty();
@@ -298,14 +333,15 @@ impl KubectlDrain {
                 late.notify_one();
             }
         };
-        let drain = Box::pin(drain::drain(api, name, &options, &progress));
-        let result = match with_companion(drain, restart_kubelet(context, &late)).await {
+        let drain = drain::drain(api, name, &options, &progress);
+        let drain = Box::pin(with_companion(drain, restart_kubelet(context, &late)));
+        let result = match without_released_pods(drain, api, name, context).await {
             Ok(result) => result,
             Err(DrainError::Skipped(skipped)) => {
                 uncordon(api, name, cluster, context).await?;
                 return Ok(self.skipped(name, &skipped));
             }
-            Err(error) => return Err(self.undrained(name, error)),
+            Err(error) => return Err(undrained(name, error)),
         };
         let warnings = result.attached.iter().map(|(volume, claim)| {
             format!(
@@ -324,6 +360,8 @@ impl KubectlDrain {
             .with("node_skipped", false)
             .with("forced", json!(result.forced))
             .with("evicted", json!(result.evicted))
+            .with("replaced", json!(result.replaced))
+            .with("unreplaced", json!(result.unreplaced))
             .with("waited_for", json!(result.waited)))
     }
 
@@ -343,34 +381,55 @@ impl KubectlDrain {
             .with("forced", json!(result.forced))
             .with("evicted", json!(result.evicted))
     }
+}
 
-    fn undrained(&self, name: &str, error: DrainError) -> Error {
-        match error {
-            DrainError::Api(error) => error.into(),
-            DrainError::Refused(DrainResult { refused, .. }) => {
-                let msg = format!("cannot drain node {name}: {}", list(&refused));
-                Failure::new(msg).with("refused", json!(refused)).into()
-            }
-            DrainError::Timeout(result) | DrainError::Skipped(result) => {
-                let msg = format!(
-                    "cannot drain node {name} within {} seconds: {}",
-                    self.timeout.0,
-                    list(&result.left)
-                );
-                let milestones = [drained(name, &result)].into();
-                let failure = Failure { msg, changed: true, milestones, ..Failure::default() };
-                let DrainResult { left, evicted, .. } = result;
-                failure.with("left", json!(left)).with("evicted", json!(evicted)).into()
-            }
+fn undrained(name: &str, error: DrainError) -> Error {
+    let (result, limit) = match error {
+        DrainError::Api(error) => return error.into(),
+        DrainError::Refused(DrainResult { refused, .. }) => {
+            let msg = format!("cannot drain node {name}: {}", list(&refused));
+            return Failure::new(msg).with("refused", json!(refused)).into();
         }
+        DrainError::Timeout(result, limit) => (result, format!(" within {limit}")),
+        DrainError::Skipped(result) => (result, String::new()),
+    };
+    let msg = format!("cannot drain node {name}{limit}: {}", list(&result.left));
+    let milestones = [drained(name, &result)].into();
+    let failure = Failure { msg, changed: true, milestones, ..Failure::default() };
+    let DrainResult { left, evicted, .. } = result;
+    failure.with("left", json!(left)).with("evicted", json!(evicted)).into()
+}
+
+/// Runs a drain. Pods that it has released from their ReplicaSets and not evicted are restored, also after an interruption.
+async fn without_released_pods(
+    drain: impl Future<Output = Result<DrainResult, DrainError>>,
+    api: &Api,
+    node: &str,
+    context: &Context,
+) -> Result<DrainResult, DrainError> {
+    let (undo, turns) = (&context.session.undo, &context.session.turns);
+    let what = format!("the release of the pods on node {node} from their ReplicaSets");
+    let cleanup = (api.clone(), node.to_owned(), turns.clone());
+    undo.register_temporary(&what, move || {
+        let (api, node, turns) = cleanup;
+        async move { turns.restore(&api, &node).await.map(drop).map_err(|error| error.to_string()) }
+            .boxed()
+    });
+    let result = drain.await;
+    // An API that is away is asked again at the end of the run.
+    let api = api.clone().with_patience(Duration::from_secs(5));
+    if result.is_ok() || turns.restore(&api, node).await.is_ok() {
+        undo.done(&what);
     }
+    result
 }
 
 /// Returns whether the kubelet could end all remaining pods at once, and has not done so in time.
 fn waits_for_kubelet(left: &BTreeMap<String, PodStatus>) -> bool {
     let is_late = |status: &PodStatus| matches!(status, PodStatus::Unconfirmed(_));
-    let is_no_obstacle =
-        |status: &PodStatus| matches!(status, PodStatus::Terminating | PodStatus::Queued);
+    let is_no_obstacle = |status: &PodStatus| {
+        matches!(status, PodStatus::Terminating | PodStatus::Queued | PodStatus::Needed(_))
+    };
     left.values().any(is_late)
         && left.values().all(|status| is_late(status) || is_no_obstacle(status))
 }

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::FutureExt;
+use jiff::Timestamp;
 pub(crate) use previous_locks::enter_again;
 use serde_json::Value as Json;
 use tokio::sync::watch;
@@ -81,6 +82,8 @@ pub(crate) struct Guard {
     refused: watch::Sender<Option<Refusal>>,
     /// True if a task may have changed something.
     has_changes: AtomicBool,
+    /// Time at which a node has last returned to service; after a resumption, it may have been just before.
+    uncordoned: Mutex<Option<Timestamp>>,
 }
 
 /// A cluster that this run has locked.
@@ -95,7 +98,22 @@ impl Guard {
     pub(crate) fn new(run: GuardedRun) -> Self {
         let had = PreviousLocks::new(run.had.clone());
         let has_changes = AtomicBool::new(!run.had.is_empty());
-        Self { run, had: had.into(), has_changes, ..Self::default() }
+        let uncordoned = Mutex::new((!run.had.is_empty()).then(Timestamp::now));
+        Self { run, had: had.into(), has_changes, uncordoned, ..Self::default() }
+    }
+
+    pub(crate) fn journal(&self) -> Option<Arc<Journal>> {
+        self.run.journal.clone()
+    }
+
+    /// Returns the time at which a node has last returned to service.
+    pub(crate) fn last_uncordon(&self) -> Option<Timestamp> {
+        *self.uncordoned.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Remembers that a node has returned to service.
+    fn mark_uncordon(&self) {
+        *self.uncordoned.lock().unwrap_or_else(PoisonError::into_inner) = Some(Timestamp::now());
     }
 
     /// Remembers that a task has changed something.
@@ -150,6 +168,7 @@ impl Guard {
 
     /// Records that the playbook has restored a node.
     pub(crate) fn record_uncordon(&self, cluster: &str, node: &str) {
+        self.mark_uncordon();
         record_restored(self.run.journal.as_deref(), cluster, node, false);
     }
 
@@ -284,6 +303,7 @@ pub(crate) async fn enter(
             let text = format!("cannot remove the marks of an interrupted upgrade: {error}");
             guard.note(&context.session.events, text);
         }
+        stale_cordons::restore_pods(guard, &api, context).await;
         if let Some(holder) = from {
             stale_cordons::restore_nodes_of(&holder, guard, &api, context).await;
         }

@@ -1,9 +1,10 @@
-//! Nodes that interrupted runs have left cordoned.
+//! Nodes that interrupted runs have left cordoned, and the pods that their drains have released.
 
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Context, Guard, record_restored};
 use crate::journal::{State, Store};
+use crate::kubernetes::drain::release;
 use crate::kubernetes::lease::Holder;
 use crate::kubernetes::{Api, ApiError, node};
 
@@ -54,6 +55,7 @@ pub(super) async fn restore_nodes(guard: &Guard, api: &Api, uid: &str, context: 
                 continue;
             }
             let is_settled = left.is_ok();
+            guard.mark_uncordon();
             guard.note(&context.session.events, describe(&format!("run {}", run.id), name, left));
             if is_settled && let Ok(recording) = store.reopen(&run.id) {
                 record_restored(Some(&recording.journal), cluster, name, true);
@@ -118,6 +120,21 @@ pub(super) async fn restore_nodes_of(holder: &Holder, guard: &Guard, api: &Api, 
             continue;
         }
         let left = node::uncordon(api, name, false).await.map(|_| NodeState::Restored);
+        guard.mark_uncordon();
         guard.note(events, describe(&holder.identity, name, left));
     }
+}
+
+/// Returns the pods that a drain has released to their ReplicaSets. Only the holder of the lock releases pods.
+pub(super) async fn restore_pods(guard: &Guard, api: &Api, context: &Context) {
+    let text = match release::restore_all(api, None).await {
+        Ok(pods) if pods.is_empty() => return,
+        Ok(pods) => format!("an interrupted drain had released {}; restored", pods.join(", ")),
+        // A user without access to pods has not released any.
+        Err(error) if matches!(error.code(), Some(403 | 404)) => return,
+        Err(error) => {
+            format!("cannot restore the pods that an interrupted drain has released: {error}")
+        }
+    };
+    guard.note(&context.session.events, text);
 }

@@ -46,6 +46,7 @@ pub(super) fn run(options: Options) -> u8 {
             });
             let plan = json!({"from": report.version, "to": report.target, "steps": report.steps,
                 "edits": report.edits().collect::<Vec<_>>(), "renewed_keys": report.renewed_keys,
+                "outages": report.forecast.outages, "replaced": report.forecast.replaced,
                 "errors": report.errors, "last_upgrade": last});
             println!("{plan:#}");
         }
@@ -105,6 +106,11 @@ fn text(report: &Report, last: Option<&RunReport>) -> String {
         for load in step.load_lines() {
             let _ = writeln!(text, "   {load}");
         }
+    }
+    for (index, line) in
+        report.forecast.outages.iter().chain(&report.forecast.replacements()).enumerate()
+    {
+        let _ = writeln!(text, "{}{line}", if index == 0 { "\n" } else { "" });
     }
     if report.errors > 0 {
         let _ = writeln!(

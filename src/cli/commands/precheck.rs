@@ -94,7 +94,8 @@ mod tests {
     fn ignore_option_accepts_only_known_findings() {
         let options_of = options(&["--to", "v1.21.2", "--ignore", "node-cordoned,bare-pod"]);
         let ignored = options_of.expect("options").target.ignore;
-        assert_eq!(ignored, [Id::NodeCordoned, Id::BarePod]);
+        assert_eq!(ignored, [Id::NodeCordoned.into(), Id::BarePod.into()]);
+        assert!(options(&["--to", "1.21.2", "--ignore", "bare-pod:shop/once"]).is_ok());
         assert!(options(&["--to", "1.21.2", "--ignore", "node-cordonned"]).is_err());
         assert!(options(&["--to", "latest"]).is_err());
     }

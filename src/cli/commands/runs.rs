@@ -12,6 +12,7 @@ use crate::cli::journals::Selection;
 use crate::cli::journals::none_with;
 use crate::cli::options::Format;
 use crate::journal::{History, Record, Store, Summary};
+use crate::kubernetes::availability::Observation;
 use crate::report::RunReport;
 use crate::terminal::on_one_line;
 
@@ -175,6 +176,12 @@ fn line(out: &mut String, record: &Record) {
             let error = error.as_ref().map(|text| format!(": {}", on_one_line(text)));
             writeln!(out, "{at}  finished with exit code {code}{}", error.unwrap_or_default())
         }
-        Record::Ended { .. } | Record::Block { .. } => Ok(()),
+        Record::Services { at, observation: Observation::Down { service } } => {
+            writeln!(out, "{at}    Service {service} has no ready pod")
+        }
+        Record::Services { at, observation: Observation::Up { service } } => {
+            writeln!(out, "{at}    Service {service} has a ready pod again")
+        }
+        Record::Ended { .. } | Record::Block { .. } | Record::Services { .. } => Ok(()),
     };
 }

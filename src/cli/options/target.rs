@@ -1,12 +1,14 @@
 //! Options that name the target of an upgrade.
 
-use clap::Args;
-use clap::builder::EnumValueParser;
+use std::ffi::OsStr;
+
+use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
+use clap::{Arg, Args, Command, ValueEnum};
 use serde_json::{Value as Json, json};
 
 use super::trimmed_parser::TrimmedParser;
 use crate::upgrade::path::TargetVersion;
-use crate::upgrade::precheck::Id;
+use crate::upgrade::precheck::{Id, Ignore};
 
 /// Target of an upgrade.
 #[derive(Clone, Debug, Args)]
@@ -16,10 +18,10 @@ pub(crate) struct TargetOptions {
     #[arg(long, value_name = "VERSION", value_parser = version)]
     pub to: String,
 
-    /// Findings to ignore, by id (comma-separated; may be repeated)
+    /// Findings to ignore, by id, or as ID:OBJECT for some objects (comma-separated; may be repeated)
     #[arg(long, value_name = "ID", value_delimiter = ',', hide_possible_values = true,
-          value_parser = TrimmedParser(EnumValueParser::<Id>::new()))]
-    pub ignore: Vec<Id>,
+          value_parser = TrimmedParser(IgnoreParser))]
+    pub ignore: Vec<Ignore>,
 }
 
 impl TargetOptions {
@@ -31,6 +33,32 @@ impl TargetOptions {
             variables.push(("precheck_ignore", json!(self.ignore)));
         }
         variables
+    }
+}
+
+/// Parser of findings to ignore, with clap's suggestions and completion for their ids.
+#[derive(Clone)]
+struct IgnoreParser;
+
+impl TypedValueParser for IgnoreParser {
+    type Value = Ignore;
+
+    fn parse_ref(
+        &self,
+        command: &Command,
+        argument: Option<&Arg>,
+        value: &OsStr,
+    ) -> Result<Ignore, clap::Error> {
+        match value.to_str().and_then(Ignore::from_name) {
+            Some(ignore) => Ok(ignore),
+            None => {
+                EnumValueParser::<Id>::new().parse_ref(command, argument, value).map(Ignore::from)
+            }
+        }
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(Id::value_variants().iter().filter_map(ValueEnum::to_possible_value)))
     }
 }
 

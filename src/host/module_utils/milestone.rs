@@ -94,6 +94,9 @@ pub struct Plan {
     /// The step before those of the nodes.
     #[serde(skip)]
     pub first: Option<String>,
+    /// Sentences about Services that will be down, and pods that are replaced before their eviction.
+    #[serde(skip)]
+    pub notes: Vec<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -119,6 +122,12 @@ pub struct Drained {
     pub blocked: BTreeMap<String, String>,
     /// Seconds for which PodDisruptionBudgets delayed the drain.
     pub waited: BTreeMap<String, u64>,
+    /// Pods that were evicted after their replacement was ready.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub replaced: Vec<String>,
+    /// Pods that were evicted although a Service needed them, with the reasons.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub unreplaced: BTreeMap<String, String>,
     /// Origins of the evicted pods that have a controller, which creates them again.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub origins: Vec<Origin>,

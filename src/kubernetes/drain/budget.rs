@@ -22,7 +22,13 @@ pub struct Budget {
     #[serde(skip)]
     always_allows_unready: bool,
     #[serde(skip)]
-    selector: Json,
+    pub selector: Json,
+    /// Kinds of its owners.
+    #[serde(skip)]
+    pub owners: Vec<String>,
+    /// True if it has `maxUnavailable` or a percentage, so that it depends on the scale of the pods' controllers.
+    #[serde(skip)]
+    pub is_relative: bool,
 }
 
 impl Budget {
@@ -47,6 +53,19 @@ impl Budget {
             || (!pod.is_ready() && (self.always_allows_unready || enough))
     }
 
+    /// Returns `namespace/name`.
+    pub fn full_name(&self) -> String {
+        format!("{}/{}", self.namespace, self.name)
+    }
+
+    /// Returns whether it is about one pod, which it requires.
+    pub fn requires_its_only_pod(&self) -> bool {
+        self.disruptions_allowed <= 0
+            && self.current_healthy == 1
+            && self.desired_healthy == 1
+            && self.expected_pods <= 1
+    }
+
     pub fn describe(&self) -> String {
         format!(
             "PodDisruptionBudget {}/{} allows {} disruptions ({} pods healthy, {} required)",
@@ -68,7 +87,7 @@ pub(super) async fn path(api: &Api) -> Result<CollectionPath, ApiError> {
 /// Lists all budgets.
 pub async fn all(api: &Api) -> Result<Vec<Budget>, ApiError> {
     let path = path(api).await?;
-    Ok(api.list(&path, &Query::default()).await?.iter().filter_map(read).collect())
+    Ok(api.list_brief(&path, &Query::default()).await?.iter().filter_map(read).collect())
 }
 
 /// Parses a budget from an API object.
@@ -85,5 +104,9 @@ pub fn read(object: &Json) -> Option<Budget> {
         always_allows_unready: text("/spec/unhealthyPodEvictionPolicy").as_deref()
             == Some("AlwaysAllow"),
         selector: object.pointer("/spec/selector").cloned().unwrap_or(Json::Null),
+        owners: (object["metadata"]["ownerReferences"].as_array().into_iter().flatten())
+            .filter_map(|owner| Some(owner["kind"].as_str()?.to_owned()))
+            .collect(),
+        is_relative: !object["spec"]["minAvailable"].is_number(),
     })
 }

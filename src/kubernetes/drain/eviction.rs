@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value as Json, json};
 
 use super::budget::Budget;
+use super::handover::Handovers;
 use super::openings::Openings;
 use super::policy::{self, BudgetAction};
 use super::refusals::Refusals;
@@ -30,14 +31,16 @@ pub(super) struct EvictionContext<'a> {
     pub options: &'a Options,
     /// API version for evictions.
     pub version: String,
+    /// End of the drain, unless progress can delay it.
     pub deadline: Option<Instant>,
+    pub handovers: &'a Handovers<'a>,
     pub refusals: &'a Refusals,
     pub openings: &'a Openings,
 }
 
 /// Returns the API version for evictions: policy/v1 is accepted from Kubernetes 1.22 on. The
 /// server's resource list names the version that it accepts.
-pub(super) async fn api_version(api: &Api) -> Result<String, ApiError> {
+pub async fn api_version(api: &Api) -> Result<String, ApiError> {
     let core = api.get(&ApiPath::fixed("/api/v1")).await?;
     let resources = core.get("resources").and_then(Json::as_array).into_iter().flatten();
     let eviction = resources
@@ -46,24 +49,49 @@ pub(super) async fn api_version(api: &Api) -> Result<String, ApiError> {
     Ok(format!("policy/{}", eviction.unwrap_or("v1beta1")))
 }
 
-/// Returns the key under which the refusals for a pod are timed: its budget. The pods of a budget
-/// that was created since then are timed individually.
-pub(super) fn budget_key(budgets: &[Budget], pod: &Json) -> String {
-    let budget = budgets.iter().find(|budget| budget.covers(pod));
-    budget.map_or_else(|| pod::uid(pod), |it| format!("{}/{}", it.namespace, it.name))
+/// Asks for the eviction of a pod without performing it, and returns the refusal, unless it is that of a budget.
+pub async fn dry_run(api: &Api, version: &str, namespace: &str, name: &str) -> Option<ApiError> {
+    let path = Resource::pods().object(Some(namespace), name).ok()?.subresource("eviction");
+    let body = json!({
+        "apiVersion": version, "kind": "Eviction",
+        "metadata": {"name": name, "namespace": namespace},
+        "deleteOptions": {"dryRun": ["All"]},
+    });
+    api.post_dry(&path, &body).await.err().filter(|error| !policy::is_budget_refusal(error))
 }
 
-/// Requests the eviction until it is granted, or until the policy of the namespace demands another
+/// The budget of a pod, as far as its eviction is concerned.
+pub(super) struct Cover {
+    /// Key under which refusals are timed. The pods of a budget that was created since the drain began are timed
+    /// individually.
+    key: String,
+    /// Whether an operator decides when the pod can go.
+    pub is_protected: bool,
+}
+
+impl Cover {
+    pub(super) fn new(budgets: &[Budget], options: &Options, pod: &Json) -> Self {
+        let budget = budgets.iter().find(|budget| budget.covers(pod));
+        Self {
+            key: budget.map_or_else(|| pod::uid(pod), Budget::full_name),
+            is_protected: options.operators.protects(&pod["metadata"]["labels"], budget),
+        }
+    }
+}
+
+/// Requests the eviction until it is granted, or until the policy of the budget demands another
 /// action.
 pub(super) async fn evict(
     context: &EvictionContext<'_>,
     pod: &Json,
-    budget: String,
+    cover: Cover,
 ) -> Result<Eviction, ApiError> {
-    let EvictionContext { api, options, version, deadline, refusals, openings } = context;
-    let name = pod::name(pod);
+    let EvictionContext { api, options, version, deadline, handovers, refusals, openings } =
+        context;
+    let (name, budget) = (pod::name(pod), cover.key);
     let (namespace, short) = name.split_once('/').unwrap_or(("", &name));
-    let policy = options.policies.for_namespace(namespace);
+    let policy = options.policies.for_budget(namespace, &budget, cover.is_protected);
+    let mut handover = handovers.begin(pod)?;
     let mut delete = json!({"preconditions": {"uid": pod::uid(pod)}});
     if let Some(seconds) = options.grace_period {
         delete["gracePeriodSeconds"] = json!(seconds);
@@ -71,6 +99,7 @@ pub(super) async fn evict(
     let path = Resource::pods().object(Some(namespace), short)?;
     let mut is_forced = false;
     loop {
+        let turn = handover.turn().await?;
         let opening = openings.next(&budget);
         let answer = if options.disable_eviction || is_forced {
             api.delete(&path, &delete).await.map(drop)
@@ -82,13 +111,14 @@ pub(super) async fn evict(
             });
             api.post(&path.subresource("eviction"), &body).await.map(drop)
         };
-        let error = match answer {
-            Ok(()) if is_forced => return Ok(Eviction::Forced(name)),
-            Ok(()) => {
-                refusals.record_grant(&budget);
-                return Ok(Eviction::Granted(name));
+        drop(turn);
+        let Err(error) = answer else {
+            handover.finish();
+            if is_forced {
+                return Ok(Eviction::Forced(name));
             }
-            Err(error) => error,
+            refusals.record_grant(&budget);
+            return Ok(Eviction::Granted(name));
         };
         refusals.record(&name, &error);
         let is_blocked = policy::is_budget_refusal(&error);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::{DrainError, DrainResult, Options, pod};
+use super::{DrainError, DrainResult, Options, pod, release};
 use crate::{Api, Pod};
 
 /// Decision of a drain about a pod.
@@ -73,7 +73,7 @@ pub fn classify(pod: &Pod, rules: Rules) -> Kind {
     if pod.is_finished() || pod.is_ending() {
         return Kind::Evictable;
     }
-    if controller.is_none() && !rules.force {
+    if controller.is_none() && !release::is_released(pod) && !rules.force {
         return Kind::Refused {
             reason: "has no controller that would recreate it",
             option: "force",

@@ -2,37 +2,45 @@
 //! and reports the pods that remain.
 
 pub mod budget;
-mod eviction;
+pub mod eviction;
 pub mod filters;
+pub mod handover;
 mod openings;
 pub mod order;
+mod peers;
 pub mod pod;
 pub mod policy;
 mod refusals;
+pub mod release;
+pub mod replacement;
+mod state;
 mod status;
 #[cfg(test)]
 mod tests;
 mod tracker;
 mod volumes;
 
-use std::collections::{BTreeMap, HashSet};
-use std::time::{Duration, Instant};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt};
 use serde::Serialize;
-use serde_json::Value as Json;
+use tokio::time::{sleep_until, timeout_at};
 
+use super::operators::Operators;
+use super::patience::Patience;
 use super::{Api, ApiError};
 use budget::Budget;
-use eviction::{Eviction, EvictionContext};
+use eviction::{Cover, Eviction, EvictionContext};
+use handover::Handovers;
 use kup_host::deadline;
 use kup_host::module_utils::Origin;
 use openings::Openings;
-use order::{Order, Queue, has_finished};
+use order::{Order, has_finished};
 use policy::Policies;
 use refusals::Refusals;
+use state::State;
 pub use status::PodStatus;
-use status::explain;
 use tracker::Tracker;
 
 /// Environment variable with the name of the node on which this program runs, if it runs in a pod of the
@@ -54,12 +62,17 @@ pub struct Options {
     pub grace_period: Option<i64>,
     /// Time limit of the drain; None waits without a limit.
     pub timeout: Option<Duration>,
+    /// The time limit counts from the last progress.
+    pub extends: bool,
     /// Label selector that limits the drain to some pods.
     pub pod_selector: Option<String>,
     /// Delete pods instead of evicting them, which bypasses budgets.
     pub disable_eviction: bool,
     /// Actions for budgets that block evictions.
     pub policies: Policies,
+    /// Operators whose pods are not deleted by force, and can take long.
+    pub operators: Operators,
+    pub handover: handover::Settings,
     pub order: Order,
     /// Time to wait until the volumes of the evicted pods are detached; zero does not look at them.
     pub volume_timeout: Duration,
@@ -75,6 +88,10 @@ pub struct DrainResult {
     pub refused: BTreeMap<String, String>,
     /// Pods that were deleted in violation of their budgets.
     pub forced: Vec<String>,
+    /// Pods that were evicted after their replacement was ready.
+    pub replaced: Vec<String>,
+    /// Pods that were evicted although a Service needed them, each with the reason.
+    pub unreplaced: BTreeMap<String, String>,
     /// Seconds for which budgets have delayed evictions.
     pub waited: BTreeMap<String, u64>,
     /// Origins of the evicted pods that have a controller.
@@ -90,8 +107,8 @@ pub enum DrainError {
     Api(ApiError),
     /// Some pods need an additional option; no pod was evicted.
     Refused(DrainResult),
-    /// The time limit has expired.
-    Timeout(DrainResult),
+    /// The time limit, which the string describes, has expired.
+    Timeout(DrainResult, String),
     /// The policy for a budget is to skip the node.
     Skipped(DrainResult),
 }
@@ -104,7 +121,7 @@ impl From<ApiError> for DrainError {
 
 /// Returns the pods that a drain would evict, and those that a budget would currently block.
 pub async fn plan(api: &Api, node: &str, options: &Options) -> Result<DrainResult, DrainError> {
-    let api = &with_deadline(api, options.timeout.map(deadline::after));
+    let api = &api.clone().with_end(deadline::after(options.timeout.unwrap_or(Duration::MAX)));
     let mut pods = filters::evictable(api, node, options).await?;
     pods.retain(|pod| !options.order.waits_for(pod));
     let mut budgets = budget::all(api).await?;
@@ -136,97 +153,72 @@ pub async fn drain(
     options: &Options,
     progress: &(dyn Fn(&BTreeMap<String, PodStatus>) + Sync),
 ) -> Result<DrainResult, DrainError> {
-    let deadline = options.timeout.map(deadline::after);
+    let mut patience = Patience::new(options.timeout.unwrap_or(Duration::MAX), options.extends);
     // No eviction has been requested yet, so an unresponsive server ends the drain with an error.
-    let first = with_deadline(api, deadline);
+    let first = api.clone().with_end(patience.deadline());
     let mut pods = filters::evictable(&first, node, options).await?;
     pods.retain(|pod| !(has_finished(pod) && options.order.waits_for(pod)));
     let version = eviction::api_version(&first).await?;
-    let mut budgets = budget::all(&first).await?;
+    let budgets = budget::all(&first).await?;
     let (refusals, openings) = (Refusals::default(), Openings::default());
+    let handovers = Handovers::new(api, &options.handover, &pods, &budgets).await?;
     let mut follower = std::pin::pin!(openings.follow(api));
     let context = EvictionContext {
         api,
         options,
         version,
-        deadline,
+        deadline: (!options.extends).then(|| patience.deadline()),
+        handovers: &handovers,
         refusals: &refusals,
         openings: &openings,
     };
-    let mut left: BTreeMap<String, PodStatus> =
-        pods.iter().map(|pod| (pod::name(pod), PodStatus::Terminating)).collect();
-    let evicted: Vec<_> = {
-        let evicted = pods.iter().filter(|pod| !options.order.waits_for(pod));
-        evicted.map(pod::name).collect()
-    };
-    let mut queue = Queue::new(&pods, &options.order);
-    progress(&left);
+    let remaining = Tracker::new(api, &pod::ALL, pod::on_node(node)?);
+    let mut state = State::new(&context, &pods, budgets, remaining);
+    progress(&state.left);
     let mut requests = FuturesUnordered::new();
-    let mut remaining = Tracker::new(api, &pod::ALL, pod::on_node(node)?);
     let mut status = std::pin::pin!(next_status(api, FIRST_STATUS, true));
-    let mut sent: HashSet<String> = HashSet::new();
-    let mut forced = Vec::new();
-    while !left.is_empty() {
-        for pod in queue.due(&left) {
-            requests.push(eviction::evict(&context, pod, eviction::budget_key(&budgets, pod)));
+    while !state.left.is_empty() {
+        for pod in state.queue.due(&state.left) {
+            requests.push(eviction::evict(&context, pod, Cover::new(&state.budgets, options, pod)));
         }
+        let deadline = patience.deadline().into();
         tokio::select! {
             Some(done) = requests.next() => match done? {
-                Eviction::Granted(name) => { sent.insert(name); }
+                Eviction::Granted(name) => { state.sent.insert(name); }
                 Eviction::Forced(name) => {
-                    forced.push(name.clone());
-                    sent.insert(name);
+                    state.forced.push(name.clone());
+                    state.sent.insert(name);
                 }
                 Eviction::GivenUp => {
                     // Read the current status of the budgets for the message before the node is
                     // skipped.
-                    tokio::select! {
-                        now = next_status(api, Duration::ZERO, true) => budgets = now.unwrap_or(budgets),
-                        () = wait_for(deadline) => {}
-                    }
-                    explain(&pods, &sent, &budgets, &refusals, &remaining, &mut left);
-                    let evicted: Vec<_> = sent.into_iter().collect();
-                    left.retain(|name, _| !evicted.contains(name));
-                    return Err(DrainError::Skipped(DrainResult { evicted, left, forced, ..DrainResult::default() }));
+                    let now = timeout_at(deadline, next_status(api, Duration::ZERO, true)).await;
+                    state.explain(now.ok().flatten());
+                    state.left.retain(|name, _| !state.sent.contains(name));
+                    return Err(DrainError::Skipped(state.result()));
                 }
             },
-            changed = remaining.change() => {
+            changed = state.remaining.change() => {
                 changed?;
-                let before = left.len();
-                let is_done = |pod: &&Json| match remaining.get(pod) {
-                    Some(now) => has_finished(now) && options.order.waits_for(pod),
-                    None => true,
-                };
-                for name in pods.iter().filter(is_done).map(pod::name) {
-                    left.remove(&name);
-                    refusals.record_removal(&name);
-                }
-                if left.len() != before {
-                    progress(&left);
+                if state.remove_ended() {
+                    patience.advance();
+                    progress(&state.left);
                 }
             }
             never = &mut follower => match never {},
             now = &mut status => {
-                budgets = now.unwrap_or(budgets);
-                explain(&pods, &sent, &budgets, &refusals, &remaining, &mut left);
-                queue.explain(&mut left);
-                progress(&left);
-                status.set(next_status(api, STATUS_INTERVAL, sent.len() < pods.len()));
+                state.explain(now);
+                state.record_progress(&mut patience);
+                progress(&state.left);
+                status.set(next_status(api, STATUS_INTERVAL, state.sent.len() < pods.len()));
             }
-            () = wait_for(deadline) => {
-                explain(&pods, &sent, &budgets, &refusals, &remaining, &mut left);
-                queue.explain(&mut left);
-                let evicted = evicted.into_iter().filter(|name| !left.contains_key(name)).collect();
-                return Err(DrainError::Timeout(DrainResult {
-                    evicted,
-                    left,
-                    forced,
-                    ..DrainResult::default()
-                }));
+            () = sleep_until(deadline) => {
+                state.explain(None);
+                return Err(DrainError::Timeout(state.result(), patience.describe()));
             }
         }
     }
-    progress(&left);
+    progress(&state.left);
     let attached = match options.volume_timeout.is_zero() {
         true => BTreeMap::new(),
         // Without the right to see them, the drain is complete nevertheless.
@@ -234,19 +226,7 @@ pub async fn drain(
     };
     let origins = pods.iter().filter(|pod| !options.order.waits_for(pod)).filter_map(pod::origin);
     let (waited, origins) = (refusals.waited(), origins.collect());
-    Ok(DrainResult { evicted, forced, waited, origins, attached, ..DrainResult::default() })
-}
-
-/// Returns a client that gives up requests when the drain's time limit expires.
-fn with_deadline(api: &Api, deadline: Option<Instant>) -> Api {
-    deadline.map_or_else(|| api.clone(), |end| api.clone().with_end(end))
-}
-
-async fn wait_for(deadline: Option<Instant>) {
-    match deadline {
-        Some(deadline) => tokio::time::sleep_until(deadline.into()).await,
-        None => std::future::pending().await,
-    }
+    Ok(DrainResult { waited, origins, attached, ..state.result() })
 }
 
 /// Waits until the next status update; returns the budgets if `asks` is set and the API responds.

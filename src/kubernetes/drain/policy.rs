@@ -29,7 +29,7 @@ pub struct Policy {
     pub after: Duration,
 }
 
-/// Policies of a drain, with exceptions per namespace.
+/// Policies of a drain, with exceptions for namespaces and for single budgets (`NAMESPACE/NAME`).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Policies {
     pub default: Policy,
@@ -39,6 +39,17 @@ pub struct Policies {
 impl Policies {
     pub fn for_namespace(&self, namespace: &str) -> Policy {
         self.namespaces.get(namespace).copied().unwrap_or(self.default)
+    }
+
+    /// Returns the policy for a budget (`NAMESPACE/NAME`). Pods that an operator protects are deleted only if their
+    /// budget is named.
+    pub fn for_budget(&self, namespace: &str, budget: &str, is_protected: bool) -> Policy {
+        self.namespaces.get(budget).copied().unwrap_or_else(|| {
+            match self.for_namespace(namespace) {
+                Policy { then: BudgetAction::Force, .. } if is_protected => Policy::default(),
+                policy => policy,
+            }
+        })
     }
 }
 
@@ -63,6 +74,15 @@ mod tests {
         let policies = Policies { default: Policy::default(), namespaces };
         assert_eq!(policies.for_namespace("batch"), force);
         assert_eq!(policies.for_namespace("shop").then, BudgetAction::Wait);
+    }
+
+    #[test]
+    fn protected_pod_is_forced_only_if_its_budget_is_named() {
+        let force = Policy { then: BudgetAction::Force, after: Duration::ZERO };
+        let policies = Policies { default: force, namespaces: [("db/a".to_owned(), force)].into() };
+        let action = |budget, is_protected| policies.for_budget("db", budget, is_protected).then;
+        assert_eq!(action("db/b", true), BudgetAction::Wait);
+        assert_eq!([action("db/a", true), action("db/b", false)], [BudgetAction::Force; 2]);
     }
 
     #[test]

@@ -1,15 +1,12 @@
 //! Reasons why pods remain on a node during a drain.
 
-use std::collections::{BTreeMap, HashSet};
 use std::fmt;
 
 use serde::{Serialize, Serializer};
 use serde_json::Value as Json;
 
 use super::budget::Budget;
-use super::refusals::Refusals;
-use super::tracker::Tracker;
-use super::{pod, policy};
+use super::policy;
 use crate::ApiError;
 
 /// Status of a pod that remains on its node.
@@ -23,6 +20,8 @@ pub enum PodStatus {
     Stuck(String),
     /// Its grace period is over, and the kubelet has not confirmed that it has terminated.
     Unconfirmed(String),
+    /// It is evicted when another pod can do its work.
+    Needed(String),
     /// It is evicted after others.
     Queued,
     /// The drain begins when it has finished.
@@ -35,7 +34,10 @@ impl fmt::Display for PodStatus {
             Self::Terminating => "is terminating",
             Self::Queued => "is evicted after the pods before it (drain_order)",
             Self::Finishing => "has to finish first (drain_wait_for)",
-            Self::Blocked(reason) | Self::Stuck(reason) | Self::Unconfirmed(reason) => reason,
+            Self::Blocked(reason)
+            | Self::Stuck(reason)
+            | Self::Unconfirmed(reason)
+            | Self::Needed(reason) => reason,
         })
     }
 }
@@ -46,30 +48,13 @@ impl Serialize for PodStatus {
     }
 }
 
-/// Sets the reason for each pod that remains.
-pub(super) fn explain(
-    pods: &[Json],
-    sent: &HashSet<String>,
-    budgets: &[Budget],
-    refusals: &Refusals,
-    remaining: &Tracker<'_>,
-    left: &mut BTreeMap<String, PodStatus>,
-) {
-    for pod in pods {
-        let name = pod::name(pod);
-        if let Some(why) = left.get_mut(&name) {
-            let found = match sent.contains(&name) {
-                true => remaining.get(pod).and_then(overdue),
-                false => blocked_reason(pod, budgets, refusals.last(&name)),
-            };
-            *why = found.unwrap_or(PodStatus::Terminating);
-        }
-    }
-}
-
 /// Returns the reason why a pod has not been evicted; `last` is the error of its last eviction
 /// request.
-fn blocked_reason(pod: &Json, budgets: &[Budget], last: Option<ApiError>) -> Option<PodStatus> {
+pub(super) fn blocked_reason(
+    pod: &Json,
+    budgets: &[Budget],
+    last: Option<ApiError>,
+) -> Option<PodStatus> {
     if let Some(error) = last.as_ref().filter(|error| !policy::is_budget_refusal(error)) {
         return Some(PodStatus::Stuck(format!("cannot be evicted: {error}")));
     }
@@ -90,7 +75,7 @@ fn blocked_reason(pod: &Json, budgets: &[Budget], last: Option<ApiError>) -> Opt
 }
 
 /// Returns the status of a pod that still exists after its grace period.
-fn overdue(pod: &Json) -> Option<PodStatus> {
+pub(super) fn overdue(pod: &Json) -> Option<PodStatus> {
     let due = pod.pointer("/metadata/deletionTimestamp")?.as_str()?;
     if due.parse::<jiff::Timestamp>().ok()? > jiff::Timestamp::now() {
         return None;

@@ -1,4 +1,5 @@
 use std::sync::{Arc, Mutex};
+use std::time::Instant;
 
 use serde_json::{Value as Json, json};
 
@@ -101,6 +102,9 @@ fn options(then: BudgetAction, after: u64, timeout: u64) -> Options {
         force: false,
         grace_period: None,
         timeout: Some(Duration::from_secs(timeout)),
+        extends: false,
+        operators: Operators::default().with_known(),
+        handover: handover::Settings::default(),
         pod_selector: None,
         disable_eviction: false,
         policies: Policies { default, ..Policies::default() },
@@ -149,6 +153,30 @@ async fn pods_are_not_forced_while_budget_allows_evictions() {
 }
 
 #[tokio::test]
+async fn drain_continues_beyond_its_limit_while_pods_leave() {
+    let answer = |pod: &str, times| match (pod, times) {
+        ("p1", _) | ("p2", 4..) | ("p3", 7..) | ("p4", 10..) => granted(),
+        _ => refused(),
+    };
+    let options = |extends| Options { extends, ..options(BudgetAction::Wait, 0, 8) };
+    let run = async |extends| {
+        let (api, _) = cluster(["p1", "p2", "p3", "p4"].map(pod).into(), answer);
+        drain(&api, "n1", &options(extends), &|_| {}).await.is_ok()
+    };
+    assert_eq!(tokio::join!(Box::pin(run(true)), Box::pin(run(false))), (true, false));
+}
+
+#[tokio::test]
+async fn pod_of_an_operator_is_not_forced() {
+    let mut primary = pod("p1");
+    primary["metadata"]["labels"]["application"] = json!("spilo");
+    let (api, seen) = cluster(vec![primary], |_, _| refused());
+    let drained = drain(&api, "n1", &options(BudgetAction::Force, 0, 2), &|_| {}).await;
+    assert!(matches!(drained, Err(DrainError::Timeout(..))), "{drained:?}");
+    assert_eq!(count_requests(&seen, "DELETE"), 0);
+}
+
+#[tokio::test]
 async fn pods_of_one_budget_are_forced_one_at_a_time() {
     let (api, seen) = cluster(["p1", "p2", "p3"].map(pod).into(), |_, _| refused());
     let drained = drain(&api, "n1", &options(BudgetAction::Force, 0, 60), &|_| {}).await;
@@ -166,7 +194,7 @@ async fn drain_times_out_when_budgets_cannot_be_read() {
     let began = Instant::now();
     let drained = drain(&api, "n1", &options, &away).await;
     assert!(began.elapsed() < Duration::from_secs(5), "{:?}", began.elapsed());
-    let Err(DrainError::Timeout(drained)) = drained else { panic!("{drained:?}") };
+    let Err(DrainError::Timeout(drained, _)) = drained else { panic!("{drained:?}") };
     let why = drained.left.get("a/p1").expect("it is left").to_string();
     assert!(why.starts_with("PodDisruptionBudget a/app allows 0"), "{why}");
 }
@@ -192,7 +220,7 @@ async fn drain_reports_reason_for_each_remaining_pod() {
     };
     let (api, _) = cluster(pods, answer);
     let drained = drain(&api, "n1", &options(BudgetAction::Wait, 0, 3), &|_| {}).await;
-    let Err(DrainError::Timeout(drained)) = drained else { panic!("{drained:?}") };
+    let Err(DrainError::Timeout(drained, _)) = drained else { panic!("{drained:?}") };
     let expected = [
         ("away", "cannot be evicted: cannot reach the Kubernetes API"),
         ("conflict", "cannot be evicted: the object has been modified (409)"),

@@ -242,7 +242,7 @@ impl Overview {
     }
 
     fn drained(&mut self, drained: &Drained) {
-        let Drained { node, evicted, blocked, waited, .. } = drained;
+        let Drained { node, evicted, blocked, waited, replaced, unreplaced, .. } = drained;
         let pods = match evicted.len() {
             0 => "no pod moved".to_owned(),
             1 => format!("{} moved", evicted[0]),
@@ -250,7 +250,10 @@ impl Overview {
         };
         let state = if blocked.is_empty() { "is drained" } else { "is not drained" };
         self.print(Colour::Plain, "  ", &format!("{node} {state}: {pods}"));
-        for (pod, reason) in blocked {
+        for pod in replaced {
+            self.print(Colour::Plain, "    ", &format!("{pod} was replaced before its eviction"));
+        }
+        for (pod, reason) in blocked.iter().chain(unreplaced) {
             self.print(Colour::Warning, "    ", &format!("{pod} {reason}"));
         }
         for (budget, seconds) in waited {

@@ -36,6 +36,9 @@ pub(super) fn table(plan: &Plan, columns: usize) -> String {
     if more > 0 {
         text += &format!("  and {more} more nodes; 'kup-play plan' lists all\n");
     }
+    for (index, note) in plan.notes.iter().enumerate() {
+        text += &format!("{}{}\n", if index == 0 { "\n" } else { "" }, wrap(note, "  ", columns));
+    }
     text
 }
 

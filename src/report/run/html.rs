@@ -23,6 +23,7 @@ impl RunReport {
             let left = 100.0 * span.from / whole;
             context! { left => left, width => (100.0 * span.seconds() / whole).max(0.15) }
         };
+        let timed = |span: Span| context! { seconds => span.seconds(), place => part(span) };
         let cordoned: HashMap<_, _> =
             self.nodes.iter().map(|node| (node.name.as_str(), &node.cordoned)).collect();
         let hosts = self.tasks_by_host().into_iter().map(|(host, tasks)| {
@@ -38,14 +39,17 @@ impl RunReport {
                 }
             });
             let cordoned = cordoned.get(host).into_iter().copied().flatten();
-            let cordoned =
-                cordoned.map(|span| context! { seconds => span.seconds(), place => part(*span) });
+            let cordoned = cordoned.map(|span| timed(*span));
             context! {
                 name => host,
                 tasks => tasks.collect::<Vec<_>>(),
                 cordoned => cordoned.collect::<Vec<_>>(),
             }
         });
+        let services = self.services.iter().flat_map(|all| all.by_service()).map(|(name, all)| {
+            context! { name, outages => all.iter().map(|it| timed(it.span)).collect::<Vec<_>>() }
+        });
+        let unknown = self.services.iter().flat_map(|all| &all.unknown).map(|span| timed(*span));
         let failures: Vec<_> = self.failures().map(|task| Value::from(Serde(task))).collect();
         let nodes = self.nodes.iter().map(|node| {
             context! { seconds => node.seconds(), ..Value::from(Serde(node)) }
@@ -58,6 +62,9 @@ impl RunReport {
             title => self.headline(),
             state => self.state(),
             api => self.api_outage(),
+            service_lines => self.service_lines(usize::MAX),
+            service_lanes => services.collect::<Vec<_>>(),
+            unknown => unknown.collect::<Vec<_>>(),
             moves => moves::describe(&self.moves),
             pods => pods.collect::<Vec<_>>(),
             marks => marks(whole),

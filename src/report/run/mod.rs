@@ -9,6 +9,7 @@ mod nodes;
 mod reader;
 mod replay;
 mod rollback;
+mod services;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -22,6 +23,7 @@ use crate::events::Status;
 use crate::journal::{History, State, Summary};
 use kup_host::module_utils::Part;
 use moves::MovedPod;
+use services::Services;
 
 pub(super) use command::playbook_name;
 pub(super) use junit::{Case, Outcome, document as junit_document};
@@ -88,6 +90,9 @@ pub(crate) struct RunReport {
     /// Seconds for which the API server of a control plane was away, by host.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub api_outages: BTreeMap<String, f64>,
+    /// `None` if the run has not watched them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub services: Option<Services>,
     pub backups: Vec<Backup>,
     /// Findings of the precheck that were ignored, by id and object.
     pub ignored: Vec<String>,

@@ -30,6 +30,12 @@ pub(crate) struct Node {
     pub evicted: Vec<String>,
     /// Pods that the drain could not move, with the reasons.
     pub blocked: IndexMap<String, String>,
+    /// Pods that were evicted after their replacement was ready.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub replaced: Vec<String>,
+    /// Pods that were evicted although a Service needed them, with the reasons.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub unreplaced: IndexMap<String, String>,
     /// Seconds for which PodDisruptionBudgets delayed the drain.
     pub waited: IndexMap<String, u64>,
 }
@@ -111,6 +117,8 @@ impl Nodes {
             Milestone::Drained(drained) => {
                 let node = self.node(&drained.node);
                 node.evicted.extend(drained.evicted.iter().cloned());
+                node.replaced.extend(drained.replaced.iter().cloned());
+                node.unreplaced.extend(drained.unreplaced.clone());
                 node.blocked = drained.blocked.clone().into_iter().collect();
                 for (budget, seconds) in &drained.waited {
                     *node.waited.entry(budget.clone()).or_default() += seconds;

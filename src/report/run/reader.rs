@@ -65,6 +65,9 @@ impl Reader {
         match record {
             Record::Run(start) => self.start(start),
             Record::Resumed { at, .. } => {
+                if let Some(services) = &mut self.report.services {
+                    services.end_watch(self.clock.now);
+                }
                 self.clock.resume(at);
                 self.report.resumed += 1;
                 self.report.tasks.iter_mut().for_each(|task| task.overcome = true);
@@ -183,6 +186,10 @@ impl Reader {
                 if self.report.cluster_uid.is_none() && !cluster.is_empty() {
                     self.report.cluster_uid = Some(cluster.clone());
                 }
+            }
+            Record::Services { at, observation } => {
+                let now = self.clock.at(at);
+                self.report.services.get_or_insert_default().observed(observation, now);
             }
             Record::Block { at, .. } => {
                 self.clock.at(at);
@@ -329,6 +336,9 @@ impl Reader {
         self.report.unrecorded.extend(failures.iter().map(text::failure));
         self.report.tasks.extend(failures);
         self.report.nodes = self.nodes.finish(now, &ended);
+        if let Some(services) = &mut self.report.services {
+            services.finish(now, &self.report.nodes, &self.report.phases);
+        }
         self.report.pods = self.moves.finish();
         self.report.moves = moves::count(&self.report.pods);
         // Tasks that were interrupted may have changed something.

@@ -99,6 +99,46 @@ Half done: the run has made changes and is not complete
 }
 
 #[test]
+fn summary_names_services_without_a_pod_and_the_unknown_time() {
+    let seen = |second: u32, observed: &str, service: &str| json!({"record": "services", "at": format!("2026-01-01T00:00:{second:02}Z"), "observed": observed, "service": service});
+    let mut records = upgrade();
+    records.push(seen(10, "watching", ""));
+    assert!(
+        report(&records, State::Finished)
+            .summary()
+            .contains("Services  no Service was without a ready pod\n")
+    );
+    records.extend([
+        seen(12, "down", "shop/blog"),
+        seen(19, "up", "shop/blog"),
+        seen(20, "down", "shop/db"),
+    ]);
+    records.extend([
+        seen(22, "interrupted", ""),
+        seen(40, "up", "shop/db"),
+        seen(40, "watching", ""),
+    ]);
+    records.push(
+        json!({"record": "uncordoned", "at": "2026-01-01T00:00:41Z", "node": "w1", "cluster": "c"}),
+    );
+    records.push(seen(50, "down", "shop/web"));
+    records.push(json!({"record": "end", "at": "2026-01-01T00:00:51Z", "code": 0}));
+    let report = report(&records, State::Finished);
+    let lines = "  Services  shop/blog had no ready pod for 7 s, during w1
+            shop/db had no ready pod for 2 s, during w1
+            shop/web had no ready pod for 1 s, during w1, and still had none
+            unknown for 18 s in which the API was away
+";
+    assert!(report.summary().contains(lines), "{}", report.summary());
+    let services = &json!(report)["services"];
+    assert_eq!(
+        (&services["outages"][0]["seconds"], &services["unknown"]),
+        (&json!(7.0), &json!([{"from": 22.0, "to": 40.0}]))
+    );
+    assert!(report.html().expect("a page").contains("title=\"no ready pod for 7 s\""));
+}
+
+#[test]
 fn summary_has_the_longest_outage_of_an_api_server() {
     let outage = |second: u32, host: &str, seconds: f64| {
         let mut record = ended(second, host, "Upgrade", "kubeadm", json!({"changed": true}));

@@ -47,11 +47,11 @@ pub(crate) fn next_in_log(log: &str) -> Vec<&str> {
 impl RunReport {
     /// Formats what matters after a run, in about ten lines. The last one says what state the cluster is in.
     pub(crate) fn summary(&self) -> String {
-        self.summary_with(CAUSE)
+        self.summary_with(CAUSE, SHOWN)
     }
 
-    /// Formats the summary with this number of lines for each failure.
-    fn summary_with(&self, cause: usize) -> String {
+    /// Formats the summary with this number of lines for each failure, and this number of Services.
+    fn summary_with(&self, cause: usize, services: usize) -> String {
         let mut text = format!("{}\n", self.headline());
         let mut line = |name: &str, value: &str| {
             // Writing to a String cannot fail.
@@ -102,6 +102,9 @@ impl RunReport {
         if let Some(outage) = self.api_outage() {
             line("API", &outage);
         }
+        for (index, text) in self.service_lines(services).iter().enumerate() {
+            line(if index == 0 { "Services" } else { "" }, text);
+        }
         if let Some(backup) = self.backups.last() {
             line("backup", &backup.directory);
         }
@@ -127,6 +130,12 @@ impl RunReport {
             text += &format!("{state}\n");
         }
         text
+    }
+
+    /// Describes the outages of this many Services, unless the run has done nothing that could cause one.
+    pub(super) fn service_lines(&self, shown: usize) -> Vec<String> {
+        let services = self.services.as_ref().filter(|_| self.has_begun || !self.nodes.is_empty());
+        services.map(|services| services.lines(shown, self.resumed > 0)).unwrap_or_default()
     }
 
     /// Describes how long API servers were away. Others respond while one of several is replaced.
@@ -165,7 +174,7 @@ impl RunReport {
 
     /// Formats all of the report.
     pub(crate) fn text(&self) -> String {
-        let mut text = self.summary_with(usize::MAX);
+        let mut text = self.summary_with(usize::MAX, usize::MAX);
         // Writing to a String cannot fail, here and below.
         let _ = writeln!(text, "\nstarted {} by {}: {}", self.started, self.operator, self.command);
         for phase in &self.phases {
@@ -193,7 +202,10 @@ impl RunReport {
                     node.name
                 );
             }
-            for (pod, why) in &node.blocked {
+            for pod in &node.replaced {
+                let _ = writeln!(text, "{}: {pod} was replaced before its eviction", node.name);
+            }
+            for (pod, why) in node.blocked.iter().chain(&node.unreplaced) {
                 let _ = writeln!(text, "{}: {pod} {why}", node.name);
             }
         }

@@ -107,7 +107,7 @@ impl Playbook {
                         None => next.push(normal(&directory.join(name))),
                         Some(("", _)) => {}
                         Some((start, _)) => {
-                            next.extend(files.beginning_with(&directory.join(start)))
+                            next.extend(files.beginning_with(&directory.join(start)));
                         }
                     }
                 }

@@ -4,21 +4,26 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use futures::future::join;
 use futures::stream::{self, StreamExt};
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
-use super::{Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, LeftOut, Plan, Report, World};
+use super::{
+    Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, Ignore, LeftOut, Plan, Report, World,
+};
+use super::{batches, evictions, stateful};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
     Repeat, cluster,
 };
 use crate::events::EXPLANATION;
+use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::drain::policy::BudgetAction;
-use crate::playbook::serial;
+use crate::kubernetes::operators::Operators;
 use crate::upgrade::edits;
 use crate::upgrade::edits::edit_plan;
 use crate::upgrade::precheck;
@@ -43,7 +48,7 @@ pub(crate) struct Precheck {
     /// Last version of an upgrade over several minor versions. What would stop a later step is reported now. Default:
     /// `version`.
     final_version: Option<Text>,
-    /// Ids of findings to ignore. Default: none.
+    /// Findings to ignore: an id, or `ID:OBJECT`. Default: none.
     #[serde(default)]
     ignore: TextList,
     /// Inventory group with the control plane nodes. Default: `kube_control_plane`.
@@ -92,6 +97,18 @@ pub(crate) struct Precheck {
     /// Policies for individual namespaces, as in kubectl_drain. Default: none.
     #[serde(default)]
     budget_policies: BTreeMap<String, NamespacePolicy>,
+    /// Drains start the replacement of a pod first, as in kubectl_drain. Default: true.
+    #[serde(default = "yes")]
+    replace_first: Flag,
+    /// Operators of databases and storage, by name, in addition to the known ones. Default: none.
+    #[serde(default)]
+    operators: Operators,
+    /// Conditions of `upgrade_guard`, whose kinds and expressions are checked. Default: none.
+    #[serde(default)]
+    wait_for_objects: Vec<Condition>,
+    /// Patterns of objects whose health does not matter, as in `upgrade_guard`. Default: none.
+    #[serde(default)]
+    health_ignore: TextList,
     /// The upgrade takes one minor version at a time, as playbooks/upgrade.yml does, and accepts a target
     /// several minor versions ahead. Default: false.
     #[serde(default)]
@@ -171,17 +188,23 @@ impl Action for Precheck {
         let target = version(&self.version)?;
         let last =
             self.final_version.as_ref().map(version).transpose()?.filter(|last| *last > target);
-        let ignore = Id::from_names(&self.ignore.0).map_err(Error::failed)?;
+        let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let plan = self.plan(context, self.containerd()?);
         let settings =
             edit_plan::settings(self.keep_edits, &self.drop_edits, self.patches.as_ref())?;
         let names = names(context, &plan);
-        let (hosts, (cluster, edits)) = tokio::join!(
+        if !self.wait_for_objects.is_empty() {
+            let api =
+                cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+            stateful::check_conditions(context, &api, &self.wait_for_objects).await?;
+        }
+        let (hosts, (cluster, edits)) = join(
             self.hosts(context, &names, self.package(target)),
-            self.cluster(context, target, Some((&names, &settings)))
-        );
+            self.cluster_for(context, &plan, target, Some((&names, &settings))),
+        )
+        .await;
         let mut world = World { target, plan, cluster, hosts, edits, now: Timestamp::now() };
-        self.arrange(&mut world);
+        self.arrange(&mut world, &names);
         let deadline = deadline::after(Duration::from_secs(self.settle.0.try_into().unwrap_or(0)));
         let later = match last {
             Some(last) => self.later_findings(context, &world, &names, last).await,
@@ -206,9 +229,9 @@ impl Action for Precheck {
             context.progress("waiting for nodes and pods to recover");
             tokio::time::sleep(PAUSE).await;
             let unread = world.edits.is_none().then_some((names.as_slice(), &settings));
-            let (cluster, edits) = self.cluster(context, target, unread).await;
+            let (cluster, edits) = self.cluster_for(context, &world.plan, target, unread).await;
             (world.cluster, world.edits) = (cluster, world.edits.or(edits));
-            self.arrange(&mut world);
+            self.arrange(&mut world, &names);
         };
         let mut pulled = false;
         if self.pull_images.0 && !context.check {
@@ -219,10 +242,10 @@ impl Action for Precheck {
             (host.to_owned(), json!(precheck::missing_images(&world, host, facts)))
         });
         let missing = missing.collect();
-        let workers = json!(world.plan.workers);
+        let (workers, serial) = (json!(world.plan.workers), json!(world.plan.serial(&names)));
         // The data of a large cluster take more memory than all else.
         drop(world);
-        Ok(outcome(&report, pulled, missing)?.with("workers", workers))
+        Ok(outcome(&report, pulled, missing)?.with("workers", workers).with("serial", serial))
     }
 }
 
@@ -251,7 +274,7 @@ impl Precheck {
             && matches!(&*self.repository.0, "keep" | "switch");
         let package = if is_default { format!("{last}-*") } else { self.package(next.target) };
         let (hosts, (cluster, _)) =
-            tokio::join!(self.hosts(context, names, package), self.cluster(context, last, None));
+            join(self.hosts(context, names, package), self.cluster(context, last, None)).await;
         let plan = Plan { stepwise: true, ..self.plan(context, next.plan.containerd) };
         let world = World { target: last, plan, cluster, hosts, edits: None, now: next.now };
         precheck::check_last_version(&world, is_default)
@@ -303,6 +326,9 @@ impl Precheck {
             stepwise: self.stepwise.0,
             kubelets: self.kubelets.0,
             policies: policies(self.budget_policy, Number(0), &self.budget_policies),
+            operators: self.operators.with_known(),
+            replaces: self.replace_first.0,
+            drained: None,
             certificate_days: self.certificate_days.0,
             renews_key: self.renew_repository_key.0,
             require_images: self.require_images.0,
@@ -315,8 +341,8 @@ impl Precheck {
     }
 
     /// Sorts the workers, and divides the nodes into batches.
-    fn arrange(&self, world: &mut World) {
-        let Plan { control_planes, workers, .. } = &mut world.plan;
+    fn arrange(&self, world: &mut World, of_play: &[String]) {
+        let workers = &mut world.plan.workers;
         if self.order == Order::Room
             && let Ok(cluster) = &world.cluster
         {
@@ -326,11 +352,7 @@ impl Precheck {
             // The sort is stable.
             workers.sort_by_key(|host| host != canary);
         }
-        let sizes = self.serial.0.iter().filter_map(|text| serial::size(text, workers.len()));
-        let sizes: Vec<_> = sizes.collect();
-        let mut batches: Vec<_> = control_planes.iter().map(|host| vec![host.clone()]).collect();
-        batches.extend(serial::batches(workers, if sizes.is_empty() { &[1] } else { &sizes }));
-        world.plan.batches = batches;
+        batches::arrange(world, of_play, &self.serial.0);
     }
 
     /// Checks the hosts in parallel.
@@ -359,6 +381,25 @@ impl Precheck {
             }
         });
         stream::iter(asked).buffer_unordered(CONCURRENCY).collect().await
+    }
+
+    /// Reads the cluster like [`Self::cluster`], and asks its operators and webhooks about the planned drains.
+    async fn cluster_for(
+        &self,
+        context: &Context,
+        plan: &Plan,
+        target: Version,
+        edits: Option<(&[String], &edits::Settings)>,
+    ) -> (Result<Cluster, String>, Option<Result<edits::Plan, String>>) {
+        let (mut cluster, edits) = self.cluster(context, target, edits).await;
+        if let Ok(cluster) = &mut cluster
+            && let Ok(api) =
+                cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await
+        {
+            stateful::collect(context, &api, &plan.operators, &self.health_ignore.0, cluster).await;
+            evictions::collect(&api, plan, cluster).await;
+        }
+        (cluster, edits)
     }
 
     /// Reads the cluster, and the edits of these hosts.

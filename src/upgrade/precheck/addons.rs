@@ -205,7 +205,7 @@ mod tests {
     fn built_in_addons_have_images_and_sources() {
         for (name, addon) in &*KNOWN {
             assert!(!addon.images.0.is_empty() && addon.source.starts_with("https://"), "{name}");
-            assert!(!addon.releases.is_empty(), "{name}");
+            assert_eq!(addon.releases.is_empty(), name == "kube-vip", "{name}");
         }
     }
 
@@ -242,7 +242,7 @@ mod tests {
     #[test]
     fn release_that_is_newer_than_the_data_is_unknown() {
         assert_eq!(
-            ids(&found("calico/node:v3.40.0", "v1.36.3", "1.37.3", "{}")),
+            ids(&found("calico/node:v3.90.0", "v1.59.3", "1.60.3", "{}")),
             [Id::AddonUnknown]
         );
         assert_eq!(found("calico/node:v3.40.0", "v1.35.6", "1.36.3", "{}"), []);

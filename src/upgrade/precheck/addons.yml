@@ -169,3 +169,8 @@ MetalLB:
   source: https://github.com/metallb/metallb/blob/main/charts/metallb/Chart.yaml
   releases:
     v0.14: 1.19+
+
+# The project states no supported versions, so the precheck only names the installed release.
+kube-vip:
+  images: [kube-vip/kube-vip]
+  source: https://kube-vip.io/docs/

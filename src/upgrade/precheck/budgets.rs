@@ -6,29 +6,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World, name, text};
 use super::owner;
-use super::scheduling::Scheduler;
+use super::scheduling::{Scheduler, is_local};
 use crate::kubernetes::Pod;
 use crate::kubernetes::drain::budget::Budget;
 use crate::kubernetes::drain::policy::BudgetAction;
+use crate::kubernetes::drain::replacement::{Case, Obstacle};
 use crate::kubernetes::is_ready;
 use crate::kubernetes::pod::Metadata;
+use kup_host::version::Version;
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let scheduler = Scheduler::new(cluster);
-    let mut by_namespace: BTreeMap<&str, Vec<(usize, &Budget)>> = BTreeMap::new();
-    for (index, budget) in cluster.budgets.iter().enumerate() {
-        by_namespace.entry(&budget.namespace).or_default().push((index, budget));
-    }
-    let covering = |pod: &Pod| -> Vec<(usize, &Budget)> {
-        let Metadata { namespace, labels, .. } = &pod.metadata;
-        let budgets = by_namespace.get(namespace.as_str()).into_iter().flatten();
-        let covering = budgets
-            .filter(|(_, budget)| budget.selects(namespace, labels) && !budget.is_exempt(pod));
-        covering.copied().collect()
-    };
+    let index = Budgets::new(cluster);
     let mut blocked = BTreeMap::new();
     let mut overlapping = BTreeMap::new();
     let mut nowhere = Vec::new();
+    let mut opened: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for batch in &world.plan.batches {
         let drained = drained(world, cluster, batch);
         let pods = scheduler.evicted(&drained);
@@ -38,11 +31,21 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         let mut covered: BTreeMap<usize, (Vec<&Pod>, i64)> = BTreeMap::new();
         for pod in pods {
             let is_stuck = !places.has_node_for(pod);
-            if is_stuck {
+            // Another finding names pods with a local volume.
+            if is_stuck && !cluster.volumes_of(pod).any(|volume| is_local(cluster, volume)) {
                 stuck.push(pod);
             }
-            let budgets = covering(pod);
-            for (index, _) in &budgets {
+            let budgets = index.covering(pod);
+            let is_replaced = |budget: &Budget| {
+                budget.requires_its_only_pod()
+                    && !is_stuck
+                    && obstacle(world, cluster, &index, pod).is_none()
+            };
+            for (index, budget) in budgets.iter().filter(|(_, budget)| !is_replaced(budget)) {
+                if let Some(operator) = world.plan.operators.opening(budget) {
+                    opened.entry(operator).or_default().insert(budget.full_name());
+                    continue;
+                }
                 let (pods, lost) = covered.entry(*index).or_default();
                 pods.push(pod);
                 *lost += i64::from(is_stuck);
@@ -75,8 +78,56 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
              budget selects it",
         )
     }));
+    found.extend(opened.into_iter().map(|(operator, budgets)| {
+        let evidence = format!(
+            "it holds drains on purpose with {}, and makes way after the cordon",
+            few(budgets)
+        );
+        Finding::info(Id::OperatorBudget, operator, evidence)
+    }));
     found.extend(nowhere);
     found
+}
+
+/// Budgets by namespace, each with its position in the cluster's list.
+pub(super) struct Budgets<'a>(BTreeMap<&'a str, Vec<(usize, &'a Budget)>>);
+
+impl<'a> Budgets<'a> {
+    pub(super) fn new(cluster: &'a Cluster) -> Self {
+        let mut by_namespace: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (index, budget) in cluster.budgets.iter().enumerate() {
+            by_namespace.entry(budget.namespace.as_str()).or_default().push((index, budget));
+        }
+        Self(by_namespace)
+    }
+
+    /// Returns the budgets that the eviction of a pod consumes.
+    pub(super) fn covering(&self, pod: &Pod) -> Vec<(usize, &'a Budget)> {
+        let Metadata { namespace, labels, .. } = &pod.metadata;
+        let budgets = self.0.get(namespace.as_str()).into_iter().flatten();
+        let covering =
+            budgets.filter(|(_, it)| it.selects(namespace, labels) && !it.is_exempt(pod));
+        covering.copied().collect()
+    }
+}
+
+/// Returns the reason why a drain cannot start the replacement of a pod first.
+pub(super) fn obstacle(
+    world: &World,
+    cluster: &Cluster,
+    budgets: &Budgets,
+    pod: &Pod,
+) -> Option<Obstacle> {
+    let case = Case {
+        pod,
+        deployment: owner::deployment(cluster, pod),
+        services: &cluster.services.selecting(pod),
+        budgets: &budgets.covering(pod).into_iter().map(|(_, budget)| budget).collect::<Vec<_>>(),
+        has_hash_policy: cluster.hash_policies.contains(&pod.metadata.namespace),
+        // The control plane is upgraded before the first drain.
+        minor: world.target.minor.max(Version::parse(&cluster.version).map_or(0, |it| it.minor)),
+    };
+    case.obstacle().or((!world.plan.replaces).then_some(Obstacle::SwitchedOff))
 }
 
 /// A budget that blocks a drain.
@@ -90,7 +141,9 @@ struct BlockingBudget<'a> {
 
 impl BlockingBudget<'_> {
     fn finding(&self, world: &World, cluster: &Cluster, budget: &Budget) -> Finding {
-        let object = format!("{}/{}", budget.namespace, budget.name);
+        let object = budget.full_name();
+        let operator =
+            self.pods.iter().find_map(|pod| world.plan.operators.managing(&pod.metadata.labels));
         let owners: BTreeSet<_> =
             self.pods.iter().map(|pod| owner::describe(cluster, pod)).collect();
         let mut evidence = format!(
@@ -103,8 +156,16 @@ impl BlockingBudget<'_> {
         if self.lost > 0 {
             evidence += &format!("; {} of them cannot be scheduled on another node", self.lost);
         }
+        if let [pod] = self.pods[..]
+            && budget.requires_its_only_pod()
+            && let Some(obstacle) = obstacle(world, cluster, &Budgets::new(cluster), pod)
+        {
+            evidence += &format!("; it is the only replica, {obstacle}");
+        }
         let healthy = budget.current_healthy >= budget.desired_healthy;
-        let fix = if !healthy {
+        let fix = if let Some(fix) = operator.and_then(|(_, operator)| operator.fix.clone()) {
+            fix
+        } else if !healthy {
             format!(
                 "make its pods healthy first; list them with kubectl -n {} get pods",
                 budget.namespace
@@ -121,7 +182,8 @@ impl BlockingBudget<'_> {
                 budget.name
             )
         };
-        let policy = world.plan.policies.for_namespace(&budget.namespace).then;
+        let policy =
+            world.plan.policies.for_budget(&budget.namespace, &object, operator.is_some()).then;
         match policy {
             BudgetAction::Wait => {}
             BudgetAction::Skip => evidence += "; the drain policy is to skip the node",
@@ -139,6 +201,9 @@ impl BlockingBudget<'_> {
 /// Returns the nodes of a batch that are drained; nodes that already run the target version are
 /// not.
 pub(super) fn drained(world: &World, cluster: &Cluster, batch: &[String]) -> BTreeSet<String> {
+    if let Some(drained) = &world.plan.drained {
+        return batch.iter().filter(|host| drained.contains(*host)).cloned().collect();
+    }
     let target = format!("v{}", world.target);
     let nodes = cluster.nodes.iter().filter(|node| {
         batch.iter().any(|host| host == name(node))

@@ -10,12 +10,15 @@ use super::releases::apis::{self, Removal};
 use super::removed_apis::{self, HELM_SELECTOR, Written};
 use super::webhooks::{self, Webhook};
 use crate::kubernetes::drain::budget;
+use crate::kubernetes::drain::replacement::{self, Deployment};
+use crate::kubernetes::service::Services;
 use crate::kubernetes::{Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, node, pod};
 use kup_host::node::precheck_host::feature_gate_option;
 use kup_host::version::Version;
 
 static NAMESPACES: CollectionPath = CollectionPath::fixed("/api/v1/namespaces");
 static VOLUMES: CollectionPath = CollectionPath::fixed("/api/v1/persistentvolumes");
+static DEPLOYMENTS: CollectionPath = CollectionPath::fixed("/apis/apps/v1/deployments");
 static SECRETS: CollectionPath = CollectionPath::fixed("/api/v1/secrets");
 static KUBEADM_CONFIG: ObjectPath =
     ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kubeadm-config");
@@ -39,22 +42,8 @@ static COMPONENTS: [(&str, ObjectPath, &str); 2] = [
 pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, ApiError> {
     // Read the metrics first, so that the requests below are not counted.
     let metrics = api.text(&ApiPath::fixed("/metrics"), &Query::default()).await;
-    let version = api.get(&ApiPath::fixed("/version")).await?;
-    let mut cluster =
-        Cluster { version: text(&version, "/gitVersion").to_owned(), ..Cluster::default() };
-    let all = Query::default();
-    let (nodes, pods, budgets) = tokio::join!(node::all(api), pod::all(api), budget::all(api));
-    (cluster.nodes, cluster.pods, cluster.budgets) = (nodes?, pods?, budgets?);
-    let mut unread = Unread::default();
-    for (kind, plural) in [
-        ("Deployment", "deployments"),
-        ("ReplicaSet", "replicasets"),
-        ("StatefulSet", "statefulsets"),
-    ] {
-        let path = CollectionPath::new("apps/v1", None, plural)?;
-        cluster.controllers.add(kind, unread.or_none(kind, api.list_as(&path, &all).await));
-    }
-    cluster.volumes = unread.or_none("PersistentVolume", api.list(&VOLUMES, &all).await);
+    let mut cluster = workloads(api).await?;
+    let (all, mut unread) = (Query::default(), Unread(std::mem::take(&mut cluster.unread)));
     let namespaces = unread.or_none("Namespace", api.list(&NAMESPACES, &all).await);
     cluster.namespaces = webhooks::labels(&namespaces);
     cluster.webhooks = read_webhooks(api, &mut unread).await;
@@ -78,13 +67,46 @@ pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, Api
     Ok(cluster)
 }
 
+/// Reads the data that drains depend on.
+pub(super) async fn workloads(api: &Api) -> Result<Cluster, ApiError> {
+    let version = api.get(&ApiPath::fixed("/version")).await?;
+    let mut cluster =
+        Cluster { version: text(&version, "/gitVersion").to_owned(), ..Cluster::default() };
+    let all = Query::default();
+    let (nodes, pods, budgets) = tokio::join!(node::all(api), pod::all(api), budget::all(api));
+    (cluster.nodes, cluster.pods, cluster.budgets) = (nodes?, pods?, budgets?);
+    let mut unread = Unread::default();
+    for (kind, plural) in [
+        ("Deployment", "deployments"),
+        ("ReplicaSet", "replicasets"),
+        ("StatefulSet", "statefulsets"),
+    ] {
+        let path = CollectionPath::new("apps/v1", None, plural)?;
+        cluster.controllers.add(kind, unread.or_none(kind, api.list_as(&path, &all).await));
+    }
+    cluster.add_volumes(unread.or_none("PersistentVolume", api.list_brief(&VOLUMES, &all).await));
+    let deployments =
+        unread.or_none("Deployment", api.list_as::<Deployment>(&DEPLOYMENTS, &all).await);
+    let key =
+        |it: &Deployment| (it.metadata.common.namespace.clone(), it.metadata.common.name.clone());
+    cluster.deployments = deployments.into_iter().map(|it| (key(&it), it)).collect();
+    cluster.services = Services::new(unread.or_none("Service", Services::list(api, None).await));
+    cluster.hash_policies =
+        unread.or_none("NetworkPolicy", replacement::hash_policies(api, None).await);
+    cluster.unread = unread.0;
+    Ok(cluster)
+}
+
 /// Resources that could not be read, each with the reason.
 #[derive(Default)]
 struct Unread(Vec<String>);
 
 impl Unread {
     fn note(&mut self, what: &str, why: &str) {
-        self.0.push(format!("{what} ({why})"));
+        let text = format!("{what} ({why})");
+        if !self.0.contains(&text) {
+            self.0.push(text);
+        }
     }
 
     fn or_none<T>(&mut self, what: &str, read: Result<Vec<T>, ApiError>) -> Vec<T> {

@@ -60,6 +60,12 @@ pub(crate) enum Id {
     PodNoPlace,
     PodNoRoom,
     WebhookBlocksPods,
+    EvictionRefused,
+    // Databases and storage.
+    OperatorBudget,
+    OperatorBlocksDrain,
+    OperatorRisk,
+    DataDegraded,
     // API versions that the target no longer serves.
     RemovedApiObject,
     RemovedApiRequested,
@@ -134,16 +140,6 @@ impl Id {
         }
     }
 
-    /// Returns the ids with these names, for settings that ignore findings.
-    pub(crate) fn from_names(names: &[String]) -> Result<Vec<Self>, String> {
-        let id = |name: &String| {
-            Self::from_name(name).ok_or_else(|| {
-                format!("cannot ignore '{name}': unknown finding; the precheck prints the id of each one")
-            })
-        };
-        names.iter().map(id).collect()
-    }
-
     /// Returns the id with this name.
     pub(crate) fn from_name(name: &str) -> Option<Self> {
         serde_json::from_value(Json::String(name.to_owned())).ok()
@@ -167,7 +163,7 @@ pub(crate) struct Finding {
     pub evidence: String,
     /// Instructions to fix the problem.
     pub fix: String,
-    /// True if the user ignores findings with this id.
+    /// True if the user ignores it.
     #[serde(default)]
     pub ignored: bool,
     /// True if the problem may resolve itself, for example because a node or pods are starting.

@@ -1,18 +1,22 @@
 //! Input of the checks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
 use jiff::Timestamp;
 use serde_json::Value as Json;
 
 use super::addons::Addons;
+use super::finding::Finding;
 use super::owner::Controllers;
 use super::removed_apis::{Release, Requested, Written};
 use super::webhooks::Webhook;
 use crate::kubernetes::Pod;
 use crate::kubernetes::drain::budget::Budget;
 use crate::kubernetes::drain::policy::Policies;
+use crate::kubernetes::drain::replacement::Deployment;
+use crate::kubernetes::operators::Operators;
+use crate::kubernetes::service::Services;
 use kup_host::node::precheck_host::{Disk, Facts};
 use kup_host::version::Version;
 
@@ -53,6 +57,12 @@ pub(crate) struct Plan {
     pub addons: Addons,
     /// Policies for budgets that block a drain.
     pub policies: Policies,
+    /// Operators of databases and storage.
+    pub operators: Operators,
+    /// Drains start the replacements of pods first.
+    pub replaces: bool,
+    /// Nodes that are drained, if not those whose kubelet lacks the target version.
+    pub drained: Option<BTreeSet<String>>,
     /// Minimum remaining validity of certificates in days.
     pub certificate_days: i64,
     /// The upgrade renews the key of the package repository.
@@ -96,7 +106,15 @@ pub(crate) struct Cluster {
     pub pods: Vec<Pod>,
     pub budgets: Vec<Budget>,
     pub controllers: Controllers,
-    pub volumes: Vec<Json>,
+    /// Deployments by namespace and name.
+    pub deployments: BTreeMap<(String, String), Deployment>,
+    pub services: Services,
+    /// Namespaces in which a NetworkPolicy selects by the hash of pod templates.
+    pub hash_policies: Vec<String>,
+    /// Bound volumes by the namespace and the name of their claim.
+    pub volumes: BTreeMap<(String, String), Json>,
+    /// Findings about the objects of operators, and about webhooks that refuse evictions.
+    pub found: Vec<Finding>,
     /// Labels of the namespaces, by name.
     pub namespaces: BTreeMap<String, Json>,
     /// Webhooks that refuse new pods while they do not respond.
@@ -116,6 +134,20 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
+    /// Returns the volumes of a pod's claims.
+    pub(super) fn volumes_of<'a>(&'a self, pod: &'a Pod) -> impl Iterator<Item = &'a Json> {
+        let key = |claim: &String| (pod.metadata.namespace.clone(), claim.clone());
+        pod.claims().iter().filter_map(move |claim| self.volumes.get(&key(claim)))
+    }
+
+    /// Adds the volumes that are bound to a claim.
+    pub(super) fn add_volumes(&mut self, volumes: Vec<Json>) {
+        self.volumes.extend(volumes.into_iter().map(|volume| {
+            let claim = |key: &str| text(&volume["spec"]["claimRef"], key).to_owned();
+            ((claim("/namespace"), claim("/name")), volume)
+        }));
+    }
+
     /// Returns whether the cluster runs kube-proxy. Others, such as Cilium's, can replace it.
     pub(crate) fn runs_proxy(&self) -> bool {
         let is_proxy = |pod: &Pod| text(&pod.metadata.labels, "/k8s-app") == PROXY;

@@ -3,18 +3,23 @@
 
 pub(super) mod action;
 mod addons;
+mod batches;
 mod budgets;
 mod certificates;
 mod collect;
 pub(super) mod convert;
 mod disk;
+pub(super) mod drain_plan;
 mod edits;
 mod etcd;
+mod evictions;
 mod finding;
+mod ignore;
 mod images;
 mod input;
 mod load_balancer;
 mod nodes;
+mod outages;
 mod owner;
 mod packages;
 mod pods;
@@ -25,6 +30,7 @@ mod report;
 mod room;
 mod runtime;
 mod scheduling;
+mod stateful;
 mod steps;
 mod system;
 #[cfg(test)]
@@ -38,6 +44,7 @@ pub(crate) use collect::collect;
 pub(crate) use edits::check as edit_findings;
 pub(crate) use etcd::slow_writes;
 pub(crate) use finding::{Finding, Id};
+pub(crate) use ignore::{Ignore, Tolerated};
 pub(crate) use images::missing as missing_images;
 pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
 pub(crate) use releases::kubeadm_skew;
@@ -69,6 +76,7 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
                 nodes::check,
                 runtime::check,
                 budgets::check,
+                stateful::check,
                 pods::check,
                 room::check,
                 webhooks::check,

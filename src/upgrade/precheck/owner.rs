@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use super::input::Cluster;
 use crate::kubernetes::Pod;
+use crate::kubernetes::drain::replacement::Deployment;
 use crate::kubernetes::pod::{Metadata, Owner};
 
 /// Deployments, ReplicaSets and StatefulSets, by kind, namespace and name.
@@ -59,4 +60,12 @@ pub(super) fn describe(cluster: &Cluster, pod: &Pod) -> String {
         Some(count) => format!("{kind} {namespace}/{name} ({count} replicas)"),
         None => format!("{kind} {namespace}/{name}"),
     }
+}
+
+/// Returns the Deployment of a pod.
+pub(super) fn deployment<'a>(cluster: &'a Cluster, pod: &Pod) -> Option<&'a Deployment> {
+    let namespace = &pod.metadata.namespace;
+    let set = cluster.controllers.find(namespace, pod.metadata.controller()?)?;
+    let owner = set.metadata.controller().filter(|owner| owner.kind == "Deployment")?;
+    cluster.deployments.get(&(namespace.clone(), owner.name.clone()))
 }

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 
 use super::finding::{Finding, Id, Severity, few};
 use super::input::{Cluster, World, name, text};
+use super::scheduling::is_local;
 use crate::kubernetes::Pod;
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
 
@@ -16,7 +17,6 @@ const STUCK_ON_FINALIZER: i64 = 60;
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut data: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    let local = local_claims(cluster);
     for pod in pods_to_drain(world, cluster) {
         let object = pod.name();
         let node = pod.spec.node_name.as_str();
@@ -27,10 +27,8 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         if needs_option(pod, "delete_emptydir_data") {
             data.entry(node).or_default().push(object.clone());
         }
-        let namespace = pod.metadata.namespace.as_str();
-        let volumes =
-            pod.claims().iter().filter_map(|claim| local.get(&(namespace, claim.as_str())));
-        let volumes: BTreeSet<_> = volumes.collect();
+        let volumes = cluster.volumes_of(pod).filter(|volume| is_local(cluster, volume));
+        let volumes: BTreeSet<_> = volumes.map(name).collect();
         if !volumes.is_empty() {
             let evidence = format!(
                 "its volume {} exists only on node {node}: the pod stays Pending until the node is uncordoned",
@@ -123,20 +121,6 @@ fn empty_dirs(world: &World, node: &str, pods: &[String]) -> Finding {
     }
 }
 
-/// Returns the claims that are bound to a volume on a single node, with the name of the volume.
-fn local_claims(cluster: &Cluster) -> BTreeMap<(&str, &str), &str> {
-    let local = cluster.volumes.iter().filter(|volume| {
-        volume.pointer("/spec/local").is_some() || volume.pointer("/spec/hostPath").is_some()
-    });
-    local
-        .map(|volume| {
-            let claim =
-                (text(volume, "/spec/claimRef/namespace"), text(volume, "/spec/claimRef/name"));
-            (claim, name(volume))
-        })
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -191,8 +175,8 @@ mod tests {
         let mut cluster = with(|pod| {
             pod["spec"]["volumes"] = json!([{"persistentVolumeClaim": {"claimName": "data"}}]);
         });
-        cluster.volumes = vec![json!({"metadata": {"name": "pv1"}, "spec": {
-            "local": {"path": "/x"}, "claimRef": {"namespace": "default", "name": "data"}}})];
+        cluster.add_volumes(vec![json!({"metadata": {"name": "pv1"}, "spec": {
+            "local": {"path": "/x"}, "claimRef": {"namespace": "default", "name": "data"}}})]);
         let found = check(&world("1.21.2", &[], &["w1"]), &cluster);
         assert_eq!(ids(&found), [Id::PodLocalVolume]);
         assert!(found[0].evidence.contains("pv1"));

@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::finding::{Finding, Id, Severity, few};
+use super::ignore::Ignore;
 use super::input::World;
+use super::outages::{self, Forecast};
 use super::packages;
 use super::steps::{self, Step};
 use kup_host::module_utils::{self, PlannedStep};
@@ -35,17 +37,21 @@ pub(crate) struct Report {
     /// Hosts on which the upgrade first renews the key of the package repository.
     #[serde(default)]
     pub renewed_keys: Vec<String>,
+    /// Effects of the drains on Services.
+    #[serde(default)]
+    pub forecast: Forecast,
 }
 
 impl Report {
     /// Creates the report for the checked state.
-    pub(crate) fn from_world(world: &World, findings: Vec<Finding>, ignore: &[Id]) -> Self {
+    pub(crate) fn from_world(world: &World, findings: Vec<Finding>, ignore: &[Ignore]) -> Self {
         let version = world.cluster.as_ref().ok().map(|cluster| cluster.version.clone());
         let hosts = world.hosts.keys().cloned().collect();
         let report = Self::new(version, world.target.to_string(), hosts, findings, ignore);
         Self {
             steps: steps::from_world(world),
             is_later: !world.plan.kubelets,
+            forecast: outages::forecast(world),
             renewed_keys: packages::renewing_hosts(world),
             ..report
         }
@@ -56,10 +62,10 @@ impl Report {
         target: String,
         hosts: Vec<String>,
         mut findings: Vec<Finding>,
-        ignore: &[Id],
+        ignore: &[Ignore],
     ) -> Self {
         for finding in &mut findings {
-            finding.ignored = ignore.contains(&finding.id);
+            finding.ignored = ignore.iter().any(|it| it.covers(finding.id, &finding.object));
         }
         findings.sort_by(|a, b| {
             let key = |f: &Finding| (f.ignored, f.severity, f.id, f.object.clone());
@@ -81,6 +87,7 @@ impl Report {
             steps: Vec::new(),
             is_later: false,
             renewed_keys: Vec::new(),
+            forecast: Forecast::default(),
         }
     }
 
@@ -109,6 +116,7 @@ impl Report {
             not_restorable: missing.collect(),
             lines: self.plan(),
             first: self.first_step(),
+            notes: self.forecast.lines(),
         }
     }
 
@@ -134,7 +142,8 @@ impl Report {
             Some(node) if from.trim_start_matches('v') == self.target => &node.version,
             _ => from,
         };
-        steps::lines(from, &self.target, &self.steps, self.is_later)
+        [steps::lines(from, &self.target, &self.steps, self.is_later), self.forecast.lines()]
+            .concat()
     }
 
     /// Formats the counts: `2 errors, 1 warning, 0 infos, 1 ignored`.
@@ -211,7 +220,7 @@ fn block(finding: &Finding, objects: &[&str], columns: usize) -> String {
 mod tests {
     use super::*;
 
-    fn report(ignore: &[Id]) -> Report {
+    fn report(ignore: &[Ignore]) -> Report {
         let findings = vec![
             Finding::warning(Id::NodeCordoned, "w2", "it is cordoned").fix("uncordon it"),
             Finding::error(Id::NodeNotReady, "w1", "it is not Ready"),
@@ -263,18 +272,18 @@ mod tests {
         let node = || Finding::error(Id::NodeNotReady, "w1", "it is not Ready").may_heal_if(true);
         let warning = || Finding::warning(Id::NodeCordoned, "w2", "it is cordoned");
         let pod = || Finding::error(Id::BarePod, "default/once", "it has no controller");
-        let may_heal = |findings: Vec<Finding>, ignore: &[Id]| {
+        let may_heal = |findings: Vec<Finding>, ignore: &[Ignore]| {
             Report::new(None, "1.21.2".to_owned(), Vec::new(), findings, ignore).may_heal()
         };
         assert!(may_heal(vec![node(), warning()], &[]));
         assert!(!may_heal(vec![node(), pod()], &[]));
-        assert!(may_heal(vec![node(), pod()], &[Id::BarePod]));
+        assert!(may_heal(vec![node(), pod()], &[Id::BarePod.into()]));
         assert!(!may_heal(vec![warning()], &[]));
     }
 
     #[test]
     fn ignored_finding_is_still_printed() {
-        let report = report(&[Id::NodeNotReady]);
+        let report = report(&[Id::NodeNotReady.into()]);
         assert_eq!((report.errors, report.ignored), (0, 1));
         assert!(report.text(80).contains("IGNORED  node-not-ready: w1"));
         assert!(report.counts().ends_with("1 ignored"));

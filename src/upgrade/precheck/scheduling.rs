@@ -1,4 +1,4 @@
-//! Scheduling of evicted pods on other nodes, by taints, node selectors and required affinity.
+//! Scheduling of evicted pods on other nodes, by taints, node selectors, and the required affinity of pods and volumes.
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
@@ -45,6 +45,10 @@ impl<'a> Scheduler<'a> {
         Self { cluster, pods, known: RefCell::default() }
     }
 
+    pub(super) fn pods_on(&self, node: &str) -> &[&'a Pod] {
+        self.pods.get(node).map_or(&[], Vec::as_slice)
+    }
+
     /// Returns the pods that are evicted from these nodes.
     pub(super) fn evicted(&self, drained: &BTreeSet<String>) -> Vec<&'a Pod> {
         let rules = Rules { ignore_daemonsets: true, delete_emptydir_data: true, force: true };
@@ -70,7 +74,7 @@ impl<'a> Scheduler<'a> {
             !node::is_cordoned(node)
                 && condition(node, "Ready") == "True"
                 && matches_node_selector(pod, node)
-                && matches_node_affinity(pod, node)
+                && required_nodes(self.cluster, pod).all(|required| has_node(required, node))
                 && tolerates_all(pod, node)
         });
         let nodes = nodes.map(|(position, _)| position).collect();
@@ -107,7 +111,7 @@ impl<'a> Places<'a, '_> {
 
     /// Returns the positions of these nodes in the list of nodes.
     pub(super) fn positions_for(&self, pod: &Pod) -> Rc<[usize]> {
-        let constraints = constraints(pod);
+        let constraints = constraints(self.scheduler.cluster, pod);
         if let Some(known) = self.known.borrow().get(&constraints) {
             return Rc::clone(known);
         }
@@ -134,11 +138,12 @@ impl<'a> Places<'a, '_> {
 }
 
 /// Returns what decides about the nodes for a pod, as text.
-fn constraints(pod: &Pod) -> String {
+fn constraints(cluster: &Cluster, pod: &Pod) -> String {
     let spec = &pod.spec;
     // Anti-affinity is about the pods in the same namespace.
     let namespace = (!spec.affinity.is_null()).then_some(&pod.metadata.namespace);
-    json!([namespace, spec.node_selector, spec.affinity, spec.tolerations]).to_string()
+    let required: Vec<_> = required_nodes(cluster, pod).collect();
+    json!([namespace, spec.node_selector, spec.affinity, spec.tolerations, required]).to_string()
 }
 
 /// Returns the terms of the pod's required anti-affinity.
@@ -169,15 +174,34 @@ fn matches_node_selector(pod: &Pod, node: &Json) -> bool {
     wanted.all(|(key, value)| labels.and_then(|labels| labels.get(key)) == Some(value))
 }
 
-fn matches_node_affinity(pod: &Pod, node: &Json) -> bool {
+/// Returns the node selectors in the affinities of a pod and of its volumes.
+fn required_nodes<'a>(cluster: &'a Cluster, pod: &'a Pod) -> impl Iterator<Item = &'a Json> {
     const REQUIRED: &str = "/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution";
-    let Some(required) = value(&pod.spec.affinity, REQUIRED) else { return true };
+    let of_volumes =
+        cluster.volumes_of(pod).filter_map(|it| value(it, "/spec/nodeAffinity/required"));
+    value(&pod.spec.affinity, REQUIRED).into_iter().chain(of_volumes)
+}
+
+/// Returns whether a volume can be used on one node only.
+pub(super) fn is_local(cluster: &Cluster, volume: &Json) -> bool {
+    let required = value(volume, "/spec/nodeAffinity/required");
+    let nodes =
+        |required| cluster.nodes.iter().filter(|node| has_node(required, node)).take(2).count();
+    ["local", "hostPath"].iter().any(|kind| volume["spec"].get(kind).is_some())
+        || required.is_some_and(|required| nodes(required) < 2)
+}
+
+fn has_node(required: &Json, node: &Json) -> bool {
     let labels = value(node, "/metadata/labels").unwrap_or(&Json::Null);
     // One of the terms is sufficient. Their only field is the node's name.
-    let fields = json!({"metadata.name": name(node)});
+    let has_fields = |fields: &Json| {
+        selector::matches(
+            &json!({"matchExpressions": fields}),
+            &json!({"metadata.name": name(node)}),
+        )
+    };
     list(required, "/nodeSelectorTerms").any(|term| {
-        let by_field = json!({"matchExpressions": term.get("matchFields")});
-        selector::matches(term, labels) && selector::matches(&by_field, &fields)
+        selector::matches(term, labels) && term.get("matchFields").is_none_or(has_fields)
     })
 }
 

@@ -80,3 +80,13 @@ pub(crate) fn ids(found: &[Finding]) -> Vec<Id> {
 pub(crate) fn typed(pod: &Json) -> Pod {
     Pod::read(pod).expect("a pod")
 }
+
+/// Returns a volume of a CSI driver for a claim, which only one node can use.
+pub(crate) fn bound_volume(claim: &str, node: &str) -> Json {
+    let term = json!({"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]});
+    json!({
+        "metadata": {"name": format!("pv-{claim}")},
+        "spec": {"csi": {}, "claimRef": {"namespace": "default", "name": claim},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}},
+    })
+}

@@ -1,14 +1,16 @@
 //! Values of settings that have the right type, but cannot be used.
 
+use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::{Settings, UserSetting};
 use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::kubernetes::operators::Operators;
 use crate::playbook::serial;
 use crate::source::{Error, Node, suggest};
 use crate::upgrade::guard::maintenance_window::window::Window;
 use crate::upgrade::path::TargetVersion;
-use crate::upgrade::precheck::Id;
+use crate::upgrade::precheck::Ignore;
 use crate::vars::{Declarations, error_at};
 use kup_host::module_utils::args::TextList;
 
@@ -51,11 +53,30 @@ impl Settings<'_> {
             },
             "precheck_ignore" => {
                 let ids = value.as_seq().unwrap_or_default().iter().filter_map(Node::as_str);
-                let unknown = ids.into_iter().find(|id| Id::from_name(id).is_none());
+                let unknown = ids.into_iter().find(|id| Ignore::from_name(id).is_none());
                 unknown.map_or(Ok(()), |id| Err(failed(format!("unknown finding '{id}'"))))
+            }
+            "wait_for_objects" => self.check_expressions(&user_setting.value),
+            "stateful_operators" => {
+                Operators::deserialize(value.to_json())
+                    .map_err(|error| failed(error.to_string()))?;
+                self.check_expressions(&user_setting.value)
             }
             _ => Ok(()),
         }
+    }
+
+    /// Checks the syntax of the conditions on objects within a value.
+    fn check_expressions(&self, value: &Node) -> Result<(), Error> {
+        let expressions = ["when", "until", "progress", "checked_at", "by", "is"];
+        let of_condition = expressions.iter().filter(|_| value.get("kind").is_some());
+        of_condition
+            .filter_map(|key| value.get(key))
+            .try_for_each(|it| self.templar.check_condition(it))?;
+        let fields = value.as_map().unwrap_or_default().iter().map(|(_, field)| field);
+        fields
+            .chain(value.as_seq().unwrap_or_default())
+            .try_for_each(|it| self.check_expressions(it))
     }
 
     /// Returns the workers without those that are control planes too.

@@ -14,7 +14,7 @@ use serde_json::{Map, Value as Json, json};
 use super::edits::Plan;
 use super::edits::edit_plan;
 use super::precheck::{
-    Examination, FINDINGS_WIDTH, Finding, Id, Report, edit_findings, examine, refused,
+    Examination, FINDINGS_WIDTH, Finding, Id, Ignore, Report, edit_findings, examine, refused,
 };
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Remote, Repeat,
@@ -48,7 +48,7 @@ pub(super) struct Trial {
     programs: Option<programs::Source>,
     /// Directory with the host's saved states, as in `kube_packages`.
     folder: Option<String>,
-    /// Ids of findings to ignore. Default: none.
+    /// Findings to ignore: an id, or `ID:OBJECT`. Default: none.
     #[serde(default)]
     ignore: TextList,
     /// Files, directories and Helm charts on this machine whose objects are applied to the copy. Default: none.
@@ -89,7 +89,7 @@ impl Action for Trial {
                 self.version.0
             ))
         })?;
-        let ignore = Id::from_names(&self.ignore.0).map_err(Error::failed)?;
+        let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         // Mistakes in files are found before anything starts.
         let paths: Vec<_> = self.manifests.0.iter().map(PathBuf::from).collect();
         let objects = manifests::read(&paths, target).await?;

@@ -12,9 +12,10 @@ use crate::actions::{
 };
 use crate::events::UNHEALTHY;
 use crate::kubernetes::health::{Health, Unhealthy};
+use crate::kubernetes::patience::Patience;
+use crate::upgrade::guard::workloads::baseline;
 use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, TextList};
-use kup_host::module_utils::glob;
 
 /// Longest interval between checks while objects may recover.
 const PAUSE: Duration = Duration::from_secs(3);
@@ -36,6 +37,9 @@ pub(crate) struct K8sHealth {
     /// Time in seconds for objects to recover before the task fails. Default: 0.
     #[serde(default)]
     timeout: Number,
+    /// Count `timeout` from the last progress, such as another ready pod. Default: false.
+    #[serde(default)]
+    extend_timeout: Flag,
     /// Accept DaemonSets that are being rolled out, as kube-proxy is after an upgrade of the control plane, as soon as
     /// another node has a ready pod of the new version. Default: false.
     #[serde(default)]
@@ -59,26 +63,27 @@ impl Action for K8sHealth {
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api =
             cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
-        let before = self.before()?;
+        let before = baseline(self.before.as_ref())?;
         let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
         let timeout = Duration::from_secs(seconds);
-        let mut deadline = deadline::after(timeout);
+        let mut patience = Patience::new(timeout, self.extend_timeout.0);
         let mut rollouts = Rollouts::default();
         let began = Instant::now();
         loop {
-            let health = self.without_ignored(Health::read(&api).await?);
+            let health = Health::read(&api).await?.without(&self.ignore.0);
             let broken = before.as_ref().map(|before| health.broken_since(before));
             let mut broken = broken.unwrap_or_default();
             // With many nodes, a rollout takes hours.
             if rollouts.advance(&broken) {
-                deadline = deadline::after(timeout);
+                patience = Patience::new(timeout, self.extend_timeout.0);
             }
+            patience.observe(broken.iter().map(Unhealthy::state));
             if self.accept_rollouts.0 {
                 broken.retain(|one| !rollouts.is_advancing(one));
             }
-            if broken.is_empty() || Instant::now() + PAUSE > deadline {
+            if broken.is_empty() || Instant::now() + PAUSE > patience.deadline() {
                 let outcome = outcome(&health, &broken, before.as_ref())?;
-                let lines: Vec<_> = health.unhealthy.iter().map(line).collect();
+                let lines: Vec<_> = health.unhealthy.iter().map(Unhealthy::line).collect();
                 return Ok(if self.report.0 { outcome.with(UNHEALTHY, lines) } else { outcome });
             }
             context.progress(format!("waiting for {}", named(&broken)));
@@ -116,28 +121,6 @@ impl Rollouts {
     }
 }
 
-impl K8sHealth {
-    fn before(&self) -> Result<Option<Health>, Error> {
-        // A task that was skipped has registered no health.
-        let before = self.before.as_ref().filter(|before| before.get("unhealthy").is_some());
-        before.map(Health::deserialize).transpose().map_err(|error| {
-            Error::failed(format!("before must be a registered result of k8s_health: {error}"))
-        })
-    }
-
-    fn without_ignored(&self, mut health: Health) -> Health {
-        let is_ignored = |one: &Unhealthy| {
-            self.ignore.0.iter().any(|pattern| glob::matches(pattern, &one.object))
-        };
-        health.unhealthy.retain(|one| !is_ignored(one));
-        health
-    }
-}
-
-fn line(one: &Unhealthy) -> String {
-    format!("{}: {}", one.object, one.reason)
-}
-
 /// Lists the unhealthy objects, one in each line, below a sentence that tells since when.
 fn lines(health: &Health, before: Option<&Health>) -> Vec<String> {
     let was_unhealthy = |one: &&Unhealthy| {
@@ -150,7 +133,7 @@ fn lines(health: &Health, before: Option<&Health>) -> Vec<String> {
     ];
     let lines =
         groups.into_iter().filter(|(_, all)| !all.is_empty()).flat_map(|(sentence, all)| {
-            let objects = all.into_iter().map(line);
+            let objects = all.into_iter().map(Unhealthy::line);
             [sentence.to_owned()].into_iter().chain(objects)
         });
     lines.collect()
@@ -183,7 +166,7 @@ fn outcome(
 }
 
 fn named(objects: &[Unhealthy]) -> String {
-    let named = objects.iter().take(NAMED).map(|one| format!("{}: {}", one.object, one.reason));
+    let named = objects.iter().take(NAMED).map(Unhealthy::line);
     let mut text = named.collect::<Vec<_>>().join("; ");
     if let Some(more) = objects.len().checked_sub(NAMED).filter(|more| *more > 0) {
         text += &format!("; and {more} more");

@@ -2,6 +2,7 @@
 
 pub(crate) mod health;
 pub(crate) mod node_ready;
+pub(crate) mod services;
 pub(crate) mod verify_versions;
 pub(crate) mod versions;
 pub(crate) mod watch;

@@ -21,6 +21,8 @@ usage: lab COMMAND [--name NAME] …
                      print their directory for --kubernetes
   status             show hosts and nodes
   versions           print the versions of Kubernetes in the lab, the oldest first
+  watch              resolve a name and request Services from each node, until the
+                     end of the input: see the file watch
   list               list all labs
   ssh HOST [CMD…]    open a shell or run a command on a host, as root
   cut HOST, heal HOST    disconnect a host from the network, and reconnect it
@@ -62,7 +64,7 @@ main() {
         esac
     done
     case $command in
-    up | build | download | list | down | reset | status | versions)
+    up | build | download | list | down | reset | status | versions | watch)
         ((${#words[@]} == 0)) || die "'$command' has no argument '${words[0]}'; see lab help"
         ;;
     ssh | cut | heal | kill | start | stop)
@@ -111,6 +113,8 @@ on_lab() {
     furnish) alone; furnish_later "$@" ;;
     status) status ;;
     path) path "$host" ;;
+    # Only real versions have DNS.
+    watch) xargs -a "$LAB/hosts.list" "$LAB_HOME/watch" "$LAB/hosts" "${KUBERNETES:+10.96.0.10}" ;;
     kubectl) host_ssh cp1 kubectl --kubeconfig /etc/kubernetes/admin.conf "$@" ;;
     ssh | cut | heal | kill | start | stop)
         lab_hosts | grep -qx -- "$host" || die "this lab has no host '$host'; it has $(lab_hosts | xargs)"

@@ -2,6 +2,7 @@
 
 mod chaos;
 mod clusters;
+mod databases;
 mod drains;
 mod edits;
 mod faults;
@@ -17,6 +18,7 @@ mod released;
 mod rollback;
 mod rpm;
 mod safety;
+mod services;
 #[path = "../../support/mod.rs"]
 mod support;
 mod trial;

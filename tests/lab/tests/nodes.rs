@@ -32,7 +32,7 @@ fn closed_window() -> String {
 }
 
 /// Returns the command for a maintenance that runs these tasks on each worker.
-fn maintenance(user: &Test, tasks: &str) -> Test {
+pub(crate) fn maintenance(user: &Test, tasks: &str) -> Test {
     let file = user.file("node.yml", tasks).path("node.yml");
     let variables = json!({"maintenance_packages": false,
         "node_tasks": format!("{{{{ '{}' if inventory_hostname in groups.kube_node else '' }}}}", file.display())});
@@ -198,7 +198,7 @@ fn all_procedures_have_their_hooks_and_gates() {
     user.hook("on_failure", "- k8s: {kind: Deployment, api_version: apps/v1, namespace: default, name: app, state: absent}\n\
         - k8s: {kind: Service, namespace: default, name: app, state: absent}\n");
     let run = automatic.code(2).run();
-    assert!(run.unwrapped().contains("Check that nothing has stopped working"), "{run}");
+    assert!(run.unwrapped().contains("deployments.apps/app was healthy before"), "{run}");
     let first = of_nodes(&["cp1"]);
     assert_eq!(
         user.take_hooks(),

@@ -322,7 +322,7 @@ fn backup_is_encrypted_and_replaces_the_oldest() {
 fn three_control_planes_with_workloads_are_upgraded() {
     let lab = Lab::new("compact", 3, 0);
     lab.start_app();
-    let user = Lab::user().with_hooks();
+    let user = Lab::user().with_hooks().hook("before_node", &crate::services::after_the_gate());
     let user = user.current_dir(user.directory());
     user.args("init").run();
     let guide = include_str!("../../../docs/guides/edit-playbooks.md");

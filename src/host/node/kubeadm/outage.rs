@@ -16,7 +16,8 @@
 //! restarted when the old process has ended: then they start the pod at once. With etcd, the API server is ended first,
 //! because it would name the mirror pod from its cache, and because a stopping etcd waits seven seconds for its clients.
 //! The controller manager and the scheduler are left to wait: a restart while the API answers would take the node's
-//! pods out of their Services until their next probe.
+//! pods out of their Services until their next probe. For the same reason, a kubelet is not restarted while another API server
+//! answers it. An API server that also uses other members of etcd does not need its own, and is not ended with it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -114,6 +115,7 @@ impl Host {
         thread::scope(|scope| {
             let (upgrade_is_running, end) = mpsc::channel();
             let (etcd, api_server) = (Pod::read(self.etcd()), Pod::read(self.api_server()));
+            let etcd = etcd.filter(|_| !api_server.as_ref().is_some_and(Pod::has_other_etcd));
             let before = fs::read_to_string(self.api_server()).ok();
             let probe = before.as_deref().and_then(probe);
             let (measuring, measured) = mpsc::channel();
@@ -142,7 +144,7 @@ impl Host {
         while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
             if api_server.is_replaced() {
                 if self.end_stopping(api_server, etcd.as_ref(), end) && self.delays_pods {
-                    (self.restart_kubelet)();
+                    self.hurry_kubelet();
                 }
                 return self.reconnect_kubelet(end);
             }
@@ -158,8 +160,8 @@ impl Host {
                 etcd = Some(new);
             } else if can_restart && etcd.as_ref().is_some_and(Pod::is_replaced) {
                 ended.extend(api_server.kill());
-                (self.restart_kubelet)();
-                (can_restart, asked) = (false, Instant::now() + TIME_TO_RESTART);
+                let time = if self.hurry_kubelet() { TIME_TO_RESTART } else { Duration::ZERO };
+                (can_restart, asked) = (false, Instant::now() + time);
             } else if releases < RELEASES && asked.elapsed() >= self.time_to_ask {
                 if self.release_kubelet() {
                     releases += 1;
@@ -173,6 +175,18 @@ impl Host {
                 asked = Instant::now();
             }
         }
+    }
+
+    /// Restarts the kubelet after the end of this host's API server, unless another one answers it. Returns whether it has.
+    fn hurry_kubelet(&self) -> bool {
+        let server = precheck_host::server(&self.settings.join("kubelet.conf"));
+        let own = fs::read_to_string(self.api_server()).ok().and_then(|text| probe(&text));
+        let is_served =
+            own.zip(server).is_some_and(|(probe, server)| probe.finds_server_at(&server));
+        if !is_served {
+            (self.restart_kubelet)();
+        }
+        !is_served
     }
 
     /// Ends the kubelet's requests to API servers. Returns whether it had some, and the host can do that.
@@ -256,6 +270,11 @@ impl Pod {
         let urls = self.command.iter().find_map(|word| word.strip_prefix("--listen-client-urls="));
         let port = urls.and_then(|urls| urls.rsplit(':').next()?.parse().ok());
         self.is_replaced() && port.is_some_and(|port| !connections::is_listening(port))
+    }
+
+    /// Returns whether this is an API server with several members of etcd.
+    fn has_other_etcd(&self) -> bool {
+        self.command.iter().any(|word| word.starts_with("--etcd-servers=") && word.contains(','))
     }
 
     /// Ends the pod's current process, which the kubelet may have started again, and returns it.
@@ -432,6 +451,23 @@ mod tests {
         };
         host.follow(upgrade, Duration::ZERO);
         assert_eq!(etcd.try_wait().expect("a status"), None, "etcd ends by itself");
+    }
+
+    #[test]
+    fn api_server_with_other_members_outlives_its_etcd() {
+        let (_directory, host) = host(1);
+        let manifest = fs::read_to_string(host.api_server()).expect("a manifest");
+        let manifest = manifest.replace("--secure-port=1", "--etcd-servers=https://a,https://b");
+        fs::write(host.api_server(), manifest).expect("write the manifest");
+        let mut etcd = start(&host, "etcd.yaml");
+        let mut api_server = start(&host, "kube-apiserver.yaml");
+        let upgrade = || {
+            etcd.kill().expect("end etcd");
+            etcd.wait().expect("a status");
+            thread::sleep(5 * PAUSE);
+        };
+        host.follow(upgrade, Duration::ZERO);
+        assert_eq!(api_server.try_wait().expect("a status"), None);
     }
 
     #[test]

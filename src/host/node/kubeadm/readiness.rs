@@ -44,6 +44,14 @@ impl Probe {
         http::fetch(&self.request, &Context::default()).status == Some(200)
     }
 
+    /// Returns whether any API server is ready at a URL. A load balancer may first try one that has just ended.
+    pub(super) fn finds_server_at(self, server: &str) -> bool {
+        let url = format!("{}/readyz", server.trim_end_matches('/'));
+        let other = Self { request: Request { url, ..self.request }, ..self };
+        let began = Instant::now();
+        (0..3).take_while(|_| began.elapsed() < 2 * TIMEOUT).any(|_| other.is_ready())
+    }
+
     /// Returns for how long the API server is not ready, until the channel closes. An outage counts when it has ended.
     pub(super) fn measure_outage(&self, end: &Receiver<()>) -> Duration {
         let (mut total, mut since) = (Duration::ZERO, None);

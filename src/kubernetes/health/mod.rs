@@ -1,13 +1,18 @@
 //! Health of everything that applications consist of: workloads, Services, volumes, webhooks, APIs.
 
+mod summary;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures::future::try_join_all;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
+use super::catalog::Catalog;
 use super::ready::ExpectedState;
-use super::{Api, ApiError, Query, discovery};
+use super::{Api, ApiError, CollectionPath, selector};
+use kup_host::module_utils::glob;
 
 /// Resources that are read, in the version that the cluster prefers.
 const KINDS: &[(&str, &str)] = &[
@@ -24,6 +29,10 @@ const KINDS: &[(&str, &str)] = &[
     ("", "Service"),
 ];
 
+/// Kinds of workloads, with their plural names.
+const WORKLOADS: [(&str, &str); 3] =
+    [("DaemonSet", "daemonsets"), ("Deployment", "deployments"), ("StatefulSet", "statefulsets")];
+
 /// Label of the Jobs that run this program. They end as failed when their node is drained, and others continue
 /// their work.
 pub const UPGRADE_LABEL: &str = "kup-play.dev/upgrade";
@@ -37,6 +46,17 @@ pub struct Unhealthy {
     /// Number of nodes that have a ready pod of the last change, while a DaemonSet is rolled out.
     #[serde(skip)]
     pub rolled_out: Option<i64>,
+}
+
+impl Unhealthy {
+    pub fn line(&self) -> String {
+        format!("{}: {}", self.object, self.reason)
+    }
+
+    /// Returns a string that changes when the object makes progress.
+    pub fn state(&self) -> String {
+        format!("{} {:?}", self.line(), self.rolled_out)
+    }
 }
 
 /// Health of a cluster at some time.
@@ -66,17 +86,17 @@ impl Health {
 
     /// Reads all objects and checks them.
     pub async fn read(api: &Api) -> Result<Self, ApiError> {
-        let mut objects = Vec::new();
-        for resource in discovery::all(api).await? {
-            if !KINDS.contains(&(resource.group(), resource.kind.as_str())) {
-                continue;
-            }
-            for mut object in api.list(&resource.collection(None)?, &Query::default()).await? {
-                // Objects in a list have no kind.
-                object["kind"] = resource.kind.clone().into();
-                objects.push((resource.name_of(&object), object));
-            }
+        let mut catalog = Catalog::new(api);
+        let mut resources = Vec::new();
+        for (group, kind) in KINDS {
+            resources.extend(catalog.find_in(group, kind).await?);
         }
+        let lists = resources.iter().map(async |resource| {
+            let objects = summary::list(api, &resource.collection(None)?, &resource.kind).await?;
+            let named = objects.into_iter().map(|object| (resource.name_of(&object), object));
+            Ok::<Vec<_>, ApiError>(named.collect())
+        });
+        let objects: Vec<_> = try_join_all(lists).await?.into_iter().flatten().collect();
         Ok(Self::from_objects(&objects, Timestamp::now()))
     }
 
@@ -94,6 +114,13 @@ impl Health {
         }
         health.unhealthy.sort_by(|a, b| a.object.cmp(&b.object));
         health
+    }
+
+    /// Removes the objects that match one of these patterns.
+    #[must_use]
+    pub fn without(mut self, patterns: &[String]) -> Self {
+        self.unhealthy.retain(|one| !patterns.iter().any(|it| glob::matches(it, &one.object)));
+        self
     }
 
     /// Returns the objects that existed and were healthy at an earlier time, and no longer are.
@@ -114,6 +141,8 @@ struct Services<'a> {
     known: BTreeSet<(&'a str, &'a str)>,
     /// Services with a ready pod.
     ready: BTreeSet<(&'a str, &'a str)>,
+    /// Services without one, whose workloads are scaled to zero.
+    idle: BTreeSet<(&'a str, &'a str)>,
 }
 
 impl<'a> Services<'a> {
@@ -121,8 +150,9 @@ impl<'a> Services<'a> {
         let of_kind = |wanted: &'static str| {
             objects.iter().map(|(_, object)| object).filter(move |object| kind(object) == wanted)
         };
-        let known = of_kind("Service")
-            .map(|service| (text(service, "/metadata/namespace"), text(service, "/metadata/name")));
+        let key = |service: &'a Json| {
+            (text(service, "/metadata/namespace"), text(service, "/metadata/name"))
+        };
         // An endpoint without the condition counts as ready.
         let is_ready =
             |endpoint: &Json| endpoint.pointer("/conditions/ready") != Some(&false.into());
@@ -132,7 +162,16 @@ impl<'a> Services<'a> {
                 let service = text(slice, "/metadata/labels/kubernetes.io~1service-name");
                 (text(slice, "/metadata/namespace"), service)
             });
-        Self { known: known.collect(), ready: ready.collect() }
+        let ready: BTreeSet<_> = ready.collect();
+        let mut workloads: BTreeMap<&str, Vec<&Json>> = BTreeMap::new();
+        for workload in WORKLOADS.iter().flat_map(|(kind, _)| of_kind(kind)) {
+            workloads.entry(text(workload, "/metadata/namespace")).or_default().push(workload);
+        }
+        let idle = of_kind("Service").filter(|service| {
+            let near = workloads.get(key(service).0).into_iter().flatten().copied();
+            !ready.contains(&key(service)) && is_idle(service, near)
+        });
+        Self { known: of_kind("Service").map(key).collect(), idle: idle.map(key).collect(), ready }
     }
 
     /// Returns the reason why a Service that something depends on does not answer.
@@ -143,6 +182,35 @@ impl<'a> Services<'a> {
             (true, false) => Some(format!("its Service {namespace}/{name} has no ready pod")),
             (true, true) => None,
         }
+    }
+}
+
+/// Returns whether the workloads that a Service selects, of those in its namespace, want no pods.
+fn is_idle<'a>(service: &Json, workloads: impl Iterator<Item = &'a Json>) -> bool {
+    let selector = json!({"matchLabels": service["spec"]["selector"]});
+    let is_selected =
+        |it: &&Json| selector::matches(&selector, &it["spec"]["template"]["metadata"]["labels"]);
+    let mut selected = workloads.filter(is_selected).peekable();
+    selected.peek().is_some() && selected.all(|workload| wanted_pods(workload) == 0)
+}
+
+/// Returns whether a Service, given as `NAMESPACE/NAME`, was deleted or scaled to zero.
+pub(super) async fn wants_no_pods(api: &Api, service: &str) -> Result<bool, ApiError> {
+    let (namespace, name) = service.split_once('/').unwrap_or_default();
+    let path = CollectionPath::new("v1", Some(namespace), "services")?.object(name)?;
+    let Some(service) = api.get_opt(&path).await? else { return Ok(true) };
+    let mut workloads = Vec::new();
+    for (kind, plural) in WORKLOADS {
+        let path = CollectionPath::new("apps/v1", Some(namespace), plural)?;
+        workloads.extend(summary::list(api, &path, kind).await?);
+    }
+    Ok(is_idle(&service, workloads.iter()))
+}
+
+fn wanted_pods(workload: &Json) -> i64 {
+    match kind(workload) {
+        "DaemonSet" => workload["status"]["desiredNumberScheduled"].as_i64().unwrap_or(0),
+        _ => workload["spec"]["replicas"].as_i64().unwrap_or(1),
     }
 }
 
@@ -173,17 +241,20 @@ fn problem(object: &Json, services: &Services) -> Option<String> {
         "Service" => {
             let selects = object.pointer("/spec/selector").is_some_and(Json::is_object);
             let key = (namespace, text(object, "/metadata/name"));
-            (selects && !services.ready.contains(&key)).then(|| "it has no ready pod".to_owned())
+            let is_down = !services.ready.contains(&key) && !services.idle.contains(&key);
+            (selects && is_down).then(|| "it has no ready pod".to_owned())
         }
         "Ingress" => {
             let paths = list(object, "/spec/rules").flat_map(|rule| list(rule, "/http/paths"));
             let backends = paths.filter_map(|path| path.get("backend"));
             let backends = backends.chain(object.pointer("/spec/defaultBackend"));
-            let mut names = backends.map(|backend| match text(backend, "/service/name") {
+            let names = backends.map(|backend| match text(backend, "/service/name") {
                 "" => text(backend, "/serviceName"),
                 name => name,
             });
-            names.find_map(|name| services.problem(namespace, name).filter(|_| !name.is_empty()))
+            names
+                .filter(|name| !name.is_empty() && !services.idle.contains(&(namespace, name)))
+                .find_map(|name| services.problem(namespace, name))
         }
         "MutatingWebhookConfiguration" | "ValidatingWebhookConfiguration" => {
             let called =
@@ -206,12 +277,8 @@ fn rolled_out(object: &Json) -> Option<i64> {
 
 /// Describes how far a workload is rolled out.
 fn replicas(object: &Json) -> String {
-    let number = |pointer: &str| object.pointer(pointer).and_then(Json::as_i64);
-    let (ready, wanted) = match kind(object) {
-        "DaemonSet" => ("/status/numberReady", number("/status/desiredNumberScheduled")),
-        _ => ("/status/readyReplicas", Some(number("/spec/replicas").unwrap_or(1))),
-    };
-    let (ready, wanted) = (number(ready).unwrap_or(0), wanted.unwrap_or(0));
+    let ready = if kind(object) == "DaemonSet" { "numberReady" } else { "readyReplicas" };
+    let (ready, wanted) = (object["status"][ready].as_i64().unwrap_or(0), wanted_pods(object));
     match ready >= wanted {
         true => "its last change is not rolled out".to_owned(),
         false => format!("{ready} of {wanted} pods are ready"),
@@ -232,8 +299,6 @@ fn list<'a>(object: &'a Json, pointer: &str) -> impl Iterator<Item = &'a Json> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     fn health(objects: Vec<Json>) -> Health {
@@ -281,6 +346,21 @@ mod tests {
                 ("ValidatingWebhookConfiguration/c", "its Service shop/c does not exist"),
             ]
         );
+    }
+
+    #[test]
+    fn service_and_ingress_are_healthy_when_scaled_to_zero() {
+        let workload = |name: &str, app: &str, replicas: i64| {
+            json!({"kind": "Deployment", "metadata": {"name": name},
+                "spec": {"replicas": replicas, "template": {"metadata": {"labels": {"app": app}}}},
+                "status": {"replicas": replicas, "availableReplicas": replicas}})
+        };
+        let ingress = json!({"kind": "Ingress", "metadata": {"name": "web"},
+            "spec": {"defaultBackend": {"service": {"name": "a"}}}});
+        let workloads = [workload("a", "a", 0), workload("old", "b", 0), workload("new", "b", 1)];
+        let found = health([&workloads[..], &["a", "b", "c"].map(service), &[ingress]].concat());
+        let found: Vec<_> = found.unhealthy.iter().map(|one| one.object.as_str()).collect();
+        assert_eq!(found, ["Service/b", "Service/c"]);
     }
 
     #[test]

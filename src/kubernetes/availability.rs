@@ -1,0 +1,244 @@
+//! Observes which Services have a ready pod, by watching their EndpointSlices.
+
+use std::collections::{BTreeSet, HashMap};
+use std::convert::Infallible;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+use tokio::time::{sleep, timeout};
+
+use super::discovery::has_version;
+use super::{Api, ApiError, CollectionPath, Query, health};
+
+/// Interval between checks of the API server, and between attempts to reach it.
+const PAUSE: Duration = Duration::from_secs(1);
+/// Time for an answer, after which the API counts as away.
+const ANSWER: Duration = Duration::from_secs(5);
+/// The Service of the API servers, which has no pods.
+const API_SERVICE: &str = "default/kubernetes";
+
+/// A change that the watch has seen. Changes from a time without the API come before [`Observation::Watching`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "observed", rename_all = "snake_case")]
+pub enum Observation {
+    /// From now on, changes are seen when they happen.
+    Watching,
+    /// The API does not answer, so the state of the Services is unknown.
+    Interrupted,
+    /// A Service has lost its last ready pod.
+    Down { service: String },
+    /// It has one again.
+    Up { service: String },
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Slice {
+    metadata: Metadata,
+    endpoints: Option<Vec<Endpoint>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Metadata {
+    namespace: String,
+    name: String,
+    resource_version: String,
+    labels: Labels,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Labels {
+    #[serde(rename = "kubernetes.io/service-name")]
+    service: String,
+}
+
+/// An entry of an EndpointSlice.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Endpoint {
+    conditions: Conditions,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Conditions {
+    ready: Option<bool>,
+    serving: Option<bool>,
+}
+
+impl Endpoint {
+    /// Returns whether it gets new connections. An endpoint without the condition does.
+    pub(super) fn is_ready(&self) -> bool {
+        self.conditions.ready != Some(false)
+    }
+
+    /// Returns whether its pod is ready, even if it is terminating: without others, kube-proxy still uses it.
+    fn is_serving(&self) -> bool {
+        self.conditions.serving.unwrap_or_else(|| self.is_ready())
+    }
+}
+
+impl Slice {
+    fn service(&self) -> String {
+        format!("{}/{}", self.metadata.namespace, self.metadata.labels.service)
+    }
+}
+
+/// The state of the Services, and the receiver of its changes.
+struct Follower<F> {
+    api: Api,
+    report: F,
+    /// Slices with a ready pod, by Service. It has every Service that has had one.
+    serving: HashMap<String, BTreeSet<String>>,
+    down: BTreeSet<String>,
+}
+
+/// Reports each Service that loses its last ready pod or gets one again, and the times in which that is unknown.
+pub async fn follow(api: Api, report: impl Fn(Observation)) -> Infallible {
+    let api = api.with_patience(ANSWER);
+    let mut follower = Follower { api, report, serving: HashMap::new(), down: BTreeSet::new() };
+    let mut is_interrupted = false;
+    loop {
+        if let Ok((path, version)) = follower.list().await {
+            (follower.report)(Observation::Watching);
+            is_interrupted = false;
+            let api = follower.api.clone();
+            // A watch stays open while its server has no etcd, or is ending.
+            tokio::select! {
+                _ = follower.watch(&path, version) => {}
+                () = until_away(&api) => {}
+            }
+        }
+        if !std::mem::replace(&mut is_interrupted, true) {
+            (follower.report)(Observation::Interrupted);
+        }
+        sleep(PAUSE / 2).await;
+    }
+}
+
+async fn until_away(api: &Api) {
+    while matches!(timeout(ANSWER, api.ready()).await, Ok(Ok(()))) {
+        sleep(PAUSE).await;
+    }
+}
+
+impl<F: Fn(Observation)> Follower<F> {
+    /// Reads all slices; returns their path and the version of the list.
+    async fn list(&mut self) -> Result<(CollectionPath, String), ApiError> {
+        const CURRENT: &str = "discovery.k8s.io/v1";
+        self.api.ready().await?;
+        let is_current = has_version(&self.api, CURRENT).await?;
+        let version = if is_current { CURRENT } else { "discovery.k8s.io/v1beta1" };
+        let path = CollectionPath::new(version, None, "endpointslices")?;
+        let (slices, version) = self.api.list_at::<Slice>(&path, &Query::default()).await?;
+        self.serving.values_mut().for_each(BTreeSet::clear);
+        for slice in &slices {
+            self.take(slice, true);
+        }
+        for service in self.serving.keys().cloned().collect::<Vec<_>>() {
+            self.judge(service).await;
+        }
+        Ok((path, version))
+    }
+
+    /// Follows the changes until some may be missed.
+    async fn watch(&mut self, path: &CollectionPath, mut version: String) -> Option<Infallible> {
+        let query = Query::default().with("allowWatchBookmarks", "true");
+        loop {
+            let began = std::time::Instant::now();
+            let mut watch =
+                timeout(ANSWER, self.api.watch(path, &query, &version)).await.ok()?.ok()?;
+            while let Some(event) = watch.next().await {
+                let kind = event.get("type").and_then(Json::as_str).filter(|it| *it != "ERROR")?;
+                let slice = Slice::deserialize(&event["object"]).ok()?;
+                self.take(&slice, kind != "DELETED");
+                self.judge(slice.service()).await;
+                version = slice.metadata.resource_version;
+            }
+            sleep(PAUSE.saturating_sub(began.elapsed())).await;
+        }
+    }
+
+    fn take(&mut self, slice: &Slice, exists: bool) {
+        let (service, name) = (slice.service(), &slice.metadata.name);
+        if slice.metadata.labels.service.is_empty() || service == API_SERVICE {
+            return;
+        }
+        if exists && slice.endpoints.iter().flatten().any(Endpoint::is_serving) {
+            self.serving.entry(service).or_default().insert(name.clone());
+        } else if let Some(slices) = self.serving.get_mut(&service) {
+            slices.remove(name);
+        }
+    }
+
+    /// Reports a change of a Service. One that was deleted, or scaled to zero, is not down.
+    async fn judge(&mut self, service: String) {
+        let Some(slices) = self.serving.get(&service) else { return };
+        if !slices.is_empty() {
+            if self.down.remove(&service) {
+                (self.report)(Observation::Up { service });
+            }
+        } else if !self.down.contains(&service) {
+            if health::wants_no_pods(&self.api, &service).await.unwrap_or(false) {
+                self.serving.remove(&service);
+            } else {
+                self.down.insert(service.clone());
+                (self.report)(Observation::Down { service });
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Mutex;
+
+    use serde_json::json;
+
+    use super::*;
+    use crate::testing::{api, list, refusal};
+
+    fn slice(service: &str, conditions: &Json) -> Slice {
+        let labels = json!({"kubernetes.io/service-name": service});
+        let slice = json!({"metadata": {"namespace": "shop", "name": service, "labels": labels},
+            "endpoints": [{"conditions": conditions}]});
+        serde_json::from_value(slice).expect("a slice")
+    }
+
+    #[tokio::test]
+    async fn service_is_down_only_if_it_has_had_a_pod_and_wants_one() {
+        let api = api(|what, _| {
+            match what.split('?').next()? {
+            "GET /api/v1/namespaces/shop/services/deleted" => refusal(404, "not found"),
+            path if path.contains("/services/") => {
+                Some((200, json!({"spec": {"selector": {"app": path.rsplit('/').next()}}})))
+            }
+            path if path.ends_with("/deployments") => list(&[("web", 1), ("idle", 0)].map(|(app, replicas)| {
+                json!({"spec": {"replicas": replicas, "template": {"metadata": {"labels": {"app": app}}}}})
+            })),
+            _ => list(&[]),
+        }
+        });
+        let seen = Mutex::new(Vec::new());
+        let report = |observation| seen.lock().expect("not poisoned").push(observation);
+        let mut follower = Follower { api, report, serving: HashMap::new(), down: BTreeSet::new() };
+        let (ready, ended) = (json!({"ready": true}), json!({"ready": false, "serving": false}));
+        let ending = json!({"ready": false, "serving": true});
+        let changes = [("broken", &ended), ("web", &ready), ("web", &ending)].into_iter();
+        let ends =
+            ["idle", "deleted", "web"].into_iter().flat_map(|it| [(it, &ready), (it, &ended)]);
+        for (service, conditions) in changes.chain(ends).chain([("web", &ended), ("web", &ready)]) {
+            let slice = slice(service, conditions);
+            follower.take(&slice, true);
+            follower.judge(slice.service()).await;
+        }
+        let service = || "shop/web".to_owned();
+        assert_eq!(
+            *seen.lock().expect("not poisoned"),
+            [Observation::Down { service: service() }, Observation::Up { service: service() }]
+        );
+    }
+}

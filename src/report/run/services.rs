@@ -1,0 +1,144 @@
+//! Services in the report of a run: the times in which they had no ready pod.
+
+use indexmap::IndexMap;
+use serde::Serialize;
+
+use super::text::duration;
+use super::{Node, Phase, Span};
+use crate::kubernetes::availability::Observation;
+
+/// Number of hosts up to which a phase counts as work on these nodes.
+const NAMED_HOSTS: usize = 3;
+
+/// Result of the watch of the cluster's Services.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Services {
+    pub outages: Vec<Outage>,
+    /// Times in which the API was away, so that the state of the Services is unknown.
+    pub unknown: Vec<Span>,
+    /// Start of the current time without the API.
+    #[serde(skip)]
+    away_since: Option<f64>,
+}
+
+/// A time in which a Service had no ready pod.
+#[derive(Debug, Serialize)]
+pub(crate) struct Outage {
+    pub service: String,
+    #[serde(flatten)]
+    pub span: Span,
+    pub seconds: f64,
+    /// Nodes that were out of service, or else worked on, when it began.
+    pub nodes: Vec<String>,
+    /// False if the Service still had no ready pod when the watch ended.
+    pub has_ended: bool,
+    #[serde(skip)]
+    is_open: bool,
+}
+
+impl Services {
+    pub(super) fn observed(&mut self, observation: &Observation, now: f64) {
+        match observation {
+            Observation::Interrupted => self.away_since = self.away_since.or(Some(now)),
+            Observation::Watching => {
+                self.unknown.extend(self.away_since.take().map(|from| Span { from, to: now }));
+            }
+            Observation::Down { service } => self.outages.push(Outage {
+                service: service.clone(),
+                span: Span { from: now, to: now },
+                seconds: 0.0,
+                nodes: Vec::new(),
+                has_ended: false,
+                is_open: true,
+            }),
+            Observation::Up { service } => {
+                let mut outages = self.outages.iter_mut().rev();
+                if let Some(outage) = outages.find(|it| it.is_open && it.service == *service) {
+                    // It may have ended at any time while the API was away.
+                    outage.span.to = self.away_since.unwrap_or(now).max(outage.span.from);
+                    (outage.has_ended, outage.is_open) = (true, false);
+                }
+            }
+        }
+    }
+
+    /// Ends the watch of one session of the run.
+    pub(super) fn end_watch(&mut self, now: f64) {
+        for outage in self.outages.iter_mut().filter(|outage| outage.is_open) {
+            outage.span.to = self.away_since.unwrap_or(now).max(outage.span.from);
+            outage.is_open = false;
+        }
+        self.observed(&Observation::Watching, now);
+    }
+
+    pub(super) fn finish(&mut self, now: f64, nodes: &[Node], phases: &[Phase]) {
+        self.end_watch(now);
+        for outage in &mut self.outages {
+            let has = |span: &Span| (span.from..=span.to).contains(&outage.span.from);
+            let cordoned = nodes.iter().filter(|node| node.cordoned.iter().any(has));
+            let mut names: Vec<_> = cordoned.map(|node| node.name.clone()).collect();
+            if names.is_empty() {
+                let phase =
+                    phases.iter().rfind(|it| has(&it.span) && it.hosts.len() <= NAMED_HOSTS);
+                names.extend(phase.iter().flat_map(|phase| phase.hosts.clone()));
+            }
+            (outage.seconds, outage.nodes) = (outage.span.seconds(), names);
+        }
+    }
+
+    /// Returns the outages of each Service, the Service with the longest time first.
+    pub(super) fn by_service(&self) -> IndexMap<&str, Vec<&Outage>> {
+        let mut services: IndexMap<_, Vec<_>> = IndexMap::new();
+        for outage in &self.outages {
+            services.entry(outage.service.as_str()).or_default().push(outage);
+        }
+        services.sort_by(|_, a, _, b| total(b).total_cmp(&total(a)));
+        services
+    }
+
+    /// Describes the outages of this many Services, one in each line, and then the time about which nothing is known.
+    pub(super) fn lines(&self, shown: usize, was_resumed: bool) -> Vec<String> {
+        let services = self.by_service();
+        let mut lines: Vec<_> =
+            services.iter().take(shown).map(|(name, all)| describe(name, all)).collect();
+        match services.len().checked_sub(lines.len()) {
+            _ if services.is_empty() => lines.push("no Service was without a ready pod".to_owned()),
+            Some(more @ 1..) => {
+                lines.push(format!("{more} more Services had no ready pod for some time"));
+            }
+            _ => {}
+        }
+        let unknown: f64 = self.unknown.iter().map(|span| span.seconds()).sum();
+        if !self.unknown.is_empty() {
+            lines.push(format!(
+                "unknown for {} in which the API was away",
+                duration(unknown.max(1.0))
+            ));
+        }
+        if was_resumed {
+            lines.push("unknown while the run was interrupted".to_owned());
+        }
+        lines
+    }
+}
+
+fn total(outages: &[&Outage]) -> f64 {
+    outages.iter().map(|outage| outage.seconds).sum()
+}
+
+fn describe(service: &str, outages: &[&Outage]) -> String {
+    let time = match total(outages) {
+        ..0.5 => "less than 1 s".to_owned(),
+        seconds => duration(seconds),
+    };
+    let mut text = format!("{service} had no ready pod for {time}");
+    let nodes: indexmap::IndexSet<_> =
+        outages.iter().flat_map(|it| &it.nodes).map(String::as_str).collect();
+    if !nodes.is_empty() {
+        text += &format!(", during {}", nodes.into_iter().collect::<Vec<_>>().join(", "));
+    }
+    if outages.last().is_some_and(|outage| !outage.has_ended) {
+        text += ", and still had none";
+    }
+    text
+}

@@ -1,0 +1,179 @@
+//! Whether etcd and the API servers can do without one control plane node.
+
+use serde_json::{Map, Value as Json};
+
+use crate::actions::{Context, Error, Failure, cluster};
+use crate::kubernetes::Api;
+use crate::kubernetes::drain::pod;
+use crate::upgrade::precheck;
+use kup_host::node::precheck_host::Etcd;
+use kup_host::version::Version;
+
+const ADDRESS: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
+
+/// Returns the state of etcd as seen by this node's member, or the reason why it is unknown.
+pub(super) async fn etcd(context: &Context, plane: &str) -> Result<Option<Etcd>, String> {
+    let ask = async {
+        let remote = cluster::remote(context, plane)?;
+        let request = context.request("etcd_status", Map::new());
+        let mut result = remote.call(request, Vec::new()).await??.result;
+        let found = result.shift_remove("etcd").unwrap_or_default();
+        serde_json::from_value::<Option<Etcd>>(found).map_err(|error| {
+            Error::failed(format!("cannot parse the response of the host: {error}"))
+        })
+    };
+    ask.await.map_err(|error| match error {
+        Error::Failed(Failure { msg, .. }) | Error::Unreachable(msg) => {
+            format!("cannot query etcd on {plane}: {msg}")
+        }
+    })
+}
+
+/// Returns a warning if the member writes so slowly that kubeadm may give up on it.
+pub(super) fn slow_etcd(plane: &str, etcd: &Etcd) -> Option<String> {
+    let writes = precheck::slow_writes(etcd)?;
+    Some(format!("the upgrade of {plane} may time out, because its disk is slow: {writes}"))
+}
+
+/// Returns the reasons why etcd would not survive the loss of a member. If all members are healthy, a cluster of three or more survives
+/// the loss of one.
+pub(super) fn etcd_problems(etcd: &Etcd) -> Vec<String> {
+    let mut reasons: Vec<_> =
+        etcd.error.iter().map(|error| format!("cannot query etcd: {error}")).collect();
+    if etcd.error.is_none() && etcd.members.is_empty() {
+        reasons.push("etcd reports no members".to_owned());
+    }
+    for member in &etcd.members {
+        if !member.healthy {
+            reasons.push(format!("etcd member {} is unhealthy: {}", member.name, member.error));
+        } else if member.learner {
+            reasons.push(format!("etcd member {} is a learner and does not vote yet", member.name));
+        }
+    }
+    reasons.extend(etcd.alarms.iter().map(|alarm| format!("etcd reports the alarm {alarm}")));
+    reasons
+}
+
+/// Returns the API servers that are not ready, each checked at its own address, and the control
+/// plane nodes without one.
+pub(super) async fn apiservers(
+    context: &Context,
+    api: &Api,
+    needed: impl Iterator<Item = &String>,
+) -> Vec<String> {
+    let pods = match pods(api).await {
+        Ok(pods) => pods,
+        Err(why) => return vec![why],
+    };
+    let nodes: Vec<_> = pods.iter().filter_map(node_of).collect();
+    let mut reasons: Vec<_> = needed
+        .filter(|host| !nodes.contains(&host.as_str()))
+        .map(|host| format!("no API server is running on {host}"))
+        .collect();
+    let asked = pods.iter().map(|pod| async move {
+        let node = node_of(pod).unwrap_or("an unknown node");
+        let Some((address, port)) = address(pod) else {
+            return Some(format!("cannot determine the address of the API server on {node}"));
+        };
+        let why = ready(context, node, &address, port).await.err()?;
+        Some(format!("the API server on {node} is not ready: {why}"))
+    });
+    reasons.extend(futures::future::join_all(asked).await.into_iter().flatten());
+    reasons
+}
+
+async fn pods(api: &Api) -> Result<Vec<Json>, String> {
+    let pods = pod::apiservers(api).await;
+    pods.map_err(|error| format!("cannot list the API servers: {error}"))
+}
+
+fn node_of(pod: &Json) -> Option<&str> {
+    pod.pointer("/spec/nodeName").and_then(Json::as_str)
+}
+
+/// Returns the API servers that are older than the new kubelets, which the version skew policy does
+/// not allow. API servers whose image has no version tag are ignored.
+pub(super) async fn outdated_apiservers(api: &Api, kubelet: Version) -> Vec<String> {
+    match pods(api).await {
+        Ok(pods) => pods.iter().filter_map(|pod| is_older(pod, kubelet)).collect(),
+        Err(why) => vec![why],
+    }
+}
+
+fn is_older(pod: &Json, kubelet: Version) -> Option<String> {
+    let image = pod.pointer("/spec/containers/0/image").and_then(Json::as_str)?;
+    let (_, tag) = image.split('@').next()?.rsplit_once(':')?;
+    let version = Version::parse(tag).filter(|version| *version < kubelet)?;
+    let node = node_of(pod)?;
+    Some(format!("the API server on {node} runs {version}, and a kubelet must not be newer"))
+}
+
+async fn ready(context: &Context, node: &str, address: &str, port: u16) -> Result<(), String> {
+    let api =
+        cluster::apiserver(context, node, address, port).await.map_err(|error| match error {
+            Error::Failed(Failure { msg, .. }) | Error::Unreachable(msg) => msg,
+        })?;
+    api.ready().await.map_err(|error| error.to_string())
+}
+
+/// Returns the address of an API server from its static pod.
+fn address(pod: &Json) -> Option<(String, u16)> {
+    let named = pod.pointer("/metadata/annotations").and_then(|all| all.get(ADDRESS)?.as_str());
+    match named.and_then(|named| named.rsplit_once(':')) {
+        Some((host, port)) => Some((host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?)),
+        None => Some((pod.pointer("/status/hostIP")?.as_str()?.to_owned(), 6443)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use kup_host::node::precheck_host::Member;
+
+    #[test]
+    fn unhealthy_etcd_member_blocks_control_planes() {
+        let member =
+            |name: &str, healthy| Member { name: name.to_owned(), healthy, ..Member::default() };
+        let mut etcd =
+            Etcd { members: vec![member("a", true), member("b", true)], ..Etcd::default() };
+        assert!(etcd_problems(&etcd).is_empty());
+        etcd.members.push(member("c", false));
+        etcd.alarms.push("NOSPACE of member b".to_owned());
+        assert_eq!(etcd_problems(&etcd).len(), 2);
+    }
+
+    #[test]
+    fn slow_disk_is_a_warning() {
+        let etcd = Etcd { disk_latencies: Some((0.03, 0.02)), ..Etcd::default() };
+        let warning = slow_etcd("cp2", &etcd).expect("a warning");
+        assert!(
+            warning.contains("of cp2") && warning.ends_with("log 30 ms (limit 10)"),
+            "{warning}"
+        );
+        assert_eq!(slow_etcd("cp2", &Etcd::default()), None);
+    }
+
+    #[test]
+    fn apiserver_address_comes_from_its_pod() {
+        let pod = json!({"metadata": {"annotations": {ADDRESS: "[fd00::1]:8443"}}, "spec": {"nodeName": "cp1"}});
+        assert_eq!(address(&pod), Some(("fd00::1".to_owned(), 8443)));
+        let plain = json!({"spec": {"nodeName": "cp1"}, "status": {"hostIP": "10.0.0.1"}});
+        assert_eq!(address(&plain), Some(("10.0.0.1".to_owned(), 6443)));
+    }
+
+    #[test]
+    fn kubelet_is_refused_when_newer_than_apiserver() {
+        let kubelet = Version::parse("1.21.2").expect("a version");
+        let refused = |image: &str| {
+            let containers = json!([{"image": image}]);
+            is_older(&json!({"spec": {"nodeName": "cp2", "containers": containers}}), kubelet)
+        };
+        let why = refused("k8s.gcr.io/kube-apiserver:v1.20.2").expect("a reason");
+        assert!(why.contains("cp2 runs 1.20.2"), "{why}");
+        assert!(refused("registry:5000/kube-apiserver:v1.21.1@sha256:00").is_some());
+        assert_eq!(refused("k8s.gcr.io/kube-apiserver:v1.21.2"), None);
+        assert_eq!(refused("registry:5000/kube-apiserver@sha256:00"), None);
+    }
+}

@@ -1,0 +1,112 @@
+//! The number of workers that may be unavailable.
+
+use serde_json::Value as Json;
+
+use crate::kubernetes::{is_ready, node};
+
+/// Returns the reason if too many workers would be unavailable: those that are not Ready, those
+/// that a run has cordoned, and the batch. Without a limit, `serial` defines the allowed number;
+/// any other unavailable worker is a failure that must not get worse.
+pub(super) fn availability_problem(
+    nodes: &[Json],
+    workers: &[String],
+    batch: &[String],
+    limit: Option<usize>,
+) -> Option<String> {
+    let name = |node: &Json| node.pointer("/metadata/name")?.as_str().map(str::to_owned);
+    let going = batch.iter().filter(|host| workers.contains(host)).count();
+    let away: Vec<_> = nodes
+        .iter()
+        .filter(|node| !is_ready(node) || node::is_cordoned_by_run(node))
+        .filter_map(name)
+        .filter(|node| workers.contains(node) && !batch.contains(node))
+        .collect();
+    if going == 0 || going + away.len() <= limit.unwrap_or(going) {
+        return None;
+    }
+    let already = away.join(", ");
+    Some(match limit {
+        None => format!(
+            "{already} already unavailable, and without max_unavailable only the batch may be"
+        ),
+        Some(limit) if away.is_empty() => {
+            format!("at most {limit} workers may be unavailable, but the batch has {going}")
+        }
+        Some(limit) => format!(
+            "at most {limit} workers may be unavailable, but the batch has {going}; {already} already unavailable"
+        ),
+    })
+}
+
+/// Returns a control plane node of the batch that the inventory calls a worker.
+pub(super) fn control_plane_among<'a>(
+    nodes: &'a [Json],
+    workers: &[String],
+    batch: &[String],
+) -> Option<&'a str> {
+    let planes = nodes.iter().filter(|node| node::is_control_plane(node));
+    planes
+        .filter_map(|node| node.pointer("/metadata/name")?.as_str())
+        .find(|name| [workers, batch].iter().all(|hosts| hosts.iter().any(|host| host == name)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn node(name: &str, ready: &str) -> Json {
+        json!({"metadata": {"name": name}, "status": {"conditions": [{"type": "Ready", "status": ready}]}})
+    }
+
+    fn names(all: &[&str]) -> Vec<String> {
+        all.iter().map(|name| (*name).to_owned()).collect()
+    }
+
+    #[test]
+    fn unavailable_workers_count_in_addition_to_batch() {
+        let workers = names(&["w1", "w2", "w3"]);
+        let nodes =
+            [node("cp1", "False"), node("w1", "True"), node("w2", "Unknown"), node("w3", "True")];
+        let refused = |batch: &[&str], limit| {
+            availability_problem(&nodes, &workers, &names(batch), Some(limit))
+        };
+        assert_eq!(refused(&["w1"], 2), None);
+        let why = refused(&["w1"], 1).expect("too many");
+        assert!(why.contains("w2 already unavailable"), "{why}");
+        assert_eq!(refused(&["w2"], 1), None, "an unavailable worker can be repaired");
+        assert!(refused(&["w1", "w3"], 2).is_some());
+        assert_eq!(refused(&["cp1"], 0), None, "control plane nodes are not workers");
+    }
+
+    #[test]
+    fn batch_is_refused_without_limit_when_other_worker_is_unavailable() {
+        let workers = names(&["w1", "w2", "w3", "w4"]);
+        let mut nodes = vec![node("cp1", "False"), node("w1", "True"), node("w2", "True")];
+        nodes.extend([node("w3", "True"), node("w4", "False")]);
+        let refused = |nodes: &[Json], batch: &[&str]| {
+            availability_problem(nodes, &workers, &names(batch), None).unwrap_or_default()
+        };
+        assert!(refused(&nodes, &["w1", "w2"]).starts_with("w4 already unavailable"));
+        assert_eq!(refused(&nodes, &["w3", "w4"]), "", "an unavailable worker can be repaired");
+        assert_eq!(refused(&nodes, &["cp1"]), "", "control plane nodes are not workers");
+        nodes[4] = node("w4", "True");
+        assert_eq!(refused(&nodes, &["w1", "w2", "w3"]), "");
+        nodes[3]["metadata"]["annotations"] = json!({node::CORDONED_BEFORE: "false"});
+        assert!(
+            refused(&nodes, &["w1"]).contains("w3 already unavailable"),
+            "a run has cordoned it"
+        );
+    }
+
+    #[test]
+    fn control_plane_is_found_among_workers() {
+        let mut nodes = [node("a", "True"), node("b", "True")];
+        nodes[0]["metadata"]["labels"] = json!({"node-role.kubernetes.io/control-plane": ""});
+        let workers = names(&["a", "b"]);
+        assert_eq!(control_plane_among(&nodes, &workers, &names(&["a"])), Some("a"));
+        assert_eq!(control_plane_among(&nodes, &workers, &names(&["b"])), None);
+        assert_eq!(control_plane_among(&nodes, &names(&["b"]), &names(&["a"])), None);
+    }
+}

@@ -1,0 +1,209 @@
+//! Divides the workers into batches. Two nodes are not drained together if their pods would block each other, take a Service
+//! down, or have copies of the same data.
+
+use std::collections::{BTreeSet, HashMap};
+
+use super::budgets::Budgets;
+use super::input::{Cluster, Plan, World, text};
+use super::outages::ready_pods;
+use super::scheduling::Scheduler;
+use crate::kubernetes::Pod;
+use crate::playbook::serial;
+
+/// Something of which the nodes of one batch share a limited amount.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum Limit<'a> {
+    /// A budget, by its position.
+    Budget(usize),
+    Service(String),
+    /// Copies of the same data: operator, namespace and group.
+    Copies(&'a str, &'a str, &'a str),
+}
+
+/// The share of a node, or of a batch.
+#[derive(Clone, Copy, Debug)]
+enum Share<'a> {
+    /// Pods that have no other node, and how many of them may be away.
+    Pods {
+        count: i64,
+        allowed: i64,
+    },
+    Domain(&'a str),
+}
+
+#[derive(Debug, Default)]
+struct Shares<'a>(HashMap<Limit<'a>, Share<'a>>);
+
+impl<'a> Shares<'a> {
+    fn add(&mut self, limit: Limit<'a>, share: Share<'a>) {
+        let join = |known: &mut Share| {
+            if let (Share::Pods { count, .. }, Share::Pods { count: more, .. }) = (known, share) {
+                *count += more;
+            }
+        };
+        self.0.entry(limit).and_modify(join).or_insert(share);
+    }
+
+    fn has_room_for(&self, node: &Self) -> bool {
+        node.0.iter().all(|(limit, share)| match (self.0.get(limit), share) {
+            (Some(Share::Pods { count, allowed }), Share::Pods { count: more, .. }) => {
+                count + more <= *allowed
+            }
+            (Some(Share::Domain(domain)), Share::Domain(other)) => domain == other,
+            _ => true,
+        })
+    }
+}
+
+/// Sets the batches of the plan, and gives its workers their order. Those that `--limit` leaves out of the play come last.
+pub(super) fn arrange(world: &mut World, of_play: &[String], sizes: &[String]) {
+    let (cluster, plan) = (world.cluster.as_ref().ok(), &world.plan);
+    let of_play: BTreeSet<_> = of_play.iter().collect();
+    let (selected, others): (Vec<_>, Vec<_>) =
+        plan.workers.iter().cloned().partition(|host| of_play.contains(host));
+    let batches = [selected, others].map(|workers| divide(cluster, plan, &workers, sizes)).concat();
+    let planes = plan.control_planes.iter().map(|host| vec![host.clone()]);
+    (world.plan.workers, world.plan.batches) = (batches.concat(), planes.chain(batches).collect());
+}
+
+impl Plan {
+    /// Returns the sizes of the batches of these workers, for the keyword `serial`.
+    pub(super) fn serial(&self, of_play: &[String]) -> Vec<usize> {
+        let of_workers = self.batches.iter().skip(self.control_planes.len());
+        of_workers
+            .filter(|batch| batch.iter().any(|host| of_play.contains(host)))
+            .map(Vec::len)
+            .collect()
+    }
+}
+
+/// Returns the batches of these workers. They are as large as the `sizes` of `serial` allow, and keep the order where they can.
+fn divide(
+    cluster: Option<&Cluster>,
+    plan: &Plan,
+    workers: &[String],
+    sizes: &[String],
+) -> Vec<Vec<String>> {
+    let mut sizes: Vec<_> =
+        sizes.iter().filter_map(|text| serial::size(text, workers.len())).collect();
+    if sizes.is_empty() {
+        sizes.push(1);
+    }
+    let Some(cluster) =
+        cluster.filter(|_| workers.len() > 1 && sizes.iter().any(|size| *size != 1))
+    else {
+        return serial::batches(workers, &sizes);
+    };
+    let mut rest: Vec<_> = workers.iter().zip(shares(cluster, plan, workers)).collect();
+    let mut batches = Vec::new();
+    while !rest.is_empty() {
+        let size = sizes[batches.len().min(sizes.len() - 1)];
+        let (mut batch, mut taken) = (Vec::new(), Shares::default());
+        rest.retain(|(node, shares)| {
+            let fits = (size == 0 || batch.len() < size) && taken.has_room_for(shares);
+            if fits {
+                batch.push((*node).clone());
+                shares.0.iter().for_each(|(limit, share)| taken.add(limit.clone(), *share));
+            }
+            !fits
+        });
+        batches.push(batch);
+    }
+    batches
+}
+
+fn shares<'a>(cluster: &'a Cluster, plan: &'a Plan, workers: &'a [String]) -> Vec<Shares<'a>> {
+    let (scheduler, budgets, ready) =
+        (Scheduler::new(cluster), Budgets::new(cluster), ready_pods(cluster));
+    let of_node = |node: &'a String| {
+        let mut shares = Shares::default();
+        for (limit, domain) in scheduler.pods_on(node).iter().filter_map(|pod| copy(plan, pod)) {
+            shares.add(limit, Share::Domain(domain.unwrap_or(node)));
+        }
+        let drained = BTreeSet::from([node.clone()]);
+        let places = scheduler.places(&drained);
+        for pod in scheduler.evicted(&drained).into_iter().filter(|pod| !places.has_node_for(pod)) {
+            let one_of = |allowed: i64| Share::Pods { count: 1, allowed };
+            let covering = budgets.covering(pod).into_iter();
+            for (index, budget) in covering.filter(|(_, it)| plan.operators.opening(it).is_none()) {
+                shares.add(Limit::Budget(index), one_of(budget.disruptions_allowed));
+            }
+            for name in cluster.services.selecting(pod).iter().map(|service| service.name()) {
+                let all = ready.get(&name).filter(|_| pod.is_available());
+                if let Some(all) = all.and_then(|count| i64::try_from(*count).ok()) {
+                    shares.add(Limit::Service(name), one_of(all - 1));
+                }
+            }
+        }
+        shares
+    };
+    workers.iter().map(of_node).collect()
+}
+
+/// Returns the data of which an operator's pod has a copy, and its failure domain if that is not its node.
+fn copy<'a>(plan: &'a Plan, pod: &'a Pod) -> Option<(Limit<'a>, Option<&'a str>)> {
+    let (name, operator) = plan.operators.managing(&pod.metadata.labels)?;
+    let apart = operator.apart.as_ref().filter(|_| !pod.is_finished())?;
+    let label = |key: &Option<String>| Some(text(pod.metadata.labels.get(key.as_ref()?)?, ""));
+    let group = label(&apart.group).unwrap_or_default();
+    Some((Limit::Copies(name, &pod.metadata.namespace, group), label(&apart.domain)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value as Json, json};
+
+    use super::*;
+    use crate::kubernetes::drain::budget;
+    use crate::kubernetes::operators::Operators;
+    use crate::upgrade::precheck::testing::{bound_volume, cluster, node, pod, typed};
+
+    fn workers() -> Vec<String> {
+        (1..=8).map(|number| format!("w{number}")).collect()
+    }
+
+    /// Returns the batches of eight workers, the first four of which have one of these pods.
+    fn divided(change: impl Fn(&mut Json, usize), prepare: impl Fn(&mut Cluster)) -> String {
+        let mut cluster = cluster();
+        cluster.nodes = workers().iter().map(|name| node(name, "v1.20.2")).collect();
+        for (index, name) in workers().iter().enumerate().take(4) {
+            let mut pod = pod(name, name);
+            change(&mut pod, index);
+            cluster.pods.push(typed(&pod));
+        }
+        prepare(&mut cluster);
+        let plan = Plan { operators: Operators::default().with_known(), ..Plan::default() };
+        let batches =
+            divide(Some(&cluster), &plan, &workers(), &["1".to_owned(), "25%".to_owned()]);
+        batches.iter().map(|batch| batch.join("+")).collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn bound_replicas_of_one_budget_are_in_different_batches() {
+        let with_claim = |pod: &mut Json, _| {
+            let claim = json!({"claimName": pod["metadata"]["name"]});
+            pod["spec"]["volumes"] = json!([{"persistentVolumeClaim": claim}]);
+        };
+        let with_budget = |cluster: &mut Cluster| {
+            let budget = json!({"metadata": {"namespace": "default", "name": "db"},
+                "spec": {"selector": {"matchLabels": {"app": "app"}}}, "status": {"disruptionsAllowed": 1}});
+            cluster.budgets.extend(budget::read(&budget));
+        };
+        assert_eq!(divided(with_claim, with_budget), "w1 w2+w3 w4+w5 w6+w7 w8");
+        let with_volumes = |cluster: &mut Cluster| {
+            with_budget(cluster);
+            cluster.add_volumes(workers().iter().map(|name| bound_volume(name, name)).collect());
+        };
+        assert_eq!(divided(with_claim, with_volumes), "w1 w2+w5 w3+w6 w4+w7 w8");
+    }
+
+    #[test]
+    fn batch_has_one_failure_domain_of_an_operator() {
+        let osd = |pod: &mut Json, index: usize| {
+            let domain = ["a", "b", "c", "b"][index];
+            pod["metadata"]["labels"] =
+                json!({"app": "rook-ceph-osd", "topology-location-host": domain});
+        };
+        assert_eq!(divided(osd, |_| ()), "w1 w2+w4 w3+w5 w6+w7 w8");
+    }
+}

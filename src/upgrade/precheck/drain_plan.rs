@@ -1,0 +1,161 @@
+//! Module `drain_plan`: the part of the precheck that a maintenance and a rollback need too.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::input::name;
+use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, batches, collect, stateful};
+use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+};
+use crate::kubernetes::conditions::Condition;
+use crate::kubernetes::drain::policy::BudgetAction;
+use crate::kubernetes::operators::Operators;
+use crate::kubernetes::{Api, is_ready};
+use kup_host::deadline;
+use kup_host::module_utils::args::{Flag, Number, TextList};
+use kup_host::version::Version;
+
+/// Interval between checks while data may recover.
+const PAUSE: Duration = Duration::from_secs(5);
+
+/// Plans the drains of some nodes of the play. The result has the order of the `workers`, the sizes of their batches for the
+/// keyword `serial`, and `lines` about Services that will be down. Fails if an operator would never let a node go, or if data lack
+/// copies.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct DrainPlan {
+    /// Nodes that are drained.
+    nodes: TextList,
+    /// Number of workers that are drained at the same time, as in the play keyword `serial`. Default: 1.
+    #[serde(default)]
+    serial: TextList,
+    /// The drains repair the cluster: workers that are not Ready come first, and nothing is refused. Default: false.
+    #[serde(default)]
+    repair: Flag,
+    /// Drains start the replacement of a pod first, as in kubectl_drain. Default: true.
+    #[serde(default = "Flag::yes")]
+    replace_first: Flag,
+    /// Policy for PodDisruptionBudgets that block a drain, as in kubectl_drain. Default: `wait`.
+    #[serde(default)]
+    budget_policy: BudgetAction,
+    /// Policies for individual namespaces, as in kubectl_drain. Default: none.
+    #[serde(default)]
+    budget_policies: BTreeMap<String, NamespacePolicy>,
+    /// Operators of databases and storage, by name, in addition to the known ones. Default: none.
+    #[serde(default)]
+    operators: Operators,
+    /// Conditions of `upgrade_guard`, whose kinds and expressions are checked. Default: none.
+    #[serde(default)]
+    wait_for_objects: Vec<Condition>,
+    /// Findings to ignore: an id, or `ID:OBJECT`. Default: none.
+    #[serde(default)]
+    ignore: TextList,
+    /// Patterns of objects whose health does not matter, as in `upgrade_guard`. Default: none.
+    #[serde(default)]
+    health_ignore: TextList,
+    /// Time in seconds for data to recover before they are reported. Default: 0.
+    #[serde(default)]
+    settle: Number,
+    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
+    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
+    /// node.
+    kubeconfig: Option<String>,
+    /// Context in the kubeconfig. Default: its current context.
+    context: Option<String>,
+}
+
+impl Action for DrainPlan {
+    const DECLARATION: Declaration =
+        Declaration::new("drain_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
+        let api =
+            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
+        if !self.repair.0 {
+            stateful::check_conditions(context, &api, &self.wait_for_objects).await?;
+        }
+        let deadline = deadline::after(Duration::from_secs(self.settle.0.try_into().unwrap_or(0)));
+        let (world, report) = loop {
+            let (world, findings) = self.examine(context, &api, &of_play).await?;
+            let report = Report::from_world(&world, findings, &ignore);
+            if self.repair.0 || !report.may_heal() || Instant::now() + PAUSE > deadline {
+                break (world, report);
+            }
+            context.progress("waiting for data to recover");
+            tokio::time::sleep(PAUSE).await;
+        };
+        if report.errors > 0 && !self.repair.0 {
+            return Err(Error::failed(format!(
+                "cannot drain the nodes: {}\n{}hint: to continue nevertheless, add ID:OBJECT to precheck_ignore",
+                report.counts(),
+                report.stopping(FINDINGS_WIDTH)
+            )));
+        }
+        let line = |finding: &Finding| match finding.fix.as_str() {
+            "" => finding.line(),
+            fix => format!("{}; {fix}", finding.line()),
+        };
+        let lines: Vec<_> =
+            report.findings.iter().map(line).chain(report.forecast.lines()).collect();
+        Ok(Outcome::default()
+            .with("serial", world.plan.serial(&of_play))
+            .with("workers", world.plan.workers)
+            .with("lines", lines))
+    }
+}
+
+impl DrainPlan {
+    async fn examine(
+        &self,
+        context: &Context,
+        api: &Api,
+        of_play: &[String],
+    ) -> Result<(World, Vec<Finding>), Error> {
+        let hosts = &context.session.hosts;
+        let control_planes = hosts.group(&cluster::control_plane_group().0);
+        let mut workers = hosts.group(&cluster::worker_group().0);
+        workers.retain(|host| !control_planes.contains(host));
+        let operators = self.operators.with_known();
+        let mut cluster = collect::workloads(api).await?;
+        stateful::collect(context, api, &operators, &self.health_ignore.0, &mut cluster).await;
+        if self.repair.0 {
+            // Data that have a copy there cannot recover before.
+            workers.sort_by_cached_key(|host| {
+                cluster.nodes.iter().any(|node| name(node) == host && is_ready(node))
+            });
+        }
+        let plan = Plan {
+            control_planes,
+            workers,
+            operators,
+            replaces: self.replace_first.0,
+            policies: policies(self.budget_policy, Number(0), &self.budget_policies),
+            drained: Some(self.nodes.0.iter().cloned().collect()),
+            ..Plan::default()
+        };
+        let target = Version::parse(&cluster.version).ok_or_else(|| {
+            Error::failed(format!("cannot read the cluster's version '{}'", cluster.version))
+        })?;
+        let (hosts, now) = (BTreeMap::new(), Timestamp::now());
+        let mut world = World { target, plan, cluster: Ok(cluster), hosts, edits: None, now };
+        batches::arrange(&mut world, of_play, &self.serial.0);
+        let mut findings = Vec::new();
+        if let Ok(cluster) = &world.cluster {
+            findings = stateful::check(&world, cluster);
+            if !self.repair.0 && !self.nodes.0.is_empty() {
+                findings.extend(stateful::manual_checks(&world, cluster));
+            }
+        }
+        Ok((world, findings))
+    }
+}

@@ -1,0 +1,217 @@
+//! Services that the drains will leave without a ready pod, and pods that they replace first to avoid that.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use serde::{Deserialize, Serialize};
+
+use super::budgets::{Budgets, drained, obstacle};
+use super::finding::few;
+use super::input::{Cluster, World, list};
+use super::room::Room;
+use super::scheduling::{Places, Scheduler, is_local};
+use crate::kubernetes::Pod;
+use crate::kubernetes::drain::replacement::Obstacle;
+
+/// Number of Services that a plan names.
+const SHOWN: usize = 15;
+const ONE_NODE: &str = "with a volume that only one node can use";
+
+/// Expected effects of the drains.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Forecast {
+    /// Sentences about the Services that will be down.
+    pub outages: Vec<String>,
+    /// Pods whose replacement is started before their eviction.
+    pub replaced: Vec<String>,
+}
+
+impl Forecast {
+    /// Returns a sentence about the replaced pods, if there are any.
+    pub(crate) fn replacements(&self) -> Option<String> {
+        (!self.replaced.is_empty())
+            .then(|| format!("A replacement starts before the eviction of {}", few(&self.replaced)))
+    }
+
+    pub(crate) fn lines(&self) -> Vec<String> {
+        let more = self.outages.len().checked_sub(SHOWN).filter(|more| *more > 0);
+        let more = more
+            .map(|more| format!("{more} more Services will be down; 'kup-play plan' lists all"));
+        self.outages.iter().take(SHOWN).cloned().chain(more).chain(self.replacements()).collect()
+    }
+}
+
+/// Returns the number of ready pods of each Service that has any.
+pub(super) fn ready_pods(cluster: &Cluster) -> HashMap<String, usize> {
+    let mut counts = HashMap::new();
+    for pod in cluster.pods.iter().filter(|pod| pod.is_available()) {
+        for service in cluster.services.selecting(pod) {
+            *counts.entry(service.name()).or_default() += 1;
+        }
+    }
+    counts
+}
+
+/// The drain of one batch.
+struct Drain<'a> {
+    world: &'a World,
+    cluster: &'a Cluster,
+    budgets: &'a Budgets<'a>,
+    room: &'a Room<'a>,
+    places: Places<'a, 'a>,
+}
+
+pub(super) fn forecast(world: &World) -> Forecast {
+    let Ok(cluster) = &world.cluster else { return Forecast::default() };
+    let (scheduler, budgets, room) =
+        (Scheduler::new(cluster), Budgets::new(cluster), Room::new(cluster));
+    let ready = ready_pods(cluster);
+    let (mut outages, mut replaced) = (BTreeMap::new(), BTreeSet::new());
+    for batch in &world.plan.batches {
+        let nodes = drained(world, cluster, batch);
+        let drain = Drain {
+            world,
+            cluster,
+            budgets: &budgets,
+            room: &room,
+            places: scheduler.places(&nodes),
+        };
+        let mut services: BTreeMap<String, Vec<&Pod>> = BTreeMap::new();
+        for pod in scheduler.evicted(&nodes).into_iter().filter(|pod| pod.is_available()) {
+            for service in cluster.services.selecting(pod) {
+                services.entry(service.name()).or_default().push(pod);
+            }
+            let is_required =
+                budgets.covering(pod).iter().any(|(_, it)| it.requires_its_only_pod());
+            if is_required && drain.cause(&[pod]).is_none() {
+                replaced.insert(pod.name());
+            }
+        }
+        for (service, pods) in services.iter().filter(|(name, pods)| ready[*name] == pods.len()) {
+            match (drain.cause(pods), &pods[..]) {
+                (Some(cause), _) => drop(outages.entry(service.clone()).or_insert(cause)),
+                (None, [pod]) => drop(replaced.insert(pod.name())),
+                (None, _) => {}
+            }
+        }
+    }
+    let outages =
+        outages.into_iter().map(|(service, cause)| format!("{service} will be down: {cause}"));
+    Forecast { outages: outages.collect(), replaced: replaced.into_iter().collect() }
+}
+
+impl Drain<'_> {
+    /// Returns the reason why a Service is down if these are all of its ready pods.
+    fn cause(&self, pods: &[&Pod]) -> Option<String> {
+        let [pod] = pods else {
+            // They go one after the other.
+            let reasons: Option<Vec<_>> = pods.iter().map(|pod| self.why_stuck(pod)).collect();
+            return Some(format!(
+                "{} replicas on the drained nodes, each {}",
+                pods.len(),
+                reasons?.first()?
+            ));
+        };
+        if let Some((operator, _)) = self.world.plan.operators.managing(&pod.metadata.labels) {
+            return Some(format!("one pod, which {operator} manages"));
+        }
+        let is_shared =
+            |volume| list(volume, "/spec/accessModes").any(|mode| mode == "ReadWriteMany");
+        let reason = match obstacle(self.world, self.cluster, self.budgets, pod) {
+            Some(Obstacle::WritableVolume) if !self.cluster.volumes_of(pod).all(is_shared) => {
+                ONE_NODE.to_owned()
+            }
+            Some(obstacle) => obstacle.to_string(),
+            None => self.why_stuck(pod)?.to_owned(),
+        };
+        Some(format!("one replica, {reason}"))
+    }
+
+    /// Returns the reason why a pod cannot start on another node.
+    fn why_stuck(&self, pod: &Pod) -> Option<&'static str> {
+        if self.places.has_node_for(pod) {
+            let is_pending = !self.room.place(&self.places, &[pod]).pending.is_empty();
+            return is_pending.then_some("without room on another node");
+        }
+        let is_bound = self.cluster.volumes_of(pod).any(|volume| is_local(self.cluster, volume));
+        Some(if is_bound { ONE_NODE } else { "without another node that can run it" })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value as Json, json};
+
+    use super::*;
+    use crate::kubernetes::drain::budget;
+    use crate::kubernetes::service::Services;
+    use crate::upgrade::precheck::testing::{bound_volume, cluster, ids, node, pod, typed, world};
+    use crate::upgrade::precheck::{Id, budgets};
+
+    /// Returns two workers, with these pods of a Deployment and its Service.
+    fn with_pods(pods: &[Json]) -> World {
+        fn read<T: serde::de::DeserializeOwned>(object: Json) -> T {
+            serde_json::from_value(object).expect("an object")
+        }
+        let mut cluster = cluster();
+        cluster.nodes = ["w1", "w2"].map(|name| node(name, "v1.32.3")).to_vec();
+        cluster.pods = pods.iter().map(typed).collect();
+        cluster
+            .pods
+            .iter_mut()
+            .for_each(|pod| pod.metadata.labels["pod-template-hash"] = "1".into());
+        let named = |name: &str| json!({"namespace": "default", "name": name});
+        let mut set = json!({"metadata": named("app-1")});
+        set["metadata"]["ownerReferences"] =
+            json!([{"kind": "Deployment", "name": "app", "controller": true}]);
+        cluster.controllers.add("ReplicaSet", vec![read(set)]);
+        cluster.deployments.insert(("default".to_owned(), "app".to_owned()), read(json!({})));
+        let service = json!({"metadata": named("blog"), "spec": {"selector": {"app": "app"}}});
+        cluster.services = Services::new(vec![read(service)]);
+        cluster.add_volumes(vec![bound_volume("data", "w1")]);
+        let mut world = world("1.33.4", &[], &["w1", "w2"]);
+        (world.cluster, world.plan.replaces) = (Ok(cluster), true);
+        world
+    }
+
+    fn with_volume(name: &str) -> Json {
+        let mut pod = pod(name, "w1");
+        pod["spec"]["volumes"] = json!([{"persistentVolumeClaim": {"claimName": "data"}}]);
+        pod
+    }
+
+    #[test]
+    fn plan_names_only_outages_that_cannot_be_avoided() {
+        let lines = |pods: &[Json]| forecast(&with_pods(pods)).lines();
+        assert_eq!(
+            lines(&[pod("a", "w1")]),
+            ["A replacement starts before the eviction of default/a"]
+        );
+        assert_eq!(lines(&[pod("a", "w1"), pod("b", "w1")]), [""; 0]);
+        assert_eq!(lines(&[with_volume("a"), pod("b", "w2")]), [""; 0]);
+        assert_eq!(
+            lines(&[with_volume("a")]),
+            [format!("default/blog will be down: one replica, {ONE_NODE}")]
+        );
+        assert_eq!(
+            lines(&[with_volume("a"), with_volume("b")]),
+            [format!(
+                "default/blog will be down: 2 replicas on the drained nodes, each {ONE_NODE}"
+            )]
+        );
+    }
+
+    #[test]
+    fn budget_of_one_replica_blocks_only_without_a_replacement() {
+        let mut world = with_pods(&[pod("a", "w1")]);
+        let budget = json!({"metadata": {"namespace": "default", "name": "app"},
+            "spec": {"minAvailable": 1, "selector": {"matchLabels": {"app": "app"}}},
+            "status": {"currentHealthy": 1, "desiredHealthy": 1, "expectedPods": 1}});
+        world.cluster.as_mut().expect("a cluster").budgets.extend(budget::read(&budget));
+        let found =
+            |world: &World| ids(&budgets::check(world, world.cluster.as_ref().expect("a cluster")));
+        assert_eq!(found(&world), []);
+        world.plan.replaces = false;
+        assert_eq!(found(&world), [Id::BudgetBlocksDrain]);
+        assert!(forecast(&world).outages[0].ends_with("whose replacement is switched off"));
+    }
+}

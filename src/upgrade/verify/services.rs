@@ -1,0 +1,68 @@
+//! Module `watch_services`: records in the journal when a Service has no ready pod.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use tokio::sync::Notify;
+
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+};
+use crate::journal::{self, Record};
+use crate::kubernetes::availability::{self, Observation};
+
+/// Name of the watch among the things that end with the run.
+const WATCH: &str = "the watch of the Services";
+/// Longest time for which the task waits for the first state of the Services.
+const START: Duration = Duration::from_secs(10);
+
+/// Watches the cluster's EndpointSlices until the run ends. The summary and the report then name each Service that was without
+/// a ready pod. It also starts while the API is away, and does nothing in check mode.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct WatchServices {
+    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
+    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
+    /// node.
+    kubeconfig: Option<String>,
+    /// Context in the kubeconfig. Default: its current context.
+    context: Option<String>,
+}
+
+impl Action for WatchServices {
+    const DECLARATION: Declaration =
+        Declaration::new("watch_services", Repeat::InRun, Locking::None, ClusterEffect::None);
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let undo = &context.session.undo;
+        let is_needed = !context.check && !undo.has_temporary(WATCH);
+        let Some(journal) = context.session.guard.journal().filter(|_| is_needed) else {
+            return Ok(Outcome::default());
+        };
+        let (kubeconfig, name) = (self.kubeconfig.as_deref(), self.context.as_deref());
+        let api = cluster::persistent_api(context, kubeconfig, name).await;
+        let observed = Arc::new(Notify::new());
+        let first = observed.clone();
+        let record = move |observation| {
+            journal.put(&Record::Services { at: journal::now(), observation });
+            observed.notify_one();
+        };
+        // A rollback has to work on a broken cluster.
+        let Ok(api) = api else {
+            record(Observation::Interrupted);
+            return Ok(Outcome::default());
+        };
+        let watch = tokio::spawn(availability::follow(api, record));
+        undo.register_temporary(WATCH, move || {
+            watch.abort();
+            async { Ok(()) }.boxed()
+        });
+        let _ = tokio::time::timeout(START, first.notified()).await;
+        Ok(Outcome::default())
+    }
+}
