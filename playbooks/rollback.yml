@@ -235,13 +235,15 @@
   hosts: kube_control_plane[0]
   become: true
   gather_facts: false
+  vars:
+    dns_objects: "{{ rollback_objects | select('search', 'coredns$') | list }}"
   tasks:
     - name: Restore the objects that the upgrade changed
       k8s_restore:
         src: "{{ opened_backup.path }}/resources"
         include: "{{ rollback_objects }}"
-        # Created by the upgrade to 1.29. The kubeconfig of this run may depend on it.
-        exclude: ["_cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:cluster-admins"]
+        # The binding is created by the upgrade to 1.29. The kubeconfig of this run may depend on it.
+        exclude: "{{ ['_cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:cluster-admins'] + dns_objects }}"
         replace: true
         prune: true
       when: rollback.case == 'B' and rollback.resources is not none
@@ -265,6 +267,15 @@
         wait: true
         wait_timeout: "{{ ready_timeout }}"
       when: rollback.case == 'B' and not ansible_check_mode and proxies.resources | length > 0
+
+    # A node without its kube-proxy would send lookups to pods that have ended.
+    - name: Restore CoreDNS
+      k8s_restore:
+        src: "{{ opened_backup.path }}/resources"
+        include: "{{ dns_objects }}"
+        replace: true
+        prune: true
+      when: rollback.case == 'B' and rollback.resources is not none and dns_objects | length > 0
 
 - import_playbook: restore-members.yml
   vars:

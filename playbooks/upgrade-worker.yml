@@ -1,22 +1,17 @@
 # kup-play: upgrade-worker.yml
 - import_playbook: edits.yml
 
-- name: Upgrade the workers
+- name: Prepare the workers
   hosts: "{{ workers_in_order }}"
-  serial: "{{ worker_batches }}"
   become: true
   max_fail_percentage: 0
   vars_files: vars/main.yml
   tasks:
-    - name: Decide whether to roll back
-      rollback_decision:
-      args: "{{ decision_arguments }}"
-
+    - &decision {name: Decide whether to roll back, rollback_decision: {}, args: "{{ decision_arguments }}"}
     - when: not is_rolling_back
       block:
         - name: Wait until the API servers run the version
-          upgrade_guard: {conditions: components, kubelet_version: "{{ kube_version }}"}
-          args: "{{ guard_arguments }}"
+          upgrade_guard: {conditions: components, kubelet_version: "{{ kube_version }}", timeout: "{{ guard_timeout }}"}
 
         - name: Switch the package repository to this minor version
           kube_repository: {version: "{{ kube_version }}", address: "{{ kube_repository }}"}
@@ -26,23 +21,34 @@
           kube_packages: {packages: "{{ tool_packages }}"}
           args: "{{ package_arguments }}"
 
-        - name: Upgrade the kubelet's configuration
-          kubeadm: {command: node}
-          args: "{{ kubeadm_arguments }}"
-
         - name: Find the nodes whose kubelet is outdated
           outdated_nodes: {version: "{{ kube_version }}", containerd_version: "{{ containerd_version }}"}
           register: outdated_now
 
-        - meta: end_host
-          when: not upgrades_kubelets or inventory_hostname not in outdated.nodes
-
-        - name: Let evicted pods prefer upgraded nodes
-          awaiting_nodes: {version: "{{ kube_version }}"}
-
         - name: Prepare the kubelet's package
           kube_packages: {packages: [kubelet], state: prepared}
           args: "{{ package_arguments }}"
+          when: is_drained
+      rescue: [{import_tasks: tasks/failure.yml}]
+      rescued_when: rollback_automatically
+
+- name: Upgrade the workers
+  hosts: "{{ workers_in_order }}"
+  serial: "{{ worker_batches }}"
+  become: true
+  max_fail_percentage: 0
+  vars_files: vars/main.yml
+  tasks:
+    - *decision
+    - when: not is_rolling_back and upgrade_failed is not defined
+      block:
+        - name: Upgrade the kubelet's configuration
+          kubeadm: {command: node}
+          args: "{{ kubeadm_arguments }}"
+        - {meta: end_host, when: not is_drained}
+
+        - name: Let evicted pods prefer upgraded nodes
+          awaiting_nodes: {version: "{{ kube_version }}"}
 
         - import_tasks: tasks/node.yml
           vars: {node_procedure: upgrade, node_steps: ../kubeadm/kubelet.yml, node_version: "{{ kube_version }}"}

@@ -11,6 +11,7 @@ planned_workers: "{{ planned_drains.workers | default('kube_node:!kube_control_p
 upgrades_kubelets: "{{ upgrade_path.kubelets | default(true) }}"
 # A resumed run knows them from its start, so it also completes a node that failed after its kubelet was replaced.
 outdated: "{{ outdated_at_start | default(outdated_now) }}"
+is_drained: "{{ upgrades_kubelets and inventory_hostname in outdated.nodes }}"
 # kubectl needs no drain, so it is installed ahead of the kubelet.
 tool_packages: "{{ ['kubeadm', 'kubectl'] if upgrades_kubelets else ['kubeadm'] }}"
 # Whether an automatic rollback is due: the module rollback_decision sets the reasons.

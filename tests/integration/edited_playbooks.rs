@@ -91,13 +91,13 @@ fn upgrade_of_a_worker_is_in_three_short_files() {
     let text = files.map(|file| test.read(file)).concat();
     assert!(text.lines().count() <= 120, "{} lines", text.lines().count());
     let listed = test.args("upgrade-worker.yml -i hosts --list-tasks").run().stdout;
-    let (_, tasks) = listed.split_once("Upgrade the workers").expect("the play");
+    let (_, tasks) = listed.split_once("Prepare the workers").expect("the play");
     let tasks: BTreeSet<_> =
         tasks.lines().skip(2).filter_map(|line| Some(line.split_once('\t')?.0.trim())).collect();
     assert!(tasks.contains("Drain the node") && tasks.contains("Restart the kubelet"), "{tasks:?}");
     for task in tasks {
         assert!(
-            text.contains(&format!("{task}\n")) || task == "meta",
+            text.contains(&format!("name: {task}")) || task == "meta" || task.starts_with("play #"),
             "'{task}' is in another file"
         );
     }

@@ -427,9 +427,8 @@ async fn without_released_pods(
 /// Returns whether the kubelet could end all remaining pods at once, and has not done so in time.
 fn waits_for_kubelet(left: &BTreeMap<String, PodStatus>) -> bool {
     let is_late = |status: &PodStatus| matches!(status, PodStatus::Unconfirmed(_));
-    let is_no_obstacle = |status: &PodStatus| {
-        matches!(status, PodStatus::Terminating | PodStatus::Queued | PodStatus::Needed(_))
-    };
+    let is_no_obstacle =
+        |status: &PodStatus| matches!(status, PodStatus::Terminating | PodStatus::Queued);
     left.values().any(is_late)
         && left.values().all(|status| is_late(status) || is_no_obstacle(status))
 }
@@ -496,6 +495,8 @@ mod tests {
         assert!(is_late(&[late(), PodStatus::Terminating]));
         assert!(!is_late(&[PodStatus::Terminating]) && !is_late(&[]));
         assert!(!is_late(&[late(), PodStatus::Blocked(String::new())]));
+        // A restart would take it out of its Service.
+        assert!(!is_late(&[late(), PodStatus::Needed(String::new())]));
     }
 
     #[test]

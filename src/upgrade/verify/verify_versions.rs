@@ -73,7 +73,10 @@ impl Action for VerifyVersions {
             let mut nodes = node::all(&api).await?;
             // Other nodes were not changed.
             nodes.retain(|node| hosts.iter().any(|host| node["metadata"]["name"] == **host));
-            let version = self.expected(&nodes, &context.host)?;
+            let version = match self.expected(&nodes, &context.host) {
+                Err(_) if context.check => return Ok(Outcome::default()),
+                version => version?,
+            };
             let kubelet =
                 Some(self.kubelet_version.0.trim_start_matches('v')).filter(|it| !it.is_empty());
             let kubelet = if self.kubelets.0 { kubelet.unwrap_or(&version) } else { "" };

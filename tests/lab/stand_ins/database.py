@@ -57,6 +57,11 @@ class Database(StandIn):
         if not self.lacks and self.writer.ident is None:
             self.writer.start()
 
+    def lack_at_cordon(self, node):
+        """Looks again, because a member can have become ready since the last step."""
+        others = [pod for pod in self.api.list("Pod", self.namespace).values() if pod["spec"].get("nodeName") != node]
+        return sum(map(is_ready, others)) < len(self.nodes) - 1 and "a member"
+
     def call(self, method, **fields):
         body = json.dumps({name: b64encode(value.encode()).decode() for name, value in fields.items()}).encode()
         opener, began = urllib.request.build_opener(urllib.request.ProxyHandler({})), time.monotonic()

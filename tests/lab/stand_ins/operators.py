@@ -54,6 +54,9 @@ class StandIn:
     def budget(self, name, selector, **spec):
         self.api.create("PodDisruptionBudget", self.namespace, name, spec={"selector": selector, **spec})
 
+    def lack_at_cordon(self, node):
+        return self.lacks
+
     def finish(self):
         pass
 
@@ -191,7 +194,7 @@ class Webhook(StandIn):
     def step(self, pods, cordoned):
         status = {"phase": "Running", "conditions": [{"type": "LiveMigratable", "status": "True"}]}
         machine = self.object("VirtualMachineInstance", "vm", spec={"evictionStrategy": "LiveMigrate"}, status=status)
-        if self.is_asked and self.node not in cordoned:
+        if self.is_asked and not self.api.call("GET", "Node", name=self.node)["spec"].get("unschedulable"):
             self.faults.append("the machine was asked to leave a node that is not cordoned")
         if self.holds("migration", self.is_asked, 6):
             self.api.delete("Pod", self.namespace, f"launcher-{self.number}")
@@ -210,7 +213,9 @@ class Sealed(StandIn):
         spec = {"selector": {"matchLabels": labels}, "template": template(labels, readinessGates=[{"conditionType": "unsealed"}])}
         self.object("StatefulSet", "bao", spec=spec)
         pod = pods.get("bao-0")
-        self.lacks = not is_ready(pod) and "the keys"
+        conditions = pod["status"].get("conditions", []) if pod else []
+        self.lacks = not any(it["type"] == "unsealed" for it in conditions) and "the keys"
         if self.holds("sealed", pod and self.lacks and "deletionTimestamp" not in pod["metadata"], self.seconds):
             self.api.patch("Pod", self.namespace, "bao-0/status", status={"conditions": [{"type": "unsealed", "status": "True"}]})
+            self.lacks = None
         self.seconds = 30 if cordoned else self.seconds

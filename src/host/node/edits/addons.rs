@@ -1,15 +1,21 @@
 //! The objects of CoreDNS and kube-proxy. kubeadm replaces them, and has patches only for the Deployment of CoreDNS.
 
+use std::collections::HashSet;
+use std::time::{Duration, Instant};
+
 use jiff::Timestamp;
 use serde_json::{Value as Json, json};
 
 use super::Edit;
 use super::document::{self, Documents};
 use crate::module_utils::Failure;
+use crate::module_utils::process::stop_requested;
 use crate::node::kubectl::Kubectl;
 use crate::version::Version;
 
 const PROXY: &str = "daemonset/kube-proxy";
+/// Time without progress after which a rollout is not waited for.
+const STALLED: Duration = Duration::from_secs(90);
 /// Attempts to replace an object that its controller changes at the same time.
 const ATTEMPTS: usize = 5;
 
@@ -74,6 +80,26 @@ pub fn restore(kubectl: &Kubectl, edits: &[Edit]) -> Result<bool, Failure> {
         }
     }
     Ok(changed)
+}
+
+/// Waits until kube-proxy is rolled out, or its rollout has stalled.
+pub fn await_proxy(kubectl: &Kubectl) {
+    let (mut seen, mut since) = (HashSet::new(), Instant::now());
+    while since.elapsed() < STALLED && !stop_requested() {
+        let Ok(Some(proxy)) = read(kubectl, PROXY) else { return };
+        let count = |name: &str| proxy["status"][name].as_i64().unwrap_or(0);
+        let counts = [count("updatedNumberScheduled"), count("numberReady")];
+        let is_seen = proxy["status"]["observedGeneration"] == proxy["metadata"]["generation"];
+        if is_seen && counts == [count("desiredNumberScheduled"); 2]
+            || proxy["spec"]["updateStrategy"]["type"] == "OnDelete"
+        {
+            return;
+        }
+        if seen.insert((is_seen, counts)) {
+            since = Instant::now();
+        }
+        std::thread::sleep(Duration::from_secs(1));
+    }
 }
 
 /// Changes only the version of kube-proxy, once all API servers have it. Returns whether it has changed.

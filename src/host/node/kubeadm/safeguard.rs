@@ -23,8 +23,8 @@ use crate::node::kubectl::Kubectl;
 use crate::node::layout;
 use crate::version::Version;
 
-/// First minor version whose `kubeadm upgrade` has a phase for kube-proxy.
-const SKIPS_PROXY: u32 = 32;
+/// First minor version whose `kubeadm upgrade` has a phase for each add-on.
+const ADDON_PHASES: u32 = 32;
 
 /// Time for which the files from before an interrupted run are restored. Later, the cluster has lived on with the new ones.
 const RESUMABLE: SignedDuration = SignedDuration::from_hours(1);
@@ -78,15 +78,19 @@ impl<'a> Safeguard<'a> {
         Ok(Self { context, module, target, record, previous, warning: None })
     }
 
-    /// Returns the flags that keep kubeadm from replacing an edited kube-proxy, even for a moment.
+    /// Returns the flags that leave CoreDNS to [`Self::finish`], and keep kubeadm from replacing an edited kube-proxy, even for a
+    /// moment.
     pub(super) fn flags(&self) -> Option<String> {
-        self.skips_proxy().then(|| "--skip-phases=addon/kube-proxy".to_owned())
+        let proxy = if self.skips_proxy() { ",addon/kube-proxy" } else { "" };
+        self.skips_phases().then(|| format!("--skip-phases=addon/coredns{proxy}"))
+    }
+
+    fn skips_phases(&self) -> bool {
+        self.target.minor >= ADDON_PHASES && self.module.config.is_none()
     }
 
     fn skips_proxy(&self) -> bool {
-        self.target.minor >= SKIPS_PROXY
-            && self.module.config.is_none()
-            && self.record.as_ref().is_some_and(Record::has_edited_proxy)
+        self.skips_phases() && self.record.as_ref().is_some_and(Record::has_edited_proxy)
     }
 
     /// Runs kubeadm between the checks. Ends it as soon as the cluster has lost its data.
@@ -239,16 +243,40 @@ impl<'a> Safeguard<'a> {
             }
             kubelet_flags::restore(&previous.kubelet_flags)?;
         }
+        if files.contains_key(API_SERVER) {
+            changed = self.finish_addons()?;
+        }
         if let Some(record) = &self.record {
-            if files.contains_key(API_SERVER) {
-                let kubectl = Kubectl::new(self.context, &self.module.kubeconfig);
-                changed = addons::restore(&kubectl, &record.addons)?;
-                changed |= self.skips_proxy() && addons::upgrade_proxy(&kubectl, self.target)?;
-            }
             record::write(APPLIED, record)?;
             record::remove(PLANNED)?;
         }
         self.forget()?;
+        Ok(changed)
+    }
+
+    /// Upgrades the add-ons that kubeadm has skipped, and keeps their edits. Returns whether one has changed.
+    ///
+    /// CoreDNS comes when kube-proxy is rolled out. Before, a node's kube-proxy can be missing, or not yet connected to the
+    /// restarted API server, and would send lookups to pods that have ended.
+    fn finish_addons(&self) -> Result<bool, Failure> {
+        let kubectl = Kubectl::new(self.context, &self.module.kubeconfig);
+        let edits = self.record.as_ref().map_or(&[][..], |record| &record.addons);
+        let mut changed = addons::restore(&kubectl, edits)?;
+        changed |= self.skips_proxy() && addons::upgrade_proxy(&kubectl, self.target)?;
+        // The stored state also shows a run that was interrupted too long ago to be undone.
+        let stored = record::read::<Previous>(PREVIOUS)?;
+        if self.skips_phases() && stored.is_some_and(|it| it.version == self.target.to_string()) {
+            addons::await_proxy(&kubectl);
+            let mut words =
+                ["upgrade", "node", "phase", "addon", "coredns"].map(str::to_owned).to_vec();
+            words.push(format!("--kubeconfig={}", self.module.kubeconfig));
+            words.extend(self.module.patches.iter().map(|patches| format!("--patches={patches}")));
+            self.module.must(
+                self.module.process(self.context, &words).uninterrupted(),
+                "upgrade of CoreDNS",
+            )?;
+            changed |= addons::restore(&kubectl, edits)?;
+        }
         Ok(changed)
     }
 
