@@ -32,7 +32,7 @@ dist:
 # make bench SHAPES="tasks20 hosts100" measures these shapes; bench/run -l lists them.
 bench: build
 	bench/run $(SHAPES)
-	$(if $(SHAPES),,bench/outage)
+	$(if $(SHAPES),,bench/gate && bench/outage)
 
 instructions: build
 	bench/instructions

@@ -4,6 +4,11 @@
   register: nodes
 
 - block:
+    # It would have ended by now, and never be ready again.
+    - name: Delete the test pod of an interrupted run
+      k8s: {state: absent, api_version: v1, kind: Pod, namespace: default, name: kup-play-verify, wait: true}
+      changed_when: false
+
     - name: Start a test pod
       k8s:
         state: present

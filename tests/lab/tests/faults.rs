@@ -281,7 +281,7 @@ fn resume_completes_upgrade_after_host_loss_in_each_phase() {
             assert_eq!(user.begun(install, "w1"), 0, "{output}");
         }
         if phase == "worker drain" {
-            assert_eq!(user.begun(install, "w2"), 0, "{output}");
+            assert_eq!(user.begun("Upgrade the kubelet's configuration", "w2"), 0, "{output}");
         }
         // The host is unreachable by ssh (4), or a wait for the API has failed (2).
         assert!(matches!(output.code, Some(2 | 4)), "{phase}: {output}");

@@ -314,7 +314,7 @@ fn upgrade_started_again_after_each_phase_can_be_rolled_back() {
     interrupt("Restart the kubelet", "cp1");
     interrupt("Upgrade the kubelet's configuration", "w1");
     let output = interrupt("Restart the kubelet", "w1");
-    assert!(output.contains(&format!(": restores {}", number(old()))), "{output}");
+    assert!(output.contains(&format!("# restores {}", number(old()))), "{output}");
     upgrade.run();
     assert_eq!(lab.versions(), vec![new(); 2]);
 
