@@ -110,6 +110,7 @@ fn taints_of_waiting_nodes_end_with_a_successful_run() {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn prepared_package_is_installed_without_apt_unless_packages_have_changed() {
     let lab = Lab::new("workers", 1, 2);
     let user = Lab::user().playbook(

@@ -117,6 +117,7 @@ fn drain_continues_when_apiserver_is_busy_for_a_minute() {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn drain_continues_after_short_network_loss_and_times_out_on_budget() {
     let lab = Lab::new("workers", 1, 2);
     start_pinned_app(&lab);
@@ -146,6 +147,7 @@ fn drain_continues_after_short_network_loss_and_times_out_on_budget() {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn apt_hold_waits_for_dpkg_lock_and_names_its_holder() {
     let lab = Lab::new("workers", 1, 2);
     let user = Lab::user();

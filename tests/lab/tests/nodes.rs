@@ -88,6 +88,7 @@ fn skipped_node_gets_the_hook_after_it() {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn node_that_is_lost_while_drained_is_uncordoned() {
     let lab = Lab::new("single", 1, 1);
     let user = Lab::user().with_hooks();

@@ -64,6 +64,7 @@ stringData: {{release: '{packed}'}}
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn precheck_finds_causes_of_failed_upgrades() {
     let lab = Lab::new("workers", 1, 2);
     let before =

@@ -45,6 +45,7 @@ spec: {type: NodePort, selector: {app: app}, ports: [{port: 80, targetPort: 8080
 ";
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn cluster_is_described_rolled_back_and_maintained() {
     let lab = Lab::new("workers", 1, 2);
     lab.start_app();

@@ -356,6 +356,7 @@ fn rollback_restores_repositories_after_interrupted_downloads() {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn restore_resources_creates_deleted_objects() {
     let cluster = Cluster::new("single", 1, 1);
     let lab = &cluster.lab;

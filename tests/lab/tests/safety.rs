@@ -129,6 +129,7 @@ fn node_stays_cordoned_when_user_had_cordoned_it() {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn lock_is_taken_over_from_unresponsive_holder_or_by_force() {
     let lab = Lab::new("single", 1, 1);
     start_app(&lab);
@@ -181,6 +182,7 @@ fn lock_is_taken_over_from_unresponsive_holder_or_by_force() {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn lock_is_a_file_on_first_control_plane_when_api_is_down() {
     let lab = Lab::new("single", 1, 1);
     lab.ssh(
@@ -283,6 +285,7 @@ fn back_up_twice(lab: &Lab) {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn one_of_two_simultaneous_runs_completes() {
     let lab = Lab::new("single", 1, 1);
     back_up_twice(&lab);

@@ -126,6 +126,7 @@ fn kubeadm_errors_are_reported_before_any_change() {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn etcd_is_upgraded_without_kubernetes() {
     let lab = Lab::new("workers", 1, 2);
     let manifest = "/etc/kubernetes/manifests/etcd.yaml";
@@ -261,6 +262,7 @@ fn full_disk_is_reported_and_leaves_no_partial_files() {
 }
 
 #[test]
+#[ignore = "takes long: make chaos"]
 fn command_ends_when_its_host_is_lost() {
     let lab = Lab::new("workers", 1, 2);
     let sleep = Lab::user().playbook(
