@@ -208,7 +208,8 @@ class Cluster:
     def service(self, number):
         """Creates the Deployment of an app, its Service and its EndpointSlice."""
         name, labels, place = f"app-{number}", {"app": f"app-{number}"}, f"namespaces/{namespace(number)}"
-        template = {"metadata": {"labels": labels}, "spec": {"containers": [container(kind, number) for kind in ["server", "proxy"]]}}
+        containers = [container(kind, number) for kind in ["server", "proxy"]]
+        template = {"metadata": {"labels": labels}, "spec": {"containers": containers, "volumes": volumes(number)}}
         spec = {"replicas": PODS_PER_APP, "selector": {"matchLabels": labels}, "template": template}
         status = dict.fromkeys(["replicas", "updatedReplicas", "readyReplicas", "availableReplicas"], PODS_PER_APP)
         self.create(f"/apis/apps/v1/{place}/deployments", {"metadata": {"name": name}, "spec": spec}, {**status, "observedGeneration": 1})
@@ -238,7 +239,7 @@ class Cluster:
             },
             "spec": {
                 "nodeName": self.node_of(number), "containers": containers,
-                "volumes": [{"name": f"config-{i}", "configMap": {"name": f"app-{app}-{i}"}} for i in range(4)],
+                "volumes": volumes(app),
                 "terminationGracePeriodSeconds": 30,
             },
         }
@@ -266,6 +267,10 @@ def container(name, app):
         "resources": {"requests": {"cpu": "100m", "memory": "128Mi"}, "limits": {"memory": "256Mi"}},
         "volumeMounts": [{"name": f"config-{i}", "mountPath": f"/etc/config-{i}"} for i in range(4)],
     }
+
+
+def volumes(app):
+    return [{"name": f"config-{i}", "configMap": {"name": f"app-{app}-{i}"}} for i in range(4)]
 
 
 def namespace(number):
