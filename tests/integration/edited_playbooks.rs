@@ -116,3 +116,12 @@ fn upgrade_or_rollback_has_the_tasks_of_the_upgrade() {
         assert!(listed.contains("Record what works"), "{listed}");
     }
 }
+
+#[test]
+fn operator_is_refused_when_its_condition_would_never_hold() {
+    let test =
+        Test::new().file("hosts", HOSTS).args("upgrade --to 1.33 -i hosts --syntax-check -e");
+    let entry = r#"{"stateful_operators": {"Own": {"wait_for": [{"kind": "Job"}]}}}"#;
+    test.arg(entry).code(5).stderr_contains("wait_for without 'until'").run();
+    test.arg(entry.replace(r#""Job""#, r#""Job", "until": "status.succeeded""#)).run();
+}

@@ -68,6 +68,11 @@ impl Settings<'_> {
 
     /// Checks the syntax of the conditions on objects within a value.
     fn check_expressions(&self, value: &Node) -> Result<(), Error> {
+        let waits = value.get("wait_for").and_then(Node::as_seq).unwrap_or_default();
+        if let Some(endless) = waits.iter().find(|it| it.get("until").is_none()) {
+            let text = "cannot use a condition of wait_for without 'until': it would never hold";
+            return Err(error_at(&endless.span, text.to_owned()));
+        }
         let expressions = ["when", "until", "progress", "checked_at", "by", "is"];
         let of_condition = expressions.iter().filter(|_| value.get("kind").is_some());
         of_condition
