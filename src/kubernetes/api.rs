@@ -92,6 +92,11 @@ impl ApiError {
         self.code() == Some(404)
     }
 
+    /// Returns true if the cluster does not have the resource, or the user must not see it.
+    pub fn is_hidden(&self) -> bool {
+        matches!(self.code(), Some(403 | 404))
+    }
+
     /// Returns true if the same request may succeed later.
     fn is_passing(&self) -> bool {
         match self {

@@ -131,7 +131,7 @@ pub(super) async fn restore_pods(guard: &Guard, api: &Api, context: &Context) {
         Ok(pods) if pods.is_empty() => return,
         Ok(pods) => format!("an interrupted drain had released {}; restored", pods.join(", ")),
         // A user without access to pods has not released any.
-        Err(error) if matches!(error.code(), Some(403 | 404)) => return,
+        Err(error) if error.is_hidden() => return,
         Err(error) => {
             format!("cannot restore the pods that an interrupted drain has released: {error}")
         }

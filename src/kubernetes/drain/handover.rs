@@ -119,7 +119,7 @@ impl<'a> Handovers<'a> {
         for namespace in namespaces {
             match Services::list(api, namespace).await {
                 // Without the right to see them, the drain works nevertheless.
-                Err(error) if matches!(error.code(), Some(403 | 404)) => {}
+                Err(error) if error.is_hidden() => {}
                 found => services.extend(found?),
             }
         }

@@ -144,7 +144,7 @@ impl Operators {
                     Ok(verdicts) => answers.extend(verdicts.into_iter().map(answer)),
                     Err(ConditionError::UnknownKind(_)) => {}
                     // A user with limited rights cannot see all objects.
-                    Err(ConditionError::Api(error)) if matches!(error.code(), Some(403 | 404)) => {}
+                    Err(ConditionError::Api(error)) if error.is_hidden() => {}
                     Err(error) => errors.push(format!("{} of {name} ({error})", condition.kind)),
                 }
             }

@@ -22,9 +22,8 @@ pub(super) async fn reasons(
 ) -> Result<Vec<Reason>, ApiError> {
     let query = Query::default().with_labels("k8s-app in (kube-dns,coredns)");
     let (dns, proxy) = tokio::join!(api.list_brief(&DEPLOYMENTS, &query), api.get_opt(&PROXY));
-    let is_hidden = |error: &ApiError| matches!(error.code(), Some(403 | 404));
-    let dns = dns.or_else(|error| if is_hidden(&error) { Ok(Vec::new()) } else { Err(error) })?;
-    let proxy = proxy.or_else(|error| if is_hidden(&error) { Ok(None) } else { Err(error) })?;
+    let dns = dns.or_else(|error| if error.is_hidden() { Ok(Vec::new()) } else { Err(error) })?;
+    let proxy = proxy.or_else(|error| if error.is_hidden() { Ok(None) } else { Err(error) })?;
     let away = i64::try_from(nodes.iter().filter(|node| !is_ready(node)).count()).unwrap_or(0);
     let dns = dns.iter().map(|it| ("deployments.apps", it, dns_problem(it)));
     let all = dns.chain(proxy.iter().map(|it| ("daemonsets.apps", it, proxy_problem(it, away))));
