@@ -44,7 +44,10 @@
           changed_when: false
 
         - name: Upgrade the control plane components
-          kubeadm: {command: "{{ 'apply' if is_first else 'node' }}"}
+          kubeadm:
+            command: "{{ 'apply' if is_first else 'node' }}"
+            # The drained node does that: kubeadm/control-plane-kubelet.yml.
+            restart_kubelet: "{{ not upgrades_kubelets }}"
           args: "{{ kubeadm_arguments }}"
 
         # kubeadm copies the database of etcd at each upgrade, and never deletes the copies.

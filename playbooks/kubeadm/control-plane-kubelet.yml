@@ -1,4 +1,8 @@
 # Steps on a drained control plane node.
+- name: Upgrade the kubelet's kubeconfig
+  kubeadm: {command: kubeconfig}
+  args: "{{ kubeadm_arguments }}"
+
 - import_tasks: kubelet.yml
 
 # A new kubelet can restart all pods.

@@ -39,14 +39,26 @@ pub(super) async fn release(
     .await
 }
 
-/// Gives a released pod its label back. Its ReplicaSet adopts it, and deletes the pod that is less ready.
+/// Returns a released pod to its ReplicaSet, which then deletes the pod that is less ready.
+///
+/// The ReplicaSet is named as the controller at once. Until it would adopt the pod, a drain would refuse it as a bare one.
 pub(super) async fn restore(api: &Api, pod: &Json) -> Result<(), ApiError> {
+    let Some(now) = running(api, pod).await? else { return Ok(()) };
+    let Some(hash) = now["metadata"]["labels"][RELEASED].as_str() else { return Ok(()) };
+    data_format::check(&now)?;
+    let Some(set) = replica_set(api, &now["metadata"], hash).await? else {
+        // Its Deployment has been rolled out since, and nothing would ever end it.
+        let options = json!({"preconditions": {"uid": pod::uid(pod)}});
+        return api.delete(&path(pod)?, &options).await.map(drop);
+    };
+    let owner = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "controller": true,
+        "blockOwnerDeletion": true, "name": set["metadata"]["name"], "uid": set["metadata"]["uid"]});
     change(api, pod, |metadata| {
         let others = owners(metadata).filter(|it| it["kind"] != "Deployment");
         Some(json!({
             "labels": {HASH: metadata["labels"].get(RELEASED)?, RELEASED: null},
             "annotations": {FORMAT_ANNOTATION: null},
-            "ownerReferences": others.collect::<Vec<_>>(),
+            "ownerReferences": others.chain([&owner]).collect::<Vec<_>>(),
         }))
     })
     .await
@@ -57,22 +69,27 @@ pub async fn restore_all(api: &Api, node: Option<&str>) -> Result<Vec<String>, A
     let query = node.map(pod::on_node).transpose()?.unwrap_or_default();
     let mut restored = Vec::new();
     for pod in api.list_brief(&pod::ALL, &query.with_labels(RELEASED)).await? {
-        let metadata = &pod["metadata"];
-        let hash = metadata["labels"][RELEASED].as_str();
-        let Some(hash) = hash.filter(|_| metadata.get("deletionTimestamp").is_none()) else {
-            continue;
-        };
-        let sets = CollectionPath::new("apps/v1", metadata["namespace"].as_str(), "replicasets")?;
-        let of_hash = Query::default().with_labels(&format!("{HASH}={hash}"));
-        if api.list(&sets, &of_hash).await?.is_empty() {
-            // Its Deployment has been rolled out since, and nothing would ever end it.
-            api.delete(&path(&pod)?, &json!({"preconditions": {"uid": pod::uid(&pod)}})).await?;
-        } else {
+        if pod["metadata"].get("deletionTimestamp").is_none() {
             restore(api, &pod).await?;
+            restored.push(pod::name(&pod));
         }
-        restored.push(pod::name(&pod));
     }
     Ok(restored)
+}
+
+/// Returns the ReplicaSet with a hash, of the Deployment that owns a released pod.
+async fn replica_set(api: &Api, pod: &Json, hash: &str) -> Result<Option<Json>, ApiError> {
+    let path = CollectionPath::new("apps/v1", pod["namespace"].as_str(), "replicasets")?;
+    let sets = api.list(&path, &Query::default().with_labels(&format!("{HASH}={hash}"))).await?;
+    let owns_pod = |owner: &Json| owners(pod).any(|it| it["uid"] == owner["uid"]);
+    Ok(sets.into_iter().find(|set| owners(&set["metadata"]).any(owns_pod)))
+}
+
+/// Returns the present state of a pod, unless it is ending or another one has its name.
+async fn running(api: &Api, pod: &Json) -> Result<Option<Json>, ApiError> {
+    let path = path(pod)?;
+    let now = api.get_opt(&path).await?.filter(|now| pod::uid(now) == pod::uid(pod));
+    Ok(now.filter(|now| now["metadata"].get("deletionTimestamp").is_none()))
 }
 
 fn owners(metadata: &Json) -> impl Iterator<Item = &Json> {
@@ -94,10 +111,7 @@ async fn change(
     let path = path(pod)?;
     let mut tries = 0;
     loop {
-        let now = api.get_opt(&path).await?.filter(|now| pod::uid(now) == pod::uid(pod));
-        let Some(now) = now.filter(|now| now["metadata"].get("deletionTimestamp").is_none()) else {
-            return Ok(());
-        };
+        let Some(now) = running(api, pod).await? else { return Ok(()) };
         data_format::check(&now)?;
         let Some(mut metadata) = patch(&now["metadata"]) else { return Ok(()) };
         metadata["resourceVersion"] = now["metadata"]["resourceVersion"].clone();

@@ -214,6 +214,9 @@ fn released_pod_is_restored_after_each_kind_of_failure() {
         .file("site.yml", "- hosts: w1\n  gather_facts: false\n  tasks:\n    - lock_cluster:\n")
         .run();
     assert_eq!((released(), lab.cordoned()), Default::default());
+    // At once: a drain would refuse a pod that waits for its adoption.
+    let owners = lab.kubectl(&["get", "pod", &first, "-o", "jsonpath={.metadata.ownerReferences}"]);
+    assert!(owners.contains("\"ReplicaSet\"") && !owners.contains("Deployment"), "{owners}");
     lab.wait_until("the ReplicaSet has only the old pod", is_restored);
 
     lab.kubectl(&["create", "quota", "pods", "--hard=pods=1"]);
@@ -288,7 +291,11 @@ fn nobody_notices_upgrades_a_rollback_and_a_maintenance() {
 #[test]
 #[ignore = "takes long: make chaos"]
 fn nobody_notices_upgrades_of_three_control_planes() {
-    upgrade_unnoticed("compact", (3, 0), 2, &Lab::user());
+    let lab = upgrade_unnoticed("compact", (3, 0), 2, &Lab::user());
+    // kubeadm's switch to the local API server was deferred, not left out.
+    let servers = ["cp1", "cp2", "cp3"]
+        .map(|host| lab.ssh(host, "grep server: /etc/kubernetes/kubelet.conf"));
+    assert!(servers[0] != servers[1] && servers[1] != servers[2], "{servers:?}");
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod flags;
 #[cfg(test)]
 mod fuzz;
 pub(crate) mod health_checks;
+mod kubeconfig;
 mod kubelet;
 mod kubelet_flags;
 mod logs;
@@ -47,10 +48,10 @@ pub(super) use state::{component_images, component_tags, kubelet_version, progra
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Kubeadm {
-    /// Command to run: `version`, `plan`, `diff`, `apply`, `node` or `certs`.
+    /// Command to run: `version`, `plan`, `diff`, `apply`, `node`, `kubeconfig` or `certs`.
     command: Command,
-    /// Kubernetes version to upgrade to, with or without a leading `v`. Required for `apply` and
-    /// `node`.
+    /// Kubernetes version to upgrade to, with or without a leading `v`. Required for `apply`, `node` and
+    /// `kubeconfig`.
     version: Option<Text>,
     /// Path of a kubeadm configuration file: a ClusterConfiguration up to 1.29, an
     /// UpgradeConfiguration from 1.31 on.
@@ -65,6 +66,9 @@ pub(super) struct Kubeadm {
     certificate_renewal: Option<Flag>,
     /// Upgrade etcd as well. Default: `true`, as in kubeadm.
     etcd_upgrade: Option<Flag>,
+    /// Let `apply` and `node` restart the kubelet, which kubeadm 1.33 to 1.35 do once to point it at the API server of its own
+    /// host. If not, the command `kubeconfig` does that later. Default: `true`, as in kubeadm.
+    restart_kubelet: Option<Flag>,
     /// Upgrade even if some requirements are not met, or to an older patch version of the same
     /// minor version. Default: `false`.
     #[serde(default)]
@@ -105,6 +109,8 @@ enum Command {
     Apply,
     /// Upgrades another control plane, or the kubelet configuration of a worker.
     Node,
+    /// Completes an upgrade that had `restart_kubelet: false`. Run it on a drained control plane node.
+    Kubeconfig,
     /// Lists when certificates expire.
     Certs,
 }
@@ -128,6 +134,7 @@ impl Module for Kubeadm {
             Command::Certs => self.certs(context),
             Command::Apply => self.apply(context),
             Command::Node => self.node(context),
+            Command::Kubeconfig => self.upgrade_kubeconfig(context),
         }
     }
 }

@@ -78,11 +78,12 @@ impl<'a> Safeguard<'a> {
         Ok(Self { context, module, target, record, previous, warning: None })
     }
 
-    /// Returns the flags that leave CoreDNS to [`Self::finish`], and keep kubeadm from replacing an edited kube-proxy, even for a
-    /// moment.
-    pub(super) fn flags(&self) -> Option<String> {
-        let proxy = if self.skips_proxy() { ",addon/kube-proxy" } else { "" };
-        self.skips_phases().then(|| format!("--skip-phases=addon/coredns{proxy}"))
+    /// Returns the phases to skip: CoreDNS is left to [`Self::finish`], and kubeadm must not replace an edited kube-proxy, even
+    /// for a moment.
+    pub(super) fn skipped_phases(&self) -> Vec<&'static str> {
+        let phases =
+            [(self.skips_phases(), "addon/coredns"), (self.skips_proxy(), "addon/kube-proxy")];
+        phases.into_iter().filter_map(|(is_skipped, phase)| is_skipped.then_some(phase)).collect()
     }
 
     fn skips_phases(&self) -> bool {

@@ -47,7 +47,11 @@ impl Kubeadm {
         // If interrupted, it could leave manifests out of place.
         let process = |words: &[String]| self.process(context, words).uninterrupted();
         let mut safeguard = Safeguard::new(context, self, target)?;
-        words.extend(safeguard.flags().filter(|_| state::is_control_plane()));
+        let mut skipped = safeguard.skipped_phases();
+        skipped.extend(self.deferred_phase(target));
+        if state::is_control_plane() && !skipped.is_empty() {
+            words.push(format!("--skip-phases={}", skipped.join(",")));
+        }
         let (output, outage) = safeguard.run(|| {
             let (output, outage) = outage::shorten(|| self.run_upgrade(&words, what, process));
             Ok((output?, outage))
