@@ -18,6 +18,7 @@
     - name: Set the backup directory
       backup_directory:
         path: "{{ backup_dir }}"
+      register: backup_place
       when: upgrade_needed | default(true)
 
     - name: Record the start time
@@ -38,6 +39,7 @@
           host_state:
             state: saved
             folder: "{{ host_backup_dir }}"
+            backup: "{{ backup_place.location }}"
             # Unless an interrupted upgrade to this version is completed.
             control_plane: "{{ upgrade_path.current if upgrade_path.current | default(kube_version) != kube_version else omit }}"
           register: saved

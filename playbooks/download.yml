@@ -9,7 +9,7 @@
   vars_files: vars/main.yml
   tasks:
     - name: Prepare the host
-      when: upgrade_needed | default(true)
+      when: upgrade_needed | default(true) and (not is_soak or 'kube_control_plane' in group_names)
       block:
         - name: Renew the key of the package repository
           kube_repository_key:

@@ -15,6 +15,7 @@
     - name: Keep the edits in the configuration and in patches
       keep_edits:
         version: "{{ kube_version }}"
+        step: "{{ upgrade_step }}"
         keep: "{{ keep_edits }}"
         drop: "{{ drop_edits }}"
         patches: "{{ kubeadm_patches }}"

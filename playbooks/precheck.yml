@@ -7,7 +7,7 @@
   any_errors_fatal: true
   tasks:
     - import_tasks: tasks/version.yml
-      when: kube_version | length > 0
+      when: kube_version | length > 0 or upgrade_step == 'finish'
       tags: always
 
     # A backup and a verification need no version.
@@ -49,4 +49,4 @@
 
     - name: Determine whether an upgrade is needed
       set_fact:
-        upgrade_needed: "{{ outdated_at_start.nodes | length > 0 }}"
+        upgrade_needed: "{{ outdated_at_start.nodes | length > 0 or upgrade_step == 'finish' and precheck.emulated is defined }}"

@@ -7,69 +7,9 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
-  vars:
-    # Relative to the current directory, not to this playbook. An encrypted backup was decrypted in another one.
-    snapshot_file: >-
-      {{ (opened_backup.path ~ '/' ~ restore_snapshot | basename if (opened_backup | default({})).path is defined
-          else restore_snapshot) | realpath }}
+  vars_files: vars/main.yml
   tasks:
-    - name: Read the etcd members
-      restore_plan:
-      register: restore_plan
-
-    - name: Compute the snapshot's checksum
-      stat:
-        path: "{{ snapshot_file }}"
-        checksum_algorithm: sha256
-      delegate_to: localhost
-      become: false
-      run_once: true
-      register: restore_file
-
-    - name: Check the snapshot against its recorded checksum
-      assert:
-        that:
-          - restore_file.stat.exists
-          - noted_sum == '' or noted_sum.split()[0] == restore_file.stat.checksum
-        fail_msg: "{{ snapshot_file }} does not exist, or does not match the checksum in {{ snapshot_file }}.sha256"
-        quiet: true
-      vars:
-        noted_sum: "{{ lookup('file', snapshot_file ~ '.sha256', errors='ignore') or '' }}"
-      run_once: true
-
-    - name: Look for the directory for the snapshot
-      stat:
-        path: "{{ restore_folder }}"
-      register: restore_folder_before
-
-    # A directory with other files keeps its mode.
-    - name: Create the directory for the snapshot
-      file:
-        path: "{{ restore_folder }}"
-        state: directory
-        mode: "{{ omit if restore_folder_before.stat.exists else '0700' }}"
-
-    - name: Copy the snapshot
-      copy:
-        src: "{{ snapshot_file }}"
-        dest: "{{ restore_folder }}/restore.db"
-        mode: "0600"
-
-    - name: Verify the copied snapshot
-      etcd_snapshot:
-        state: checked
-        path: "{{ restore_folder }}/restore.db"
-        image_tag: "{{ restore_etcd_tag | default('') }}"
-        sha256: "{{ restore_file.stat.checksum }}"
-      register: restore_checked
-      when: not ansible_check_mode
-
-    - name: Check that API watchers will notice the restore
-      restore_check:
-        snapshots: "{{ dict(ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, 'restore_checked'))) }}"
-        revision: "{{ restore_plan.revision }}"
-        far: "{{ restore_far }}"
-      when: not ansible_check_mode
+    - import_tasks: tasks/restore-check.yml
 
 - name: Stop the control plane
   hosts: kube_control_plane
@@ -102,11 +42,9 @@
   tasks:
     # For rollback.yml only. Manifests of stopped pods are restored to where the stopped ones are.
     - name: Restore the saved configuration
-      host_state:
-        state: restored
-        path: "{{ restore_state }}"
-        parts: [pki, config, kubelet, manifests]
-        keep: "{{ restore_keep }}"
+      host_state: {parts: [pki, config, kubelet, manifests], keep: "{{ restore_keep }}", snapshot: true}
+      # Copies of rollback.yml from version 0.1.0 pass the path of the state.
+      args: "{{ {'state': 'restored', 'path': restore_state} if restore_state is string else restore_state }}"
       when: restore_state | default('') | length > 0
 
     - name: Restore the snapshot
@@ -175,6 +113,9 @@
       delay: 5
       when: not ansible_check_mode
 
+    - name: Take over the lock in the snapshot
+      lock_cluster: {restored: true}
+
     - name: Start the controllers
       static_pods:
         names: [kube-controller-manager, kube-scheduler]
@@ -185,6 +126,9 @@
   become: true
   gather_facts: false
   tasks:
+    - meta: end_host
+      when: rollback.hosts[inventory_hostname].left | default(false)
+
     - name: Restart the kubelet
       systemd:
         name: kubelet

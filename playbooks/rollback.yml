@@ -1,6 +1,6 @@
 # kup-play: rollback.yml
-# Rolls back a complete or interrupted upgrade to the state that backup.yml saved. There are three
-# cases:
+# Rolls back a complete or interrupted upgrade to the state that backup.yml saved, and keeps what was changed since. There
+# are three cases:
 #   A  no control plane is upgraded yet: restores packages
 #   B  control planes are upgraded, and the previous version can read the stored data: restores
 #      packages, static pods, certificates, and the configuration of kubelets and cluster
@@ -11,8 +11,11 @@
 - name: Plan the rollback
   hosts: kube_control_plane:kube_node
   become: true
+  gather_facts: false
   any_errors_fatal: true
   vars_files: vars/main.yml
+  vars:
+    is_confirmed: "{{ rollback_confirm | bool or rollback_confirmed | default(false) and rollback.case != 'C' }}"
   tasks:
     - name: Lock the cluster until the end of the run
       lock_cluster:
@@ -20,14 +23,11 @@
     - name: Watch the Services until the end of the run
       watch_services:
 
-    - name: Determine how far the upgrade got
-      rollback_plan:
-        folder: "{{ host_backup_dir }}"
-        backups: "{{ backup_root }}"
-        backup: "{{ rollback_backup }}"
-        version: "{{ rollback_version }}"
-        case: "{{ rollback_case | default(omit, true) }}"
-      register: rollback
+    - import_tasks: tasks/rollback-plan.yml
+
+    - name: Gather facts about the hosts that are still nodes
+      setup:
+      when: not back.left
 
     - name: Plan the drains
       drain_plan:
@@ -41,13 +41,31 @@
 
     - name: Show the plan
       debug:
-        msg: "{{ [rollback.msg] + rollback.steps + drains.lines | default([]) }}"
+        msg: "{{ [rollback.msg] + rollback.steps + rollback.lines + drains.lines | default([]) }}"
       run_once: true
+
+    # An upgrade that rolls back by itself has nobody to ask.
+    - name: Check that no conflict is decided unseen
+      fail:
+        msg: |-
+          cannot roll back: the upgrade and somebody else have changed {{ rollback.conflicts | join('; ') }}
+          hint: add --prefer previous or --prefer current
+      when: rollback.conflicts | length > 0 and is_confirmed and not (rollback_prefer or is_rolling_back)
+      run_once: true
+
+    # restore-members.yml restores the decrypted snapshot.
+    - name: Decrypt the backup until the run ends
+      backup_encryption:
+        state: opened
+        path: "{{ rollback.backup }}"
+      check_mode: false
+      register: opened_backup
+      when: rollback.backup is not none and (rollback.case == 'C' or rollback.case == 'B' and not rollback.recorded)
 
     - name: Ask before changing anything
       include_tasks: tasks/confirm.yml
       vars:
-        confirmed: "{{ rollback_confirm | bool or rollback_confirmed | default(false) and rollback.case != 'C' }}"
+        confirmed: "{{ is_confirmed }}"
         answer_with: rollback_confirm
         question: >-
           Case {{ rollback.case }}: the cluster will be rolled back to {{ rollback.version }}
@@ -63,14 +81,30 @@
       changed_when: false
       when: rollback.then | length > 0
 
-    # restore-members.yml restores the decrypted snapshot.
-    - name: Decrypt the backup until the run ends
-      backup_encryption:
-        state: opened
-        path: "{{ rollback.backup }}"
-      check_mode: false
-      register: opened_backup
-      when: rollback.case != 'nothing' and rollback.backup is not none
+    - import_tasks: tasks/rollback-trial.yml
+      when: trial and rollback.case != 'nothing'
+
+    - name: Show the findings of the trial
+      debug:
+        msg: "{{ tried_rollback.lines }}"
+      when: tried_rollback.lines | default([]) | length > 0
+      run_once: true
+
+# Before the first drain. restore-members.yml checks again before it stops anything.
+- name: Check that the snapshot can be restored
+  hosts: kube_control_plane
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: vars/main.yml
+  vars: &restore
+    restore_snapshot: "{{ rollback.snapshot }}"
+    restore_state: "{{ rollback.hosts[inventory_hostname].restore | default({}, true) }}"
+    restore_keep: "{{ rollback.hosts[inventory_hostname].keep | default([]) }}"
+    restore_etcd_tag: "{{ rollback.hosts[inventory_hostname].components.etcd | default('') }}"
+  tasks:
+    - import_tasks: tasks/restore-check.yml
+      when: rollback.case == 'C'
 
 # Also on hosts where nothing else was changed yet. A node is then out of service only for its restart, and if a download
 # fails, nothing was rolled back.
@@ -82,13 +116,11 @@
   vars_files: vars/main.yml
   tasks:
     - name: Check that the saved versions are available
-      when: rollback.case != 'nothing' and back.state | length > 0
+      when: rollback.case != 'nothing' and back.restores
       block:
         - name: Restore the package sources
-          host_state:
-            state: restored
-            path: "{{ back.kubelet_state }}"
-            parts: [sources]
+          host_state: {parts: [sources]}
+          args: "{{ back.restore_kubelet }}"
           register: sources
 
         # The saved key can have expired since.
@@ -106,6 +138,13 @@
           register: previous_repository
           failed_when: previous_repository is failed and not sources.packages_cached
           when: not ansible_check_mode
+
+        # The kubelet can have deleted them since.
+        - name: Pull the images of the static pods
+          image_pull: {images: "{{ back.images }}"}
+          register: pulled
+          failed_when: pulled.refused | default({}) | length > 0 and not pulled.kubelet_may_pull
+          when: back.images | length > 0
 
         - name: Download the saved versions
           kube_packages:
@@ -138,7 +177,7 @@
     # The next play has the same block.
     - &packages
       name: Roll back the packages
-      when: rollback.case != 'nothing' and back.state | length > 0
+      when: rollback.case != 'nothing' and back.restores
       block:
         - import_tasks: tasks/node.yml
           vars:
@@ -200,11 +239,8 @@
           when: rollback.api
 
         - name: Restore the saved configuration
-          host_state:
-            state: restored
-            path: "{{ back.state }}"
-            parts: [pki, config, manifests]
-            keep: "{{ back.keep }}"
+          host_state: {parts: [pki, config, manifests], keep: "{{ back.keep }}"}
+          args: "{{ back.restore }}"
           register: configured
 
         - name: Restart the kubelet with its restored kubeconfig
@@ -239,14 +275,12 @@
     dns_objects: "{{ rollback_objects | select('search', 'coredns$') | list }}"
   tasks:
     - name: Restore the objects that the upgrade changed
-      k8s_restore:
-        src: "{{ opened_backup.path }}/resources"
-        include: "{{ rollback_objects }}"
+      import_tasks: tasks/rollback-objects.yml
+      vars:
+        patterns: "{{ rollback_objects }}"
         # The binding is created by the upgrade to 1.29. The kubeconfig of this run may depend on it.
-        exclude: "{{ ['_cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:cluster-admins'] + dns_objects }}"
-        replace: true
-        prune: true
-      when: rollback.case == 'B' and rollback.resources is not none
+        left_out: "{{ ['_cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:cluster-admins'] + dns_objects }}"
+      when: rollback.case == 'B'
 
     - name: Check whether the cluster runs kube-proxy
       k8s_info:
@@ -270,12 +304,9 @@
 
     # A node without its kube-proxy would send lookups to pods that have ended.
     - name: Restore CoreDNS
-      k8s_restore:
-        src: "{{ opened_backup.path }}/resources"
-        include: "{{ dns_objects }}"
-        replace: true
-        prune: true
-      when: rollback.case == 'B' and rollback.resources is not none and dns_objects | length > 0
+      import_tasks: tasks/rollback-objects.yml
+      vars: {patterns: "{{ dns_objects }}", left_out: []}
+      when: rollback.case == 'B'
 
     - name: Check whether the cluster runs CoreDNS
       k8s_info: &dns {api_version: apps/v1, kind: Deployment, namespace: kube-system, name: coredns}
@@ -290,12 +321,17 @@
       when: rollback.case == 'B' and not ansible_check_mode and dns.resources | length > 0
 
 - import_playbook: restore-members.yml
-  vars:
-    restore_snapshot: "{{ rollback.snapshot }}"
-    restore_state: "{{ (rollback.hosts[inventory_hostname] | default({})).state | default('') }}"
-    restore_keep: "{{ (rollback.hosts[inventory_hostname] | default({})).keep | default([]) }}"
-    restore_etcd_tag: "{{ ((rollback.hosts[inventory_hostname] | default({})).components | default({})).etcd | default('') }}"
+  vars: *restore
   when: rollback.case == 'C'
+
+- name: Forget the upgrade
+  hosts: kube_control_plane[0]
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Delete the record of its changes
+      cluster_changes: {state: forgotten, version: "{{ rollback.version }}"}
+      when: rollback.case != 'nothing'
 
 - import_playbook: verify.yml
   vars:

@@ -1,4 +1,15 @@
 # kup-play: upgrade-cp.yml
+- name: Record the objects for a rollback
+  hosts: kube_control_plane[0]
+  become: true
+  gather_facts: false
+  vars_files: vars/main.yml
+  tasks:
+    - name: Record the objects before the upgrade
+      cluster_changes: {state: begun, health: "{{ health_before | default(none) }}"}
+      args: "{{ record_arguments }}"
+      when: upgrade_needed | default(true)
+
 - import_playbook: edits.yml
 
 # First the components of all control plane nodes, then their kubelets: a load balancer can send a kubelet to any API
@@ -47,8 +58,15 @@
           kubeadm:
             command: "{{ 'apply' if is_first else 'node' }}"
             # The drained node does that: kubeadm/control-plane-kubelet.yml.
-            restart_kubelet: "{{ not upgrades_kubelets }}"
+            restart_kubelet: "{{ not (upgrades_kubelets or is_soak) }}"
+            # kube-proxy must not be newer than a version that another API server still emulates.
+            addons: "{{ upgrade_step != 'finish' or is_last_batch }}"
           args: "{{ kubeadm_arguments }}"
+
+        - name: Record the objects after the upgrade
+          cluster_changes: {state: ended}
+          args: "{{ record_arguments }}"
+          when: is_last_batch
 
         # kubeadm copies the database of etcd at each upgrade, and never deletes the copies.
         - name: Delete kubeadm's old backups

@@ -51,6 +51,7 @@
   tags: upgrade-cp
 
 - import_playbook: upgrade-worker.yml
+  when: upgrade_step != 'soak'
   tags: upgrade-worker
 
 - import_playbook: verify.yml

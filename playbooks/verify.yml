@@ -22,6 +22,13 @@
             kubelet_version: "{{ verify_kubelet_version | default(omit) }}"
             kubelets: "{{ upgrades_kubelets }}"
             timeout: "{{ ready_timeout }}"
+          register: verified
+
+        # Between two steps, the cluster has to be as healthy as before the first.
+        - name: Read what worked before the upgrade
+          cluster_changes: {state: listed, version: "{{ verified.emulates }}"}
+          register: before_soak
+          when: verified.emulates | default(none) is string and health_before is not defined
 
         - import_tasks: tasks/data.yml
           when: is_upgrade

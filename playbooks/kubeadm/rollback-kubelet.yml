@@ -9,7 +9,8 @@
   when: not (ansible_check_mode and sources is changed)
 
 - name: Restore the kubelet configuration
-  host_state: {state: restored, path: "{{ back.kubelet_state }}", parts: [kubelet]}
+  host_state: {parts: [kubelet]}
+  args: "{{ back.restore_kubelet }}"
 
 - name: Restart the kubelet
   systemd: {name: kubelet, state: restarted, daemon_reload: true}

@@ -295,6 +295,13 @@ argument_specs:
         description: >-
           Number or percentage (`25%`) of workers that may be unavailable at the same time, including those that are not
           Ready. Empty: only those of the batch.
+      upgrade_step:
+        type: str
+        choices: [whole, soak, finish]
+        default: whole
+        description: >-
+          Part of the upgrade, as `--soak` and `--finish` set it. `soak` upgrades only the components of the control plane,
+          which emulate the current version. `finish` ends that, and upgrades everything else to their version.
       kubelets:
         type: str
         choices: [last, every]
@@ -535,6 +542,19 @@ argument_specs:
         type: bool
         default: false
         description: Roll back without a question.
+      rollback_keep_changes:
+        type: bool
+        default: true
+        description: >-
+          Restore only what the upgrade has changed. Otherwise files and objects are restored as they were saved, also
+          certificates and keys that were replaced since.
+      rollback_prefer:
+        type: str
+        choices: ["", previous, current]
+        default: ""
+        description: >-
+          Value that wins where the upgrade and somebody else have changed a setting. Default: the previous one, but with
+          `rollback_confirm` such a conflict is an error.
       rollback_objects:
         type: list
         elements: str
@@ -557,8 +577,8 @@ argument_specs:
           - _cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:*
           - _cluster/clusterrolebindings.rbac.authorization.k8s.io/system:coredns
         description: >-
-          Objects that kubeadm changes during an upgrade. A rollback restores them and deletes those that did not exist
-          before it.
+          Objects that kubeadm changes during an upgrade. A rollback undoes these changes, and deletes the objects that
+          the upgrade has created.
       rollback_automatically:
         type: bool
         default: false

@@ -3,6 +3,7 @@
   precheck:
     version: "{{ kube_version }}"
     final_version: "{{ kube_target_version | default(omit) }}"
+    step: "{{ upgrade_step }}"
     stepwise: "{{ only_asks | default(false) }}"
     package_version: "{{ kube_package_version }}"
     repository: "{{ kube_repository }}"

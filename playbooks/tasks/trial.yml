@@ -2,6 +2,7 @@
 - name: Start the new version on a copy of the cluster
   trial:
     version: "{{ kube_version }}"
+    step: "{{ upgrade_step }}"
     package_version: "{{ kube_package_version }}"
     repository: "{{ kube_repository }}"
     programs: "{{ kube_programs }}"

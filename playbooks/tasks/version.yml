@@ -3,6 +3,7 @@
 - name: Choose the version
   upgrade_path:
     version: "{{ kube_version }}"
+    step: "{{ upgrade_step }}"
     repository: "{{ kube_repository }}"
     programs: "{{ kube_programs }}"
     # A rollback restores one version, so each of them has its kubelets.

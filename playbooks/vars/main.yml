@@ -9,6 +9,8 @@ planned_drains: "{{ groups['all'] | map('extract', hostvars) | selectattr('drain
 planned_workers: "{{ planned_drains.workers | default('kube_node:!kube_control_plane', true) }}"
 # Whether the nodes are drained for kube_version. An upgrade over several minor versions can do that once, for the last.
 upgrades_kubelets: "{{ upgrade_path.kubelets | default(true) }}"
+# The first of two steps changes only the components of the control plane.
+is_soak: "{{ upgrade_step == 'soak' }}"
 # A resumed run knows them from its start, so it also completes a node that failed after its kubelet was replaced.
 outdated: "{{ outdated_at_start | default(outdated_now) }}"
 is_drained: "{{ upgrades_kubelets and inventory_hostname in outdated.nodes }}"
@@ -18,6 +20,11 @@ tool_packages: "{{ ['kubeadm', 'kubectl'] if upgrades_kubelets else ['kubeadm'] 
 is_rolling_back: "{{ rollback_reasons | default([]) | length > 0 }}"
 # The part of the rollback's plan for this host.
 back: "{{ rollback.hosts[inventory_hostname] }}"
+# The snapshot of a restore: relative to the current directory, not to the playbook. An encrypted backup was decrypted in
+# another one.
+snapshot_file: >-
+  {{ (opened_backup.path ~ '/' ~ restore_snapshot | basename if (opened_backup | default({})).path is defined
+      else restore_snapshot) | realpath }}
 
 # For tasks/node.yml. A rollback has to work on a broken cluster, at any hour.
 is_rollback: "{{ node_procedure | default('') == 'rollback' }}"
@@ -43,6 +50,11 @@ kubeadm_arguments:
   version: "{{ kube_version }}"
   ignore_preflight_errors: "{{ kubeadm_ignore_preflight_errors }}"
   ready_timeout: "{{ ready_timeout }}"
+  step: "{{ upgrade_step }}"
+
+record_arguments:
+  version: "{{ kube_version }}"
+  include: "{{ rollback_objects }}"
 
 decision_arguments:
   enabled: "{{ rollback_automatically }}"
@@ -64,7 +76,7 @@ guard_arguments:
   prometheus_query: "{{ prometheus_query }}"
 
 health_arguments:
-  before: "{{ health_before | default({}) }}"
+  before: "{{ health_before | default(before_soak.health | default({}, true)) }}"
   ignore: "{{ health_ignore }}"
   timeout: "{{ 0 if ansible_check_mode else ready_timeout }}"
   extend_timeout: "{{ 'ready_timeout' in kup_play_defaults }}"

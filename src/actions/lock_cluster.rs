@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::{Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat};
+use kup_host::module_utils::args::Flag;
 
 /// Locks the cluster until the end of the run, so that no other run changes it. Modules that change a
 /// cluster or its hosts do that themselves; this one locks it earlier, such as before a playbook's own
@@ -14,11 +15,12 @@ pub(super) struct LockCluster {
     /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
     /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
     /// node.
-    #[serde(rename = "kubeconfig")]
-    _kubeconfig: Option<String>,
+    kubeconfig: Option<String>,
     /// Context in the kubeconfig. Default: its current context.
-    #[serde(rename = "context")]
-    _context: Option<String>,
+    context: Option<String>,
+    /// This run has restored etcd, and with it the Lease of the run that made the snapshot: take it over. Default: false.
+    #[serde(default)]
+    restored: Flag,
 }
 
 impl Action for LockCluster {
@@ -26,8 +28,16 @@ impl Action for LockCluster {
         Declaration::new("lock_cluster", Repeat::Converges, Locking::Takes, ClusterEffect::Changes);
     const ONCE: bool = true;
 
-    /// Does nothing else: the engine locks the cluster before each task that needs it.
-    async fn run(self, _: &Context) -> Result<Outcome, Error> {
+    /// The engine locks the cluster before each task that needs it.
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        if self.restored.0 && !context.check {
+            super::lock::enter_restored(
+                context,
+                self.kubeconfig.as_deref(),
+                self.context.as_deref(),
+            )
+            .await?;
+        }
         Ok(Outcome::default())
     }
 }

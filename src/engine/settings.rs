@@ -106,6 +106,8 @@ pub struct Settings {
     pub retry_files: Option<Option<PathBuf>>,
     /// Path of the ansible.cfg that was read.
     pub config_file: Option<PathBuf>,
+    /// Options that later commands for the same cluster need too.
+    pub repeated_options: String,
     /// Write a line about the run to the log of each host.
     pub logs_on_hosts: bool,
     /// Collect the problems of all tasks instead of stopping at the first.

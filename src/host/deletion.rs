@@ -7,6 +7,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use crate::module_utils::{files, programs};
+use crate::node::changes;
 use crate::node::edits::record::{APPLIED, PLANNED, PREVIOUS};
 use crate::version::Version;
 
@@ -24,7 +25,7 @@ pub enum Stored {
     States,
     /// Snapshots of etcd, and the one that a restore uses.
     Snapshots,
-    /// Records of a host about its edits.
+    /// Records of a host about its edits, and about the changes of upgrades.
     Records,
     /// One of the copies that kubeadm makes during an upgrade.
     KubeadmBackup,
@@ -52,7 +53,9 @@ impl Stored {
             }
             (Self::Snapshots, [name], false) => *name == "restore.db" || is_snapshot(name),
             (Self::Records, [name], false) => {
-                [PLANNED, APPLIED, PREVIOUS].contains(name) || is_temporary(name)
+                [PLANNED, APPLIED, PREVIOUS].contains(name)
+                    || changes::is_record(name)
+                    || is_temporary(name)
             }
             (Self::KubeadmBackup, ..) => true,
             (Self::Backup, [_], true) => true,

@@ -39,7 +39,7 @@ fn derived(host: &str, module: &str, result: &Values) -> Vec<Milestone> {
     match module {
         "upgrade_path" => {
             let (current, steps) = (result.text("current"), result.texts("steps"));
-            vec![Milestone::Target { current, steps }]
+            vec![Milestone::Target { current, steps, emulates: None }]
         }
         "precheck" => vec![Milestone::Plan(plan(result))],
         "rollback_plan" => result

@@ -4,6 +4,7 @@
 mod earlier;
 mod history;
 mod identity;
+mod options;
 mod progress;
 mod record;
 mod scrub;
@@ -14,6 +15,7 @@ mod writer;
 
 pub(crate) use history::History;
 pub(crate) use identity::absolute_sources;
+pub(crate) use options::repeated_options;
 pub(crate) use progress::{Done, Progress};
 pub(crate) use record::{
     Access, FORMAT, Interruption, Key, NotedFailure, Record, Start, Unfinished, now,

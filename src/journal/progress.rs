@@ -164,7 +164,7 @@ impl Progress {
         self.begun.shift_remove(key);
         let message = result.get("msg").and_then(Json::as_str);
         let interruption = interruption.or_else(|| Interruption::from_message(message?));
-        let survived = *survived && !self.note_interruption(key, interruption);
+        let survived = !self.note_interruption(key, interruption) && *survived;
         if declaration.cluster == ClusterEffect::Cordons
             && let Some(node) = result.get("name").and_then(Json::as_str)
             && self.cordoned.iter().any(|(_, cordoned)| cordoned == node)
@@ -472,6 +472,9 @@ mod tests {
         survived["result"]["msg"] = json!("interrupted by the user");
         let task = json!({"record": "task", "at": "", "host": "w1", "task": "a", "turn": 0,
             "name": "a", "status": "failed", "rescued": true});
+        assert!(read(&[survived.clone(), task.clone()]).done(&key("a")).is_none());
+        // Also if only the record of its status knows of the `rescue`.
+        survived["survived"] = json!(false);
         assert!(read(&[survived, task]).done(&key("a")).is_none());
     }
 }

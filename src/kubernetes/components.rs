@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::civil::Date;
+use kup_host::node::emulation;
 use kup_host::version::Version;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -24,9 +25,22 @@ pub struct Component {
     pub name: String,
     pub host: String,
     pub version: String,
+    /// Minor version that it emulates, such as `1.33`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub emulates: Option<String>,
     /// Rule of the version skew policy that it breaks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
+}
+
+impl Component {
+    /// Returns the version that counts for the version skew policy.
+    fn effective(&self) -> Option<Version> {
+        self.emulates
+            .as_deref()
+            .and_then(emulation::parse)
+            .or_else(|| Version::parse(&self.version))
+    }
 }
 
 /// Support of the cluster's minor version by the Kubernetes project.
@@ -61,7 +75,7 @@ pub fn from_cluster(nodes: &[Json], pods: &[Json]) -> Vec<Component> {
             name: name.to_owned(),
             host: host.clone(),
             version: version.to_owned(),
-            problem: None,
+            ..Component::default()
         }));
     }
     for pod in pods {
@@ -88,6 +102,7 @@ pub fn from_cluster(nodes: &[Json], pods: &[Json]) -> Vec<Component> {
             name: name.to_owned(),
             host: text(pod, "/spec/nodeName"),
             version: tag.map_or("unknown", |(_, tag)| tag.trim_start_matches('v')).to_owned(),
+            emulates: crate::emulation::of_pod(pod).map(emulation::text),
             problem: None,
         });
     }
@@ -98,15 +113,20 @@ pub fn from_cluster(nodes: &[Json], pods: &[Json]) -> Vec<Component> {
 pub fn check(components: &mut [Component]) {
     let versions = |name: &str| {
         let all = components.iter().filter(|component| component.name == name);
-        all.filter_map(|component| Version::parse(&component.version)).collect::<Vec<_>>()
+        all.filter_map(Component::effective).collect::<Vec<_>>()
     };
     let apiservers = versions("kube-apiserver");
     let (Some(oldest), Some(newest)) = (apiservers.iter().min(), apiservers.iter().max()) else {
         return;
     };
     let (oldest, newest) = (*oldest, *newest);
+    let emulates = components.iter().any(|it| it.name == "kube-apiserver" && it.emulates.is_some());
+    let shown = |version: Version| match emulates {
+        true => format!("with its emulation of {}", emulation::text(version)),
+        false => version.to_string(),
+    };
     for component in components {
-        let Some(version) = Version::parse(&component.version) else { continue };
+        let Some(version) = component.effective() else { continue };
         // Versions of these components follow the minor version of the API server.
         let (behind, ahead) = match component.name.as_str() {
             "kube-apiserver" => (1, 0),
@@ -121,7 +141,10 @@ pub fn check(components: &mut [Component]) {
         let name = &component.name;
         // The API servers themselves may differ by one minor version while they are upgraded.
         let limit = if name == "kube-apiserver" { newest } else { oldest };
-        component.problem = if version.minor > limit.minor + ahead {
+        let is_too_new = version.minor > limit.minor + ahead;
+        let is_too_old = version.minor + behind < newest.minor;
+        let (limit, newest) = (shown(limit), shown(newest));
+        component.problem = if is_too_new {
             Some(format!("newer than the API server {limit}, which {name} must not be"))
                 .filter(|_| ahead == 0)
                 .or_else(|| {
@@ -129,7 +152,7 @@ pub fn check(components: &mut [Component]) {
                         "more than {ahead} minor version newer than the API server {limit}"
                     ))
                 })
-        } else if version.minor + behind < newest.minor {
+        } else if is_too_old {
             Some(format!("more than {behind} minor versions older than the API server {newest}"))
         } else {
             None
@@ -168,7 +191,13 @@ pub fn by_version(components: &[Component]) -> Vec<(&Component, Vec<&str>)> {
     let mut groups: BTreeMap<_, (&Component, Vec<&str>)> = BTreeMap::new();
     for component in components {
         let place = ORDER.iter().position(|name| *name == component.name).unwrap_or(ORDER.len());
-        let key = (place, &component.name, Version::parse(&component.version), &component.version);
+        let key = (
+            place,
+            &component.name,
+            Version::parse(&component.version),
+            &component.version,
+            &component.emulates,
+        );
         let (_, hosts) = groups.entry(key).or_insert_with(|| (component, Vec::new()));
         if !hosts.contains(&component.host.as_str()) {
             hosts.push(&component.host);
@@ -187,6 +216,7 @@ mod tests {
     fn components(versions: &[(&str, &str)]) -> Vec<Component> {
         let one = |(name, version): &(&str, &str)| Component {
             name: (*name).to_owned(),
+            emulates: None,
             host: "a".to_owned(),
             version: (*version).to_owned(),
             problem: None,
@@ -270,5 +300,21 @@ mod tests {
         );
         let unknown = support("1.52.0");
         assert!(!unknown.has_ended && unknown.ends.is_none());
+    }
+
+    #[test]
+    fn kubelet_must_not_be_newer_than_the_emulated_version() {
+        let mut all = components(&[
+            ("kube-apiserver", "1.33.4"),
+            ("kubelet", "1.32.3"),
+            ("kubeadm", "1.33.4"),
+            ("kubelet", "1.33.4"),
+        ]);
+        all[0].emulates = Some("1.32".to_owned());
+        check(&mut all);
+        let problems: Vec<_> = all.iter().map(|component| component.problem.as_deref()).collect();
+        let expected =
+            "newer than the API server with its emulation of 1.32, which kubelet must not be";
+        assert_eq!(problems, [None, None, None, Some(expected)]);
     }
 }

@@ -1,6 +1,6 @@
 //! Discovery of the API's resources and their paths.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt, TryStreamExt};
@@ -13,6 +13,9 @@ use super::{Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query};
 const CONCURRENCY: usize = 8;
 /// Timeout for the server of an aggregated API.
 const AGGREGATED_API_TIMEOUT: Duration = Duration::from_secs(10);
+
+pub(super) static DEFINITIONS: CollectionPath =
+    CollectionPath::fixed("/apis/apiextensions.k8s.io/v1/customresourcedefinitions");
 
 /// A resource type that the API server serves.
 #[derive(Clone, Debug, PartialEq)]
@@ -85,6 +88,15 @@ impl Resource {
         // allowed.
         let name = text("/metadata/name").unwrap_or("unnamed").replace('/', "_");
         format!("{namespace}/{}/{name}", self.full_name())
+    }
+
+    /// Adds apiVersion and kind, which the objects of a list lack.
+    pub fn with_kind(&self, mut object: Json) -> Json {
+        if let Some(map) = object.as_object_mut() {
+            map.insert("apiVersion".to_owned(), self.api_version.clone().into());
+            map.insert("kind".to_owned(), self.kind.clone().into());
+        }
+        object
     }
 
     /// Returns the name with the group: `deployments.apps`, or `pods` for the core group.
@@ -167,16 +179,36 @@ pub(super) fn group_of(version: &str) -> &str {
 /// Returns true if the error comes from an aggregated API. Its server may be down, which affects
 /// only its own group.
 pub async fn is_aggregated_api_error(api: &Api, error: &ApiError, group: &str) -> bool {
+    error.code().is_some()
+        && aggregated_groups(api).await.is_ok_and(|groups| groups.contains(group))
+}
+
+/// Returns the groups that other servers serve.
+pub async fn aggregated_groups(api: &Api) -> Result<BTreeSet<String>, ApiError> {
     static SERVICES: CollectionPath =
         CollectionPath::fixed("/apis/apiregistration.k8s.io/v1/apiservices");
-    if error.code().is_none() {
-        return false;
+    let services = api.list(&SERVICES, &Query::default()).await?;
+    let others = services.iter().filter(|service| service["spec"]["service"].is_object());
+    Ok(others.filter_map(|service| service["spec"]["group"].as_str().map(str::to_owned)).collect())
+}
+
+/// Returns the groups that are not built into the API server: those of other servers and of CustomResourceDefinitions.
+pub async fn foreign_groups(api: &Api) -> Result<BTreeSet<String>, ApiError> {
+    /// Leaves out the schemas, which can have many megabytes.
+    #[derive(Deserialize)]
+    struct Definition {
+        metadata: crate::pod::Metadata,
     }
-    let services = api.list(&SERVICES, &Query::default()).await.unwrap_or_default();
-    services.iter().any(|service| {
-        service.pointer("/spec/group").and_then(Json::as_str) == Some(group)
-            && service.pointer("/spec/service").is_some_and(Json::is_object)
-    })
+    let unless_missing = |error: ApiError| if error.is_not_found() { Ok(()) } else { Err(error) };
+    let mut groups = BTreeSet::new();
+    aggregated_groups(api).await.map(|found| groups.extend(found)).or_else(unless_missing)?;
+    let group =
+        |definition: Definition| Some(definition.metadata.name.split_once('.')?.1.to_owned());
+    let definitions = api.list_as::<Definition>(&DEFINITIONS, &Query::default()).await;
+    definitions
+        .map(|found| groups.extend(found.into_iter().filter_map(group)))
+        .or_else(unless_missing)?;
+    Ok(groups)
 }
 
 /// A kind in one of the versions in which the API serves it.
@@ -191,6 +223,16 @@ pub struct Served {
     /// Hash of the version in which objects are stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<String>,
+}
+
+impl Served {
+    /// Returns the group and the version, such as `apps/v1`.
+    pub fn api_version(&self) -> String {
+        match self.group.as_str() {
+            "" => self.version.clone(),
+            group => format!("{group}/{}", self.version),
+        }
+    }
 }
 
 /// Returns every kind in every version.

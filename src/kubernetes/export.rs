@@ -104,12 +104,7 @@ async fn objects(api: &Api, directory: &Path, secrets: bool) -> Result<usize, Ap
 }
 
 fn write(directory: &Path, resource: &Resource, object: &Json) -> Result<(), ApiError> {
-    let mut object = object.clone();
-    if let Some(map) = object.as_object_mut() {
-        // Objects in a list have no apiVersion and kind.
-        map.insert("apiVersion".to_owned(), resource.api_version.clone().into());
-        map.insert("kind".to_owned(), resource.kind.clone().into());
-    }
+    let object = resource.with_kind(object.clone());
     let name = resource.name_of(&object);
     let (place, name) = name.rsplit_once('/').unwrap_or(("", &name));
     let path = directory.join(place).join(format!("{}.yaml", file_stem(name)));

@@ -12,6 +12,7 @@ mod connect;
 mod data_format;
 pub mod discovery;
 pub mod drain;
+pub mod emulation;
 pub mod export;
 pub mod health;
 pub mod helm;

@@ -4,7 +4,7 @@ use kube::ResourceExt;
 use serde_json::{Map, Value as Json, json};
 use sha2::{Digest, Sha256};
 
-use super::resource::{ClusterUpgrade, UpgradeRun};
+use super::resource::{ClusterUpgrade, Stage, UpgradeRun};
 use crate::kubernetes::drain::OWN_NODE;
 use crate::kubernetes::health::UPGRADE_LABEL;
 use crate::kubernetes::{Api, ApiError, CollectionPath};
@@ -78,7 +78,7 @@ fn object(upgrade: &ClusterUpgrade, run: &UpgradeRun, image: &str, upgraded: &[S
     });
     let mut env = vec![
         json!({"name": "KUP_PLAY_STATE_DIR", "value": format!("{WORK}/state")}),
-        json!({"name": "KUP_PLAY_RUN", "value": run.id}),
+        json!({"name": "KUP_PLAY_RUN", "value": run.journal()}),
     ];
     if is_own_cluster {
         env.push(
@@ -184,7 +184,12 @@ fn affinity(run: &UpgradeRun, upgraded: &[String]) -> Json {
 
 fn arguments(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Vec<String> {
     let spec = &upgrade.spec;
-    let playbook = if spec.rollback.is_some() { "upgrade-or-rollback.yml" } else { "upgrade.yml" };
+    let playbook = match run.stage {
+        Some(Stage::Check) => "verify.yml",
+        Some(Stage::Rollback) => "rollback.yml",
+        _ if spec.rollback.is_some() => "upgrade-or-rollback.yml",
+        _ => "upgrade.yml",
+    };
     let inventory = match (&spec.inventory, &spec.kubeconfig) {
         (Some(_), _) => format!("{FILES}/inventory"),
         (None, Some(_)) => format!("cluster:{FILES}/kubeconfig/kubeconfig"),
@@ -219,12 +224,23 @@ fn variables(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Map<String, Json> {
             *name = upgrade.name_any().into();
         }
     }
+    if run.stage == Some(Stage::Rollback) {
+        variables.entry("rollback_prefer").or_insert("previous".into());
+    }
     let mut set = |name: &str, value: Json| variables.insert(name.to_owned(), value);
     set("kube_version", run.target.clone().into());
     // Nobody can answer a question.
     set("upgrade_confirm", true.into());
+    match run.stage {
+        Some(Stage::FirstStep) => set("upgrade_step", "soak".into()),
+        Some(Stage::Finish) => set("upgrade_step", "finish".into()),
+        Some(Stage::Rollback) => {
+            set("rollback_confirm", "{{ rollback.case != 'C' or rollback_may_restore }}".into())
+        }
+        _ => None,
+    };
     if is_marked(&run.id) {
-        set(RUN_VARIABLE, run.id.clone().into());
+        set(RUN_VARIABLE, run.journal().into());
     }
     set("backup_root", format!("{WORK}/backups").into());
     if !spec.batches.is_empty() {

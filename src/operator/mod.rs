@@ -11,6 +11,7 @@ mod resource;
 mod run;
 mod schedule;
 mod server;
+mod soak;
 mod start;
 mod stored;
 #[cfg(test)]

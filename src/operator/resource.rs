@@ -58,6 +58,11 @@ pub(crate) struct ClusterUpgradeSpec {
     #[serde(default)]
     pub paused: bool,
 
+    /// Upgrade in two steps, with this time between them, such as `72h`. The cluster is checked meanwhile, and rolled back if a
+    /// check fails. A change also applies to a soak that has begun.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub soak: Option<String>,
+
     /// Conditions for an automatic rollback. Without them, a failed upgrade stops where it is.
     pub rollback: Option<Rollback>,
 
@@ -258,6 +263,35 @@ pub(crate) struct UpgradeRun {
     /// Objects that did not work before the run.
     #[serde(default)]
     pub unhealthy: Vec<String>,
+    /// Stage of an upgrade in two steps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Stage")]
+    pub stage: Option<Stage>,
+    /// Number of the first Job of that stage; 0 for the first stage.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub stage_job: u32,
+    /// End of the first step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub soak_started: Option<Timestamp>,
+    /// Start of the last check since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub checked: Option<Timestamp>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+pub(crate) enum Stage {
+    FirstStep,
+    Soak,
+    Check,
+    Finish,
+    Rollback,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref)]
+fn is_zero(number: &u32) -> bool {
+    *number == 0
 }
 
 fn yes() -> bool {

@@ -6,8 +6,8 @@ use jiff::SignedDuration;
 use serde_json::Value as Json;
 
 use super::job_state::{self, State};
-use super::resource::{ClusterUpgrade, Phase, UpgradeRun, UpgradeStatus};
-use super::{IDLE, Operator, PROGRESS, job, start};
+use super::resource::{ClusterUpgrade, Phase, Stage, UpgradeRun, UpgradeStatus};
+use super::{IDLE, Operator, PROGRESS, job, soak, start};
 use crate::kubernetes::{ApiError, node};
 
 /// Number of Jobs of a run. Each node can stop a pod once; more Jobs mean that the run makes no progress.
@@ -26,12 +26,22 @@ impl Operator {
         status: &mut UpgradeStatus,
     ) -> Result<Duration, ApiError> {
         let is_paused = upgrade.spec.paused;
+        // A mistyped time must not end a soak.
+        let [current, started] = [Some(&upgrade.spec), run.spec.as_deref()].map(|spec| {
+            spec.and_then(|spec| spec.soak.as_deref())
+                .map_or(Ok(SignedDuration::ZERO), soak::duration)
+        });
+        let time = current.or(started).unwrap_or_default();
+        if run.stage == Some(Stage::Soak) {
+            return Ok(wait(status, time, is_paused));
+        }
         let mut upgrade = upgrade.clone();
         let mut later = "";
         // Another inventory or volume would not fit to the journal of the run.
         if let Some(spec) = &run.spec {
             let started = ClusterUpgrade { spec: (**spec).clone(), ..upgrade.clone() };
             upgrade.spec.paused = spec.paused;
+            upgrade.spec.soak.clone_from(&spec.soak);
             if upgrade.spec != started.spec {
                 later = "; the next run uses the changed spec";
             }
@@ -99,14 +109,19 @@ impl Operator {
             }
             State::Stopping { .. } => return Ok(STOPPING),
             State::Succeeded => {
-                status.end_run(true, "upgraded", now);
+                soak::after_job(status, Ok(()), time, now);
                 return Ok(Duration::ZERO);
             }
             State::Failed(reason) => {
-                status.end_run(false, format!("{reason} (kubectl logs job/{name})"), now);
+                soak::after_job(
+                    status,
+                    Err(format!("{reason} (kubectl logs job/{name})")),
+                    time,
+                    now,
+                );
                 return Ok(Duration::ZERO);
             }
-            State::Interrupted if run.job >= JOBS => {
+            State::Interrupted if run.job >= run.stage_job + JOBS => {
                 status.end_run(false, format!("stopped {JOBS} times, last in Job {name}"), now);
                 return Ok(Duration::ZERO);
             }
@@ -126,6 +141,18 @@ impl Operator {
     async fn nodes(&self, upgrade: &ClusterUpgrade) -> Result<Vec<Json>, ApiError> {
         node::all(&self.cluster(upgrade).await?).await
     }
+}
+
+/// Lets a run soak until its next check. Returns the time until then.
+fn wait(status: &mut UpgradeStatus, time: SignedDuration, is_paused: bool) -> Duration {
+    let Some(run) = status.run.as_mut().filter(|_| !is_paused) else {
+        status.set(Phase::Paused, "continues when spec.paused is false");
+        return IDLE;
+    };
+    let (left, end) =
+        (run.check_if_due(time, super::now()), run.soak_end(time).unwrap_or_default());
+    status.set(Phase::Running, end.strftime("soaks until %F %H:%M UTC").to_string());
+    left.map_or(Duration::ZERO, |left| left.unsigned_abs().min(IDLE))
 }
 
 fn version(node: &Json) -> &str {

@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use kube::ResourceExt;
 use sha2::{Digest, Sha256};
 
-use super::resource::{ClusterUpgrade, Phase, Schedule, UpgradeRun, UpgradeStatus};
+use super::resource::{ClusterUpgrade, Phase, Schedule, Stage, UpgradeRun, UpgradeStatus};
 use super::schedule::Times;
 use super::validation::validate;
 use crate::upgrade::guard::maintenance_window::shown;
@@ -104,6 +104,7 @@ pub(super) fn begin(
         generation: upgrade.metadata.generation.unwrap_or(0),
         spec: Some(Box::new(upgrade.spec.clone())),
         target,
+        stage: upgrade.spec.soak.as_ref().map(|_| Stage::FirstStep),
         started: Some(now),
         ..UpgradeRun::default()
     });

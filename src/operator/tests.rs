@@ -631,3 +631,62 @@ fn mistakes_are_found_when_an_object_is_accepted() {
         );
     }
 }
+
+/// Ends the newest Job of the upgrade `own`, and returns the arguments that it had.
+async fn end_job(cluster: &Cluster, phase: &str) -> String {
+    let job = cluster.jobs().pop().expect("a Job");
+    cluster.put_pod(&job, phase, 2 * i32::from(phase == "Failed"));
+    cluster.settle("own").await;
+    cluster.get(&job)["spec"]["template"]["spec"]["containers"][0]["args"].to_string()
+}
+
+/// Returns a cluster whose upgrade `own` has soaked for this many of 72 hours, and has begun a check.
+async fn soaked(hours: i64) -> Cluster {
+    let cluster = Cluster::new();
+    cluster.apply("own", json!({"soak": "72h"}));
+    cluster.settle("own").await;
+    assert!(end_job(&cluster, "Succeeded").await.contains(r#"upgrade_step\":\"soak"#));
+    assert!(cluster.status("own")["message"].to_string().contains("soaks until"));
+    assert_eq!(cluster.jobs().len(), 1);
+    cluster.change(&format!("{UPGRADES}/own"), |upgrade| {
+        for time in ["soakStarted", "checked"] {
+            upgrade["status"]["run"][time] = ago(SignedDuration::from_hours(hours));
+        }
+    });
+    cluster.settle("own").await;
+    cluster
+}
+
+#[tokio::test]
+async fn soak_is_finished_after_its_last_check() {
+    let cluster = soaked(7).await;
+    assert!(end_job(&cluster, "Succeeded").await.contains("verify.yml"));
+    cluster.apply("own", json!({"soak": "3 days"}));
+    assert_eq!(cluster.settle("own").await["run"]["stage"], "Soak", "the mistake has no effect");
+    cluster.apply("own", json!({"soak": "6h"}));
+    cluster.settle("own").await;
+    assert!(end_job(&cluster, "Succeeded").await.contains("verify.yml"));
+    assert!(end_job(&cluster, "Succeeded").await.contains(r#"upgrade_step\":\"finish"#));
+    assert_eq!(cluster.status("own")["phase"], "Succeeded");
+    let journal = |job: &String| {
+        cluster.get(job)["spec"]["template"]["spec"]["containers"][0]["env"][1].to_string()
+    };
+    assert_eq!(
+        cluster.jobs().iter().map(journal).collect::<std::collections::BTreeSet<_>>().len(),
+        4
+    );
+}
+
+#[tokio::test]
+async fn soak_is_rolled_back_when_a_check_fails() {
+    let cluster = soaked(73).await;
+    end_job(&cluster, "Failed").await;
+    assert!(end_job(&cluster, "Succeeded").await.contains("rollback.yml"));
+    let status = cluster.status("own");
+    let message = status["message"].as_str().expect("a message");
+    assert!(
+        message.starts_with("a check during the soak failed") && message.ends_with("rolled back"),
+        "{message}"
+    );
+    assert_eq!((&status["phase"], cluster.jobs().len()), (&json!("Failed"), 3));
+}

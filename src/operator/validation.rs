@@ -30,6 +30,12 @@ pub(super) fn validate(spec: &ClusterUpgradeSpec) -> Result<Valid, String> {
     if spec.rollback.is_some() && !spec.backup_before_upgrade {
         return Err("a rollback needs a backup: set backupBeforeUpgrade to true".to_owned());
     }
+    if let Some(time) = &spec.soak {
+        super::soak::duration(time)?;
+        if !spec.backup_before_upgrade || spec.channel == Some(Channel::Patch) {
+            return Err("a soak needs a backup, and a minor version as its target".to_owned());
+        }
+    }
     batches(&spec.batches)?;
     Ok(Valid {
         target,

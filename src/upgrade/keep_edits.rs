@@ -16,11 +16,12 @@ use crate::events::EXPLANATION;
 use crate::kubernetes::Api;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::Source;
+use kup_host::node::emulation::Step;
 use kup_host::version::Version;
 
 /// Keeps edits by hand in what an upgrade writes anew on the hosts of the play. Edits of all nodes go into the cluster's
 /// configuration, the others into patches on the hosts. Add-ons that are absent, switched off or managed by something else
-/// are disabled for kubeadm. Nothing restarts. The module `kubeadm` then uses the patches, and checks the edits.
+/// are disabled for kubeadm, and a `step` adds or removes the flags for an emulation. Nothing restarts. The module `kubeadm` then uses the patches, and checks the edits.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct KeepEdits {
@@ -42,6 +43,9 @@ pub(crate) struct KeepEdits {
     programs: Option<Source>,
     /// Directory with the host's saved states, as in `kube_packages`.
     folder: Option<String>,
+    /// Step of an upgrade in two steps. Default: `whole`.
+    #[serde(default)]
+    step: Step,
     /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are in this
     /// inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane node.
     kubeconfig: Option<String>,
@@ -63,7 +67,7 @@ impl Action for KeepEdits {
         })?;
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let keep = self.keep.unwrap_or(Flag(true));
-        let settings = edit_plan::settings(keep, &self.drop, self.patches.as_ref())?;
+        let settings = edit_plan::settings(keep, &self.drop, self.patches.as_ref(), self.step)?;
         let api =
             cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
         let hosts = cluster::hosts_in(context, "ansible_play_hosts");

@@ -44,6 +44,8 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<precheck::drain_plan::DrainPlan>(),
     spec::<rollback::action::RollbackPlan>(),
     spec::<rollback::decision::RollbackDecision>(),
+    spec::<rollback::objects::ClusterChanges>(),
+    spec::<rollback::trial::RollbackTrial>(),
     spec::<rollback::restore_plan::RestoreCheck>(),
     spec::<rollback::restore_plan::RestorePlan>(),
     spec::<trial::Trial>(),

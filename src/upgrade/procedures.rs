@@ -24,11 +24,13 @@ pub(crate) const UPGRADE: Procedure = Procedure::new("upgrade", "upgrade", "")
     .with_prompt("upgrade_confirm")
     .with_target("kube_version", "");
 
+/// The rollback, whose command has more options too.
+pub(crate) const ROLLBACK: Procedure = Procedure::new("rollback", "rollback", "")
+    .with_prompt("rollback_confirm")
+    .with_target("rollback_version", "");
+
 /// The other procedures, in the order of the help.
 pub(crate) const PROCEDURES: &[Procedure] = &[
-    Procedure::new("rollback", "rollback", "Rolls back the last upgrade: shows the plan, asks once, and starts")
-        .with_prompt("rollback_confirm")
-        .with_target("rollback_version", "Kubernetes version to go back to [default: that of the newest backup]"),
     Procedure::new("backup", "backup", "Backs up a cluster: etcd, all objects, and the state of every host"),
     Procedure::new("verify", "verification", "Checks that a cluster is healthy and all nodes run the same version")
         .with_target("verify_version", "Kubernetes version to expect [default: that of the first control plane]")
@@ -71,7 +73,7 @@ impl Procedure {
 
     /// Returns the setting that answers the prompt of a playbook.
     pub(super) fn prompt_setting(playbook: &str) -> Option<&'static str> {
-        let mut all = PROCEDURES.iter().chain([&UPGRADE]);
+        let mut all = PROCEDURES.iter().chain([&UPGRADE, &ROLLBACK]);
         all.find(|procedure| procedure.prompts && procedure.playbook() == playbook)?.confirmation
     }
 }

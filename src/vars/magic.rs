@@ -30,6 +30,7 @@ pub struct RunVars {
     pub merge_hashes: bool,
     /// Path of the `ansible.cfg` in use.
     pub config_file: Option<String>,
+    pub repeated_options: String,
     /// Current directory, if the run's playbook is built in.
     pub own_directory: Option<String>,
 }
@@ -163,6 +164,7 @@ pub(super) fn lookup(scope: &TaskScope, name: &str) -> Option<Value> {
             Value::from(run.own_directory.as_deref().unwrap_or(top_of_copy(&batch.playbook_dir)))
         }
         "kup_play_defaults" => scope.unset_settings().map(Value::from).collect(),
+        "kup_play_options" => Value::from(run.repeated_options.trim_start()),
         "kup_play_cluster" => cluster_name(scope)?,
         "ansible_search_path" => {
             let search = scope.place().search.iter();

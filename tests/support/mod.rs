@@ -19,3 +19,4 @@ pub(crate) mod test;
 pub(crate) mod users;
 pub(crate) mod versions;
 pub(crate) mod watched;
+pub(crate) mod writer;

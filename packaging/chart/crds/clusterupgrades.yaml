@@ -127,6 +127,12 @@ spec:
                 required:
                 - cron
                 type: object
+              soak:
+                description: |-
+                  Upgrade in two steps, with this time between them, such as `72h`. The cluster is checked meanwhile, and rolled back if a
+                  check fails. A change also applies to a soak that has begun.
+                nullable: true
+                type: string
               ssh:
                 description: Credentials for the hosts.
                 properties:
@@ -266,6 +272,11 @@ spec:
                     description: Node that the next pod must not use, because it is to be drained.
                     nullable: true
                     type: string
+                  checked:
+                    description: Start of the last check since.
+                    format: date-time
+                    nullable: true
+                    type: string
                   ended:
                     format: date-time
                     nullable: true
@@ -291,11 +302,31 @@ spec:
                     description: Node of the current pod.
                     nullable: true
                     type: string
+                  soakStarted:
+                    description: End of the first step.
+                    format: date-time
+                    nullable: true
+                    type: string
                   spec:
                     description: 'The spec with which it has started, until it ends: changes apply to the next run.'
                     nullable: true
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
+                  stage:
+                    description: Stage of an upgrade in two steps.
+                    enum:
+                    - FirstStep
+                    - Soak
+                    - Check
+                    - Finish
+                    - Rollback
+                    type: string
+                  stageJob:
+                    description: Number of the first Job of that stage; 0 for the first stage.
+                    format: uint32
+                    minimum: 0.0
+                    type: integer
+                    maximum: 4294967295.0
                   started:
                     format: date-time
                     nullable: true

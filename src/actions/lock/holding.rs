@@ -83,9 +83,14 @@ impl Drop for HeldLock {
     }
 }
 
+/// Acquires a Lease although it names another holder.
+pub(super) async fn replace(api: &Api, identity: &str) -> Result<(), ApiError> {
+    lease::acquire(api, &CLUSTER_LOCK, identity, &mut Observer::default(), |_| true).await.map(drop)
+}
+
 /// Releases a Lease although it names another holder.
 async fn replace_and_release(api: &Api, identity: &str) -> Result<(), ApiError> {
-    lease::acquire(api, &CLUSTER_LOCK, identity, &mut Observer::default(), |_| true).await?;
+    replace(api, identity).await?;
     lease::release(api, &CLUSTER_LOCK, identity).await.map(drop)
 }
 
@@ -287,10 +292,7 @@ async fn send_heartbeats(parts: Arc<LockParts>, refused: watch::Sender<Option<Re
             // lock.
             (Some(true), Some(Renewed::Lost)) => {
                 if let Some(api) = api {
-                    let mut observer = Observer::default();
-                    let replaced =
-                        lease::acquire(api, &CLUSTER_LOCK, identity, &mut observer, |_| true);
-                    let _ = timeout(HEARTBEAT, replaced).await;
+                    let _ = timeout(HEARTBEAT, replace(api, identity)).await;
                 }
                 false
             }

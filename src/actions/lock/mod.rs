@@ -312,6 +312,17 @@ pub(crate) async fn enter(
     Ok(uid.to_owned())
 }
 
+/// Locks a cluster whose etcd this run has restored. If it began without the API, it has only the lock file so far.
+pub(crate) async fn enter_restored(
+    context: &Context,
+    kubeconfig: Option<&str>,
+    kube_context: Option<&str>,
+) -> Result<(), Error> {
+    let api = cluster::api(context, kubeconfig, kube_context).await?;
+    holding::replace(&api, &context.session.guard.identity()).await?;
+    enter(context, kubeconfig, kube_context).await.map(drop)
+}
+
 /// Locks a cluster like [`enter`] before a task changes its hosts. Such tasks also work without an
 /// API, while a cluster is being created or repaired. Then the file on the first control plane node
 /// serves as the lock, and the only error is a run that must stop. Without `needs_cluster`, it is no

@@ -16,6 +16,7 @@ pub(super) mod procedure;
 mod replay;
 mod report;
 mod resume;
+mod rollback;
 mod run;
 mod runs;
 mod schema;
@@ -98,6 +99,7 @@ const COMMANDS: &[Command] = commands![
         "watch" watch::Options => watch::run;
         "upgrade" upgrade::Options => upgrade::run;
         "resume" resume::Options => resume::run;
+        "rollback" rollback::Options => rollback::run;
         "init" init::Options => init::run;
         "operator" operator::Options => operator::run;
     }
@@ -146,12 +148,15 @@ pub(super) fn all() -> Vec<Command> {
     with_procedures(PROCEDURES)
 }
 
-/// Returns the commands with these procedures, which follow `resume`.
+/// Returns the commands with these procedures, which follow `rollback`.
 pub(super) fn with_procedures(procedures: &'static [Procedure]) -> Vec<Command> {
     let commands = COMMANDS.iter().flat_map(|command| {
-        let procedures = procedures.iter().filter(|_| command.name == "resume").map(|procedure| {
-            Command { name: procedure.name, group: command.group, kind: Kind::Procedure(procedure) }
-        });
+        let procedures =
+            procedures.iter().filter(|_| command.name == "rollback").map(|procedure| Command {
+                name: procedure.name,
+                group: command.group,
+                kind: Kind::Procedure(procedure),
+            });
         std::iter::once(*command).chain(procedures)
     });
     commands.collect()

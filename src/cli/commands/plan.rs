@@ -44,7 +44,7 @@ pub(super) fn run(options: Options) -> u8 {
             let last = last.as_ref().map(|last| {
                 json!({"run": last.id, "seconds": last.seconds, "out_of_service": nodes.collect::<serde_json::Value>()})
             });
-            let plan = json!({"from": report.version, "to": report.target, "steps": report.steps,
+            let plan = json!({"from": report.version, "to": report.target, "emulates": report.emulates, "steps": report.steps,
                 "edits": report.edits().collect::<Vec<_>>(), "renewed_keys": report.renewed_keys,
                 "outages": report.forecast.outages, "replaced": report.forecast.replaced,
                 "errors": report.errors, "last_upgrade": last});

@@ -93,7 +93,7 @@ mod tests {
     #[test]
     fn ignore_option_accepts_only_known_findings() {
         let options_of = options(&["--to", "v1.21.2", "--ignore", "node-cordoned,bare-pod"]);
-        let ignored = options_of.expect("options").target.ignore;
+        let ignored = options_of.expect("options").target.ignore.ignore;
         assert_eq!(ignored, [Id::NodeCordoned.into(), Id::BarePod.into()]);
         assert!(options(&["--to", "1.21.2", "--ignore", "bare-pod:shop/once"]).is_ok());
         assert!(options(&["--to", "1.21.2", "--ignore", "node-cordonned"]).is_err());

@@ -1,4 +1,4 @@
-//! The commands of procedures, such as `kup-play rollback`: each runs the playbook of its name.
+//! The commands of procedures, such as `kup-play backup`: each runs the playbook of its name.
 
 use clap::{Arg, ArgAction, ArgMatches, Args, FromArgMatches};
 

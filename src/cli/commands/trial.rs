@@ -61,8 +61,17 @@ pub(super) fn run(options: Options) -> u8 {
     let mut variables = options.target.variables();
     variables.push(("trial_manifests", json!(options.manifests)));
     variables.push(("trial_keep", json!(options.keep)));
-    let print = Box::new(|text: &str| eprintln!("{text}"));
-    let result = match question::watch(&QUESTION, &options.common, variables, print) {
+    answer(&QUESTION, &options.common, variables, options.format)
+}
+
+/// Runs a trial and prints its findings; returns the exit code.
+pub(super) fn answer(
+    question: &Question,
+    common: &Common,
+    variables: Vec<(&str, Json)>,
+    format: Format,
+) -> u8 {
+    let result = match question::ask(question, common, variables) {
         Ok(result) => Json::Object(result),
         Err(code) => return code,
     };
@@ -75,9 +84,9 @@ pub(super) fn run(options: Options) -> u8 {
             return exit_code::ERROR;
         }
     };
-    match options.format {
+    match format {
         Format::Text => {
-            print!("{}", report.text(options.common.columns()));
+            print!("{}", report.text(common.columns()));
             if summary.kinds > 0 {
                 println!("{}", summary.text(&report.target));
             }

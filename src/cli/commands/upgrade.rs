@@ -40,9 +40,11 @@ pub(super) fn run(options: Options) -> u8 {
         }
         return fleet::upgrade(directory);
     }
-    let mut invocation = Invocation::from_procedure(&UPGRADE, Some(&target.to), yes, common, lock);
-    if !target.ignore.is_empty() {
-        invocation.assignments.push(Assignment::new("--ignore", "precheck_ignore", target.ignore));
-    }
+    let mut invocation =
+        Invocation::from_procedure(&UPGRADE, target.to.as_deref(), yes, common, lock);
+    let step = target.step().map(|(option, step)| Assignment::new(option, "upgrade_step", step));
+    let ignore =
+        target.ignore.variable().map(|(name, value)| Assignment::new("--ignore", name, value));
+    invocation.assignments.extend(step.into_iter().chain(ignore));
     invocation.run()
 }

@@ -88,6 +88,9 @@ impl Versions {
             }
             // Writing to a String cannot fail, here and below.
             let _ = writeln!(text, "{name:names$}  {:versions$}  {shown}", component.version);
+            if let Some(emulated) = &component.emulates {
+                let _ = writeln!(text, "{:names$}  emulates {emulated}", "");
+            }
             if let Some(problem) = &component.problem {
                 let _ = writeln!(text, "{:names$}  {problem}", "");
             }
@@ -126,6 +129,7 @@ mod tests {
     #[test]
     fn table_merges_hosts_and_explains_problems() {
         let component = |name: &str, host: &str, version: &str, problem: Option<&str>| Component {
+            emulates: None,
             name: name.to_owned(),
             host: host.to_owned(),
             version: version.to_owned(),

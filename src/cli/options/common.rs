@@ -218,6 +218,7 @@ impl Common {
                 .flag("RETRY_FILES_ENABLED")
                 .then(|| config.path("RETRY_FILES_SAVE_PATH")),
             config_file: config.file().map(PathBuf::from),
+            repeated_options: crate::journal::repeated_options(&serde_json::json!(self)),
             config: Arc::new(config.clone()),
             ..Settings::default()
         })

@@ -9,15 +9,30 @@ use serde_json::{Value as Json, json};
 use super::trimmed_parser::TrimmedParser;
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::precheck::{Id, Ignore};
+use kup_host::node::emulation::Step;
 
 /// Target of an upgrade.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct TargetOptions {
     /// Kubernetes version to upgrade to: 1.34.9, 1.34 for its newest patch version, or patch or minor
     /// for the newest patch version of the current or the next minor version
-    #[arg(long, value_name = "VERSION", value_parser = version)]
-    pub to: String,
+    #[arg(long, value_name = "VERSION", value_parser = version, required_unless_present = "finish")]
+    pub to: Option<String>,
 
+    /// First of two steps: upgrade only the control plane's components, which emulate the current version; no node is drained
+    #[arg(long)]
+    pub soak: bool,
+
+    /// Second of two steps: end the emulation, and upgrade everything else to the version of the API servers
+    #[arg(long, conflicts_with_all = ["to", "soak"])]
+    pub finish: bool,
+
+    #[command(flatten)]
+    pub ignore: IgnoreOptions,
+}
+
+#[derive(Clone, Debug, Args)]
+pub(crate) struct IgnoreOptions {
     /// Findings to ignore, by id, or as ID:OBJECT for some objects (comma-separated; may be repeated)
     #[arg(long, value_name = "ID", value_delimiter = ',', hide_possible_values = true,
           value_parser = TrimmedParser(IgnoreParser))]
@@ -27,12 +42,24 @@ pub(crate) struct TargetOptions {
 impl TargetOptions {
     /// Returns the variables of the playbooks.
     pub(crate) fn variables(&self) -> Vec<(&'static str, Json)> {
-        let version = self.to.trim().trim_start_matches(['v', 'V']);
-        let mut variables = vec![("kube_version", json!(version))];
-        if !self.ignore.is_empty() {
-            variables.push(("precheck_ignore", json!(self.ignore)));
-        }
-        variables
+        let version = self
+            .to
+            .iter()
+            .map(|to| ("kube_version", json!(to.trim().trim_start_matches(['v', 'V']))));
+        let step = self.step().map(|(_, step)| ("upgrade_step", json!(step)));
+        version.chain(step).chain(self.ignore.variable()).collect()
+    }
+
+    /// Returns the option that chooses one of two steps, and that step.
+    pub(crate) fn step(&self) -> Option<(&'static str, Step)> {
+        let soak = self.soak.then_some(("--soak", Step::Soak));
+        soak.or(self.finish.then_some(("--finish", Step::Finish)))
+    }
+}
+
+impl IgnoreOptions {
+    pub(crate) fn variable(&self) -> Option<(&'static str, Json)> {
+        (!self.ignore.is_empty()).then(|| ("precheck_ignore", json!(self.ignore)))
     }
 }
 

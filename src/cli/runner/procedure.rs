@@ -83,7 +83,7 @@ impl Invocation {
 }
 
 /// Returns a version without its `v`.
-fn number(version: &str) -> &str {
+pub(crate) fn number(version: &str) -> &str {
     version.trim().trim_start_matches(['v', 'V'])
 }
 

@@ -241,6 +241,7 @@ impl Prepared {
                 .then(|| absolute(Path::new(".")).display().to_string()),
             inject_facts: settings.inject_facts,
             merge_hashes: settings.merge_hashes,
+            repeated_options: settings.repeated_options.clone(),
             config_file: settings.config_file.as_ref().map(|path| path.display().to_string()),
         };
         let names = Checker::new(&catalogue, &templar, &extra, &settings).collecting();

@@ -13,6 +13,9 @@ pub enum Milestone {
     Target {
         current: Option<String>,
         steps: Vec<String>,
+        /// Minor version that the control plane emulates afterwards.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        emulates: Option<String>,
     },
     /// The upgrade is planned and checked.
     Plan(Plan),

@@ -1,9 +1,11 @@
 //! Host modules that work on a node of a kubeadm cluster. `layout` has the paths of its files.
 
 mod apt_hold;
+pub mod changes;
 pub mod cluster_lock;
 pub mod edits;
 mod edits_host;
+pub mod emulation;
 mod etcd_downgrade;
 pub mod etcd_snapshot;
 mod etcd_status;
@@ -31,6 +33,7 @@ use crate::modules::{OnHost, spec};
 /// To add a module, declare it above and add it here.
 pub static MODULES: &[Spec<OnHost>] = &[
     spec::<apt_hold::AptHold>(),
+    spec::<changes::objects::ChangesHost>(),
     spec::<cluster_lock::ClusterLock>(),
     spec::<edits_host::EditsHost>(),
     spec::<etcd_downgrade::EtcdDowngrade>(),

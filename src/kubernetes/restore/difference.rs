@@ -14,7 +14,7 @@ pub(super) fn fields(one: &Json, other: &Json) -> Vec<String> {
 }
 
 /// Returns the fields of a saved object that differ, without those that were added since.
-pub(super) fn changed(saved: &Json, live: &Json) -> Vec<String> {
+pub fn changed(saved: &Json, live: &Json) -> Vec<String> {
     let mut found = Vec::new();
     compare("", Some(saved), Some(live), false, &mut found);
     found

@@ -18,9 +18,10 @@ use std::time::{Duration, Instant};
 use futures::stream::{self, StreamExt};
 use serde_json::{Value as Json, json};
 
-use super::discovery::{self, Resource};
+use super::discovery::{self, DEFINITIONS, Resource};
 use super::objects::{recreatable, stable_part};
-use super::{Api, ApiError, CollectionPath, ObjectPath, Query};
+use super::{Api, ApiError, ObjectPath, Query};
+pub use difference::changed as changed_fields;
 use exclusions::WithoutSelector;
 use foreign::Transfer;
 use replacement::{Autoscaled, Replacement};
@@ -28,8 +29,6 @@ use saved_object::SavedObject;
 
 /// Number of objects applied in parallel.
 const CONCURRENCY: usize = 8;
-static DEFINITIONS: CollectionPath =
-    CollectionPath::fixed("/apis/apiextensions.k8s.io/v1/customresourcedefinitions");
 /// Number of attempts to replace an object that others change at the same time.
 const ATTEMPTS: usize = 5;
 /// Maximum time until a new kind can be used.
@@ -82,6 +81,11 @@ pub enum Done {
 /// Reads all objects of an export; returns their number.
 pub fn count(directory: &Path) -> Result<usize, ApiError> {
     saved_object::all(directory).map(|saved| saved.len())
+}
+
+/// Returns whether the cluster creates an object by itself, or has no more use for it.
+pub fn is_of_cluster(object: &Json) -> bool {
+    exclusions::reason(object, &WithoutSelector::from_objects(std::iter::empty())).is_some()
 }
 
 /// Restores the objects in a directory. Returns an error only if the restore could not start;
@@ -384,10 +388,7 @@ async fn prune(
                 continue;
             }
             // Keep objects that the cluster creates itself.
-            let mut known = object.clone();
-            known["apiVersion"] = json!(resource.api_version);
-            known["kind"] = json!(resource.kind);
-            if exclusions::reason(&known, services).is_some() {
+            if exclusions::reason(&resource.with_kind(object.clone()), services).is_some() {
                 continue;
             }
             let text = |pointer: &str| object.pointer(pointer).and_then(Json::as_str);

@@ -45,6 +45,9 @@ pub(crate) struct RunReport {
     pub command: String,
     pub playbooks: Vec<String>,
     pub inventory: Vec<String>,
+    /// Options that the next commands need too.
+    #[serde(skip)]
+    options: String,
     pub started: String,
     pub ended: String,
     /// Time in seconds without the breaks before the run was resumed.
@@ -55,6 +58,9 @@ pub(crate) struct RunReport {
     /// Versions of the cluster before the run, and that it was to reach.
     pub from: Option<String>,
     pub to: Option<String>,
+    /// Minor version that the control plane emulates after the first of two steps.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub emulates: Option<String>,
     /// Version that a rollback restores, if the run has proved that it can.
     pub previous: Option<String>,
     /// Packages that a rollback could not install, by host.

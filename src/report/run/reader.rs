@@ -238,6 +238,10 @@ impl Reader {
         self.report.started = to_seconds(&start.at);
         self.report.playbooks =
             start.playbooks.iter().map(|path| path.display().to_string()).collect();
+        // The journal has the variables apart from the other options, without secrets.
+        let mut common = start.options["common"].as_object().cloned().unwrap_or_default();
+        common.insert("extra_vars".to_owned(), start.extra_vars.clone().into());
+        self.report.options = crate::journal::repeated_options(&common.into());
         let inventory = start.options.pointer("/common/inventory").and_then(Json::as_array);
         let inventory = inventory.into_iter().flatten().filter_map(Json::as_str);
         self.report.inventory = inventory.map(str::to_owned).collect();
@@ -247,7 +251,8 @@ impl Reader {
     fn milestone(&mut self, milestone: &Milestone) {
         let report = &mut self.report;
         match milestone {
-            Milestone::Target { current, steps } => {
+            Milestone::Target { current, steps, emulates } => {
+                report.emulates.clone_from(emulates);
                 report.from = report.from.take().or_else(|| current.clone());
                 report.to = steps.last().cloned().or(report.to.take());
             }

@@ -268,6 +268,7 @@ impl RunReport {
             && self.result == State::Finished
             && self.from == self.to
             && self.nodes.is_empty()
+            && !self.has_begun
             && let Some(version) = &self.to
         {
             let name = self.cluster.as_ref().map(|name| format!(" {name}")).unwrap_or_default();
@@ -283,7 +284,10 @@ impl RunReport {
         let rollback = match &self.rolled_back {
             Some(version) if self.is_restored => format!(", and was rolled back to {version}"),
             Some(version) => format!("; its rollback to {version} is not complete"),
-            None => String::new(),
+            None => self
+                .emulation()
+                .map(|version| format!(" its first step: the control plane emulates {version}"))
+                .unwrap_or_default(),
         };
         format!("The {} {result}{rollback}", self.subject())
     }
@@ -309,14 +313,19 @@ impl RunReport {
 
     /// Returns the commands that make sense now.
     pub(super) fn next_steps(&self) -> Vec<NextStep> {
-        let inventory: Vec<_> =
-            self.inventory.iter().map(|source| format!(" -i {source}")).collect();
-        let inventory = inventory.concat();
+        let options = &self.options;
         let step = |command: String, effect: &str| NextStep { command, effect: effect.to_owned() };
-        let rollback = || format!("kup-play rollback{inventory}");
+        let rollback = || format!("kup-play rollback{options}");
         let back = self.previous.as_ref().filter(|_| self.is_upgraded());
         let back = back.map(|version| step(rollback(), &format!("restores {version}")));
         match self.result {
+            State::Finished if self.emulation().is_some() => {
+                let finish = step(
+                    format!("kup-play upgrade --finish{options}"),
+                    "ends the emulation, and upgrades the nodes",
+                );
+                std::iter::once(finish).chain(back).collect()
+            }
             State::Finished => back.into_iter().collect(),
             State::Running => Vec::new(),
             // Nothing is to be continued or restored.
@@ -332,6 +341,11 @@ impl RunReport {
 }
 
 impl RunReport {
+    /// Returns the version that the control plane emulates after this run.
+    fn emulation(&self) -> Option<&str> {
+        self.emulates.as_deref().filter(|_| self.result == State::Finished && self.is_upgraded())
+    }
+
     /// Returns whether the run has begun to upgrade a host.
     fn is_upgraded(&self) -> bool {
         self.kind == Kind::Upgrade && self.has_begun

@@ -30,7 +30,7 @@ const NAMES: usize = 1000;
 
 /// Creates the directory of a backup, and sets `backup_dir` to it for the rest of the run, or until the playbook is
 /// repeated, even if the command line sets it. A directory that has another backup is left to it, and the next free
-/// name is used; only a backup of the same cluster and version in a directory that a user has named is replaced.
+/// name is used; the result `location` also names the user and this machine. Only a backup of the same cluster and version in a directory that a user has named is replaced.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct BackupDirectory {
@@ -85,7 +85,9 @@ impl Action for BackupDirectory {
         };
         let shown = path.display().to_string();
         context.effect(Effect::Chosen(Map::from_iter([("backup_dir".to_owned(), json!(shown))])));
-        Ok(Outcome::default().with("path", shown))
+        Ok(Outcome::default()
+            .with("location", format!("{}:{shown}", crate::journal::operator()))
+            .with("path", shown))
     }
 }
 

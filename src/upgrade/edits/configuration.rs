@@ -6,6 +6,7 @@ use kup_host::node::edits::document::{self, ETCD_VOLUME};
 use kup_host::node::edits::render::Configuration;
 use kup_host::node::edits::survey::Change;
 use kup_host::node::edits::{ETCD, Edit, KUBELET, addons, flags, section};
+use kup_host::node::{emulation, layout};
 use kup_host::version::Version;
 
 pub(crate) const CLUSTER_MAP: &str = "kubeadm-config";
@@ -119,6 +120,22 @@ pub(super) fn add(configuration: &mut Configuration, edits: &[Edit]) {
                 replace_entry(cluster, &list, name, extra_volume(edit, name, edits));
             }
             _ => {}
+        }
+    }
+}
+
+/// Lets the components of the control plane emulate a version, or none.
+pub(super) fn emulate(cluster: &mut Json, version: Option<Version>) {
+    let text = version.map(emulation::text);
+    for section in layout::COMPONENTS.into_iter().filter_map(section) {
+        for flag in emulation::FLAGS {
+            let value = match flag {
+                emulation::VERSION => text.as_deref(),
+                emulation::FORWARD if section == "apiServer" => version.map(|_| "true"),
+                _ if version.is_some() => continue,
+                _ => None,
+            };
+            set_argument(cluster, section, flag, value);
         }
     }
 }

@@ -13,6 +13,7 @@ use crate::kubernetes::{Api, ApiError, CollectionPath, ObjectPath, node};
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::node::edits::keeping::Keeping;
 use kup_host::node::edits::survey::Survey;
+use kup_host::node::emulation::Step;
 use kup_host::node::layout;
 use kup_host::version::Version;
 
@@ -24,6 +25,7 @@ pub(crate) fn settings(
     keep: Flag,
     drop: &TextList,
     patches: Option<&Text>,
+    step: Step,
 ) -> Result<Settings, Error> {
     if let Some(Text(path)) = patches.filter(|path| !path.0.starts_with('/')) {
         return Err(Error::failed(format!(
@@ -35,6 +37,7 @@ pub(crate) fn settings(
         keep: keep.0,
         drop: drop.0.clone(),
         patches: patches.map(|it| it.0.clone().into()).or(usual),
+        step,
     })
 }
 
@@ -162,8 +165,7 @@ async fn call<T: DeserializeOwned>(
     host: &str,
     arguments: Json,
 ) -> Result<T, Error> {
-    let request = context.request("edits_host", arguments.as_object().cloned().unwrap_or_default());
-    let mut result = cluster::remote(context, host)?.call(request, Vec::new()).await??.result;
+    let mut result = cluster::call(context, host, "edits_host", arguments).await?.result;
     serde_json::from_value(result.shift_remove("answer").unwrap_or_default())
         .map_err(|error| Error::failed(format!("cannot parse the response of the host: {error}")))
 }

@@ -12,6 +12,7 @@ use kup_host::node::edits::keeping::{Keeping, Wanted};
 use kup_host::node::edits::render::Configuration;
 use kup_host::node::edits::survey::{Difference, Origin, Question, Survey};
 use kup_host::node::edits::{API_SERVER, Edit, KUBELET, addons, is_file};
+use kup_host::node::emulation::{self, Step};
 use kup_host::version::Version;
 
 /// The user's settings about edits.
@@ -23,6 +24,7 @@ pub(crate) struct Settings {
     pub drop: Vec<String>,
     /// Directory of patches, if the playbooks use one.
     pub patches: Option<PathBuf>,
+    pub step: Step,
 }
 
 impl Settings {
@@ -32,6 +34,11 @@ impl Settings {
         self.drop
             .iter()
             .any(|pattern| *pattern == id || !is_vital(edit) && glob::matches(pattern, &id))
+    }
+
+    /// Returns whether a value is a flag that the step of the upgrade sets or removes, whoever has set it.
+    fn is_of_step(&self, edit: &Edit) -> bool {
+        self.step != Step::Whole && edit.flag().is_some_and(|flag| emulation::FLAGS.contains(&flag))
     }
 
     /// Returns whether a pattern gives up a file of the kubelet's unit.
@@ -110,6 +117,12 @@ impl Plan {
             configuration::set(&mut configuration.cluster, &path, Some(&json!(true)));
         }
         configuration::add(&mut configuration, &self.common);
+        if self.settings.step != Step::Whole {
+            configuration::emulate(
+                &mut configuration.cluster,
+                self.settings.step.emulated(self.target),
+            );
+        }
         configuration
     }
 
@@ -139,8 +152,11 @@ impl Plan {
             !is_file(edit) && self.left_alone.iter().any(is_of)
         };
         for (host, survey) in surveys {
-            let differences =
-                survey.differences.iter().filter(|it| !is_left_alone(&it.edit)).cloned();
+            let differences = survey
+                .differences
+                .iter()
+                .filter(|it| !is_left_alone(&it.edit) && !self.settings.is_of_step(&it.edit))
+                .cloned();
             let (edits, pending): (Vec<_>, _) =
                 differences.partition(|it| is_edit(it, survey, surveys));
             let edits = edits.into_iter().map(|difference| difference.edit).collect();
@@ -186,7 +202,11 @@ impl Plan {
         let files = self.kept(host).into_iter().filter(|edit| is_file(edit));
         let addons = self.hosts.values().flat_map(|host| self.kept(host));
         let addons = addons.filter(|edit| !is_file(edit) && host.is_control_plane());
-        let settings = host.survey.settings.iter().filter(|edit| !self.settings.drops(edit));
+        let settings = host
+            .survey
+            .settings
+            .iter()
+            .filter(|edit| !self.settings.drops(edit) && !self.settings.is_of_step(edit));
         let keeps_units = self.settings.keep && !self.settings.drops_unit();
         Wanted {
             edits: files.chain(addons).cloned().collect(),
@@ -274,7 +294,7 @@ mod tests {
     /// Returns the plan for a cluster with the nodes a and b.
     fn plan(surveys: &[Survey], drop: &[&str]) -> Plan {
         let drop = drop.iter().map(|pattern| (*pattern).to_owned()).collect();
-        let settings = Settings { keep: true, drop, patches: None };
+        let settings = Settings { keep: true, drop, ..Settings::default() };
         let target = Version::parse("1.33.4").expect("a version");
         let mut plan = Plan::new(target, settings, Maps::default(), Vec::new());
         let names = ["a", "b"].map(str::to_owned);

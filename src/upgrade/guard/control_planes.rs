@@ -3,8 +3,8 @@
 use serde_json::{Map, Value as Json};
 
 use crate::actions::{Context, Error, Failure, cluster};
-use crate::kubernetes::Api;
 use crate::kubernetes::drain::pod;
+use crate::kubernetes::{Api, emulation};
 use crate::upgrade::precheck;
 use kup_host::node::precheck_host::Etcd;
 use kup_host::version::Version;
@@ -101,6 +101,13 @@ pub(super) async fn outdated_apiservers(api: &Api, kubelet: Version) -> Vec<Stri
 }
 
 fn is_older(pod: &Json, kubelet: Version) -> Option<String> {
+    if let Some(emulated) = emulation::of_pod(pod).filter(|emulated| emulated.minor < kubelet.minor)
+    {
+        let (node, emulated) = (node_of(pod)?, kup_host::node::emulation::text(emulated));
+        return Some(format!(
+            "the API server on {node} emulates {emulated}, and a kubelet must not be newer"
+        ));
+    }
     let image = pod.pointer("/spec/containers/0/image").and_then(Json::as_str)?;
     let (_, tag) = image.split('@').next()?.rsplit_once(':')?;
     let version = Version::parse(tag).filter(|version| *version < kubelet)?;

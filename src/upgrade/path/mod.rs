@@ -20,6 +20,7 @@ use crate::kubernetes::drain::pod;
 use crate::kubernetes::{Api, ApiPath, Pod, node};
 use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::programs::Source;
+use kup_host::node::emulation::{self, Step};
 use kup_host::version::Version;
 
 /// Finds the next version to upgrade to, and sets `kube_version` to it for the rest of the run, or until
@@ -47,6 +48,10 @@ pub(super) struct UpgradePath {
     /// false.
     #[serde(default)]
     direct: Flag,
+    /// Step of an upgrade in two steps: `soak` upgrades no kubelet, and `finish` takes the version of the newest API server.
+    /// Default: `whole`.
+    #[serde(default)]
+    step: Step,
     /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
     /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
     /// node.
@@ -67,7 +72,9 @@ impl Action for UpgradePath {
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let text = self.version.0.trim();
+        let newest =
+            if self.step == Step::Finish { Some(self.newest(context).await?) } else { None };
+        let text = newest.as_deref().unwrap_or(&self.version.0).trim();
         let target = match TargetVersion::parse(text) {
             None if !text.is_empty() => {
                 return Err(Error::failed(format!(
@@ -109,10 +116,15 @@ impl Action for UpgradePath {
             return Ok(choose(context, &last, &last));
         }
         let chosen = choose(context, steps.first().unwrap_or(&last), &last);
-        let kubelets = self.kubelets.versions(&path, installed.kubelet);
+        let emulates = path.first().and_then(|next| self.step.emulated(*next)).map(emulation::text);
+        let kubelets = if emulates.is_some() {
+            Vec::new()
+        } else {
+            self.kubelets.versions(&path, installed.kubelet)
+        };
         let kubelet_steps: Vec<_> = kubelets.iter().map(ToString::to_string).collect();
         let msg = format!("from {current} to {}", steps.join(", then "));
-        if steps.len() > 1 {
+        if steps.len() > 1 && emulates.is_none() {
             let drains = match kubelet_steps.len() < steps.len() {
                 true => format!("; nodes are drained only for {}", kubelet_steps.join(" and ")),
                 false => String::new(),
@@ -122,11 +134,13 @@ impl Action for UpgradePath {
         let target = Milestone::Target {
             current: is_known.then(|| current.to_string()),
             steps: steps.clone(),
+            emulates: emulates.clone(),
         };
         Ok(chosen
             .with_milestones([target])
             .with("current", current.to_string())
             .with("kubelets", kubelets.first() == path.first())
+            .with("emulates", emulates)
             .with("kubelet_steps", kubelet_steps)
             .with("steps", steps)
             .with("msg", msg))
@@ -146,6 +160,16 @@ impl UpgradePath {
         let api =
             cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
         installed(context, &api).await
+    }
+
+    /// Returns the version of the newest API server.
+    async fn newest(&self, context: &Context) -> Result<String, Error> {
+        let api =
+            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let newest = apiservers(&api).await?.into_iter().max();
+        newest
+            .map(|version| version.to_string())
+            .ok_or_else(|| Error::failed("cannot find the version of the cluster"))
     }
 
     /// Asks the first control plane for the versions in its package repositories. Also returns why some could not be read.
@@ -176,13 +200,16 @@ impl UpgradePath {
     }
 }
 
+async fn apiservers(api: &Api) -> Result<Vec<Version>, Error> {
+    let pods = pod::apiservers(api).await?.iter().map(Pod::read).collect::<Result<Vec<_>, _>>()?;
+    Ok(precheck::apiservers(&pods).into_values().collect())
+}
+
 /// Reads the versions of the control planes and of the nodes in the inventory.
 async fn installed(context: &Context, api: &Api) -> Result<Installed, Error> {
-    let pods = pod::apiservers(api).await?;
-    let pods = pods.iter().map(Pod::read).collect::<Result<Vec<_>, _>>()?;
     let served = api.get(&ApiPath::fixed("/version")).await?;
     let served = served.get("gitVersion").and_then(Json::as_str).and_then(Version::parse);
-    let version = precheck::apiservers(&pods).into_values().min().or(served);
+    let version = apiservers(api).await?.into_iter().min().or(served);
     let version = version.ok_or_else(|| Error::failed("cannot find the version of the cluster"))?;
     let hosts = &context.session.hosts;
     let inventory = [hosts.group(CONTROL_PLANES), hosts.group(WORKERS)].concat();

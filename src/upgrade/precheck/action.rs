@@ -30,6 +30,7 @@ use crate::upgrade::precheck;
 use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::programs::{SAVED_STATES, Source};
+use kup_host::node::emulation::Step;
 use kup_host::node::precheck_host::disk;
 use kup_host::version::Version;
 
@@ -144,6 +145,9 @@ pub(crate) struct Precheck {
     /// Directory with kubeadm's patches on the hosts, as in `keep_edits`. Default: its default with `keep_edits`,
     /// otherwise none.
     patches: Option<Text>,
+    /// Step of an upgrade in two steps. Default: `whole`.
+    #[serde(default)]
+    step: Step,
     /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
     /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
     /// node.
@@ -189,9 +193,13 @@ impl Action for Precheck {
         let last =
             self.final_version.as_ref().map(version).transpose()?.filter(|last| *last > target);
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
-        let plan = self.plan(context, self.containerd()?);
-        let settings =
-            edit_plan::settings(self.keep_edits, &self.drop_edits, self.patches.as_ref())?;
+        let plan = Plan { last, ..self.plan(context, self.containerd()?) };
+        let settings = edit_plan::settings(
+            self.keep_edits,
+            &self.drop_edits,
+            self.patches.as_ref(),
+            self.step,
+        )?;
         let names = names(context, &plan);
         if !self.wait_for_objects.is_empty() {
             let api =
@@ -324,7 +332,9 @@ impl Precheck {
             force: self.force.0,
             delete_emptydir_data: self.delete_emptydir_data.0,
             stepwise: self.stepwise.0,
-            kubelets: self.kubelets.0,
+            kubelets: self.kubelets.0 && self.step != Step::Soak,
+            step: self.step,
+            last: None,
             policies: policies(self.budget_policy, Number(0), &self.budget_policies),
             operators: self.operators.with_known(),
             replaces: self.replace_first.0,

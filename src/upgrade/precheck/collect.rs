@@ -12,7 +12,9 @@ use super::webhooks::{self, Webhook};
 use crate::kubernetes::drain::budget;
 use crate::kubernetes::drain::replacement::{self, Deployment};
 use crate::kubernetes::service::Services;
-use crate::kubernetes::{Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, node, pod};
+use crate::kubernetes::{
+    Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, emulation, node, pod,
+};
 use kup_host::node::precheck_host::feature_gate_option;
 use kup_host::version::Version;
 
@@ -51,6 +53,7 @@ pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, Api
         Ok(page) => cluster.requested = removed_apis::requested(&page),
         Err(error) => unread.note("metrics of the API server", &error.to_string()),
     }
+    cluster.emulated = emulation::of_apiservers(api).await?;
     cluster.configuration = configuration(api).await;
     cluster.feature_gates = feature_gates(api).await;
     let releases = all.with_labels(HELM_SELECTOR);

@@ -26,6 +26,10 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
     }
     found.extend(world.facts().filter_map(|(host, facts)| slow_disk(host, facts.etcd.as_ref()?)));
     found.extend(missing_members(world));
+    found.extend(world.facts().filter(|(_, facts)| facts.lacks_restore_program).map(|(host, _)| {
+        let evidence = "neither the host nor an image that it can read has etcdutl, so a rollback could not restore etcd";
+        Finding::warning(Id::RestoreProgramMissing, host, evidence).fix("copy etcdutl of etcd's minor version to /usr/local/bin")
+    }));
     // The view of one member is sufficient; use the first one that responded.
     let view =
         world.facts().find_map(|(_, facts)| facts.etcd.as_ref().filter(|e| e.error.is_none()));

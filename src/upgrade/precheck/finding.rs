@@ -40,6 +40,9 @@ pub(crate) enum Id {
     NothingToDo,
     TargetUnknown,
     TargetDefect,
+    EmulationActive,
+    EmulationUnsupported,
+    KubeletTooNew,
     // Nodes.
     ClusterUnreachable,
     NodeMissing,
@@ -91,6 +94,7 @@ pub(crate) enum Id {
     EtcdDatabaseLarge,
     EtcdDiskSlow,
     EtcdVersionGate,
+    RestoreProgramMissing,
     // Hosts.
     HostUnreachable,
     CertificateExpired,
@@ -129,6 +133,12 @@ pub(crate) enum Id {
     ObjectUnreadable,
     ManifestRefused,
     TrialSkipped,
+    // Trial of a rollback.
+    RollbackRefused,
+    RollbackRestoresEtcd,
+    RollbackConflict,
+    RollbackKindLost,
+    RollbackFieldLost,
 }
 
 impl Id {
@@ -215,7 +225,7 @@ impl Finding {
 }
 
 /// Joins names with commas; of a long list, only the first few are shown.
-pub(super) fn few<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
+pub(crate) fn few<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
     const SHOWN: usize = 8;
     let names: Vec<_> = names.into_iter().collect();
     let shown: Vec<_> = names.iter().take(SHOWN).map(AsRef::as_ref).collect();

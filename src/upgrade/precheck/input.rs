@@ -17,6 +17,7 @@ use crate::kubernetes::drain::policy::Policies;
 use crate::kubernetes::drain::replacement::Deployment;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::service::Services;
+use kup_host::node::emulation::Step;
 use kup_host::node::precheck_host::{Disk, Facts};
 use kup_host::version::Version;
 
@@ -45,6 +46,9 @@ pub(crate) struct Plan {
     pub batches: Vec<Vec<String>>,
     /// The nodes are drained for the target, not for a later version.
     pub kubelets: bool,
+    pub step: Step,
+    /// Last version of an upgrade over several minor versions.
+    pub last: Option<Version>,
     /// Evict pods without a controller.
     pub force: bool,
     /// Evict pods with data in emptyDir volumes.
@@ -102,6 +106,8 @@ impl Plan {
 pub(crate) struct Cluster {
     /// Version of the API server that responded.
     pub version: String,
+    /// Versions that API servers emulate, by node.
+    pub emulated: BTreeMap<String, Version>,
     pub nodes: Vec<Json>,
     pub pods: Vec<Pod>,
     pub budgets: Vec<Budget>,

@@ -11,6 +11,7 @@ pub(super) mod convert;
 mod disk;
 pub(super) mod drain_plan;
 mod edits;
+mod emulation;
 mod etcd;
 mod evictions;
 mod finding;
@@ -43,7 +44,7 @@ pub(crate) use addons::Addons;
 pub(crate) use collect::collect;
 pub(crate) use edits::check as edit_findings;
 pub(crate) use etcd::slow_writes;
-pub(crate) use finding::{Finding, Id};
+pub(crate) use finding::{Finding, Id, few};
 pub(crate) use ignore::{Ignore, Tolerated};
 pub(crate) use images::missing as missing_images;
 pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
@@ -51,7 +52,7 @@ pub(crate) use releases::kubeadm_skew;
 pub(crate) use removed_apis::{Outdated, check_manifest, find_manifests};
 pub(crate) use report::{FINDINGS_WIDTH, Report};
 pub(crate) use room::sort as sort_by_room;
-pub(crate) use trial::{Examination, examine, refused};
+pub(crate) use trial::{Examination, examine, read_all, refused};
 pub(crate) use versions::{apiservers, kubelet};
 
 /// Runs the checks whose result depends on the version, for the last one of an upgrade in steps. `has_packages` if the hosts
@@ -73,6 +74,7 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
         Ok(cluster) => {
             let checks = [
                 versions::check,
+                emulation::check,
                 nodes::check,
                 runtime::check,
                 budgets::check,

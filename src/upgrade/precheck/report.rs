@@ -9,6 +9,7 @@ use super::outages::{self, Forecast};
 use super::packages;
 use super::steps::{self, Step};
 use kup_host::module_utils::{self, PlannedStep};
+use kup_host::node::emulation;
 use kup_host::version::Version;
 
 /// Width of findings in the message of a failed task, which reports indent.
@@ -34,6 +35,11 @@ pub(crate) struct Report {
     /// True if the steps are those of a later version: for this one, no node is drained.
     #[serde(default)]
     pub is_later: bool,
+    /// Minor version that the control plane emulates now, and afterwards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub emulated: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub emulates: Option<String>,
     /// Hosts on which the upgrade first renews the key of the package repository.
     #[serde(default)]
     pub renewed_keys: Vec<String>,
@@ -51,6 +57,14 @@ impl Report {
         Self {
             steps: steps::from_world(world),
             is_later: !world.plan.kubelets,
+            emulated: world
+                .cluster
+                .iter()
+                .flat_map(|cluster| cluster.emulated.values())
+                .min()
+                .copied()
+                .map(emulation::text),
+            emulates: world.plan.step.emulated(world.target).map(emulation::text),
             forecast: outages::forecast(world),
             renewed_keys: packages::renewing_hosts(world),
             ..report
@@ -86,6 +100,8 @@ impl Report {
             findings,
             steps: Vec::new(),
             is_later: false,
+            emulated: None,
+            emulates: None,
             renewed_keys: Vec::new(),
             forecast: Forecast::default(),
         }
@@ -142,8 +158,11 @@ impl Report {
             Some(node) if from.trim_start_matches('v') == self.target => &node.version,
             _ => from,
         };
-        [steps::lines(from, &self.target, &self.steps, self.is_later), self.forecast.lines()]
-            .concat()
+        let later = match &self.emulates {
+            Some(emulated) => Some((format!(", which emulates {emulated}"), "--finish")),
+            None => self.is_later.then(|| (String::new(), "the last version")),
+        };
+        [steps::lines(from, &self.target, &self.steps, later), self.forecast.lines()].concat()
     }
 
     /// Formats the counts: `2 errors, 1 warning, 0 infos, 1 ignored`.
@@ -164,7 +183,9 @@ impl Report {
     pub(crate) fn text(&self, columns: usize) -> String {
         let from = self.version.as_deref().unwrap_or("an unknown version");
         let hosts = counted(self.hosts.len(), "host");
-        let mut text = format!("From {from} to v{}, {hosts}\n", self.target);
+        let emulated =
+            self.emulated.as_ref().map(|it| format!(" (emulating {it})")).unwrap_or_default();
+        let mut text = format!("From {from}{emulated} to v{}, {hosts}\n", self.target);
         text += &blocks(self.findings.iter(), columns);
         text + "\n" + &self.counts() + "\n"
     }

@@ -124,19 +124,24 @@ impl Step {
     }
 }
 
-/// Formats the steps, one line each, after a line with the versions and the expected time. `is_later` if the nodes are
-/// drained for a later version than the target.
-pub(super) fn lines(from: &str, target: &str, steps: &[Step], is_later: bool) -> Vec<String> {
+/// Formats the steps, one line each, after a line with the versions and the expected time. If the nodes are drained
+/// later, `later` has a remark about the control plane, and the occasion.
+pub(super) fn lines(
+    from: &str,
+    target: &str,
+    steps: &[Step],
+    later: Option<(String, &str)>,
+) -> Vec<String> {
     let nodes: usize = steps.iter().map(|step| step.nodes.len()).sum();
     let minutes: usize = steps.iter().map(|step| step.minutes).sum();
     let some =
         |count: usize, word: &str| format!("{count} {word}{}", if count == 1 { "" } else { "s" });
     let mut lines = vec![match nodes {
         0 => format!("from {from} to v{target}: no node is drained"),
-        _ if is_later => {
+        _ if let Some((remark, occasion)) = later => {
             let planes = steps.iter().filter(|step| step.is_control_plane).count();
             format!(
-                "from {from} to v{target}: only the control plane, about {}; with the last version, {} {} drained:",
+                "from {from} to v{target}: only the control plane{remark}, about {}; with {occasion}, {} {} drained:",
                 some(planes * MINUTES_PER_CONTROL_PLANE, "minute"),
                 some(nodes, "node"),
                 if nodes == 1 { "is" } else { "are" },
@@ -194,7 +199,7 @@ mod tests {
         let shown = many.load_lines();
         assert_eq!((shown.len(), &*shown[8]), (9, "2 more nodes get pods, and are less full"));
         assert_eq!(
-            lines("v1.20.2", "1.21.2", &from_world(&world), false),
+            lines("v1.20.2", "1.21.2", &from_world(&world), None),
             [
                 "from v1.20.2 to v1.21.2: 3 nodes, about 4 minutes",
                 "1. cp1 (control plane): no pod moves",
@@ -202,7 +207,12 @@ mod tests {
             ]
         );
         assert_eq!(
-            lines("v1.20.2", "1.21.2", &from_world(&world), true)[0],
+            lines(
+                "v1.20.2",
+                "1.21.2",
+                &from_world(&world),
+                Some((String::new(), "the last version"))
+            )[0],
             "from v1.20.2 to v1.21.2: only the control plane, about 3 minutes; with the last version, 3 nodes are drained:"
         );
     }

@@ -1,7 +1,5 @@
 //! Findings of a trial: the next version on a copy of the cluster.
 
-use std::collections::BTreeSet;
-
 use futures::stream::{self, StreamExt};
 use serde_json::Value as Json;
 
@@ -15,8 +13,6 @@ use kup_host::node::trial_host::{Refusal, Usage};
 
 /// Number of collections that are read at the same time.
 const CONCURRENCY: usize = 4;
-static SERVICES: CollectionPath =
-    CollectionPath::fixed("/apis/apiregistration.k8s.io/v1/apiservices");
 
 /// Findings about the new API server, and the number of things that it has read.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -91,10 +87,10 @@ fn plain(value: &Json) -> String {
 
 /// Compares the new API server with the current one, and lets it read every object.
 pub(crate) async fn examine(current: &Api, new: &Api) -> Result<Examination, ApiError> {
-    let aggregated = aggregated_groups(current).await?;
+    let aggregated = discovery::aggregated_groups(current).await?;
     let (before, after) = tokio::try_join!(discovery::served(current), discovery::served(new))?;
     let is_own = |one: &&Served| !aggregated.contains(&one.group);
-    let mut examination = Examination::default();
+    let mut examination = read_all(current, new).await?;
     let metrics = current.text(&ApiPath::fixed("/metrics"), &Query::default()).await;
     let requested = removed_apis::requested(&metrics.unwrap_or_default());
     let gone = before.iter().filter(is_own).filter(|one| {
@@ -104,7 +100,7 @@ pub(crate) async fn examine(current: &Api, new: &Api) -> Result<Examination, Api
         after.iter().find(is_same).is_none()
     });
     for served in gone {
-        let version = api_version(served);
+        let version = served.api_version();
         let remains =
             after.iter().any(|one| (&one.group, &one.plural) == (&served.group, &served.plural));
         let object = format!("{} in {version}", served.kind);
@@ -128,6 +124,13 @@ pub(crate) async fn examine(current: &Api, new: &Api) -> Result<Examination, Api
             );
         }
     }
+    Ok(examination)
+}
+
+/// Lets the API server of a copy read every object, except those of other servers, which it cannot reach.
+pub(crate) async fn read_all(current: &Api, new: &Api) -> Result<Examination, ApiError> {
+    let (aggregated, mut examination) =
+        (discovery::aggregated_groups(current).await?, Examination::default());
     let resources = discovery::all(new).await?;
     let resources = resources
         .into_iter()
@@ -163,24 +166,9 @@ fn unreadable(resource: &Resource, error: &ApiError) -> Option<Finding> {
     }
     let object = resource.full_name();
     Some(Finding::error(Id::ObjectUnreadable, object, message).fix(
-        "repair or delete the object that the message names, with the current version: after the \
-         upgrade, no client could list this kind",
+        "repair or delete the object that the message names, with the current version: with the other one, \
+         no client could list this kind",
     ))
-}
-
-fn api_version(served: &Served) -> String {
-    match served.group.as_str() {
-        "" => served.version.clone(),
-        group => format!("{group}/{}", served.version),
-    }
-}
-
-/// Returns the groups that other servers serve, which the trial cannot reach.
-async fn aggregated_groups(api: &Api) -> Result<BTreeSet<String>, ApiError> {
-    let services = api.list(&SERVICES, &Query::default()).await?;
-    let others =
-        services.iter().filter(|one| one.pointer("/spec/service").is_some_and(Json::is_object));
-    Ok(others.map(|service| text(service, "/spec/group").to_owned()).collect())
 }
 
 #[cfg(test)]

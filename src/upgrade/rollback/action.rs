@@ -1,11 +1,6 @@
 //! Module `rollback_plan`: determines the extent of an upgrade and the steps to roll it back.
 
-use crate::actions::Remote;
-use crate::journal;
-use crate::upgrade::backup::{SNAPSHOT, SNAPSHOT_SUM};
-use kup_host::paths;
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
@@ -14,22 +9,26 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
-use super::{Backup, Case, Host, Plan, World};
+use super::input::Node;
+use super::objects::Recorded;
+use super::{Case, Host, Plan, World, backups, losses, preview};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
-    Repeat, cluster,
+    Remote, Repeat, cluster,
 };
 use crate::events::EXPLANATION;
-use crate::kubernetes::Api;
-use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
+use crate::kubernetes::cluster::Cluster;
+use crate::kubernetes::{Api, ApiError, discovery, is_ready, node};
+use crate::upgrade::precheck;
 use kup_host::module_utils::PlannedStep;
-use kup_host::module_utils::args::Text;
+use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::SAVED_STATES;
+use kup_host::node::changes::Side;
 use kup_host::node::precheck_host::Etcd;
 use kup_host::version::Version;
 
 /// Number of hosts that are queried in parallel.
-const CONCURRENCY: usize = 20;
+pub(super) const CONCURRENCY: usize = 20;
 /// Number of attempts to reach the API, and the delay between them.
 const TRIES: usize = 3;
 const PAUSE: Duration = Duration::from_secs(3);
@@ -52,7 +51,7 @@ pub(crate) struct RollbackPlan {
     #[serde(default = "folder")]
     folder: Text,
     /// Directory on this machine that contains one subdirectory per backup. Backups next to the built-in playbooks of any
-    /// version are found too.
+    /// version are found too, and those whose location the hosts know.
     backups: String,
     /// Directory of the backup to use. Default: the latest matching one in `backups`.
     backup: Option<String>,
@@ -62,6 +61,14 @@ pub(crate) struct RollbackPlan {
     /// Rollback case; `C` forces a restore of etcd. Default: the case that the state of the cluster
     /// requires.
     case: Option<Case>,
+    /// Restore only what the upgrade has changed, and keep later changes; this side wins where both have changed a value.
+    /// Nodes that have joined or left are then part of the plan. Default: restore everything as it was saved.
+    prefer: Option<Side>,
+    /// Patterns of the objects that the playbook restores. Default: unknown, so the backup is required.
+    objects: Option<TextList>,
+    /// Return the reasons why a rollback is not possible as `problems`, instead of failing. Default: false.
+    #[serde(default)]
+    tolerant: Flag,
     /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
     /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
     /// node.
@@ -97,23 +104,78 @@ impl Action for RollbackPlan {
         workers.retain(|host| !control_planes.contains(host) && of_play.contains(host));
         control_planes.retain(|host| of_play.contains(host));
         let all = control_planes.iter().chain(&workers).cloned().collect();
-        let (hosts, cluster) = tokio::join!(self.hosts(context, all), self.cluster(context));
-        let world = World {
+        let (hosts, api) = tokio::join!(self.hosts(context, all), self.api(context));
+        let (cluster, nodes) = match &api {
+            Ok(api) => read_cluster(api).await.map_or_else(
+                |error| (Err(error.to_string()), BTreeMap::new()),
+                |(now, nodes)| (Ok(now), nodes),
+            ),
+            Err(reason) => (Err(reason.clone()), BTreeMap::new()),
+        };
+        let mut world = World {
             control_planes,
             workers,
             hosts,
             cluster,
-            backups: self.backups()?,
+            backups: Vec::new(),
             named: self.named().is_some(),
             wanted: wanted.transpose()?,
             case: self.case,
             time: Timestamp::now(),
+            prefer: self.prefer,
+            objects: self.objects.clone().map_or_else(|| vec!["*".to_owned()], |objects| objects.0),
+            recorded: None,
+            unreadable: BTreeMap::new(),
+            nodes,
+            inventory: inventory.group("all"),
         };
-        outcome(Plan::from_world(&world), &world)
+        match Box::pin(self.plan(context, api.as_ref().ok(), &mut world)).await? {
+            Err(problems) if self.tolerant.0 => {
+                let version =
+                    world.version().map(|version| version.to_string()).unwrap_or_default();
+                Ok(Outcome::default().with("problems", problems).with("version", version))
+            }
+            plan => outcome(plan, &world),
+        }
     }
 }
 
 impl RollbackPlan {
+    /// Adds what depends on the version to the world, and returns the plan or its problems.
+    async fn plan(
+        &self,
+        context: &Context,
+        api: Option<&Api>,
+        world: &mut World,
+    ) -> Result<Result<Plan, Vec<String>>, Error> {
+        world.backups = match self.named() {
+            Some(named) => vec![backups::named(named)?],
+            None => backups::all(&self.backups, world)?,
+        };
+        if let Some(version) = world.version() {
+            if self.prefer.is_some() {
+                world.recorded = Recorded::read(context, version).await?;
+            }
+            let kinds = world.unreadable_kinds(version);
+            if let Some(api) = api.filter(|_| !kinds.is_empty()) {
+                world.unreadable = losses::of_kinds(api, &kinds).await.unwrap_or_default();
+            }
+        }
+        let mut plan = match Plan::from_world(world) {
+            Ok(plan) => plan,
+            problems => return Ok(problems),
+        };
+        if let (Case::C, Some(api), Ok(taken)) = (plan.case, api, plan.taken.parse()) {
+            let written = losses::written_since(&api.clone().with_patience(PAUSE), taken).await;
+            plan.notes
+                .push(written.unwrap_or_else(|error| {
+                    format!("cannot list what the restore loses: {error}")
+                }));
+        }
+        let problems = preview::add(context, api, world, &mut plan).await;
+        Ok(if problems.is_empty() { Ok(plan) } else { Err(problems) })
+    }
+
     async fn hosts(
         &self,
         context: &Context,
@@ -154,42 +216,32 @@ impl RollbackPlan {
         })
     }
 
-    async fn cluster(&self, context: &Context) -> Result<Cluster, String> {
+    /// Returns a client, or the reason why the API is not available.
+    async fn api(&self, context: &Context) -> Result<Api, String> {
         let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
         let api = cluster::api(context, kubeconfig, kube_context).await;
         let api = api.map_err(|error| message(&error))?;
         check_api(&api).await?;
-        Cluster::read(&api).await.map_err(|error| error.to_string())
+        Ok(api)
     }
 
     fn named(&self) -> Option<&str> {
         self.backup.as_deref().filter(|named| !named.is_empty())
     }
-
-    /// Returns the chosen backup, or all backups.
-    fn backups(&self) -> Result<Vec<Backup>, Error> {
-        if let Some(named) = self.named() {
-            let directory = paths::expand_home(named);
-            let found = read(&directory)?.ok_or_else(|| {
-                Error::failed(format!(
-                    "invalid backup {}: it has no resources/{CLUSTER}",
-                    directory.display()
-                ))
-            })?;
-            return Ok(vec![found]);
-        }
-        let directories = [paths::expand_home(&self.backups)].into_iter().chain(earlier_places());
-        let directories: BTreeSet<_> = directories.collect();
-        let entries = directories.iter().flat_map(std::fs::read_dir).flatten().flatten();
-        entries.filter_map(|entry| read(&entry.path()).transpose()).collect()
-    }
 }
 
-/// Returns the directories in which version 0.1.0 stored the backups of a run without an inventory file: next to its
-/// built-in playbooks.
-fn earlier_places() -> impl Iterator<Item = PathBuf> {
-    let versions = journal::playbooks_directory().and_then(std::fs::read_dir);
-    versions.into_iter().flatten().flatten().map(|entry| entry.path().join("backups"))
+/// Reads the description of the cluster with only its built-in kinds, and its nodes.
+async fn read_cluster(api: &Api) -> Result<(Cluster, BTreeMap<String, Node>), ApiError> {
+    let (mut cluster, foreign, nodes) =
+        tokio::try_join!(Cluster::read(api), discovery::foreign_groups(api), node::all(api))?;
+    cluster.served.retain(|kind| !foreign.contains(&kind.group));
+    let nodes = nodes.iter().filter_map(|node| {
+        let created =
+            node["metadata"]["creationTimestamp"].as_str().and_then(|time| time.parse().ok());
+        let state = Node { created, kubelet: precheck::kubelet(node), is_ready: is_ready(node) };
+        Some((node["metadata"]["name"].as_str()?.to_owned(), state))
+    });
+    Ok((cluster, nodes.collect()))
 }
 
 /// Checks that the API responds, with fewer retries than other requests, to detect an unavailable
@@ -211,22 +263,6 @@ async fn ask(
     request: kup_host::agent::protocol::Request,
 ) -> Result<Map<String, Json>, Error> {
     Ok(remote.call(request, Vec::new()).await??.result)
-}
-
-/// Reads the backup in a directory; returns None if there is no complete one.
-fn read(directory: &Path) -> Result<Option<Backup>, Error> {
-    let plain = directory.join("resources").join(CLUSTER);
-    // An encrypted backup has no other directories.
-    let file = if plain.exists() { plain } else { directory.join(CLUSTER) };
-    let cluster = FORMAT.read_whole::<Cluster>(&file);
-    let cluster = cluster.map_err(|newer| Error::failed(newer.to_string()))?;
-    let snapshot = directory.join(SNAPSHOT);
-    let has_snapshot = snapshot.is_file() || directory.join(SNAPSHOT_SUM).is_file();
-    Ok(cluster.map(|cluster| Backup {
-        directory: directory.to_owned(),
-        cluster,
-        snapshot: has_snapshot.then_some(snapshot),
-    }))
 }
 
 fn message(error: &Error) -> String {
@@ -257,7 +293,14 @@ fn outcome(plan: Result<Plan, Vec<String>>, world: &World) -> Result<Outcome, Er
     let version = plan.then.last().unwrap_or(&plan.version).clone();
     let milestones = vec![Milestone::Rollback { version, steps: steps(&plan, world) }];
     let outcome = Outcome { result, milestones, ..Outcome::default() };
+    let winner = if world.prefer == Some(Side::Current) { "current" } else { "previous" };
+    let kept = plan.kept.iter().map(|change| format!("keep the later change of {change}"));
+    let conflicts = plan
+        .conflicts
+        .iter()
+        .map(|change| format!("conflict in {change}: the {winner} value wins"));
     Ok(outcome
+        .with("lines", plan.notes.iter().cloned().chain(kept).chain(conflicts).collect::<Vec<_>>())
         .with("reasons", json!(reasons))
         .with("msg", format!("{word}: {}", reasons.join("; "))))
 }
@@ -274,22 +317,4 @@ fn steps(plan: &Plan, world: &World) -> Vec<PlannedStep> {
         ..PlannedStep::default()
     };
     drained.map(step).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn backup_is_rejected_when_format_is_newer() {
-        let backup = read(Path::new("tests/data/written-by-0.1.0/backup")).expect("read");
-        assert_eq!(backup.expect("a backup").cluster.version, "v1.30.2");
-        let directory = tempfile::tempdir().expect("a directory");
-        assert!(read(directory.path()).expect("read").is_none());
-        let resources = directory.path().join("resources");
-        std::fs::create_dir(&resources).expect("made");
-        std::fs::write(resources.join(CLUSTER), r#"{"format": 2}"#).expect("written");
-        let error = read(directory.path()).expect_err("a later format").message();
-        assert!(error.contains("format 2 is newer than this kup-play"), "{error}");
-    }
 }

@@ -62,7 +62,7 @@ fn expiry(file: &Certificate) -> Option<Timestamp> {
 }
 
 /// Returns true if the host still has the certificate authorities of the saved state.
-fn same_authorities(host: &Host, saved: &Record) -> bool {
+pub(super) fn same_authorities(host: &Host, saved: &Record) -> bool {
     let authorities = saved.certificates.iter().filter(|file| file.path.ends_with("ca.crt"));
     authorities.into_iter().all(|file| host.certificates.contains(file))
 }

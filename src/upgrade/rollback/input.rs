@@ -6,11 +6,13 @@ use std::path::PathBuf;
 use jiff::Timestamp;
 
 use crate::kubernetes::cluster::Cluster;
+use kup_host::node::changes::Side;
 use kup_host::node::host_state::{Now, Record};
 use kup_host::node::precheck_host::{Certificate, Etcd};
 use kup_host::version::Version;
 
 use super::Case;
+use super::objects::Recorded;
 
 /// State of the hosts and the cluster, and the saved states.
 #[derive(Debug)]
@@ -32,6 +34,25 @@ pub(crate) struct World {
     pub case: Option<Case>,
     /// Current time on this machine.
     pub time: Timestamp,
+    /// Winner of conflicts, if later changes are kept.
+    pub prefer: Option<Side>,
+    /// Patterns of the objects that are rolled back.
+    pub objects: Vec<String>,
+    /// Changes of these objects by the upgrade, if later changes are kept and the control plane nodes know them.
+    pub recorded: Option<Recorded>,
+    /// Names of the objects of kinds that the previous version cannot read, as far as they are known.
+    pub unreadable: BTreeMap<String, Vec<String>>,
+    /// Nodes of the cluster, if the API responds.
+    pub nodes: BTreeMap<String, Node>,
+    /// All hosts of the inventory, also those that the run leaves out.
+    pub inventory: Vec<String>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Node {
+    pub created: Option<Timestamp>,
+    pub kubelet: Option<Version>,
+    pub is_ready: bool,
 }
 
 /// State of a host, reported by the agent.

@@ -2,15 +2,21 @@
 //! the cluster and the saved states.
 
 pub(super) mod action;
+mod backups;
 mod certificates;
 pub(super) mod decision;
 mod input;
+mod losses;
+mod nodes;
+pub(super) mod objects;
 mod plan;
+mod preview;
 pub(super) mod restore_plan;
 mod steps;
 mod storage;
 #[cfg(test)]
 mod testing;
+pub(super) mod trial;
 mod versions;
 
 pub(crate) use input::{Backup, Host, World};

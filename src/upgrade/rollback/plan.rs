@@ -3,20 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
 
-use super::certificates;
-use super::input::{Backup, Host, World};
-use super::storage;
-use super::versions::{kubelet_version, previous_version, versions_between};
+use super::input::{Host, World};
+use super::versions::{kubelet_version, versions_between};
+use super::{backups, certificates, nodes, storage};
 use crate::kubernetes::cluster::Cluster;
+use crate::upgrade::precheck::few;
+use kup_host::node::host_state::{Now, Record};
 use kup_host::node::layout;
 use kup_host::version::Version;
-
-/// Maximum time between the first saved host state and the snapshot of the same backup.
-const MAX_LAG: SignedDuration = SignedDuration::from_hours(1);
 
 /// Extent of the upgrade that is rolled back.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -35,9 +33,12 @@ pub(crate) enum Case {
 }
 
 /// A rollback plan.
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct Plan {
     pub case: Case,
+    /// Version of the API server, if it responds.
+    pub current: Option<String>,
     /// Version to roll back to, without a leading `v`.
     pub version: String,
     /// Version that the kubelets get. It is older if an upgrade over several minor versions has upgraded them last.
@@ -59,11 +60,35 @@ pub(crate) struct Plan {
     pub etcd_downgrade: Option<String>,
     /// Time of the backup, in RFC 3339 format.
     pub taken: String,
+    /// True if the objects are rolled back with the record on the control plane nodes, and not with the backup.
+    pub recorded: bool,
+    /// Changes since the upgrade that are kept, and those that the upgrade has changed too.
+    pub kept: Vec<String>,
+    pub conflicts: Vec<String>,
+    /// Everything else that the user has to know.
+    pub notes: Vec<String>,
+    /// Images of the restored add-ons.
+    pub addon_images: Vec<String>,
+    /// Reasons why there is no plan.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub problems: Vec<String>,
 }
 
 /// Changes that restore the previous state of a host.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct HostPlan {
+    /// True if the host has a saved state, or gets the versions of the others.
+    pub restores: bool,
+    /// True if the node has joined the cluster since the backup, or has left it.
+    pub joined: bool,
+    pub left: bool,
+    /// Arguments of `host_state` for the control plane, and for the packages and the kubelet.
+    pub restore: Json,
+    pub restore_kubelet: Json,
+    /// Those of them whose result has changes that the previous version has never run with.
+    pub tried: Vec<Json>,
+    /// Images of the restored static pods.
+    pub images: Vec<String>,
     /// Directory of the saved state on the host; empty if nothing has to be restored.
     pub state: String,
     /// Directory of the saved state with the packages and the configuration of the kubelet.
@@ -86,17 +111,31 @@ pub(crate) struct HostPlan {
     pub keep: Vec<String>,
 }
 
+impl World {
+    /// Returns the description of the cluster before the upgrade.
+    pub(super) fn before(&self, version: Version) -> Option<&Cluster> {
+        let recorded = self.recorded.as_ref().map(super::objects::Recorded::cluster);
+        recorded.or_else(|| Some(&backups::latest(self, version)?.cluster))
+    }
+
+    /// Returns the built-in kinds that are stored in an API version which the previous version lacks.
+    pub(super) fn unreadable_kinds(&self, version: Version) -> Vec<String> {
+        let both = self.before(version).zip(self.cluster.as_ref().ok());
+        both.map(|(before, now)| storage::unreadable(&before.served, &now.served))
+            .unwrap_or_default()
+    }
+}
+
 impl Plan {
     /// Creates the plan, or returns all problems that prevent a rollback.
     pub(crate) fn from_world(world: &World) -> Result<Self, Vec<String>> {
-        let mut problems: Vec<_> = world
-            .hosts
-            .iter()
+        let queried = world.hosts.iter().filter(|(name, _)| !nodes::has_left(world, name));
+        let mut problems: Vec<_> = queried
             .filter_map(|(name, host)| {
                 host.as_ref().err().map(|why| format!("cannot query {name}: {why}"))
             })
             .collect();
-        let Some(version) = world.wanted.or_else(|| previous_version(world)) else {
+        let Some(version) = world.version() else {
             problems.push(
                 "cannot roll back: no host has a saved state, which backup.yml creates".to_owned(),
             );
@@ -104,9 +143,16 @@ impl Plan {
         };
         let kubelet = kubelet_version(world, version);
         let mut hosts = BTreeMap::new();
-        for (name, host) in world.reachable() {
-            match host_plan(host, version, kubelet) {
-                Ok(back) => drop(hosts.insert(name.to_owned(), back)),
+        for (name, host) in &world.hosts {
+            let back = match host {
+                _ if nodes::has_left(world, name) => {
+                    Ok(HostPlan { left: true, ..HostPlan::default() })
+                }
+                Ok(host) => host_plan(world, (name, host), version, kubelet),
+                Err(_) => continue,
+            };
+            match back {
+                Ok(back) => drop(hosts.insert(name.clone(), back)),
                 Err(why) => problems.push(format!("{name} {why}")),
             }
         }
@@ -115,34 +161,41 @@ impl Plan {
             kubelet_version: kubelet.to_string(),
             then: versions_between(world, version, kubelet),
             api: world.cluster.is_ok(),
+            current: world.cluster.as_ref().ok().map(|now| now.version.clone()),
+            recorded: world.recorded.is_some(),
             hosts,
             ..Self::default()
         };
-        let backup = latest_backup(world, version);
-        plan.decide(world, version, backup);
+        let backup = backups::latest(world, version);
+        plan.decide(world, version);
         if let Some(backup) = backup {
             plan.backup = Some(backup.directory.clone());
             plan.resources = Some(backup.directory.join("resources"));
             plan.snapshot = backup.snapshot.clone();
             plan.taken.clone_from(&backup.cluster.at);
         }
-        if plan.case == Case::C && plan.snapshot.is_none() {
-            problems.push(format!(
-                "cannot roll back: case C restores etcd, but there is no backup of this cluster at \
-                 {version} with a snapshot; reason for case C: {}",
-                plan.reasons.join("; ")
-            ));
-        }
+        problems.extend(plan.missing_backup(world, version));
         if plan.case == Case::C {
             problems.extend(without_members(world, &plan));
-            problems.extend(older_than_states(world, &plan));
-            problems.extend(ambiguous_clusters(world, version));
+            problems.extend(backups::older_than_states(world, &plan));
+            problems.extend(backups::ambiguous_clusters(world, version));
+        }
+        let joined = plan.hosts.iter().filter(|(_, back)| back.joined);
+        plan.notes.extend(joined.map(|(name, _)| {
+            format!("{name} has joined since the backup: it gets the versions of the others, and keeps its settings")
+        }));
+        if matches!(plan.case, Case::B | Case::C) {
+            let (found, notes) = nodes::left_out(world, world.before(version), version);
+            problems.extend(found);
+            plan.notes.extend(notes);
         }
         let case = plan.case;
         for (name, host) in world.reachable_control_planes() {
             let back = plan.hosts.get_mut(name);
             if let Some(back) = back.filter(|back| case == Case::C || !back.pods.is_empty())
                 && let Some(saved) = host.saved.iter().find(|saved| saved.path == back.state)
+                // With another authority, all certificates count as later changes.
+                && (world.prefer.is_none() || certificates::same_authorities(host, saved))
             {
                 match certificates::files_to_keep(host, saved, world.time) {
                     Ok(keep) => back.keep = keep,
@@ -157,14 +210,33 @@ impl Plan {
         Ok(plan)
     }
 
-    fn decide(&mut self, world: &World, version: Version, backup: Option<&Backup>) {
+    /// Reports a backup that the plan needs, and that this machine does not have.
+    fn missing_backup(&self, world: &World, version: Version) -> Option<String> {
+        let whereabouts = backups::whereabouts(world, version);
+        match self.case {
+            Case::C if self.snapshot.is_none() => Some(format!(
+                "cannot roll back: case C restores etcd, but there is no backup of this cluster at {version} with a \
+                 snapshot: {whereabouts}; reason for case C: {}",
+                self.reasons.join("; ")
+            )),
+            Case::B if self.backup.is_none() && !self.recorded && !world.objects.is_empty() => {
+                Some(format!(
+                    "kube-proxy, CoreDNS and kubeadm's configuration are restored from a backup of this cluster at {version}, \
+                 and there is none: {whereabouts}; if it is lost, restore them by hand, and set rollback_objects to []"
+                ))
+            }
+            _ => None,
+        }
+    }
+
+    fn decide(&mut self, world: &World, version: Version) {
         let upgraded: Vec<_> = self
             .hosts
             .iter()
             .filter(|(_, back)| layout::COMPONENTS.iter().any(|name| back.pods.contains_key(*name)))
             .map(|(name, _)| name.clone())
             .collect();
-        let mut restores = reasons_to_restore(world, version, backup);
+        let mut restores = reasons_to_restore(world, version);
         match etcd_upgrade(world, self) {
             Some(upgrade) if restores.is_empty() && upgrade.is_reversible(world) => {
                 self.etcd_downgrade = Some(format!("{}.{}", upgrade.from.0, upgrade.from.1));
@@ -179,7 +251,10 @@ impl Plan {
             .hosts
             .values()
             .any(|back| !back.changes.is_empty() || !back.pods.is_empty() || back.repository);
-        let case = match (restores.is_empty(), upgraded.is_empty(), any_change) {
+        // An interrupted rollback can have restored the hosts, and not yet the objects.
+        let has_objects =
+            world.recorded.as_ref().is_some_and(super::objects::Recorded::has_changes);
+        let case = match (restores.is_empty(), upgraded.is_empty() && !has_objects, any_change) {
             (false, _, _) => Case::C,
             (true, false, _) => Case::B,
             (true, true, true) => Case::A,
@@ -198,6 +273,9 @@ impl Plan {
         self.reasons.extend(match self.case {
             Case::Nothing => vec![format!("every host runs {version}")],
             Case::A => vec![format!("every API server still runs {version}")],
+            Case::B if upgraded.is_empty() => {
+                vec!["the objects that the upgrade has changed are left".to_owned()]
+            }
             Case::B => vec![
                 format!("upgraded control plane nodes: {}", upgraded.join(", ")),
                 format!("{version} can read all stored objects"),
@@ -207,7 +285,12 @@ impl Plan {
     }
 }
 
-fn host_plan(host: &Host, version: Version, kubelet: Version) -> Result<HostPlan, String> {
+fn host_plan(
+    world: &World,
+    (name, host): (&str, &Host),
+    version: Version,
+    kubelet: Version,
+) -> Result<HostPlan, String> {
     let find = |version: Version| {
         let wanted = version.to_string();
         host.saved.iter().rev().find(|record| record.version == wanted)
@@ -220,53 +303,66 @@ fn host_plan(host: &Host, version: Version, kubelet: Version) -> Result<HostPlan
         if host.now.whole().is_some_and(|now| now == version || now == kubelet) {
             return Ok(HostPlan::default());
         }
+        let like = nodes::versions_like_others(world, host, version, kubelet);
+        if let Some(like) = like.filter(|_| nodes::has_joined(world, world.before(version), name)) {
+            let restore = |version: Version| json!({"state": "restored", "version": version.to_string(), "components": like.components, "prefer": world.prefer});
+            let (restore, restore_kubelet) = (restore(version), restore(kubelet));
+            return Ok(HostPlan {
+                joined: true,
+                restore,
+                restore_kubelet,
+                ..HostPlan::new(&host.now, &like, &like)
+            });
+        }
         let saved: Vec<_> = host.saved.iter().map(|record| record.version.as_str()).collect();
         return Err(match saved.as_slice() {
             [] => "has no saved state".to_owned(),
             some => format!("has no saved state of {version}, only of {}", some.join(", ")),
         });
     };
-    let differ = |now: &BTreeMap<String, String>, then: &BTreeMap<String, String>| {
-        let changed = then.iter().filter(|(name, was)| now.get(*name) != Some(was));
-        let pair = |(name, was): (&String, &String)| {
-            let is = now.get(name).cloned().unwrap_or_else(|| "nothing".to_owned());
-            (name.clone(), (is, was.clone()))
-        };
-        changed.map(pair).collect::<BTreeMap<_, _>>()
-    };
-    let changes = differ(&host.now.packages, &with_kubelet.host.packages);
+    let restore =
+        |record: &Record| json!({"state": "restored", "path": record.path, "prefer": world.prefer});
+    let back = HostPlan::new(&host.now, &record.host, &with_kubelet.host);
     Ok(HostPlan {
         state: record.path.clone(),
         kubelet_state: with_kubelet.path.clone(),
         saved_at: record.at.clone(),
-        kubelet: changes.contains_key("kubelet") || host.now.kubelet != with_kubelet.host.kubelet,
-        packages: with_kubelet.host.packages.clone(),
-        pods: differ(&host.now.components, &record.host.components),
-        components: record.host.components.clone(),
-        repository: changes.is_empty() && host.repository_switched,
-        changes,
-        keep: Vec::new(),
+        restore: restore(record),
+        restore_kubelet: restore(with_kubelet),
+        repository: back.changes.is_empty() && host.repository_switched,
+        ..back
     })
 }
 
-/// Returns the latest backup of this cluster at the given version.
-fn latest_backup(world: &World, version: Version) -> Option<&Backup> {
-    matching_backups(world, version).max_by(|a, b| a.cluster.at.cmp(&b.cluster.at))
-}
+impl HostPlan {
+    /// Creates the changes of versions from `now` to the static pods of one state and the packages of another.
+    fn new(now: &Now, with_pods: &Now, with_kubelet: &Now) -> Self {
+        let differ = |now: &BTreeMap<String, String>, then: &BTreeMap<String, String>| {
+            let changed = then.iter().filter(|(name, was)| now.get(*name) != Some(was));
+            let pair = |(name, was): (&String, &String)| {
+                let is = now.get(name).cloned().unwrap_or_else(|| "nothing".to_owned());
+                (name.clone(), (is, was.clone()))
+            };
+            changed.map(pair).collect::<BTreeMap<_, _>>()
+        };
+        let changes = differ(&now.packages, &with_kubelet.packages);
+        Self {
+            restores: true,
+            kubelet: changes.contains_key("kubelet") || now.kubelet != with_kubelet.kubelet,
+            packages: with_kubelet.packages.clone(),
+            pods: differ(&now.components, &with_pods.components),
+            components: with_pods.components.clone(),
+            changes,
+            ..Self::default()
+        }
+    }
 
-/// Returns the backups that match the cluster and the version. Backups from the middle of an
-/// upgrade are excluded: an API server of the newer version may have written their data.
-fn matching_backups(world: &World, version: Version) -> impl Iterator<Item = &Backup> {
-    let is_of_cluster = |backup: &Backup| match &world.cluster {
-        Ok(now) => backup.cluster.uid == now.uid,
-        // Without the API, compare the names of the control plane nodes.
-        Err(_) => world.control_planes.iter().all(|host| backup.cluster.nodes.contains(host)),
-    };
-    let is_version = move |text: &String| Version::parse(text) == Some(version);
-    world.backups.iter().filter(move |backup| {
-        let Cluster { version, apiservers, .. } = &backup.cluster;
-        is_version(version) && apiservers.iter().all(is_version) && is_of_cluster(backup)
-    })
+    /// Returns arguments of `host_state` for these parts.
+    pub(super) fn with_parts(arguments: &Json, parts: &[&str]) -> Json {
+        let mut arguments = arguments.clone();
+        arguments["parts"] = json!(parts);
+        arguments
+    }
 }
 
 /// Reports an external etcd on other hosts, which cannot be restored from the control planes.
@@ -283,43 +379,8 @@ fn without_members(world: &World, plan: &Plan) -> Option<String> {
     })
 }
 
-/// Reports a backup that is older than the saved host states. Host states are saved just before the
-/// snapshot, and not again for upgraded hosts; so if they are newer, the matching backup is
-/// elsewhere, and this one would lose more data than expected.
-fn older_than_states(world: &World, plan: &Plan) -> Option<String> {
-    let time = |text: &str| text.parse::<Timestamp>().ok();
-    let upgraded = plan.hosts.values().filter(|back| !back.pods.is_empty());
-    let states = upgraded.filter_map(|back| time(&back.saved_at)).max()?;
-    let taken = time(&plan.taken)?;
-    let lag = states.duration_since(taken);
-    (!world.named && lag > MAX_LAG).then(|| {
-        format!(
-            "the latest matching backup ({}) was taken at {taken}, but host states were saved at \
-             {states}, so a newer backup must exist; provide it, or choose this one with \
-             rollback_backup",
-            plan.backup
-                .as_ref()
-                .map_or("none".to_owned(), |directory| directory.display().to_string())
-        )
-    })
-}
-
-/// Reports backups of several clusters whose control plane nodes have the same names, if the API is
-/// not available to identify the cluster.
-fn ambiguous_clusters(world: &World, version: Version) -> Option<String> {
-    let uids: BTreeSet<_> =
-        matching_backups(world, version).map(|backup| &backup.cluster.uid).collect();
-    (world.cluster.is_err() && uids.len() > 1).then(|| {
-        format!(
-            "cannot identify the cluster, because the API does not respond and {} clusters with \
-             these control plane nodes have backups; choose one with rollback_backup",
-            uids.len()
-        )
-    })
-}
-
 /// Returns the reasons why the previous API servers could not use the current data of etcd.
-fn reasons_to_restore(world: &World, version: Version, backup: Option<&Backup>) -> Vec<String> {
+fn reasons_to_restore(world: &World, version: Version) -> Vec<String> {
     let mut reasons = Vec::new();
     let stopped = world.reachable_control_planes().filter(|(_, host)| !host.now.stopped.is_empty());
     reasons.extend(stopped.map(|(name, host)| {
@@ -345,16 +406,16 @@ fn reasons_to_restore(world: &World, version: Version, backup: Option<&Backup>) 
             "{newest} is more than one minor version ahead of {version}, which cannot read its data"
         ));
     }
-    if let (Ok(now), Some(backup)) = (&world.cluster, backup)
-        && newest > Some(version)
-    {
-        let unreadable = storage::unreadable(&backup.cluster.served, &now.served);
-        if !unreadable.is_empty() {
-            reasons.push(format!(
-                "stored in API versions that {version} does not support: {}",
-                unreadable.join(", ")
-            ));
-        }
+    let kinds = world.unreadable_kinds(version).into_iter().filter(|_| newest > Some(version));
+    // A kind whose objects are unknown stands for them.
+    let objects: Vec<_> =
+        kinds.flat_map(|kind| world.unreadable.get(&kind).cloned().unwrap_or(vec![kind])).collect();
+    if !objects.is_empty() {
+        reasons.push(format!(
+            "stored in API versions that {version} does not support: {}; to roll back without a restore of etcd, save these \
+             objects, delete them, and create them again afterwards, in a version that {version} serves",
+            few(objects)
+        ));
     }
     reasons
 }
@@ -406,7 +467,6 @@ fn etcd_upgrade(world: &World, plan: &Plan) -> Option<EtcdUpgrade> {
 
 #[cfg(test)]
 mod tests {
-    use kup_host::node::host_state::Record;
     use kup_host::node::precheck_host::{Etcd, Member};
 
     use super::*;
@@ -533,6 +593,28 @@ mod tests {
         let plan = plan(&world);
         assert_eq!(plan.case, Case::C);
         assert!(plan.reasons[0].contains("cronjobs.batch"), "{:?}", plan.reasons);
+        world
+            .unreadable
+            .insert("cronjobs.batch".to_owned(), vec!["shop/cronjobs.batch/a".to_owned()]);
+        assert!(
+            self::plan(&world).reasons[0].contains("shop/cronjobs.batch/a; to roll back without")
+        );
+        world.unreadable.insert("cronjobs.batch".to_owned(), Vec::new());
+        assert_eq!(self::plan(&world).case, Case::B, "they have been deleted");
+    }
+
+    #[test]
+    fn missing_backup_is_located_unless_nothing_needs_it() {
+        let mut host = upgraded("3.4.13-0");
+        host.saved[0].backups.push("ada@desk:/home/ada/backups/1".to_owned());
+        let mut world = World { backups: Vec::new(), ..world(&[("cp1", host)]) };
+        let problems = Plan::from_world(&world).expect_err("kube-proxy would stay");
+        assert!(
+            problems[0].contains("written to ada@desk:/home/ada/backups/1; copy it"),
+            "{problems:?}"
+        );
+        world.recorded = Some(super::super::objects::Recorded::default());
+        assert!(plan(&world).recorded);
     }
 
     #[test]

@@ -31,27 +31,25 @@ pub(super) fn list(world: &World, plan: &Plan) -> Vec<String> {
         for host in planes() {
             if let Some(back) = back(host).filter(|back| !back.pods.is_empty()) {
                 let pods = changes(&back.pods);
-                let state = &back.state;
-                steps.push(format!(
-                    "{host}: {pods}; restore certificates and kubeconfigs from {state}"
-                ));
+                steps.push(match back.state.as_str() {
+                    "" => format!("{host}: {pods}"),
+                    state => {
+                        format!("{host}: {pods}; restore certificates and kubeconfigs from {state}")
+                    }
+                });
                 steps.extend(kept_certificates(host, back));
             }
         }
     }
     match plan.case {
         Case::B => {
+            let objects = "the ConfigMaps of kubeadm, kubelet, kube-proxy and CoreDNS";
             steps.push(match &plan.resources {
-                Some(directory) => format!(
-                    "restore the ConfigMaps of kubeadm, kubelet, kube-proxy and CoreDNS, and the \
-                     objects of kube-proxy and CoreDNS, from {}",
-                    directory.display()
-                ),
-                None => {
-                    "keep the ConfigMaps of kubeadm, kubelet, kube-proxy and CoreDNS: there is no \
-                     export of this cluster at the previous version"
-                        .to_owned()
+                _ if world.objects.is_empty() => format!("keep {objects}: rollback_objects is empty"),
+                Some(directory) if !plan.recorded => {
+                    format!("restore {objects}, and the objects of kube-proxy and CoreDNS, from {}", directory.display())
                 }
+                _ => format!("restore what the upgrade has changed in {objects}, and in the objects of kube-proxy and CoreDNS"),
             });
         }
         Case::C => steps.extend(restore(world, plan)),

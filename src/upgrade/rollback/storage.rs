@@ -3,8 +3,8 @@
 //! An API server publishes a hash of the version in which it stores each kind. Another API server
 //! can read the objects if it stores them in the same version, or serves that version. It may store
 //! a version that it does not serve: CustomResourceDefinitions are always stored as v1beta1.
-//! Kubernetes guarantees this from one minor version to the next for its own kinds, but not for
-//! custom resources. A kind that exists in two groups (Events, Ingresses) may be stored in a
+//! Kubernetes guarantees this from one minor version to the next. Only built-in kinds matter: the versions of
+//! custom resources come from their definitions, which a rollback keeps. A kind that exists in two groups (Events, Ingresses) may be stored in a
 //! version of the other group.
 
 use base64::Engine;

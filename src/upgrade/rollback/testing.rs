@@ -72,5 +72,11 @@ pub(crate) fn world(hosts: &[(&str, Host)]) -> World {
         wanted: None,
         case: None,
         time: "2024-05-02T00:00:00Z".parse().expect("a time"),
+        prefer: None,
+        objects: vec!["*".to_owned()],
+        recorded: None,
+        unreadable: BTreeMap::new(),
+        nodes: BTreeMap::new(),
+        inventory: Vec::new(),
     }
 }

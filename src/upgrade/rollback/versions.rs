@@ -6,9 +6,16 @@ use super::input::{Host, World};
 use kup_host::node::host_state::Record;
 use kup_host::version::Version;
 
+impl World {
+    /// Returns the version to roll back to.
+    pub(super) fn version(&self) -> Option<Version> {
+        self.wanted.or_else(|| previous_version(self))
+    }
+}
+
 /// Returns the version of the latest saved state that is older than the newest version in the
 /// cluster, or whose package repositories an upgrade has replaced; or else of the latest saved state.
-pub(super) fn previous_version(world: &World) -> Option<Version> {
+fn previous_version(world: &World) -> Option<Version> {
     let reached = world.reachable().flat_map(|(_, host)| component_versions(host)).max();
     let saved = || world.reachable().flat_map(|(_, host)| &host.saved);
     let version = |record: &Record| Version::parse(&record.version);
@@ -108,6 +115,7 @@ mod tests {
     fn kubelets_are_rolled_back_once_and_control_planes_in_steps() {
         let mut world =
             world(&[("cp1", upgraded_in_steps(true)), ("w1", upgraded_in_steps(false))]);
+        world.objects.clear();
         let first = plan(&world);
         assert_eq!((first.version.as_str(), first.kubelet_version.as_str()), ("1.35.6", "1.33.4"));
         assert_eq!(first.then, ["1.34.3", "1.33.4"]);

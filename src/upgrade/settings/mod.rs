@@ -54,6 +54,7 @@ pub(crate) fn check(prepared: &mut Prepared) -> Result<(), LoadError> {
     let mut warnings = settings.name_warnings();
     let user_settings = settings.user_settings(used);
     let checked = user_settings.iter().try_for_each(|user_setting| settings.check(user_setting));
+    let checked = checked.and_then(|()| settings.check_step(used));
     let checked = checked.and_then(|()| settings.check_files(used, &mut warnings));
     checked.map_err(|error| LoadError::from(error).with_code(exit_code::OPTIONS))?;
     prepared.warnings.extend(warnings);
@@ -68,6 +69,26 @@ impl Settings<'_> {
         let inventory = inventory.filter(|(level, _)| *level != Level::BuiltIn);
         let inventory = inventory.map(|(level, layer)| (Some(level), layer));
         std::iter::once((None, manager.extra().clone())).chain(inventory).collect()
+    }
+
+    /// Refuses one of two steps with a copy of the playbooks that would take both at once.
+    fn check_step(&self, used: &UsedSettings) -> Result<(), Error> {
+        let layers = self.layers(self.hosts.first().map_or(RUN, String::as_str));
+        let step = layers.iter().find_map(|(_, layer)| layer.get("upgrade_step"));
+        let is_ignored = used.contains("upgrade_confirm") && !used.contains("upgrade_step");
+        match step
+            .filter(|step| is_ignored && node_of(step).is_none_or(|it| it.to_json() != "whole"))
+        {
+            Some(step) => Err(at(
+                step,
+                "cannot upgrade in two steps: this copy of the playbooks does not use upgrade_step"
+                    .to_owned(),
+            )
+            .with_help(
+                "make a new copy with kup-play init, or run the command in another directory",
+            )),
+            None => Ok(()),
+        }
     }
 
     /// Returns the values that take effect, each once.

@@ -11,9 +11,11 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
 };
 use crate::inventory::{CONTROL_PLANES, WORKERS};
-use crate::kubernetes::{CollectionPath, Query, is_ready, node};
+use crate::kubernetes::{CollectionPath, Query, components, is_ready, node};
+use crate::upgrade::precheck;
 use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, Text};
+use kup_host::node::emulation;
 use kup_host::node::layout::{COMPONENTS, STATIC_PODS};
 
 /// Longest interval between checks.
@@ -25,7 +27,8 @@ static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-sys
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct VerifyVersions {
-    /// Version of the control plane. Default, also if it is empty: that of the host's kubelet.
+    /// Version of the control plane. Default, also if it is empty: that of the host's kubelet, or of an API server that
+    /// emulates a version. The result `emulates` has that version, and no kubelet may be newer.
     #[serde(default)]
     version: Text,
     /// Version of the kubelets. Default, also if it is empty: `version`.
@@ -73,20 +76,30 @@ impl Action for VerifyVersions {
             let mut nodes = node::all(&api).await?;
             // Other nodes were not changed.
             nodes.retain(|node| hosts.iter().any(|host| node["metadata"]["name"] == **host));
-            let version = match self.expected(&nodes, &context.host) {
+            let own = match self.expected(&nodes, &context.host) {
                 Err(_) if context.check => return Ok(Outcome::default()),
                 version => version?,
             };
             let kubelet =
                 Some(self.kubelet_version.0.trim_start_matches('v')).filter(|it| !it.is_empty());
-            let kubelet = if self.kubelets.0 { kubelet.unwrap_or(&version) } else { "" };
+            let kubelet = if self.kubelets.0 { kubelet.unwrap_or(&own) } else { "" };
             let waits = began.elapsed() < NODE_TIME;
             let pods = api.list(&PODS, &query).await?;
-            let problems = nodes.iter().filter_map(|node| node_problem(node, kubelet, waits));
+            let components = components::from_cluster(&[], &pods);
+            let emulating =
+                components.iter().find(|it| it.name == "kube-apiserver" && it.emulates.is_some());
+            let emulates = emulating.and_then(|it| it.emulates.as_deref());
+            let version =
+                emulating.filter(|_| self.version.0.is_empty()).map_or(&own, |it| &it.version);
+            let problems = nodes.iter().filter_map(|node| too_new(node, emulates?));
+            let problems =
+                problems.chain(nodes.iter().filter_map(|node| node_problem(node, kubelet, waits)));
             let problems: Vec<_> =
-                problems.chain(pods.iter().filter_map(|pod| pod_problem(pod, &version))).collect();
+                problems.chain(pods.iter().filter_map(|pod| pod_problem(pod, version))).collect();
             if problems.is_empty() || context.check {
-                return Ok(Outcome::default().with("version", version));
+                return Ok(Outcome::default()
+                    .with("version", version.clone())
+                    .with("emulates", emulates));
             }
             let texts: Vec<_> = problems.iter().map(|problem| &*problem.text).collect();
             if Instant::now() >= end || problems.iter().any(|problem| !problem.may_heal) {
@@ -122,6 +135,15 @@ fn node_problem(node: &Json, kubelet: &str, waits: bool) -> Option<Problem> {
     let reason = obstacle(node, kubelet)?;
     let is_only_unready = obstacle(node, "").as_ref() == Some(&reason);
     Some(Problem { text: format!("node {name}: {reason}"), may_heal: waits && is_only_unready })
+}
+
+fn too_new(node: &Json, emulated: &str) -> Option<Problem> {
+    let limit = emulation::parse(emulated)?;
+    let version = precheck::kubelet(node).filter(|version| version.minor > limit.minor)?;
+    let name = node["metadata"]["name"].as_str()?;
+    let text =
+        format!("node {name}: its kubelet {version} is newer than the emulated version {emulated}");
+    Some(Problem { text, may_heal: false })
 }
 
 fn pod_problem(pod: &Json, version: &str) -> Option<Problem> {

@@ -85,7 +85,7 @@ async fn packages(context: &Context, host: &str) -> Result<Vec<Component>, Error
     };
     let component = |name: &str| {
         let (name, host) = (name.to_owned(), host.to_owned());
-        version(&name).map(|version| Component { name, host, version, problem: None })
+        version(&name).map(|version| Component { name, host, version, ..Component::default() })
     };
     Ok(PACKAGES.into_iter().filter_map(component).collect())
 }

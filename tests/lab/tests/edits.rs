@@ -2,11 +2,12 @@
 
 use serde_json::Value as Json;
 
-use crate::random_edits;
 use crate::support::hooks::of_nodes;
 use crate::support::lab::{Lab, recap};
 use crate::support::test::Test;
 use crate::support::versions::{self, is_debian, minor, new, old};
+use crate::support::writer::Writer;
+use crate::{later_changes, random_edits};
 
 const TRAITS: &str = "edits,expired-key,hardened,keepalived,moved-etcd,patches,registry";
 
@@ -84,6 +85,7 @@ fn upgrade_and_roll_back(lab: &Lab, user: &Test) {
 
     // It waits to be applied, and is not an edit.
     lab.configure("s/^    controllerManager: .*/    controllerManager: {extraArgs: [{name: kube-api-burst, value: \"77\"}]}/");
+    let writer = Writer::start(lab);
     for version in &versions::all()[1..] {
         let upgraded = command(&format!("upgrade --yes --to {}", minor(version))).run();
         assert!(
@@ -111,7 +113,12 @@ fn upgrade_and_roll_back(lab: &Lab, user: &Test) {
         assert_eq!(counts["changed"], 0, "{host} changed in a second run:\n{again}");
     }
 
-    command("rollback --yes --check").run();
+    later_changes::make(lab);
+    let plan = command("rollback --yes --check").run();
+    assert_has(
+        &plan.unwrapped(),
+        &["case B", "kube-scheduler.yaml: --kube-api-qps", "coredns: data.Corefile"],
+    );
     assert_eq!(lab.versions(), vec![new(); lab.hosts().len()]);
     command("rollback --yes").using_hooks().run();
     let mut hosts = lab.hosts();
@@ -120,6 +127,8 @@ fn upgrade_and_roll_back(lab: &Lab, user: &Test) {
     let previous = &versions::all()[versions::all().len() - 2];
     assert_eq!(lab.versions(), vec![previous.as_str(); lab.hosts().len()]);
     assert_furnished(lab);
+    later_changes::assert_kept(lab);
+    writer.assert_nothing_is_lost(lab);
     let installed = lab.on_all_hosts("kubeadm version -o short; apt-mark showhold | wc -l");
     assert!(
         installed.iter().all(|found| found.split_whitespace().eq([previous, "3"])),

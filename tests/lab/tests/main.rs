@@ -6,6 +6,7 @@ mod databases;
 mod drains;
 mod edits;
 mod faults;
+mod later_changes;
 mod nodes;
 mod operator;
 mod playbooks;
@@ -22,5 +23,6 @@ mod services;
 #[path = "../../support/mod.rs"]
 mod support;
 mod trial;
+mod two_steps;
 mod upgrade;
 mod versions;

@@ -3,11 +3,15 @@
 use crate::support::lab::{self, Lab};
 use crate::support::versions::{new, old};
 
+/// Returns the path of the released program.
+fn release() -> String {
+    String::from_utf8_lossy(&lab::run("tests/released", &[]).stdout).trim().to_owned()
+}
+
 #[test]
 #[ignore = "takes long: make chaos"]
 fn interrupted_run_and_playbooks_of_the_release_work() {
-    let built = lab::run("tests/released", &[]);
-    let program = String::from_utf8_lossy(&built.stdout).trim().to_owned();
+    let program = release();
     let lab = Lab::new("back", 1, 1);
     let user = Lab::user();
     let user = user.current_dir(user.directory());
@@ -31,4 +35,24 @@ fn interrupted_run_and_playbooks_of_the_release_work() {
     assert_eq!(lab.versions(), [new(), new()]);
     copied("verify", "verify.yml");
     copied("maintenance --yes -e maintenance_packages=false", "maintenance.yml");
+}
+
+#[test]
+#[ignore = "takes long: make chaos"]
+fn cluster_that_the_release_has_upgraded_is_rolled_back() {
+    let (lab, user) = (Lab::new("back", 1, 1), Lab::user());
+    let before = lab.objects();
+    let root = format!("-e backup_root={}", user.path("elsewhere").display());
+    lab.play(&user.program(release()).args(&format!("upgrade --yes --to {} {root}", new()))).run();
+
+    let refused = lab.play(&user.args("rollback --yes")).code(2).run();
+    assert!(refused.unwrapped().contains("name it with -e rollback_backup=DIRECTORY"), "{refused}");
+    assert_eq!(lab.versions(), [new(), new()]);
+    let rolled_back = lab.play(&user.args(&format!("rollback --yes {root}"))).run();
+    assert!(
+        rolled_back.unwrapped().contains("from after the upgrade are unknown"),
+        "{rolled_back}"
+    );
+    assert_eq!(lab.versions(), [old(), old()]);
+    lab.assert_objects(&before);
 }

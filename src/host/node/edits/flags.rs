@@ -45,7 +45,7 @@ fn is_list(name: &str) -> bool {
 }
 
 /// Splits a command line into its other words, and the values of each flag.
-pub(super) fn parse(words: &[String]) -> (Vec<String>, Map<String, Json>) {
+pub(crate) fn parse(words: &[String]) -> (Vec<String>, Map<String, Json>) {
     let (mut others, mut flags) = (Vec::new(), Map::new());
     let mut words = words.iter().peekable();
     while let Some(word) = words.next() {

@@ -30,7 +30,7 @@ use member::Member;
 use restore::{Restore, cluster_text};
 use status::Status;
 use tool::Tool;
-pub(super) use tool::{can_restore, snapshotter};
+pub(super) use tool::{can_restore, has_candidates, snapshotter};
 
 /// Prefix of snapshot names.
 const PREFIX: &str = "etcd-snapshot-";
@@ -47,7 +47,7 @@ pub struct EtcdSnapshot {
     /// Path of the snapshot to verify or to restore.
     path: Option<PathBuf>,
     /// Image tag of the etcd version that will run after the restore, for state `checked`, which then
-    /// fails if this host has no program for the restore. Empty: the tag in etcd's manifest.
+    /// fails if this host has no program or no space for the restore. Empty: the tag in etcd's manifest.
     image_tag: Option<String>,
     /// Expected SHA-256 of the snapshot file.
     sha256: Option<String>,
@@ -136,6 +136,9 @@ impl EtcdSnapshot {
             (Err(none), Some(_)) => return Err(none),
             (tool, _) => tool.is_ok_and(|tool| tool.bumps),
         };
+        if self.image_tag.is_some() {
+            restore::check_space(&member.data_dir, path)?;
+        }
         let outcome = outcome.with("bumps", bumps);
         match (&self.sha256, outcome.result.get("sha256").and_then(Json::as_str)) {
             (Some(wanted), Some(is)) if !wanted.eq_ignore_ascii_case(is) => {

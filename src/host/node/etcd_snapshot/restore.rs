@@ -112,10 +112,7 @@ impl Restore<'_> {
         if !context.check {
             fail_if_running(&places.member, Path::new(layout::ETCD_MANIFEST))?;
         }
-        let size = fs::metadata(self.snapshot)
-            .map_err(|error| cannot("read", self.snapshot, &error))?
-            .len();
-        require_space(&places.staging, size)?;
+        check_space(data_dir, self.snapshot)?;
         let tool = Tool::find(context, &self.member.image)?;
         let mut done = Restored {
             token: self.token.to_owned(),
@@ -313,6 +310,12 @@ pub(super) fn cluster_text(members: &Json) -> Result<String, Failure> {
     let is_member =
         |member: &str| member.split_once('=').is_some_and(|(_, url)| url.contains("://"));
     if text.split(',').all(is_member) { Ok(text) } else { Err(wrong()) }
+}
+
+/// Checks that the restored data fit next to the present ones.
+pub(super) fn check_space(data_dir: &Path, snapshot: &Path) -> Result<(), Failure> {
+    let size = fs::metadata(snapshot).map_err(|error| cannot("read", snapshot, &error))?.len();
+    require_space(&Places::new(data_dir, "").staging, size)
 }
 
 #[cfg(test)]

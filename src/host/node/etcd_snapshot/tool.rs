@@ -1,13 +1,14 @@
 //! Programs that restore snapshots while etcd is stopped: etcdutl, or etcdctl before 3.6, from etcd's
 //! image or from the host.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::Value as Json;
 
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure, commands};
+use crate::node::trial_host::crio_program;
 use crate::version::Version;
 
 /// Name of the container in which a program of the image runs.
@@ -29,8 +30,13 @@ pub(super) struct Tool {
 
 #[derive(Debug)]
 enum Program {
-    Host(&'static str),
-    Image { name: &'static str, image: String, snapshotter: Option<String> },
+    /// A program of the host, or a file in an image of CRI-O.
+    Host(PathBuf),
+    Image {
+        name: &'static str,
+        image: String,
+        snapshotter: Option<String>,
+    },
 }
 
 /// Configuration of the restored member.
@@ -95,7 +101,7 @@ impl Tool {
 
     pub(super) fn name(&self) -> String {
         match &self.program {
-            Program::Host(name) => (*name).to_owned(),
+            Program::Host(path) => path.display().to_string(),
             Program::Image { name, image, .. } => format!("{name} of {image}"),
         }
     }
@@ -210,8 +216,14 @@ fn candidates(context: &Context, image: &str, etcd: Option<Version>) -> Vec<Prog
         }));
     }
     let on_host = names.into_iter().filter(|name| commands::find(context, name).is_some());
-    all.extend(on_host.map(Program::Host));
+    let of_crio = names.into_iter().filter_map(|name| crio_program(image, name));
+    all.extend(of_crio.chain(on_host.map(PathBuf::from)).map(Program::Host));
     all
+}
+
+/// Returns whether there is any program to try.
+pub(crate) fn has_candidates(context: &Context, image: &str) -> bool {
+    !candidates(context, image, None).is_empty()
 }
 
 /// Returns the images of etcd that containerd has: the given one, and those of its minor version.

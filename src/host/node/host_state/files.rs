@@ -38,6 +38,13 @@ pub(super) fn classify(path: &Path) -> Option<Part> {
     })
 }
 
+/// Returns whether a rollback undoes the changes of a file with this part. The kubelet gets its kubeconfig with its
+/// configuration, while the node is drained.
+pub(super) fn is_undone_with(path: &Path, part: Part) -> bool {
+    let is_of_kubelet = path == Path::new(layout::relative(layout::KUBELET_CONF));
+    classify(path).unwrap_or(Part::Config) == part || is_of_kubelet && part == Part::Kubelet
+}
+
 /// Returns all files to save, sorted, as paths relative to `root`.
 pub(super) fn all(root: &Path, sources: &[PathBuf]) -> Vec<PathBuf> {
     let mut found = Vec::new();
@@ -135,10 +142,15 @@ pub(super) fn pack(
     synced.map_err(|error| cannot("sync", archive, &error))
 }
 
+/// Creates a directory that only root can read.
+pub(super) fn create(directory: &Path) -> Result<(), Failure> {
+    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(directory);
+    made.map_err(|error| cannot("create", directory, &error))
+}
+
 /// Unpacks an archive into a new directory that only root can read.
 pub(super) fn unpack(context: &Context, archive: &Path, into: &Path) -> Result<(), Failure> {
-    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(into);
-    made.map_err(|error| cannot("create", into, &error))?;
+    create(into)?;
     tar(context, archive, |tar| tar.arg("-xpzf").arg(archive).arg("-C").arg(into))
 }
 

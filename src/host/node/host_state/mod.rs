@@ -6,12 +6,16 @@
 //! have the same version, and left unchanged during an upgrade. That has begun when the package repositories
 //! were switched: they then stay as they were saved.
 
+mod backups;
+mod encryption;
 mod files;
 mod previous;
 mod record;
 mod restore;
 mod save;
+mod undo;
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -19,8 +23,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::changes::Side;
 use super::kubeadm::upgrade_process;
-use crate::module_utils::args::{HostPath, Text};
+use crate::module_utils::args::{Flag, HostPath, Text};
 use crate::module_utils::programs::SAVED_STATES;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, declaration,
@@ -40,7 +45,8 @@ const KUBEADM: i64 = 900;
 #[serde(deny_unknown_fields)]
 pub struct HostState {
     /// Action: `saved` saves the current state, `listed` returns the current and the saved states
-    /// without changing anything, and `restored` restores the state in `path`.
+    /// without changing anything, `checked` returns the packages of the state in `path` that cannot be installed as
+    /// `missing`, and `restored` restores that state.
     state: State,
     /// Directory that contains the saved states, for states `saved` and `listed`. Default:
     /// `/var/lib/kup-play/backup`.
@@ -49,7 +55,9 @@ pub struct HostState {
     /// Version of the control plane, for state `saved`, if an upgrade over several minor versions upgrades the kubelets
     /// last. Default: a host whose components have different versions is in the middle of an upgrade.
     control_plane: Option<Text>,
-    /// Directory of a saved state, for state `restored`.
+    /// Location of the backup that gets a copy, for state `saved`, as `backup_directory` returns it.
+    backup: Option<String>,
+    /// Directory of a saved state, for states `checked` and `restored`.
     path: Option<HostPath>,
     /// Parts of the state to restore. Default: all.
     #[serde(default = "all_parts")]
@@ -57,6 +65,18 @@ pub struct HostState {
     /// Paths of files that are not restored, for state `restored`.
     #[serde(default)]
     keep: Vec<HostPath>,
+    /// Restore only what upgrades have changed, and keep later changes. This side wins where both have changed a value.
+    /// The result lists them as `kept` and `conflicts`. Default: restore the files as they were saved.
+    prefer: Option<Side>,
+    /// With `prefer` and without `path`: version to roll back to, on a host that has joined after the backup.
+    version: Option<Text>,
+    /// Image tags that the static pods of such a host get, by name.
+    #[serde(default)]
+    components: BTreeMap<String, String>,
+    /// With `prefer`: the snapshot of the same backup is restored too, so the encryption configuration gets its keys.
+    /// Default: false.
+    #[serde(default)]
+    snapshot: Flag,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -66,6 +86,7 @@ enum State {
     /// Returns the current state, its certificates, the saved states, and whether an interrupted upgrade has
     /// switched the package repositories. Changes nothing.
     Listed,
+    Checked,
     Restored,
 }
 
@@ -98,7 +119,7 @@ impl Module for HostState {
     const DECLARATION: Declaration = Declaration::new(
         "host_state",
         Repeat::Converges,
-        Locking::TakesUnless(&["listed"]),
+        Locking::TakesUnless(&["listed", "checked"]),
         ClusterEffect::Changes,
     )
     .with_part(declaration::Part::Backup);
@@ -111,7 +132,7 @@ impl Module for HostState {
             State::Saved => {
                 let control_plane = self.control_plane.as_ref();
                 let control_plane = control_plane.and_then(|text| Version::parse(&text.0));
-                save::save(&self.folder, control_plane, context)
+                save::save(&self.folder, control_plane, self.backup.as_deref(), context)
             }
             State::Listed => {
                 let now = Now::read(context)?;
@@ -124,14 +145,37 @@ impl Module for HostState {
                     .with("saved", json!(saved))
                     .with("certificates", json!(certificates)))
             }
-            State::Restored => {
-                let path = self.path.as_ref().ok_or_else(|| {
-                    Failure::new("state restored needs path, the directory of a saved state")
-                })?;
-                restore::restore(path, &self.parts, &self.keep, context)
+            State::Checked => {
+                let missing = previous::missing_of(&self.record()?, context)?;
+                Ok(Outcome::default()
+                    .with("missing", missing.packages)
+                    .with("reason", missing.reason))
+            }
+            State::Restored => self.restore(context),
+        }
+    }
+}
+
+impl HostState {
+    /// Returns the record of the state in `path`, or one with only the version of a host that has none.
+    fn record(&self) -> Result<Record, Failure> {
+        match (&self.path, self.version.as_ref().filter(|_| self.prefer.is_some())) {
+            (Some(state), _) => {
+                let record = FORMAT.read::<Record>(&state.join(RECORD));
+                let record = record.map_err(|error| Failure::new(error.to_string()))?;
+                Ok(Record { path: state.display().to_string(), ..record })
+            }
+            (None, Some(version)) => Ok(Record { version: version.0.clone(), ..Record::default() }),
+            (None, None) => {
+                Err(Failure::new("this state needs path, the directory of a saved state"))
             }
         }
     }
+}
+
+/// Returns the files that a state would have, relative to a root, without the package sources.
+pub(super) fn paths(root: &Path) -> Vec<PathBuf> {
+    files::all(root, &[])
 }
 
 /// Returns all saved states, the latest last.
@@ -147,7 +191,8 @@ fn saved(dir: &Path) -> Result<Vec<Record>, Failure> {
 fn read_record(state: &Path) -> Result<Option<Record>, Failure> {
     let record = FORMAT.read_whole::<Record>(&state.join(RECORD));
     let record = record.map_err(|newer| Failure::new(newer.to_string()))?;
-    Ok(record.map(|record| Record { path: state.display().to_string(), ..record }))
+    let path = state.display().to_string();
+    Ok(record.map(|record| Record { path, backups: backups::read(state), ..record }))
 }
 
 /// Returns the path of the archive of a saved state.

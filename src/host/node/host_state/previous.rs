@@ -34,6 +34,26 @@ pub(in crate::node) fn missing(dir: &Path, context: &Context) -> Result<Missing,
         // The backup reports that there is no state.
         return Ok(Missing::default());
     };
+    let earlier =
+        saved.iter().rev().find(|record| Version::parse(&record.version) == Some(version));
+    not_offered(installed, version, earlier, context)
+}
+
+/// Finds the packages of a saved state that neither the repositories nor the cache have.
+pub(super) fn missing_of(record: &Record, context: &Context) -> Result<Missing, Failure> {
+    match Version::parse(record.host.kubelet.as_ref().unwrap_or(&record.version)) {
+        Some(version) => not_offered(&record.host.packages, version, Some(record), context),
+        None => Ok(Missing::default()),
+    }
+}
+
+/// `earlier` is the saved state with the package sources of the version.
+fn not_offered(
+    installed: &Installed,
+    version: Version,
+    earlier: Option<&Record>,
+    context: &Context,
+) -> Result<Missing, Failure> {
     // A backup keeps what comes from no repository.
     let manager = packages::of_kubelet(context).filter(|manager| manager.has_repositories());
     let Some(manager) = manager else { return Ok(Missing::default()) };
@@ -42,8 +62,6 @@ pub(in crate::node) fn missing(dir: &Path, context: &Context) -> Result<Missing,
     if not_cached.is_empty() {
         return Ok(Missing::default());
     }
-    let earlier =
-        saved.iter().rev().find(|record| Version::parse(&record.version) == Some(version));
     let offered = match earlier.filter(|_| has_minor(context, version) != Some(true)) {
         Some(earlier) => with_sources(earlier, context, |root, files| {
             available_from(context, manager, root, files, version)

@@ -50,6 +50,9 @@ pub struct Record {
     pub certificates: Vec<Certificate>,
     /// Directory of the saved state.
     pub path: String,
+    /// Locations of its backups as `USER@MACHINE:DIRECTORY`, the latest last. They are stored in a file of their own.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub backups: Vec<String>,
 }
 
 impl Now {

@@ -1,75 +1,154 @@
 //! Restores the files of a saved state that differ, each atomically.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use serde_json::json;
 
-use super::record::{FORMAT, Record};
-use super::{Part, RECORD, archive, files, previous};
+use super::record::Record;
+use super::undo::{self, Undo};
+use super::{HostState, Part, archive, encryption, files, previous};
 use crate::module_utils::args::HostPath;
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::{Context, Diff, Failure, Outcome, packages};
+use crate::node::changes::{self, Store};
 use crate::node::kubeadm;
 use crate::node::layout;
 use crate::node::layout::STOPPED_MANIFESTS;
+use crate::version::Version;
 
 /// Order of the parts: files that a pod needs are restored before its manifest.
 const ORDER: [Part; 5] = [Part::Sources, Part::Pki, Part::Config, Part::Kubelet, Part::Manifests];
 
-pub(super) fn restore(
-    state: &Path,
-    parts: &[Part],
-    keep: &[HostPath],
-    context: &Context,
-) -> Result<Outcome, Failure> {
-    let record = FORMAT.read::<Record>(&state.join(RECORD));
-    let record = record.map_err(|error| Failure::new(error.to_string()))?;
-    let record = Record { path: state.display().to_string(), ..record };
-    let packed = archive(state);
-    if !packed.exists() {
-        return Err(Failure::new(format!("cannot restore: {} does not exist", packed.display())));
+impl HostState {
+    pub(super) fn restore(&self, context: &Context) -> Result<Outcome, Failure> {
+        self.with_files(context, |from, record, undo| {
+            let restore = Restore {
+                from,
+                to: Path::new("/"),
+                keep: &self.keep,
+                is_undo: undo.is_some(),
+                context,
+            };
+            let run = || restore.run(record, &self.parts);
+            let outcome = match self.parts.contains(&Part::Manifests) && !context.check {
+                true => {
+                    let (restored, outage) = kubeadm::replace_manifests(run);
+                    restored?.with_milestones(outage)
+                }
+                false => run()?,
+            };
+            let Some(undo) = undo else { return Ok(outcome) };
+            if !context.check {
+                Store::FILES.settle(version(record)?, &undo.undone.state)?;
+            }
+            Ok(outcome
+                .with("restored_images", undo.images())
+                .with("recorded", undo.is_recorded)
+                .with("kept", undo.undone.kept)
+                .with("conflicts", undo.undone.conflicts))
+        })
     }
-    let from = context.scratch.join("state");
-    let _ = fs::remove_dir_all(&from);
-    files::unpack(context, &packed, &from)?;
-    let restore = Restore { from: &from, to: Path::new("/"), keep, context };
-    let restored = match parts.contains(&Part::Manifests) && !context.check {
-        true => {
-            let (restored, outage) = kubeadm::replace_manifests(|| restore.run(&record, parts));
-            restored.map(|outcome| outcome.with_milestones(outage))
+
+    /// Returns the texts that a restore would give to kubeadm's files, by path.
+    pub(in crate::node) fn restored_texts(
+        &self,
+        context: &Context,
+    ) -> Result<BTreeMap<String, String>, Failure> {
+        self.with_files(context, |from, _, _| {
+            let files = changes::files::read(from);
+            Ok(files
+                .iter()
+                .map(|(path, file)| (path.clone(), changes::files::text(file).to_owned()))
+                .collect())
+        })
+    }
+
+    /// Provides a directory with the files to restore, for the time of the call.
+    fn with_files<T>(
+        &self,
+        context: &Context,
+        call: impl FnOnce(&Path, &Record, Option<Undo>) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let (record, from) = (self.record()?, context.scratch.join("state"));
+        let _ = fs::remove_dir_all(&from);
+        let result =
+            self.prepare(&record, &from, context).and_then(|undo| call(&from, &record, undo));
+        // It contains private keys.
+        let _ = fs::remove_dir_all(&from);
+        result
+    }
+
+    fn prepare(
+        &self,
+        record: &Record,
+        from: &Path,
+        context: &Context,
+    ) -> Result<Option<Undo>, Failure> {
+        match self.path.as_ref().map(|state| archive(state)) {
+            Some(packed) if !packed.exists() => {
+                return Err(Failure::new(format!(
+                    "cannot restore: {} does not exist",
+                    packed.display()
+                )));
+            }
+            Some(packed) => {
+                files::unpack(context, &packed, from).and_then(|()| verify(from, record))?;
+            }
+            None => files::create(from)?,
         }
-        false => restore.run(&record, parts),
-    };
-    // It contains private keys.
-    let _ = fs::remove_dir_all(&from);
-    restored
+        let Some(side) = self.prefer else { return Ok(None) };
+        let mut undo = Undo::new(from, version(record)?, &self.components, side)?;
+        undo.restrict(&self.parts);
+        let mut state = undo.undone.state.clone();
+        if self.snapshot.0 {
+            encryption::add_previous_keys(from, &mut state)?;
+        }
+        undo::stage(&state, from)?;
+        Ok(Some(undo))
+    }
+}
+
+fn version(record: &Record) -> Result<Version, Failure> {
+    Version::parse(&record.version)
+        .ok_or_else(|| Failure::new(format!("invalid version '{}'", record.version)))
+}
+
+/// Checks the files of an unpacked archive.
+fn verify(from: &Path, record: &Record) -> Result<(), Failure> {
+    if files::digest(from, &files::unpacked(from))? == record.digest {
+        return Ok(());
+    }
+    Err(Failure::new(format!(
+        "damaged archive {}: its files do not match the recorded checksum",
+        archive(Path::new(&record.path)).display()
+    )))
 }
 
 struct Restore<'a> {
     from: &'a Path,
     to: &'a Path,
     keep: &'a [HostPath],
+    /// Whether the files are the result of an [`Undo`].
+    is_undo: bool,
     context: &'a Context,
 }
 
 impl Restore<'_> {
     fn run(&self, record: &Record, parts: &[Part]) -> Result<Outcome, Failure> {
         let paths = files::unpacked(self.from);
-        if files::digest(self.from, &paths)? != record.digest {
-            return Err(Failure::new(format!(
-                "damaged archive {}: its files do not match the recorded checksum",
-                archive(Path::new(&record.path)).display()
-            )));
-        }
         let mut outcome = Outcome::default();
         let mut changed = Vec::new();
         for part in ORDER.iter().filter(|part| parts.contains(part)) {
             if *part == Part::Sources && self.is_available(record) {
                 continue;
             }
-            let of_part = paths.iter().filter(|path| files::classify(path) == Some(*part));
+            let of_part = paths.iter().filter(|path| match self.is_undo {
+                true => files::is_undone_with(path, *part),
+                false => files::classify(path) == Some(*part),
+            });
             for path in of_part.filter(|path| !self.is_kept(path)) {
                 if let Some(diff) = self.restore_file(path, *part)? {
                     changed.push(format!("/{}", path.display()));
@@ -130,7 +209,7 @@ impl Restore<'_> {
                     });
             owned.map_err(|error| cannot("set the owner and mode of", &place, &error))?;
         }
-        Ok(Some(self.diff(path, part, now.as_deref().unwrap_or_default(), &wanted)))
+        Ok(Some(self.diff(path, now.as_deref().unwrap_or_default(), &wanted)))
     }
 
     /// Returns the path to restore a file to. The manifest of a stopped pod stays with the stopped
@@ -146,14 +225,14 @@ impl Restore<'_> {
     }
 
     /// Returns the diff of a file, without the contents of keys.
-    fn diff(&self, path: &Path, part: Part, before: &[u8], after: &[u8]) -> Diff {
+    fn diff(&self, path: &Path, before: &[u8], after: &[u8]) -> Diff {
         let shown = format!("/{}", path.display());
-        let text = |bytes: &[u8]| match part {
-            Part::Manifests | Part::Kubelet | Part::Sources => {
+        let text = |bytes: &[u8]| match files::classify(path) {
+            Some(Part::Manifests | Part::Kubelet | Part::Sources) => {
                 String::from_utf8_lossy(bytes).into_owned()
             }
-            Part::Pki | Part::Config if bytes.is_empty() => String::new(),
-            Part::Pki | Part::Config => "(not shown)\n".to_owned(),
+            _ if bytes.is_empty() => String::new(),
+            _ => "(not shown)\n".to_owned(),
         };
         Diff::of(shown, text(before), text(after))
     }
@@ -187,10 +266,9 @@ mod tests {
 
         fn restore(&self, parts: &[Part]) -> Result<Vec<String>, Failure> {
             let (from, to) = (self.from.path(), self.to.path());
-            let digest = files::digest(from, &files::unpacked(from))?;
-            let record = Record { digest, ..Record::default() };
+            let record = Record::default();
             let keep = [HostPath("/etc/kubernetes/pki/kept.crt".into())];
-            let restore = Restore { from, to, keep: &keep, context: &self.context };
+            let restore = Restore { from, to, keep: &keep, is_undo: false, context: &self.context };
             let outcome = restore.run(&record, parts)?;
             let files = outcome.result.get("files").cloned().unwrap_or_default();
             Ok(serde_json::from_value(files).expect("files"))
@@ -233,9 +311,6 @@ mod tests {
         let host = Host::new();
         host.write(host.from.path(), "etc/kubernetes/admin.conf", "old");
         let record = Record { digest: "another".to_owned(), ..Record::default() };
-        let (from, to) = (host.from.path(), host.to.path());
-        let restore = Restore { from, to, keep: &[], context: &host.context };
-        assert!(restore.run(&record, &[Part::Config]).is_err());
-        assert!(!to.join("etc").exists());
+        assert!(verify(host.from.path(), &record).is_err());
     }
 }

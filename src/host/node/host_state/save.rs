@@ -1,15 +1,15 @@
 //! Saves the state of a host.
 
 use std::fs;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use super::previous::{has_minor, source_files};
 use super::record::{FORMAT, Now, Record, left};
-use super::{RECORD, archive, files, read_record, saved};
+use super::{RECORD, archive, backups, files, read_record, saved};
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::packages;
 use crate::module_utils::{Context, Failure, Milestone, Outcome};
+use crate::node::changes::Store;
 use crate::version::Version;
 
 /// Saves the state of the host. What an upgrade has already changed is taken from the state that was saved
@@ -18,6 +18,7 @@ use crate::version::Version;
 pub(super) fn save(
     dir: &Path,
     control_plane: Option<Version>,
+    backup: Option<&str>,
     context: &Context,
 ) -> Result<Outcome, Failure> {
     let now = Now::read(context)?;
@@ -32,6 +33,11 @@ pub(super) fn save(
     // It contains private keys.
     let _ = fs::remove_dir_all(&staged);
     let mut saved = saved?;
+    if !context.check {
+        // They are left from an upgrade that was rolled back.
+        [Store::FILES, Store::OBJECTS].into_iter().try_for_each(|store| store.forget(version))?;
+        backup.map_or(Ok(()), |backup| backups::add(&dir.join(version.to_string()), backup))?;
+    }
     if let Some(manager) = packages::of_kubelet(context) {
         saved.changed |= manager.keep(context, dir)?;
     }
@@ -72,6 +78,7 @@ impl Host<'_> {
             host: now,
             certificates: files::certificates(self.root),
             path: state.display().to_string(),
+            backups: Vec::new(),
         };
         if let Some(before) = before
             && (&before.digest, &before.host, &before.certificates)
@@ -106,8 +113,7 @@ impl Host<'_> {
 
     fn write(&self, root: &Path, paths: &[PathBuf], record: &Record) -> Result<(), Failure> {
         let state = Path::new(&record.path);
-        let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(state);
-        made.map_err(|error| cannot("create", state, &error))?;
+        files::create(state)?;
         // The record is written after the archive, so that both always belong to the same state.
         let (whole, partial) = (archive(state), archive(state).with_extension("part"));
         files::pack(self.context, root, paths, &partial)

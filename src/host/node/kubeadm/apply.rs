@@ -13,8 +13,8 @@ impl Kubeadm {
         let before = ControlPlane::read()?;
         upgrade::check_version_step(&before, target, self.force.0)?;
         // Later steps of the upgrade may be missing even if all pods have the target version.
-        let cluster = state::cluster_version(context, &self.kubeconfig);
-        if before.all_run(target) && cluster == Some(target) {
+        let cluster = state::cluster_version(context, &self.kubeconfig, self.upgrades_addons());
+        if self.has_pods(&before, target) && cluster == Some(target) {
             return Ok(self.complete(context, target)?.with("versions", json!(before.versions())));
         }
         let program = self.program_version(context)?;

@@ -4,6 +4,7 @@ use std::fs;
 
 use super::{Flag, Kubeadm};
 use crate::module_utils::Failure;
+use crate::node::emulation::Step;
 use crate::version::Version;
 
 impl Kubeadm {
@@ -32,7 +33,9 @@ impl Kubeadm {
         if let Some(Flag(renew)) = self.certificate_renewal {
             flags.push(format!("--certificate-renewal={renew}"));
         }
-        if let Some(Flag(upgrade)) = self.etcd_upgrade {
+        if let Some(Flag(upgrade)) =
+            self.etcd_upgrade.or((self.step == Step::Soak).then_some(Flag(false)))
+        {
             flags.push(format!("--etcd-upgrade={upgrade}"));
         }
         flags
@@ -69,6 +72,7 @@ impl Kubeadm {
             (self.certificate_renewal.is_some(), "certificate_renewal"),
             (self.etcd_upgrade.is_some(), "etcd_upgrade"),
             (self.force.0, "force"),
+            (self.step != Step::Whole, "step"),
         ];
         let mixed: Vec<_> = given.iter().filter(|(given, _)| *given).map(|(_, n)| *n).collect();
         if mixed.is_empty() {

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use super::{Kubeadm, state};
 use crate::module_utils::{Context, Failure, Outcome};
-use crate::node::layout;
+use crate::node::{changes, layout};
 use crate::version::Version;
 
 /// Minor versions that run the phase by default, and whose other phases are [`OTHERS`].
@@ -32,7 +32,8 @@ impl Kubeadm {
             format!("--kubeconfig={}", self.kubeconfig),
             format!("--skip-phases={OTHERS}"),
         ]);
-        self.must(self.process(context, &words).uninterrupted(), "upgrade of kubelet.conf")?;
+        let process = self.process(context, &words).uninterrupted();
+        changes::files::record(self.target()?, || self.must(process, "upgrade of kubelet.conf"))?;
         Ok(Outcome::changed(fs::read(layout::KUBELET_CONF).ok() != before))
     }
 

@@ -30,7 +30,9 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::changes;
 use super::edits::record::Record;
+use super::emulation::Step;
 use crate::module_utils::args::{Flag, Number, Text, TextList};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{
@@ -42,6 +44,7 @@ pub(super) use configuration::at_version;
 pub(super) use outage::{await_api_server, replace_manifests};
 pub(super) use readiness::Probe;
 use safeguard::Safeguard;
+use state::ControlPlane;
 pub(super) use state::{component_images, component_tags, kubelet_version, program_version};
 
 /// Upgrades and inspects clusters that were created with kubeadm.
@@ -69,6 +72,12 @@ pub(super) struct Kubeadm {
     /// Let `apply` and `node` restart the kubelet, which kubeadm 1.33 to 1.35 do once to point it at the API server of its own
     /// host. If not, the command `kubeconfig` does that later. Default: `true`, as in kubeadm.
     restart_kubelet: Option<Flag>,
+    /// Upgrade CoreDNS and kube-proxy, once all control plane nodes have the version. Default: `true`, as in kubeadm.
+    addons: Option<Flag>,
+    /// Step of an upgrade in two steps, for which `keep_edits` has prepared the cluster's configuration. `soak` leaves etcd
+    /// and the add-ons alone; `finish` runs kubeadm again while a component emulates a version. Default: `whole`.
+    #[serde(default)]
+    step: Step,
     /// Upgrade even if some requirements are not met, or to an older patch version of the same
     /// minor version. Default: `false`.
     #[serde(default)]
@@ -160,7 +169,21 @@ impl Kubeadm {
 
     /// Completes the checks of an upgrade whose kubeadm has nothing left to do.
     fn complete(&self, context: &Context, target: Version) -> Result<Outcome, Failure> {
-        Ok(Outcome::changed(!context.check && Safeguard::new(context, self, target)?.finish()?))
+        if context.check {
+            return Ok(Outcome::default());
+        }
+        let changed = Safeguard::new(context, self, target)?.finish()?;
+        changes::files::complete(target)?;
+        Ok(Outcome::changed(changed))
+    }
+
+    fn upgrades_addons(&self) -> bool {
+        self.step != Step::Soak && self.addons.is_none_or(|upgrades| upgrades.0)
+    }
+
+    /// Returns whether the static pods are those that this step writes.
+    fn has_pods(&self, pods: &ControlPlane, target: Version) -> bool {
+        pods.all_run(target) && !(self.step == Step::Finish && pods.emulates)
     }
 
     /// Creates a kubeadm process. It is terminated when its task is stopped; upgrades opt out of

@@ -5,6 +5,7 @@ use serde_json::json;
 use super::state::{self, ControlPlane};
 use super::{Kubeadm, upgrade, upgrade_process};
 use crate::module_utils::{Context, Failure, Outcome};
+use crate::node::emulation::Step;
 
 impl Kubeadm {
     pub(crate) fn node(&self, context: &Context) -> Result<Outcome, Failure> {
@@ -14,12 +15,12 @@ impl Kubeadm {
         if state::is_control_plane() {
             let before = ControlPlane::read()?;
             upgrade::check_version_step(&before, target, self.force.0)?;
-            pods_are_done = before.all_run(target);
+            pods_are_done = self.has_pods(&before, target);
         }
         // The kubelet's package is upgraded after its configuration, so if it has the target
         // version, the upgrade is complete.
         let kubelet = state::kubelet_version(context)?;
-        if pods_are_done && kubelet == Some(target) {
+        if pods_are_done && (kubelet == Some(target) || self.step == Step::Soak) {
             return Ok(self.complete(context, target)?.with("kubelet", target.to_string()));
         }
         upgrade::check_kubelet_version(kubelet, target)?;

@@ -81,6 +81,9 @@ impl<'a> Safeguard<'a> {
     /// Returns the phases to skip: CoreDNS is left to [`Self::finish`], and kubeadm must not replace an edited kube-proxy, even
     /// for a moment.
     pub(super) fn skipped_phases(&self) -> Vec<&'static str> {
+        if self.skips_phases() && !self.module.upgrades_addons() {
+            return vec!["addon"];
+        }
         let phases =
             [(self.skips_phases(), "addon/coredns"), (self.skips_proxy(), "addon/kube-proxy")];
         phases.into_iter().filter_map(|(is_skipped, phase)| is_skipped.then_some(phase)).collect()
@@ -244,7 +247,7 @@ impl<'a> Safeguard<'a> {
             }
             kubelet_flags::restore(&previous.kubelet_flags)?;
         }
-        if files.contains_key(API_SERVER) {
+        if files.contains_key(API_SERVER) && self.module.upgrades_addons() {
             changed = self.finish_addons()?;
         }
         if let Some(record) = &self.record {

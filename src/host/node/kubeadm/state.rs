@@ -7,6 +7,7 @@ use std::path::Path;
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
 use crate::node::edits::{Manifest, document};
+use crate::node::emulation;
 use crate::node::layout;
 use crate::node::static_pods;
 use crate::version::Version;
@@ -15,6 +16,8 @@ use crate::version::Version;
 #[derive(Debug, PartialEq)]
 pub(super) struct ControlPlane {
     tags: BTreeMap<String, String>,
+    /// Whether one of them emulates a version.
+    pub emulates: bool,
 }
 
 pub(super) fn is_control_plane() -> bool {
@@ -23,7 +26,7 @@ pub(super) fn is_control_plane() -> bool {
 
 impl ControlPlane {
     pub(super) fn read() -> Result<Self, Failure> {
-        let mut tags = BTreeMap::new();
+        let (mut tags, mut emulates) = (BTreeMap::new(), false);
         for component in layout::COMPONENTS {
             let path = Path::new(layout::MANIFESTS).join(format!("{component}.yaml"));
             let text = fs::read_to_string(&path).map_err(|error| {
@@ -38,14 +41,15 @@ impl ControlPlane {
                 Failure::new(format!("cannot find the image of {component} in {}", path.display()))
             })?;
             tags.insert(component.to_owned(), tag.to_owned());
+            emulates |= manifest.flag(emulation::VERSION).is_some();
         }
-        Ok(Self { tags })
+        Ok(Self { tags, emulates })
     }
 
     #[cfg(test)]
     pub(crate) fn from_tags<const N: usize>(tags: [(&str, &str); N]) -> Self {
         let owned = tags.map(|(name, tag)| (name.to_owned(), tag.to_owned()));
-        Self { tags: BTreeMap::from(owned) }
+        Self { tags: BTreeMap::from(owned), emulates: false }
     }
 
     pub(super) fn versions(&self) -> &BTreeMap<String, String> {
@@ -89,7 +93,11 @@ pub(crate) fn kubelet_version(context: &Context) -> Result<Option<Version>, Fail
 
 /// Returns the version of the whole cluster: that in its configuration, if the addons, which `apply`
 /// upgrades last, belong to it too. Returns `None` during an upgrade, or if the API is unavailable.
-pub(super) fn cluster_version(context: &Context, kubeconfig: &str) -> Option<Version> {
+pub(super) fn cluster_version(
+    context: &Context,
+    kubeconfig: &str,
+    with_addons: bool,
+) -> Option<Version> {
     let get = |words: &[&str]| {
         Process::new("kubectl")
             .in_context(context)
@@ -103,6 +111,9 @@ pub(super) fn cluster_version(context: &Context, kubeconfig: &str) -> Option<Ver
     let configuration =
         get(&["configmap", "kubeadm-config", "-o", "jsonpath={.data.ClusterConfiguration}"])?;
     let version = configured_version(&configuration)?;
+    if !with_addons {
+        return Some(version);
+    }
     let images = "jsonpath={.spec.template.spec.containers[?(@.name==\"kube-proxy\")].image}";
     let proxy = get(&["daemonset", "kube-proxy", "--ignore-not-found", "-o", images])?;
     let proxy = proxy.trim();
@@ -190,7 +201,7 @@ mod tests {
             let path = format!("{}:/bin", dir.path().display());
             let environment = BTreeMap::from([("PATH".to_owned(), path)]);
             let context = Context { environment, ..Context::default() };
-            cluster_version(&context, "/none").map(|version| version.to_string())
+            cluster_version(&context, "/none", true).map(|version| version.to_string())
         };
         let upgraded = Some("1.34.9".to_owned());
         assert_eq!(version("registry.k8s.io/coredns/coredns:v1.12.0"), None);

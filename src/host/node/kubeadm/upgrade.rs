@@ -8,6 +8,7 @@ use super::state::{self, ControlPlane};
 use super::{Kubeadm, Safeguard, dry_run, outage, preflight};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Diff, Failure, Milestone, Outcome};
+use crate::node::changes;
 use crate::node::precheck_host::fail_cgroup_v1;
 use crate::version::Version;
 
@@ -52,11 +53,13 @@ impl Kubeadm {
         if state::is_control_plane() && !skipped.is_empty() {
             words.push(format!("--skip-phases={}", skipped.join(",")));
         }
-        let (output, outage) = safeguard.run(|| {
-            let (output, outage) = outage::shorten(|| self.run_upgrade(&words, what, process));
-            Ok((output?, outage))
+        let (output, outage, has_changed_addons) = changes::files::record(target, || {
+            let (output, outage) = safeguard.run(|| {
+                let (output, outage) = outage::shorten(|| self.run_upgrade(&words, what, process));
+                Ok((output?, outage))
+            })?;
+            Ok((output, outage, safeguard.finish()?))
         })?;
-        let has_changed_addons = safeguard.finish()?;
         let after = state::files();
         let begun = (before != after).then_some(Milestone::Begun);
         let mut outcome = Outcome::changed(before != after || has_changed_addons)

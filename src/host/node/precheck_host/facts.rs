@@ -31,6 +31,8 @@ pub struct Facts {
     pub packages: Option<Packages>,
     /// Status of the etcd cluster, if this host has a member.
     pub etcd: Option<Etcd>,
+    /// Set if the host has a member of etcd, and no program that could restore a snapshot.
+    pub lacks_restore_program: bool,
     /// Names of the images in the container runtime.
     pub images: Option<Vec<String>>,
     /// Warnings of containerd about features that the host uses and later versions lack.

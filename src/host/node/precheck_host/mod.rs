@@ -86,6 +86,9 @@ impl Module for PrecheckHost {
             manifests: system::manifests(),
             packages,
             etcd: etcd::collect(context),
+            lacks_restore_program: LocalMember::from_manifest().is_some_and(|member| {
+                !super::etcd_snapshot::has_candidates(context, &member.image)
+            }),
             images: images::all(context),
             runtime_deprecations: runtime::deprecations(context),
             refused_images: BTreeMap::new(),

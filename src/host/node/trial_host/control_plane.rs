@@ -30,6 +30,10 @@ const APISERVER: &str = "kube-apiserver";
 /// Starts the new components, and returns the result of the trial.
 pub(super) fn start(preparation: Preparation) -> Result<Started, Failure> {
     let context = &preparation::context(&preparation.setup)?;
+    if preparation.components.is_empty() {
+        let refusals = check_settings(context, &preparation, &[], Vec::new())?;
+        return Ok(Started { refusals, ..Started::default() });
+    }
     let components = preparation.components.iter().cloned();
     let (servers, others): (Vec<_>, Vec<_>) =
         components.partition(|component| matches!(component.name.as_str(), ETCD | APISERVER));

@@ -70,12 +70,21 @@ pub(super) fn program(
 
 /// Makes the program visible at `path`, from the first of the directories that has it.
 fn bind(roots: &[PathBuf], name: &str, path: &Path) -> io::Result<bool> {
+    let Some(file) = find(roots, name) else { return Ok(false) };
+    mount_bind(&file, path)?;
+    Ok(true)
+}
+
+fn find(roots: &[PathBuf], name: &str) -> Option<PathBuf> {
     let mut files = roots
         .iter()
         .flat_map(|root| DIRECTORIES.iter().map(move |directory| root.join(directory).join(name)));
-    let Some(file) = files.find(|file| file.is_file()) else { return Ok(false) };
-    mount_bind(&file, path)?;
-    Ok(true)
+    files.find(|file| file.is_file())
+}
+
+/// Returns the path of a program in an image of CRI-O.
+pub(crate) fn crio_program(image: &str, name: &str) -> Option<PathBuf> {
+    find(&layers(Path::new(STORAGE), image).ok()?, name)
 }
 
 /// The files of an image in containerd, mounted in the trial.

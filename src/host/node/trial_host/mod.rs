@@ -14,6 +14,7 @@ mod manifest;
 mod memory;
 mod new_files;
 mod preparation;
+mod previous;
 mod reason;
 mod restore;
 mod root;
@@ -22,6 +23,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
 
 use super::edits::patches::Patches;
 use super::edits::render::Configuration;
@@ -30,6 +32,7 @@ use crate::module_utils::programs::Source;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
+pub(super) use images::crio_program;
 pub use launcher::{COMMAND, run};
 pub use memory::Usage;
 
@@ -58,6 +61,9 @@ pub struct TrialHost {
     /// Start the programs and manifests that run now instead, to find what fails only because it is in a trial.
     #[serde(default)]
     current: bool,
+    /// Start the previous version instead, with the files that `host_state` restores with these arguments.
+    #[serde(default)]
+    previous: Vec<Json>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -78,6 +84,7 @@ struct Setup {
     configuration: Configuration,
     patches: Patches,
     is_current: bool,
+    previous: Vec<Json>,
     group: memory::Group,
     environment: BTreeMap<String, String>,
     /// Arguments of the running kubelet.
@@ -141,6 +148,7 @@ impl Module for TrialHost {
             configuration: self.configuration,
             patches: self.patches,
             is_current: self.current,
+            previous: self.previous,
             group: memory::Group::new(),
             environment: context.environment.clone(),
             kubelet: kubelet::arguments(),

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::isolation::FILES;
 use super::manifest::Component;
+use super::previous::Previous;
 use super::{Refusal, Setup, Started, memory, new_files};
 use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
@@ -42,30 +43,38 @@ pub(super) fn context(setup: &Setup) -> Result<Context, Failure> {
 /// Takes a snapshot of etcd, and fetches the new programs and manifests. Returns the result of the trial if it ends here.
 pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Failure> {
     let context = context(&setup)?;
+    let previous =
+        (!setup.previous.is_empty()).then(|| Previous::new(&context, &setup)).transpose()?;
+    // Without manifests, only the kubelet is tried.
+    let has_servers = previous.as_ref().is_none_or(|previous| !previous.manifests().is_empty());
     let member = LocalMember::find(&context, None, None);
-    let client = Client::find(&context, &member)?;
-    let memory = match memory::limit(client.database_size(&context)?) {
+    let client = has_servers.then(|| Client::find(&context, &member)).transpose()?;
+    let size = client.as_ref().map_or(Ok(0), |client| client.database_size(&context))?;
+    let memory = match memory::limit(size) {
         Ok(limit) => limit,
         Err(reason) => return Ok(Err(Started { skipped: Some(reason), ..Started::default() })),
     };
     setup.group.enter(memory)?;
     let live = render::live();
-    if !live.contains_key(API_SERVER) {
+    if has_servers && !live.contains_key(API_SERVER) {
         return Err(Failure::new(
             "cannot find the manifest of the API server\n\
              hint: run this task on a control plane that kubeadm has created",
         ));
     }
     let snapshot = Path::new(FILES).join("snapshot.db");
-    client.save(&context, &snapshot)?;
-    let [kubeadm, kubelet] = match setup.is_current {
-        true => [commands::program(&context, "kubeadm")?, commands::program(&context, "kubelet")?],
-        false => new_files::programs(&context, &setup)?,
+    client.map_or(Ok(()), |client| client.save(&context, &snapshot))?;
+    let installed = |name: &str| commands::program(&context, name);
+    let [kubeadm, kubelet] = match &previous {
+        Some(previous) => [installed("kubeadm")?, previous.kubelet(&context, &setup)?],
+        None if setup.is_current => [installed("kubeadm")?, installed("kubelet")?],
+        None => new_files::programs(&context, &setup)?,
     };
     let renderer = Renderer::new(&context, &kubeadm, &live)?;
-    let manifests = match Version::parse(&setup.version).filter(|_| !setup.is_current) {
-        Some(version) => renderer.files(version, &setup.configuration, &setup.patches),
-        None => Ok(live),
+    let manifests = match (previous, Version::parse(&setup.version).filter(|_| !setup.is_current)) {
+        (Some(previous), _) => Ok(previous.manifests()),
+        (None, Some(version)) => renderer.files(version, &setup.configuration, &setup.patches),
+        (None, None) => Ok(live),
     };
     let manifests = match manifests {
         Ok(manifests) => manifests,

@@ -1,0 +1,190 @@
+//! Changes of an upgrade: files and objects before and after it. A rollback undoes these, and keeps later ones.
+
+pub(crate) mod files;
+mod merge;
+pub(super) mod objects;
+mod store;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use crate::format::Format;
+use merge::Merge;
+pub use merge::Side;
+pub(crate) use store::{Store, is_record};
+
+/// Files by their paths, or objects by their names in an export.
+pub type State = BTreeMap<String, Json>;
+
+/// The changes of one or several runs.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Change {
+    format: Format,
+    /// Time at which the first run began, in RFC 3339 format.
+    pub at: String,
+    /// The state before it, with what people have changed between the runs.
+    pub before: State,
+    pub after: State,
+    /// Unset if the last run was interrupted: what `after` lacks is then unknown.
+    pub is_complete: bool,
+    /// Description of the cluster before the first run, in a record of objects.
+    #[serde(default)]
+    pub cluster: Json,
+}
+
+/// Result of a rollback.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Undone {
+    pub state: State,
+    /// Later changes that are kept, each as `NAME` or `NAME: LOCATION`.
+    pub kept: Vec<String>,
+    pub conflicts: Vec<String>,
+}
+
+impl Change {
+    /// Creates a change of which only the state before it is known.
+    pub fn new(before: State) -> Self {
+        Self { at: jiff::Timestamp::now().to_string(), before, ..Self::default() }
+    }
+
+    /// Returns one change for this and a later one.
+    fn then(self, next: Self) -> Self {
+        let before = self.undo(&next.before, Side::Current).state;
+        Self { before, after: next.after, is_complete: next.is_complete, ..self }
+    }
+
+    /// Returns the present state without this change.
+    pub fn undo(&self, now: &State, side: Side) -> Undone {
+        let mut undone = Undone::default();
+        let names: BTreeSet<_> = self.before.keys().chain(now.keys()).collect();
+        for name in names {
+            let (before, current) = (self.before.get(name), now.get(name));
+            let after = self.after(name, now);
+            let mut merge = Merge::new(side);
+            let value = match files::credential_parts(name, now) {
+                // A file that is missing is a failure, not a decision.
+                _ if current.is_none() && files::is_file(name) => before.cloned(),
+                Some(parts)
+                    if parts.iter().all(|part| self.after(part, now).as_ref() == now.get(part)) =>
+                {
+                    before.cloned()
+                }
+                Some(_) => {
+                    merge.kept.extend((current != before).then(String::new));
+                    current.cloned()
+                }
+                None => merge.undo([before, after.as_ref(), current]),
+            };
+            undone.state.extend(value.map(|value| (name.clone(), value)));
+            let named = |location: String| files::describe(name, &location);
+            undone.kept.extend(merge.kept.into_iter().map(named));
+            undone.conflicts.extend(merge.conflicts.into_iter().map(named));
+        }
+        undone.kept.dedup();
+        undone
+    }
+
+    /// Returns a value after the change. If that is unknown, every difference counts as part of the change, except for keys.
+    fn after(&self, name: &str, now: &State) -> Option<Json> {
+        let known = self.after.get(name).cloned();
+        let (before, current) = (self.before.get(name), now.get(name));
+        match known {
+            _ if files::is_authority(name) => before.cloned(),
+            None if !self.is_complete => {
+                current.map(|now| files::without_later_keys(name, before, now))
+            }
+            known => known.map(|after| files::with_current_image(name, after, current)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn state<const N: usize>(files: [(&str, &str); N]) -> State {
+        let file =
+            |(name, text)| (format!("/etc/kubernetes/{name}"), json!({"text": text, "mode": 384}));
+        files.map(file).into()
+    }
+
+    fn change(before: State, after: State) -> Change {
+        Change { after, is_complete: true, ..Change::new(before) }
+    }
+
+    fn pki(authority: &str, certificate: &str, key: &str) -> State {
+        state([
+            ("pki/ca.crt", authority),
+            ("pki/apiserver.crt", certificate),
+            ("pki/apiserver.key", key),
+        ])
+    }
+
+    #[test]
+    fn certificate_is_restored_only_with_its_key_and_authority() {
+        let renewal = change(pki("ca", "old", "old"), pki("ca", "new", "new"));
+        let undo = |now: &State| renewal.undo(now, Side::Previous);
+        assert_eq!(undo(&renewal.after).state, renewal.before);
+        for now in [pki("ca", "other names", "new"), pki("rotated", "new", "new")] {
+            let undone = undo(&now);
+            assert_eq!((&undone.state, undone.conflicts.len()), (&now, 0));
+            assert!(undone.kept.contains(&"/etc/kubernetes/pki/apiserver.crt".to_owned()));
+        }
+    }
+
+    fn apiserver(version: &str, flags: &str, volumes: &str) -> State {
+        let container =
+            format!("{{name: kube-apiserver, image: 'a:{version}', command: [{flags}]}}");
+        let text =
+            format!("kind: Pod\nspec:\n  containers: [{container}]\n  volumes: [{volumes}]\n");
+        state([("manifests/kube-apiserver.yaml", &text)])
+    }
+
+    fn parsed(state: &State) -> Vec<Json> {
+        let read =
+            |file: &Json| crate::node::edits::document::read(files::text(file)).expect("YAML");
+        state.values().map(read).collect()
+    }
+
+    #[test]
+    fn edits_between_two_runs_are_kept() {
+        let first = change(apiserver("1", "--v=1", ""), apiserver("2", "--v=1, --emulated=1", ""));
+        let second = change(apiserver("2", "--v=4, --emulated=1", ""), apiserver("2", "--v=4", ""));
+        let both = first.then(second);
+        let undone = both.undo(&apiserver("2", "--v=4, --later", ""), Side::Previous);
+        assert_eq!(parsed(&undone.state), parsed(&apiserver("1", "--v=4, --later", "")));
+    }
+
+    #[test]
+    fn version_is_restored_whichever_side_wins() {
+        let upgrade = change(apiserver("1", "", ""), apiserver("2", "", ""));
+        let undone = upgrade.undo(&apiserver("3", "", ""), Side::Current);
+        assert_eq!((parsed(&undone.state), undone.conflicts.len()), (parsed(&upgrade.before), 0));
+    }
+
+    #[test]
+    fn encryption_stays_when_the_state_after_the_upgrade_is_unknown() {
+        let (flag, volume) = ("--encryption-provider-config=/keys", "{name: keys}");
+        let now = apiserver("2", &format!("--new, {flag}"), volume);
+        let undone = Change::new(apiserver("1", "--old", "")).undo(&now, Side::Previous);
+        assert_eq!(
+            parsed(&undone.state),
+            parsed(&apiserver("1", &format!("--old, {flag}"), volume))
+        );
+    }
+
+    #[test]
+    fn objects_are_created_and_deleted_only_for_the_upgrade() {
+        let objects = |names: &str| -> State {
+            names.split(' ').map(|name| (name.to_owned(), json!({}))).collect()
+        };
+        let upgrade = change(objects("removed deleted-later"), objects("added deleted-later"));
+        let undone = upgrade.undo(&objects("added created-later"), Side::Previous);
+        assert_eq!(undone.state, objects("removed created-later"));
+        assert_eq!(undone.kept, ["created-later", "deleted-later"]);
+    }
+}

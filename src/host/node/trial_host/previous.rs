@@ -1,0 +1,54 @@
+//! The previous version of a host, with the files that a rollback would give to it.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use rustix::mount::mount_bind;
+use serde::Deserialize;
+
+use super::isolation::FILES;
+use super::{Setup, new_files};
+use crate::module_utils::files::cannot;
+use crate::module_utils::{Context, Failure, commands};
+use crate::node::edits::render::{self, Texts};
+use crate::node::edits::{ETCD, KUBELET, STATIC_PODS, file};
+use crate::node::host_state::HostState;
+
+/// Restored files by path.
+pub(super) struct Previous(BTreeMap<String, String>);
+
+impl Previous {
+    pub(super) fn new(context: &Context, setup: &Setup) -> Result<Self, Failure> {
+        let mut texts = BTreeMap::new();
+        for arguments in &setup.previous {
+            let restore = HostState::deserialize(arguments)
+                .map_err(|error| Failure::new(error.to_string()))?;
+            texts.extend(restore.restored_texts(context)?);
+        }
+        Ok(Self(texts))
+    }
+
+    /// Returns the manifests, if they are restored. etcd stays: today's data are in its format.
+    pub(super) fn manifests(&self) -> Texts {
+        let read =
+            |(name, _): &(&str, &str)| Some(((*name).to_owned(), self.0.get(&file(name))?.clone()));
+        let mut manifests: Texts = STATIC_PODS.iter().filter_map(read).collect();
+        if let Some((etcd, live)) = manifests.get_mut(ETCD).zip(render::live().remove(ETCD)) {
+            *etcd = live;
+        }
+        manifests
+    }
+
+    /// Returns the previous kubelet if its configuration is restored, which then hides the host's own in the trial.
+    pub(super) fn kubelet(&self, context: &Context, setup: &Setup) -> Result<PathBuf, Failure> {
+        let Some(text) = self.0.get(&file(KUBELET)) else {
+            return commands::program(context, "kubelet");
+        };
+        let [_, kubelet] = new_files::programs(context, setup)?;
+        let (copy, own) = (Path::new(FILES).join("kubelet.yaml"), file(KUBELET));
+        let bound = fs::write(&copy, text).and_then(|()| Ok(mount_bind(&copy, &own)?));
+        bound.map_err(|error| cannot("hide", Path::new(&own), &error))?;
+        Ok(kubelet)
+    }
+}

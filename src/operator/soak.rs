@@ -1,0 +1,88 @@
+//! Stages of a run in two steps: the first step, checks during the soak, and then the finish or a rollback.
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::resource::{Stage, UpgradeRun, UpgradeStatus};
+
+/// Number of checks during a soak.
+const CHECKS: i32 = 12;
+/// Shortest time between two of them.
+const INTERVAL: SignedDuration = SignedDuration::from_mins(5);
+
+/// Parses `spec.soak`.
+pub(super) fn duration(text: &str) -> Result<SignedDuration, String> {
+    let time = text.trim().parse::<SignedDuration>().ok().filter(SignedDuration::is_positive);
+    time.filter(|time| time.as_hours() <= 24 * 366).ok_or_else(|| {
+        format!("invalid spec.soak '{text}': expected hours or minutes, such as 72h or 90m")
+    })
+}
+
+impl UpgradeRun {
+    /// Returns the ID of the current stage's journal.
+    pub(super) fn journal(&self) -> String {
+        match self.stage_job {
+            0 => self.id.clone(),
+            job => format!("{}-{job}", self.id),
+        }
+    }
+
+    fn begin(&mut self, stage: Stage) {
+        self.job += 1;
+        (self.stage, self.stage_job, self.node, self.avoid) = (Some(stage), self.job, None, None);
+    }
+
+    /// Returns the end of the soak.
+    pub(super) fn soak_end(&self, soak: SignedDuration) -> Option<Timestamp> {
+        self.soak_started?.checked_add(soak).ok()
+    }
+
+    /// Begins a check if one is due; otherwise returns the time until then.
+    pub(super) fn check_if_due(
+        &mut self,
+        soak: SignedDuration,
+        now: Timestamp,
+    ) -> Option<SignedDuration> {
+        let next =
+            self.checked.and_then(|checked| checked.checked_add(INTERVAL.max(soak / CHECKS)).ok());
+        let left = next.min(self.soak_end(soak)).map(|next| next.duration_since(now));
+        if !left.is_some_and(|left| left.is_positive()) {
+            self.checked = Some(now);
+            self.begin(Stage::Check);
+            return None;
+        }
+        left
+    }
+}
+
+/// Continues a run after its Job has ended, with the reason of a failure, or ends it.
+pub(super) fn after_job(
+    status: &mut UpgradeStatus,
+    result: Result<(), String>,
+    soak: SignedDuration,
+    now: Timestamp,
+) {
+    let Some(run) = &mut status.run else { return };
+    match (run.stage, result) {
+        (Some(Stage::FirstStep), Ok(())) => {
+            (run.stage, run.soak_started, run.checked) = (Some(Stage::Soak), Some(now), Some(now));
+        }
+        (Some(Stage::Check), Ok(())) if run.checked < run.soak_end(soak) => {
+            run.stage = Some(Stage::Soak);
+        }
+        (Some(Stage::Check), Ok(())) => run.begin(Stage::Finish),
+        (Some(Stage::Check), Err(reason)) => {
+            run.message = format!("a check during the soak failed: {reason}");
+            run.begin(Stage::Rollback);
+        }
+        (Some(Stage::Rollback), result) => {
+            let rollback = result.map_or_else(
+                |reason| format!("the rollback failed too: {reason}"),
+                |()| "rolled back".to_owned(),
+            );
+            let message = format!("{}; {rollback}", run.message);
+            status.end_run(false, message, now);
+        }
+        (_, Ok(())) => status.end_run(true, "upgraded", now),
+        (_, Err(reason)) => status.end_run(false, reason, now),
+    }
+}

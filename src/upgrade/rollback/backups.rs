@@ -1,0 +1,152 @@
+//! The backup that a rollback uses.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::{Backup, Plan, World};
+use crate::actions::Error;
+use crate::journal;
+use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
+use crate::upgrade::backup::{SNAPSHOT, SNAPSHOT_SUM};
+use kup_host::paths;
+use kup_host::version::Version;
+
+/// Maximum time between the first saved host state and the snapshot of the same backup.
+const MAX_LAG: SignedDuration = SignedDuration::from_hours(1);
+
+/// Returns the backup that the user has chosen.
+pub(super) fn named(directory: &str) -> Result<Backup, Error> {
+    let directory = paths::expand_home(directory);
+    read(&directory)?.ok_or_else(|| {
+        Error::failed(format!(
+            "invalid backup {}: it has no resources/{CLUSTER}",
+            directory.display()
+        ))
+    })
+}
+
+/// Returns the backups in a directory, and those that the hosts know, if this machine has them.
+pub(super) fn all(root: &str, world: &World) -> Result<Vec<Backup>, Error> {
+    let roots = [paths::expand_home(root)].into_iter().chain(earlier_places());
+    let entries = roots.flat_map(std::fs::read_dir).flatten().flatten().map(|entry| entry.path());
+    let saved = world.reachable().flat_map(|(_, host)| &host.saved);
+    let known =
+        saved.flat_map(|record| &record.backups).filter_map(|location| location.split_once(':'));
+    let directories: BTreeSet<_> = entries.chain(known.map(|(_, path)| path.into())).collect();
+    directories.iter().filter_map(|directory| read(directory).transpose()).collect()
+}
+
+/// Tells where the backup of a version is, and how to name it.
+pub(super) fn whereabouts(world: &World, version: Version) -> String {
+    let saved = world
+        .reachable()
+        .flat_map(|(_, host)| &host.saved)
+        .filter(|it| it.version == version.to_string());
+    let latest = saved.filter_map(|record| Some((&record.at, record.backups.last()?))).max();
+    let location = latest.map_or_else(
+        || {
+            "by default, it is in the directory backups next to the inventory of the upgrade"
+                .to_owned()
+        },
+        |(_, location)| format!("it was written to {location}"),
+    );
+    format!("{location}; copy it to this machine, and name it with -e rollback_backup=DIRECTORY")
+}
+
+/// Returns the directories in which version 0.1.0 stored the backups of a run without an inventory file: next to its
+/// built-in playbooks.
+fn earlier_places() -> impl Iterator<Item = PathBuf> {
+    let versions = journal::playbooks_directory().and_then(std::fs::read_dir);
+    versions.into_iter().flatten().flatten().map(|entry| entry.path().join("backups"))
+}
+
+/// Reads the backup in a directory; returns None if there is no complete one.
+fn read(directory: &Path) -> Result<Option<Backup>, Error> {
+    let plain = directory.join("resources").join(CLUSTER);
+    // An encrypted backup has no other directories.
+    let file = if plain.exists() { plain } else { directory.join(CLUSTER) };
+    let cluster = FORMAT.read_whole::<Cluster>(&file);
+    let cluster = cluster.map_err(|newer| Error::failed(newer.to_string()))?;
+    let snapshot = directory.join(SNAPSHOT);
+    let has_snapshot = snapshot.is_file() || directory.join(SNAPSHOT_SUM).is_file();
+    Ok(cluster.map(|cluster| Backup {
+        directory: directory.to_owned(),
+        cluster,
+        snapshot: has_snapshot.then_some(snapshot),
+    }))
+}
+
+/// Returns the latest backup of this cluster at the given version.
+pub(super) fn latest(world: &World, version: Version) -> Option<&Backup> {
+    matching_backups(world, version).max_by(|a, b| a.cluster.at.cmp(&b.cluster.at))
+}
+
+/// Returns the backups that match the cluster and the version. Backups from the middle of an
+/// upgrade are excluded: an API server of the newer version may have written their data.
+fn matching_backups(world: &World, version: Version) -> impl Iterator<Item = &Backup> {
+    let is_of_cluster = |backup: &Backup| match &world.cluster {
+        Ok(now) => backup.cluster.uid == now.uid,
+        // Without the API, compare the names of the control plane nodes.
+        Err(_) => world.control_planes.iter().all(|host| backup.cluster.nodes.contains(host)),
+    };
+    let is_version = move |text: &String| Version::parse(text) == Some(version);
+    world.backups.iter().filter(move |backup| {
+        let Cluster { version, apiservers, .. } = &backup.cluster;
+        is_version(version) && apiservers.iter().all(is_version) && is_of_cluster(backup)
+    })
+}
+
+/// Reports a backup that is older than the saved host states. Host states are saved just before the
+/// snapshot, and not again for upgraded hosts; so if they are newer, the matching backup is
+/// elsewhere, and this one would lose more data than expected.
+pub(super) fn older_than_states(world: &World, plan: &Plan) -> Option<String> {
+    let time = |text: &str| text.parse::<Timestamp>().ok();
+    let upgraded = plan.hosts.values().filter(|back| !back.pods.is_empty());
+    let states = upgraded.filter_map(|back| time(&back.saved_at)).max()?;
+    let taken = time(&plan.taken)?;
+    let lag = states.duration_since(taken);
+    (!world.named && lag > MAX_LAG).then(|| {
+        format!(
+            "the latest matching backup ({}) was taken at {taken}, but host states were saved at \
+             {states}, so a newer backup must exist; provide it, or choose this one with \
+             rollback_backup",
+            plan.backup
+                .as_ref()
+                .map_or("none".to_owned(), |directory| directory.display().to_string())
+        )
+    })
+}
+
+/// Reports backups of several clusters whose control plane nodes have the same names, if the API is
+/// not available to identify the cluster.
+pub(super) fn ambiguous_clusters(world: &World, version: Version) -> Option<String> {
+    let uids: BTreeSet<_> =
+        matching_backups(world, version).map(|backup| &backup.cluster.uid).collect();
+    (world.cluster.is_err() && uids.len() > 1).then(|| {
+        format!(
+            "cannot identify the cluster, because the API does not respond and {} clusters with \
+             these control plane nodes have backups; choose one with rollback_backup",
+            uids.len()
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backup_is_rejected_when_format_is_newer() {
+        let backup = read(Path::new("tests/data/written-by-0.1.0/backup")).expect("read");
+        assert_eq!(backup.expect("a backup").cluster.version, "v1.30.2");
+        let directory = tempfile::tempdir().expect("a directory");
+        assert!(read(directory.path()).expect("read").is_none());
+        let resources = directory.path().join("resources");
+        std::fs::create_dir(&resources).expect("made");
+        std::fs::write(resources.join(CLUSTER), r#"{"format": 2}"#).expect("written");
+        let error = read(directory.path()).expect_err("a later format").message();
+        assert!(error.contains("format 2 is newer than this kup-play"), "{error}");
+    }
+}

@@ -1,0 +1,133 @@
+//! Nodes that have joined or left the cluster since the upgrade began.
+
+use jiff::Timestamp;
+
+use super::input::{Host, World};
+use crate::kubernetes::cluster::Cluster;
+use kup_host::node::host_state::{Now, Record};
+use kup_host::version::Version;
+
+/// Returns whether a host of the inventory is not a node any more.
+pub(super) fn has_left(world: &World, name: &str) -> bool {
+    world.prefer.is_some()
+        && world.cluster.as_ref().is_ok_and(|now| !now.nodes.iter().any(|node| node == name))
+}
+
+/// Returns whether a node was created after the cluster had this description, also anew with its former name.
+pub(super) fn has_joined(world: &World, before: Option<&Cluster>, name: &str) -> bool {
+    let Some(before) = before.filter(|_| world.prefer.is_some()) else { return false };
+    let created = world.nodes.get(name).and_then(|node| node.created);
+    !before.nodes.iter().any(|node| node == name)
+        || created
+            .zip(before.at.parse::<Timestamp>().ok())
+            .is_some_and(|(created, then)| created > then)
+}
+
+/// Returns the versions that a host without a saved state gets: those of another one, with the same packages if possible.
+pub(super) fn versions_like_others(
+    world: &World,
+    host: &Host,
+    version: Version,
+    kubelet: Version,
+) -> Option<Now> {
+    let saved = |other: &'_ Host, version: Version| -> Option<Record> {
+        other.saved.iter().rev().find(|record| record.version == version.to_string()).cloned()
+    };
+    let others = world.reachable().filter_map(|(_, other)| {
+        Some((
+            other.now.packages == host.now.packages,
+            saved(other, kubelet).or_else(|| saved(other, version))?,
+        ))
+    });
+    let mut versions = others.max_by_key(|(is_alike, _)| *is_alike)?.1.host;
+    versions.packages.retain(|name, _| host.now.packages.contains_key(name));
+    let plane = world.reachable_control_planes().find_map(|(_, other)| saved(other, version));
+    versions.components = plane.map(|record| record.host.components).unwrap_or_default();
+    versions.components.retain(|name, _| host.now.components.contains_key(name));
+    Some(versions)
+}
+
+/// Returns the problems and the notes about nodes that the rollback does not change. `version` is that of the API servers.
+pub(super) fn left_out(
+    world: &World,
+    before: Option<&Cluster>,
+    version: Version,
+) -> (Vec<String>, Vec<String>) {
+    let (mut problems, mut notes) = (Vec::new(), Vec::new());
+    for (name, node) in world.nodes.iter().filter(|(name, _)| !world.hosts.contains_key(*name)) {
+        let Some(kubelet) = node.kubelet.filter(|kubelet| kubelet.minor > version.minor) else {
+            continue;
+        };
+        let text = format!("the kubelet {kubelet} of {name} would be newer than the API servers");
+        match node.is_ready && !world.inventory.contains(name) && world.prefer.is_some() {
+            true => problems.push(format!(
+                "{text}; add the node to the inventory, or remove it from the cluster"
+            )),
+            false => {
+                notes.push(format!("{text}; roll it back or remove it before it runs pods again"));
+            }
+        }
+    }
+    let planes = world.control_planes.iter().filter(|name| has_left(world, name));
+    problems.extend(
+        planes.map(|name| format!("{name} has left the cluster; remove it from the inventory")),
+    );
+    let known =
+        before.iter().flat_map(|before| &before.nodes).filter(|name| !world.workers.contains(name));
+    let left = world.workers.iter().chain(known).filter(|name| has_left(world, name));
+    notes.extend(left.map(|name| format!("{name} has left the cluster, and is not changed")));
+    (problems, notes)
+}
+
+#[cfg(test)]
+mod tests {
+    use kup_host::node::changes::Side;
+
+    use super::*;
+    use crate::upgrade::rollback::Plan;
+    use crate::upgrade::rollback::input::Node;
+    use crate::upgrade::rollback::testing::{upgraded, world};
+
+    fn upgraded_world() -> World {
+        let hosts = ["cp1", "w1"].map(|name| (name, upgraded("3.4.13-0")));
+        World { prefer: Some(Side::Previous), ..world(&hosts) }
+    }
+
+    #[test]
+    fn node_that_has_joined_gets_the_versions_of_the_others() {
+        let mut world = upgraded_world();
+        let mut new = Host { saved: Vec::new(), ..upgraded("") };
+        new.now.components.clear();
+        world.hosts.insert("w1".to_owned(), Ok(new));
+        assert!(Plan::from_world(&world).is_err(), "it is in the backup, so its state is missing");
+        let created = "2024-05-03T00:00:00Z".parse().ok();
+        world.nodes.insert("w1".to_owned(), Node { created, ..Node::default() });
+        let plan = Plan::from_world(&world).expect("a plan");
+        let back = &plan.hosts["w1"];
+        assert!(back.joined && back.kubelet && back.pods.is_empty());
+        assert_eq!(back.packages["kubelet"], "1.20.2-00");
+        assert!(plan.notes[0].starts_with("w1 has joined"), "{:?}", plan.notes);
+    }
+
+    #[test]
+    fn worker_that_has_left_need_not_be_reachable() {
+        let mut world = upgraded_world();
+        world.hosts.insert("w1".to_owned(), Err("no route".to_owned()));
+        assert!(Plan::from_world(&world).is_err());
+        world.cluster.as_mut().expect("a cluster").nodes.pop();
+        let plan = Plan::from_world(&world).expect("a plan");
+        assert!(plan.hosts["w1"].left && !plan.hosts["w1"].restores);
+        assert_eq!(plan.notes, ["w1 has left the cluster, and is not changed"]);
+    }
+
+    #[test]
+    fn newer_node_outside_of_the_inventory_is_a_problem() {
+        let mut world = upgraded_world();
+        let node = Node { kubelet: Version::parse("1.21.2"), is_ready: true, created: None };
+        world.nodes.insert("w9".to_owned(), node);
+        let problems = Plan::from_world(&world).expect_err("refused");
+        assert!(problems[0].contains("w9 would be newer"), "{problems:?}");
+        world.inventory.push("w9".to_owned());
+        assert_eq!(Plan::from_world(&world).expect("it is left out on purpose").notes.len(), 1);
+    }
+}

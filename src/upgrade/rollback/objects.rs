@@ -1,0 +1,344 @@
+//! Module `cluster_changes`: records what an upgrade changes in the cluster's objects, and undoes that.
+
+use futures::future::{join_all, try_join_all};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json, json};
+
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+};
+use crate::kubernetes::cluster::Cluster;
+use crate::kubernetes::objects::recreatable;
+use crate::kubernetes::{Api, ApiError, Query, Resource, discovery};
+use kup_host::module_utils::args::{Text, TextList};
+use kup_host::module_utils::glob;
+use kup_host::node::changes::{Change, Side, State, Undone};
+use kup_host::version::Version;
+
+/// Number of attempts to change objects that others change at the same time.
+const ATTEMPTS: usize = 5;
+/// Annotation in which the API server counts the changes of a DaemonSet.
+const GENERATION: &str = "deprecated.daemonset.template.generation";
+
+/// Records objects before and after an upgrade, on all control plane nodes, or undoes the changes between the two. What was
+/// changed later is kept.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ClusterChanges {
+    /// Action: `begun` and `ended` record the objects, `undone` rolls them back, `forgotten` deletes the records, and `listed`
+    /// returns the recorded `health`.
+    state: Step,
+    /// Target of the upgrade for `begun` and `ended`; otherwise the version from before it, or its minor version.
+    version: Text,
+    /// Patterns for the objects, as `include` of `k8s_restore`. Default: none.
+    #[serde(default)]
+    include: TextList,
+    /// Patterns for objects that are not rolled back. Default: none.
+    #[serde(default)]
+    exclude: TextList,
+    /// Side that wins where the upgrade and somebody else have changed a value. Default: `previous`.
+    #[serde(default)]
+    prefer: Side,
+    /// Registered result of `k8s_health`, for `begun`.
+    #[serde(default)]
+    health: Json,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Step {
+    Begun,
+    Ended,
+    Listed,
+    Undone,
+    Forgotten,
+}
+
+/// The cluster at the beginning of an upgrade.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+struct Beginning {
+    cluster: Cluster,
+    /// Patterns of the recorded objects.
+    patterns: Vec<String>,
+    health: Json,
+}
+
+/// The changes of objects since a version.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Recorded {
+    beginning: Beginning,
+    change: Change,
+}
+
+impl Action for ClusterChanges {
+    const DECLARATION: Declaration = Declaration::new(
+        "cluster_changes",
+        Repeat::Converges,
+        Locking::TakesUnless(&["listed"]),
+        ClusterEffect::Changes,
+    );
+    const ONCE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let last_patch = || Version::parse(&format!("{}.{}", self.version.0, u32::MAX));
+        let version = Version::parse(&self.version.0).or_else(last_patch).ok_or_else(|| {
+            Error::failed(format!(
+                "invalid version '{}': expected a version such as 1.34.9",
+                self.version.0
+            ))
+        })?;
+        let mut arguments = json!({"state": self.state, "version": version.to_string()});
+        match self.state {
+            Step::Listed => {
+                let recorded = Recorded::read(context, version).await?;
+                return Ok(
+                    Outcome::default().with("health", recorded.map(|it| it.beginning.health))
+                );
+            }
+            Step::Undone => return self.undo(context, version).await,
+            _ if context.check => return Ok(Outcome::default()),
+            Step::Forgotten => {}
+            Step::Begun | Step::Ended => {
+                let api = cluster::api(context, None, None).await?;
+                arguments["objects"] = json!(comparable(&Live::read(&api, &self.include.0).await?));
+                if self.state == Step::Begun {
+                    let cluster = Cluster::read(&api).await?;
+                    arguments["cluster"] =
+                        json!(Beginning { cluster, patterns: self.include.0, health: self.health });
+                }
+            }
+        }
+        // A node that is lost must not stop the upgrade of the others, or a rollback.
+        let answers = ask_control_planes(context, &arguments).await;
+        answers.into_iter().reduce(Result::or).transpose()?;
+        Ok(Outcome::default())
+    }
+}
+
+impl ClusterChanges {
+    async fn undo(&self, context: &Context, version: Version) -> Result<Outcome, Error> {
+        let Some(recorded) = Recorded::read(context, version).await? else {
+            return Ok(Outcome::default().with("restored", json!([])));
+        };
+        let api = cluster::api(context, None, None).await?;
+        let (mut restored, mut attempts) = (Vec::new(), 0);
+        loop {
+            attempts += 1;
+            let live = Live::read(&api, &self.include.0).await?;
+            let now = comparable(&live);
+            let wanted = recorded.undo(&now, &self.include.0, self.prefer).state;
+            let names = now.keys().chain(wanted.keys().filter(|name| !now.contains_key(*name)));
+            let names = names.filter(|name| {
+                wanted.get(*name) != now.get(*name) && !matches(&self.exclude.0, name)
+            });
+            let mut result = Ok(());
+            for name in names {
+                let current = live.iter().find(|object| object.name == *name);
+                result = write(&api, wanted.get(name), current, context.check).await;
+                if result.is_err() {
+                    break;
+                }
+                restored.push(name.clone());
+            }
+            match result {
+                Err(error) if error.code() == Some(409) && attempts < ATTEMPTS => {}
+                Err(error) => return Err(error.into()),
+                Ok(()) => {
+                    return Ok(Outcome::changed(!restored.is_empty()).with("restored", restored));
+                }
+            }
+        }
+    }
+}
+
+impl Recorded {
+    /// Asks the control plane nodes. One that was not upgraded yet begins a new record with each run, so the earliest counts.
+    pub(super) async fn read(context: &Context, version: Version) -> Result<Option<Self>, Error> {
+        let answers = ask_control_planes(
+            context,
+            &json!({"state": "listed", "version": version.to_string()}),
+        )
+        .await;
+        let mut changes = Vec::new();
+        for answer in answers {
+            match answer {
+                Ok(mut result) => changes
+                    .extend(Change::deserialize(result.shift_remove("change").unwrap_or_default())),
+                // The plan of a rollback reports the host.
+                Err(Error::Unreachable(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        let earliest = changes.into_iter().min_by(|a, b| a.at.cmp(&b.at));
+        Ok(earliest.and_then(|change| {
+            Some(Self { beginning: Beginning::deserialize(&change.cluster).ok()?, change })
+        }))
+    }
+
+    /// Returns the description of the cluster before the upgrade.
+    pub(super) fn cluster(&self) -> &Cluster {
+        &self.beginning.cluster
+    }
+
+    /// Returns whether the objects from after the upgrade are known.
+    pub(super) fn is_complete(&self) -> bool {
+        self.change.is_complete
+    }
+
+    pub(super) fn has_changes(&self) -> bool {
+        self.change.is_complete && self.change.before != self.change.after
+    }
+
+    /// Returns the selected objects as a rollback would leave them.
+    pub(super) async fn preview(
+        &self,
+        api: &Api,
+        patterns: &[String],
+        side: Side,
+    ) -> Result<Undone, ApiError> {
+        Ok(self.undo(&comparable(&Live::read(api, patterns).await?), patterns, side))
+    }
+
+    /// Objects that were not recorded stay as they are.
+    fn undo(&self, now: &State, patterns: &[String], side: Side) -> Undone {
+        let mut change = self.change.clone();
+        change.before.retain(|name, _| matches(patterns, name));
+        for (name, object) in
+            now.iter().filter(|(name, _)| !matches(&self.beginning.patterns, name))
+        {
+            change.before.insert(name.clone(), object.clone());
+            change.after.insert(name.clone(), object.clone());
+        }
+        change.undo(now, side)
+    }
+}
+
+async fn ask_control_planes(
+    context: &Context,
+    arguments: &Json,
+) -> Vec<Result<Map<String, Json>, Error>> {
+    let asked = cluster::control_plane_names(context).into_iter().map(|host| async move {
+        Ok(cluster::call(context, &host, "changes_host", arguments.clone()).await?.result)
+    });
+    join_all(asked).await
+}
+
+fn matches(patterns: &[String], name: &str) -> bool {
+    patterns.iter().any(|pattern| glob::matches(pattern, name))
+}
+
+/// An object of the cluster, with its name in an export.
+struct Live {
+    name: String,
+    resource: Resource,
+    object: Json,
+}
+
+impl Live {
+    async fn read(api: &Api, patterns: &[String]) -> Result<Vec<Self>, ApiError> {
+        let resources = discovery::all(api).await?;
+        let lists =
+            resources.iter().filter(|resource| resource.can("list")).filter_map(|resource| {
+                let place = namespace(patterns, &resource.full_name())?;
+                Some(async move {
+                    let objects = api.list(&resource.collection(place)?, &Query::default()).await?;
+                    let named = objects.into_iter().map(|object| Self {
+                        name: resource.name_of(&object),
+                        object: resource.with_kind(object),
+                        resource: resource.clone(),
+                    });
+                    Ok::<Vec<_>, ApiError>(
+                        named.filter(|live| matches(patterns, &live.name)).collect(),
+                    )
+                })
+            });
+        Ok(try_join_all(lists.collect::<Vec<_>>()).await?.into_iter().flatten().collect())
+    }
+}
+
+/// Returns `None` if no pattern can select objects of a kind; otherwise their namespace, if it is only one.
+#[expect(clippy::option_option)]
+fn namespace<'a>(patterns: &'a [String], kind: &str) -> Option<Option<&'a str>> {
+    let places =
+        patterns.iter().filter_map(
+            |pattern| match pattern.splitn(3, '/').collect::<Vec<_>>()[..] {
+                [place, kinds, _] => glob::matches(kinds, kind).then_some(place),
+                _ => Some("*"),
+            },
+        );
+    let place = places.reduce(|a, b| if a == b { a } else { "*" })?;
+    Some(Some(place).filter(|place| !place.contains(['*', '?', '['])))
+}
+
+/// Returns the objects without what the cluster writes into them.
+fn comparable(live: &[Live]) -> State {
+    let plain = |live: &Live| {
+        let mut object = live.object.clone();
+        let annotations = object.pointer_mut("/metadata/annotations").and_then(Json::as_object_mut);
+        annotations.map(|annotations| annotations.shift_remove(GENERATION));
+        (live.name.clone(), recreatable(&object))
+    };
+    live.iter().map(plain).collect()
+}
+
+/// Creates, replaces or deletes an object. Fails with a conflict if somebody has changed it since it was read.
+async fn write(
+    api: &Api,
+    wanted: Option<&Json>,
+    live: Option<&Live>,
+    dry: bool,
+) -> Result<(), ApiError> {
+    let text = |object: &Json, pointer: &str| {
+        object.pointer(pointer).and_then(Json::as_str).map(str::to_owned)
+    };
+    let path = |resource: &Resource, object: &Json| {
+        let (namespace, name) =
+            (text(object, "/metadata/namespace"), text(object, "/metadata/name"));
+        resource.object(namespace.as_deref(), &name.unwrap_or_default())
+    };
+    match (wanted, live) {
+        _ if dry => Ok(()),
+        (None, None) => Ok(()),
+        (None, Some(Live { resource, object, .. })) => {
+            let options = json!({"preconditions": {"resourceVersion": object["metadata"]["resourceVersion"]}});
+            api.delete(&path(resource, object)?, &options).await.map(drop)
+        }
+        (Some(wanted), None) => {
+            let [version, kind] =
+                ["/apiVersion", "/kind"].map(|key| text(wanted, key).unwrap_or_default());
+            let resource = Resource::find(api, &version, &kind).await?;
+            api.apply(&path(&resource, wanted)?, wanted, false).await.map(drop)
+        }
+        (Some(wanted), Some(Live { resource, object, .. })) => {
+            let mut wanted = wanted.clone();
+            for key in ["resourceVersion", "ownerReferences"] {
+                wanted["metadata"][key] = object["metadata"][key].clone();
+            }
+            api.put(&path(resource, object)?, &wanted, false).await.map(drop)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kinds_are_listed_only_where_patterns_can_match() {
+        let patterns = ["kube-system/configmaps/a*", "kube-system/services/b", "shop/services/c"]
+            .map(str::to_owned);
+        let found = ["configmaps", "services", "secrets"].map(|kind| namespace(&patterns, kind));
+        assert_eq!(found, [Some(Some("kube-system")), Some(None), None]);
+        assert_eq!(namespace(&["shop/*".to_owned()], "secrets"), Some(None));
+    }
+
+    #[test]
+    fn objects_that_were_not_recorded_are_not_deleted() {
+        let beginning = Beginning { patterns: vec!["a/*".to_owned()], ..Beginning::default() };
+        let interrupted = Recorded { beginning, change: Change::new(State::new()) };
+        let now: State = ["a/new", "b/own"].map(|name| (name.to_owned(), json!({}))).into();
+        let undone = interrupted.undo(&now, &["*".to_owned()], Side::Previous);
+        assert_eq!(undone.state.keys().collect::<Vec<_>>(), ["b/own"]);
+    }
+}

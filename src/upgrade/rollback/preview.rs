@@ -1,0 +1,134 @@
+//! The part of a rollback's plan that compares three states: later changes that are kept, and conflicts.
+
+use futures::stream::{self, StreamExt};
+use serde::Deserialize;
+use serde_json::Value as Json;
+
+use super::World;
+use super::action::CONCURRENCY;
+use super::plan::{Case, HostPlan, Plan};
+use crate::actions::{Context, Error, cluster};
+use crate::kubernetes::Api;
+use kup_host::node::changes::Side;
+
+/// Result of `host_state` in check mode.
+#[derive(Deserialize)]
+struct Preview {
+    kept: Vec<String>,
+    conflicts: Vec<String>,
+    recorded: bool,
+    restored_images: Vec<String>,
+}
+
+/// Adds the later changes of hosts and objects. Returns the problems of hosts whose state cannot be read.
+pub(super) async fn add(
+    context: &Context,
+    api: Option<&Api>,
+    world: &World,
+    plan: &mut Plan,
+) -> Vec<String> {
+    let (Some(side), false) = (world.prefer, plan.case == Case::Nothing) else { return Vec::new() };
+    let is_restore = plan.case == Case::C;
+    let questions = plan.hosts.iter().flat_map(|(name, back)| {
+        let has_pods = !back.pods.is_empty() || is_restore && world.control_planes.contains(name);
+        let parts = [
+            (
+                back.kubelet || !back.changes.is_empty(),
+                HostPlan::with_parts(&back.restore_kubelet, &["kubelet"]),
+            ),
+            (has_pods, HostPlan::with_parts(&back.restore, &["pki", "config", "manifests"])),
+        ];
+        parts
+            .into_iter()
+            .filter(|(is_restored, _)| *is_restored)
+            .map(|(_, arguments)| (name.clone(), arguments))
+    });
+    let asked = questions.collect::<Vec<_>>().into_iter().map(|(name, arguments)| async move {
+        let answer = ask(context, &name, &arguments, is_restore).await;
+        (name, arguments, answer)
+    });
+    let (mut problems, mut unknown) = (Vec::new(), Vec::new());
+    for (name, arguments, answer) in
+        stream::iter(asked).buffered(CONCURRENCY).collect::<Vec<_>>().await
+    {
+        let (preview, back) = match (answer, plan.hosts.get_mut(&name)) {
+            (Ok(preview), Some(back)) => (preview, back),
+            (answer, _) => {
+                problems.extend(answer.err().map(|error| format!("{name}: {}", error.message())));
+                continue;
+            }
+        };
+        // Otherwise the files are those with which the previous version has run.
+        let is_new = back.joined || !preview.kept.is_empty() || !preview.conflicts.is_empty();
+        back.tried.extend(is_new.then_some(arguments));
+        back.images.extend(preview.restored_images);
+        if !preview.recorded
+            && !back.joined
+            && (back.kubelet || !back.pods.is_empty())
+            && !unknown.contains(&name)
+        {
+            unknown.push(name.clone());
+        }
+        for (all, own) in [(&mut plan.kept, preview.kept), (&mut plan.conflicts, preview.conflicts)]
+        {
+            let own: Vec<_> = own
+                .iter()
+                .map(|text| format!("{name}:{text}"))
+                .filter(|text| !all.contains(text))
+                .collect();
+            all.extend(own);
+        }
+    }
+    if !unknown.is_empty() {
+        plan.notes.push(format!(
+            "the files from after the upgrade are unknown on {}: manifests and the kubelet's configuration are restored as \
+             they were saved, which undoes later edits; keys stay, and --check --diff shows the rest",
+            unknown.join(", ")
+        ));
+    }
+    if plan.case == Case::B {
+        add_objects(api, world, side, plan).await;
+    }
+    problems
+}
+
+async fn ask(
+    context: &Context,
+    host: &str,
+    arguments: &Json,
+    is_restore: bool,
+) -> Result<Preview, Error> {
+    let mut arguments = arguments.as_object().cloned().unwrap_or_default();
+    let has_manifests = arguments["parts"].as_array().is_some_and(|parts| parts.len() > 1);
+    arguments.insert("snapshot".to_owned(), (is_restore && has_manifests).into());
+    let mut request = context.request("host_state", arguments);
+    request.check = true;
+    let result = cluster::remote(context, host)?.call(request, Vec::new()).await??.result;
+    serde_json::from_value(result.into())
+        .map_err(|error| Error::failed(format!("cannot parse the response of the host: {error}")))
+}
+
+async fn add_objects(api: Option<&Api>, world: &World, side: Side, plan: &mut Plan) {
+    let Some(recorded) = world.recorded.as_ref().filter(|recorded| recorded.is_complete()) else {
+        let note = "the objects from after the upgrade are unknown: those of kubeadm and its add-ons are restored as they were \
+                    saved, which undoes later edits, such as those of the Corefile; --check lists them";
+        return plan.notes.extend((!world.objects.is_empty()).then(|| note.to_owned()));
+    };
+    let preview = match api {
+        Some(api) => recorded.preview(api, &world.objects, side).await.ok(),
+        None => None,
+    };
+    let Some(undone) = preview else {
+        return plan.notes.push(
+            "later changes of objects are kept, but cannot be listed without the API".to_owned(),
+        );
+    };
+    let containers = undone
+        .state
+        .values()
+        .filter_map(|object| object["spec"]["template"]["spec"]["containers"].as_array());
+    plan.addon_images =
+        containers.flatten().filter_map(|it| it["image"].as_str().map(str::to_owned)).collect();
+    plan.kept.extend(undone.kept);
+    plan.conflicts.extend(undone.conflicts);
+}

@@ -1,0 +1,163 @@
+//! A trial on a host, from its start to its findings.
+
+use std::time::Duration;
+
+use serde_json::{Map, Value as Json, json};
+
+use crate::actions::{Context, Error, Failure, Outcome, Remote, cluster};
+use crate::events::EXPLANATION;
+use crate::kubernetes::{Api, Source, connect};
+use crate::secret::Secret;
+use crate::upgrade::precheck::{Examination, FINDINGS_WIDTH, Finding, Id, Report};
+use kup_host::node::trial_host::{Refusal, Started, Usage};
+
+/// Time for the copy to answer. It does not come back if it was killed.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Another version that was started on a copy of the cluster.
+pub(crate) struct Copy<'a> {
+    context: &'a Context,
+    remote: Remote,
+    arguments: Json,
+    started: Started,
+}
+
+/// Access to the API server of a copy.
+pub(crate) struct Connection {
+    pub api: Api,
+    pub(super) kubeconfig: Secret,
+    pub(super) address: (String, u16),
+}
+
+impl<'a> Copy<'a> {
+    /// Starts a trial with these arguments of `trial_host`.
+    pub(crate) async fn start(
+        context: &'a Context,
+        remote: Remote,
+        mut arguments: Json,
+    ) -> Result<Self, Error> {
+        arguments["state"] = "started".into();
+        let started = start(context, &remote, arguments.clone()).await?;
+        Ok(Self { context, remote, arguments, started })
+    }
+
+    pub(crate) fn is_running(&self) -> bool {
+        self.started.port.is_some()
+    }
+
+    pub(crate) async fn connect(&self) -> Result<Connection, Error> {
+        let Self { remote, started, .. } = self;
+        let address =
+            remote.pool.forward(&remote.endpoint, "127.0.0.1", started.port.unwrap_or(0)).await?;
+        let kubeconfig = cluster::admin_conf(remote).await?;
+        let source = Source::Tunnel { kubeconfig: kubeconfig.clone(), address: address.clone() };
+        Ok(Connection { api: connect(&source).await?.with_patience(PATIENCE), kubeconfig, address })
+    }
+
+    /// Ends the trial. Returns the findings, and the refusals that the trial itself has not caused.
+    pub(crate) async fn finish(
+        self,
+        examined: Result<Examination, Error>,
+    ) -> Result<(Examination, Vec<Refusal>), Error> {
+        let Self { context, remote, mut arguments, started } = self;
+        let skipped = |reason: String| Finding::warning(Id::TrialSkipped, &remote.host, reason);
+        let mut examination = Examination::default();
+        if started.port.is_some() {
+            let memory = stop(context, &remote).await?;
+            match (memory.and_then(|memory| memory.problem()), examined) {
+                (Some(reason), _) => examination.findings.push(skipped(reason)),
+                (None, Ok(examined)) => examination = examined,
+                (None, Err(Error::Failed(failure))) => {
+                    examination
+                        .findings
+                        .push(skipped(format!("cannot read the copy: {}", failure.msg)));
+                }
+                (None, Err(error)) => return Err(error),
+            }
+            examination.memory = memory;
+        }
+        examination.findings.extend(started.skipped.map(skipped));
+        let mut current = Started::default();
+        if !started.refusals.iter().all(Refusal::is_certain) {
+            context.progress("starting the current version in the same way");
+            (arguments["current"], arguments["previous"]) = (true.into(), json!([]));
+            current = start(context, &remote, arguments).await?;
+            stop(context, &remote).await?;
+        }
+        let (own, refusals): (Vec<_>, _) = started.refusals.into_iter().partition(|refusal| {
+            // The API server is not started without etcd.
+            let is_same =
+                |own: &Refusal| own.component == refusal.component || own.component == "etcd";
+            !refusal.is_certain()
+                && (current.skipped.is_some() || current.refusals.iter().any(is_same))
+        });
+        examination.findings.extend(own.into_iter().map(
+            |Refusal { component, message, .. }| {
+                skipped(format!(
+                    "{component} does not start in a trial, not even the current version: {message}"
+                ))
+            },
+        ));
+        Ok((examination, refusals))
+    }
+}
+
+/// Calls the host's part of the trial.
+async fn call(context: &Context, remote: &Remote, arguments: Json) -> Result<Outcome, Error> {
+    let Json::Object(arguments) = arguments else { return Err(Error::failed("no arguments")) };
+    Ok(remote.call(context.request("trial_host", arguments), Vec::new()).await??)
+}
+
+async fn start(context: &Context, remote: &Remote, arguments: Json) -> Result<Started, Error> {
+    let outcome = match call(context, remote, arguments).await {
+        // Neither an upgrade nor a rollback depends on the trial.
+        Err(Error::Failed(failure)) => {
+            return Ok(Started { skipped: Some(failure.msg), ..Started::default() });
+        }
+        outcome => outcome?,
+    };
+    serde_json::from_value(Json::Object(outcome.result))
+        .map_err(|error| Error::failed(format!("cannot parse the response of the host: {error}")))
+}
+
+/// Ends the trial, and returns the memory that it has used.
+async fn stop(context: &Context, remote: &Remote) -> Result<Option<Usage>, Error> {
+    let mut result = call(context, remote, json!({"state": "stopped"})).await?.result;
+    Ok(result.shift_remove("memory").and_then(|usage| serde_json::from_value(usage).ok()))
+}
+
+pub(crate) fn skipped_in_check_mode() -> Outcome {
+    Outcome::default()
+        .with("skipped", true)
+        .with("msg", "the trial downloads images, which check mode does not")
+}
+
+/// Builds the outcome; findings that prevent the upgrade fail the task.
+pub(crate) fn outcome(
+    report: &Report,
+    examination: &Examination,
+    manifests: usize,
+) -> Result<Outcome, Error> {
+    let result = serde_json::to_value(report).map_err(|error| Error::failed(error.to_string()))?;
+    let Json::Object(mut result) = result else {
+        return Err(Error::failed("the report is not a mapping"));
+    };
+    let summary: Map<String, Json> = [
+        ("kinds".to_owned(), json!(examination.kinds)),
+        ("objects".to_owned(), json!(examination.objects)),
+        ("manifests".to_owned(), json!(manifests)),
+        ("memory".to_owned(), json!(examination.memory)),
+    ]
+    .into_iter()
+    .collect();
+    result.extend(summary);
+    let lines: Vec<_> = report.findings.iter().map(Finding::line).collect();
+    if report.errors == 0 {
+        let outcome = Outcome { result, ..Outcome::default() };
+        return Ok(outcome.with("msg", report.counts()).with("lines", lines));
+    }
+    let what = format!("version {} does not work with this cluster", report.target);
+    let explanation = format!("{what}\n{}", report.stopping(FINDINGS_WIDTH));
+    let msg = format!("{what}: {}", report.counts());
+    Err(Failure { msg, result, ..Failure::default() }.with(EXPLANATION, explanation).into())
+}
