@@ -127,7 +127,7 @@
   gather_facts: false
   tasks:
     - meta: end_host
-      when: rollback.hosts[inventory_hostname].left | default(false)
+      when: inventory_hostname in rollback.left | default([])
 
     - name: Restart the kubelet
       systemd:

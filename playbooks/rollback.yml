@@ -27,7 +27,13 @@
 
     - name: Gather facts about the hosts that are still nodes
       setup:
-      when: not back.left
+      when: inventory_hostname not in rollback.left
+
+    - name: Check that the cluster can be rolled back
+      fail:
+        msg: "{{ rollback.msg }}"
+      when: rollback.problems is defined
+      run_once: true
 
     - name: Plan the drains
       drain_plan:

@@ -1,4 +1,4 @@
-# The plan of a rollback, and of `kup-play rollback --trial`, which sets only_asks.
+# The plan of a rollback, and of `kup-play rollback --trial`. Both report its `problems` themselves.
 - name: Determine how far the upgrade got
   rollback_plan:
     folder: "{{ host_backup_dir }}"
@@ -8,5 +8,5 @@
     case: "{{ rollback_case | default(omit, true) }}"
     prefer: "{{ rollback_prefer | default('previous', true) if rollback_keep_changes else omit }}"
     objects: "{{ rollback_objects }}"
-    tolerant: "{{ only_asks | default(false) }}"
+    tolerant: true
   register: rollback

@@ -14,7 +14,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
             Finding::error(Id::EmulationUnsupported, "cluster", format!("cannot upgrade to v{} in two steps: {reason}", world.target))
                 .fix("upgrade without --soak; kup-play rollback --trial tells later whether a rollback still loses nothing")
         }),
-        Step::Finish => None,
+        Step::Finish => emulated(cluster).map(|(_, text)| Finding::info(Id::EmulationActive, "cluster", format!("{text}: that ends"))),
     });
     let Some(emulated) = cluster.emulated.values().min() else { return found };
     for node in &cluster.nodes {
@@ -36,32 +36,34 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     found
 }
 
-/// Reports an emulation that the upgrade would keep.
-fn forgotten(target: Version, cluster: &Cluster) -> Option<Finding> {
+/// Returns the version that the control plane emulates or is configured to, and a sentence about it.
+fn emulated(cluster: &Cluster) -> Option<(Version, String)> {
     let configured =
         ["apiServer", "controllerManager", "scheduler"].into_iter().find_map(|section| {
             let mut arguments = list(&cluster.configuration[section], "/extraArgs");
             emulation::parse(text(arguments.find(|it| it["name"] == emulation::VERSION)?, "/value"))
         });
-    let (emulated, place) = match cluster.emulated.values().min() {
-        Some(emulated) => {
-            (*emulated, format!("the API servers on {} emulate", few(cluster.emulated.keys())))
+    let (version, place) = match cluster.emulated.values().min() {
+        Some(version) => {
+            (*version, format!("the API servers on {} emulate", few(cluster.emulated.keys())))
         }
         None => {
             (configured?, "the ConfigMap kubeadm-config lets the control plane emulate".to_owned())
         }
     };
-    let is_newer = target.minor > emulated.minor;
+    Some((version, format!("{place} {}", emulation::text(version))))
+}
+
+/// Reports an emulation that the upgrade would keep.
+fn forgotten(target: Version, cluster: &Cluster) -> Option<Finding> {
+    let (version, text) = emulated(cluster)?;
+    let is_newer = target.minor > version.minor;
     let result = if is_newer {
         format!("kubelets of v{target} would be too new")
     } else {
         "later upgrades would keep that".to_owned()
     };
-    let finding = Finding::error(
-        Id::EmulationActive,
-        "cluster",
-        format!("{place} {}: {result}", emulation::text(emulated)),
-    );
+    let finding = Finding::error(Id::EmulationActive, "cluster", format!("{text}: {result}"));
     Some(finding.error_if(is_newer).fix("end the emulation first: kup-play upgrade --finish"))
 }
 
@@ -140,7 +142,7 @@ mod tests {
     fn emulation_stops_an_upgrade_of_kubelets_beyond_it() {
         let soaking = ["1.33.4", "1.32", "1.32.3"];
         assert_eq!(found(Step::Whole, "1.33.4", soaking), ["error emulation-active"]);
-        assert_eq!(found(Step::Finish, "1.33.4", soaking), [""; 0]);
+        assert_eq!(found(Step::Finish, "1.33.4", soaking), ["info emulation-active"]);
         assert_eq!(
             found(Step::Whole, "1.33.5", ["1.33.4", "1.33", "1.33.4"]),
             ["warning emulation-active"]

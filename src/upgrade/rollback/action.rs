@@ -11,7 +11,7 @@ use serde_json::{Map, Value as Json, json};
 
 use super::input::Node;
 use super::objects::Recorded;
-use super::{Case, Host, Plan, World, backups, losses, preview};
+use super::{Case, Host, Plan, World, backups, losses, nodes, preview};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
     Remote, Repeat, cluster,
@@ -129,14 +129,30 @@ impl Action for RollbackPlan {
             nodes,
             inventory: inventory.group("all"),
         };
-        match Box::pin(self.plan(context, api.as_ref().ok(), &mut world)).await? {
-            Err(problems) if self.tolerant.0 => {
+        let plan = Box::pin(self.plan(context, api.as_ref().ok(), &mut world)).await?;
+        let left: Vec<_> =
+            world.hosts.keys().filter(|host| nodes::has_left(&world, host)).cloned().collect();
+        let outcome = match plan {
+            Ok(plan) => outcome(&plan, &world)?,
+            Err(problems) => {
+                let explanation = format!("cannot roll back:\n  {}", problems.join("\n  "));
+                if !self.tolerant.0 {
+                    let failure =
+                        Failure::new(format!("cannot roll back: {}", problems.join("; ")));
+                    return Err(failure
+                        .with("problems", json!(problems))
+                        .with(EXPLANATION, explanation)
+                        .into());
+                }
                 let version =
                     world.version().map(|version| version.to_string()).unwrap_or_default();
-                Ok(Outcome::default().with("problems", problems).with("version", version))
+                Outcome::default()
+                    .with("problems", problems)
+                    .with("version", version)
+                    .with("msg", explanation)
             }
-            plan => outcome(plan, &world),
-        }
+        };
+        Ok(outcome.with("left", left))
     }
 }
 
@@ -272,12 +288,7 @@ fn message(error: &Error) -> String {
     }
 }
 
-fn outcome(plan: Result<Plan, Vec<String>>, world: &World) -> Result<Outcome, Error> {
-    let plan = plan.map_err(|problems| {
-        let explanation = format!("cannot roll back:\n  {}", problems.join("\n  "));
-        let msg = format!("cannot roll back: {}", problems.join("; "));
-        Failure::new(msg).with("problems", json!(problems)).with(EXPLANATION, explanation)
-    })?;
+fn outcome(plan: &Plan, world: &World) -> Result<Outcome, Error> {
     let mut reasons = plan.reasons.clone();
     if let Err(why) = &world.cluster {
         reasons.push(format!("the API does not respond: {why}"));
@@ -286,12 +297,12 @@ fn outcome(plan: Result<Plan, Vec<String>>, world: &World) -> Result<Outcome, Er
         Case::Nothing => "nothing to roll back".to_owned(),
         case => format!("case {case:?}, roll back to {}", plan.version),
     };
-    let result = serde_json::to_value(&plan).map_err(|error| Error::failed(error.to_string()))?;
+    let result = serde_json::to_value(plan).map_err(|error| Error::failed(error.to_string()))?;
     let Json::Object(result) = result else {
         return Err(Error::failed("the plan is not a mapping"));
     };
     let version = plan.then.last().unwrap_or(&plan.version).clone();
-    let milestones = vec![Milestone::Rollback { version, steps: steps(&plan, world) }];
+    let milestones = vec![Milestone::Rollback { version, steps: steps(plan, world) }];
     let outcome = Outcome { result, milestones, ..Outcome::default() };
     let winner = if world.prefer == Some(Side::Current) { "current" } else { "previous" };
     let kept = plan.kept.iter().map(|change| format!("keep the later change of {change}"));

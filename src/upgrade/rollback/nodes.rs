@@ -116,7 +116,7 @@ mod tests {
         assert!(Plan::from_world(&world).is_err());
         world.cluster.as_mut().expect("a cluster").nodes.pop();
         let plan = Plan::from_world(&world).expect("a plan");
-        assert!(plan.hosts["w1"].left && !plan.hosts["w1"].restores);
+        assert!(!plan.hosts["w1"].restores);
         assert_eq!(plan.notes, ["w1 has left the cluster, and is not changed"]);
     }
 

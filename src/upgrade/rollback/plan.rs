@@ -79,13 +79,12 @@ pub(crate) struct Plan {
 pub(crate) struct HostPlan {
     /// True if the host has a saved state, or gets the versions of the others.
     pub restores: bool,
-    /// True if the node has joined the cluster since the backup, or has left it.
+    /// True if the node has joined the cluster since the backup.
     pub joined: bool,
-    pub left: bool,
     /// Arguments of `host_state` for the control plane, and for the packages and the kubelet.
     pub restore: Json,
     pub restore_kubelet: Json,
-    /// Those of them whose result has changes that the previous version has never run with.
+    /// The same arguments, where the result has changes that the previous version has never run with.
     pub tried: Vec<Json>,
     /// Images of the restored static pods.
     pub images: Vec<String>,
@@ -145,9 +144,7 @@ impl Plan {
         let mut hosts = BTreeMap::new();
         for (name, host) in &world.hosts {
             let back = match host {
-                _ if nodes::has_left(world, name) => {
-                    Ok(HostPlan { left: true, ..HostPlan::default() })
-                }
+                _ if nodes::has_left(world, name) => Ok(HostPlan::default()),
                 Ok(host) => host_plan(world, (name, host), version, kubelet),
                 Err(_) => continue,
             };

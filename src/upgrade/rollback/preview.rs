@@ -130,5 +130,10 @@ async fn add_objects(api: Option<&Api>, world: &World, side: Side, plan: &mut Pl
     plan.addon_images =
         containers.flatten().filter_map(|it| it["image"].as_str().map(str::to_owned)).collect();
     plan.kept.extend(undone.kept);
-    plan.conflicts.extend(undone.conflicts);
+    // The values follow the location, in parentheses.
+    let without_secret = |conflict: String| match conflict.split_once(" (") {
+        Some((location, _)) if location.contains("/secrets/") => location.to_owned(),
+        _ => conflict,
+    };
+    plan.conflicts.extend(undone.conflicts.into_iter().map(without_secret));
 }

@@ -68,7 +68,7 @@ fn errors(lab: &Lab, user: &Test) -> Vec<String> {
 #[test]
 #[ignore = "takes long: make chaos"]
 fn trial_of_a_rollback_names_what_only_the_new_version_has() {
-    if minor(new()) != "1.33" {
+    if minor(new()) != "v1.33" {
         return eprintln!("skipped: the kind and the field are those of 1.33");
     }
     let (lab, user) = (Lab::new("back", 1, 1), Lab::user());

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use crate::support::lab::Lab;
 use crate::support::run::Output;
 use crate::support::test::Test;
-use crate::support::versions::{minor, new, old};
+use crate::support::versions::{minor, new, number, old};
 use crate::support::writer::Writer;
 
 /// Returns the images of a component's pods, and whether any of them emulates a version.
@@ -70,7 +70,7 @@ fn soak_roll_back_and_finish(name: &str, control_planes: usize) {
     assert!(first.contains("kup-play upgrade --finish -i "), "{first}");
     assert_control_plane(new(), true);
     assert_eq!(untouched(), before);
-    command("versions").stdout_contains(&format!("emulates {}", minor(old()))).run();
+    command("versions").stdout_contains(&format!("emulates {}", number(minor(old())))).run();
     command("verify").run();
     command(&format!("precheck --to {}", new())).code(2).stdout_contains("emulation-active").run();
 
