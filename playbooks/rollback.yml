@@ -163,7 +163,7 @@
           loop_control:
             label: "{{ item.key }} {{ item.value }}"
           # With --check, the package sources are not restored, so that they do not have the versions.
-          when: back.changes | default({}) | length > 0 and not (ansible_check_mode and sources is changed)
+          when: back.changes | default({}) | length > 0 and not (ansible_check_mode and (sources is changed or back.joined))
 
 # A kubelet must not be newer than its API server, so all kubelets are rolled back first: those of the workers, then those of
 # the control plane nodes. If a node fails, the run ends.

@@ -6,7 +6,7 @@
   loop_control:
     label: "{{ item.key }} {{ item.value }}"
   # With --check, the package sources are not restored, so that they do not have the versions.
-  when: not (ansible_check_mode and sources is changed)
+  when: not (ansible_check_mode and (sources is changed or back.joined))
 
 - name: Restore the kubelet configuration
   host_state: {parts: [kubelet]}

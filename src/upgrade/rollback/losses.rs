@@ -34,8 +34,14 @@ async fn of_users(api: &Api, resource: &Resource) -> Result<Vec<Json>, ApiError>
         objects => objects?,
     };
     let is_own = |object: &Json| {
-        let is_of_components =
-            managers(object).next().is_some() && managers(object).all(is_component);
+        let is_of_components = match managers(object).next() {
+            Some(_) => managers(object).all(is_component),
+            // The ServiceAccount of a controller has no fields that anybody could manage.
+            None => {
+                object["kind"] == "ServiceAccount"
+                    && object["metadata"]["namespace"] == "kube-system"
+            }
+        };
         !is_of_components && !restore::is_of_cluster(object)
     };
     Ok(objects.into_iter().map(|object| resource.with_kind(object)).filter(is_own).collect())
