@@ -27,7 +27,7 @@ const QUESTION: Question = Question {
 
 /// Rolls back the last upgrade: shows the plan, asks once, and starts.
 ///
-/// What was changed since the upgrade is kept, in the cluster and on its hosts.
+/// Keeps later changes to objects and to files on the hosts.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play rollback", version, args_override_self = false)]
 pub(super) struct Options {
