@@ -3,8 +3,10 @@
 
 pub(super) mod action;
 mod backups;
+mod case;
 mod certificates;
 pub(super) mod decision;
+mod host_plan;
 mod input;
 mod losses;
 mod nodes;
@@ -19,5 +21,6 @@ mod testing;
 pub(super) mod trial;
 mod versions;
 
+pub(crate) use case::Case;
 pub(crate) use input::{Backup, Host, World};
-pub(crate) use plan::{Case, Plan};
+pub(crate) use plan::Plan;

@@ -1,36 +1,17 @@
-//! Rollback plan: the case, and what is restored on each host.
+//! The plan of a rollback, and the problems that prevent one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
 
-use super::input::{Host, World};
+use super::case::Case;
+use super::host_plan::{HostPlan, host_plan};
+use super::input::World;
 use super::versions::{kubelet_version, versions_between};
 use super::{backups, certificates, nodes, storage};
 use crate::kubernetes::cluster::Cluster;
-use crate::upgrade::precheck::few;
-use kup_host::node::host_state::{Now, Record};
-use kup_host::node::layout;
 use kup_host::version::Version;
-
-/// Extent of the upgrade that is rolled back.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) enum Case {
-    /// Nothing has changed.
-    #[default]
-    #[serde(rename = "nothing")]
-    Nothing,
-    /// No control plane node has been upgraded.
-    A,
-    /// Control plane nodes have been upgraded, but the previous API servers can read the stored
-    /// objects.
-    B,
-    /// The data of etcd has to be restored too.
-    C,
-}
 
 /// A rollback plan.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -72,42 +53,6 @@ pub(crate) struct Plan {
     /// Reasons why there is no plan.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub problems: Vec<String>,
-}
-
-/// Changes that restore the previous state of a host.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct HostPlan {
-    /// True if the host has a saved state, or gets the versions of the others.
-    pub restores: bool,
-    /// True if the node has joined the cluster since the backup.
-    pub joined: bool,
-    /// Arguments of `host_state` for the control plane, and for the packages and the kubelet.
-    pub restore: Json,
-    pub restore_kubelet: Json,
-    /// The same arguments, where the result has changes that the previous version has never run with.
-    pub tried: Vec<Json>,
-    /// Images of the restored static pods.
-    pub images: Vec<String>,
-    /// Directory of the saved state on the host; empty if nothing has to be restored.
-    pub state: String,
-    /// Directory of the saved state with the packages and the configuration of the kubelet.
-    pub kubelet_state: String,
-    /// Time at which the state was saved.
-    pub saved_at: String,
-    /// Saved versions of all packages.
-    pub packages: BTreeMap<String, String>,
-    /// Packages to change: current and restored version.
-    pub changes: BTreeMap<String, (String, String)>,
-    /// True if only the package repositories have to be restored.
-    pub repository: bool,
-    /// True if the kubelet changes, so that the node has to be drained.
-    pub kubelet: bool,
-    /// Image tags of the static pods in the saved state.
-    pub components: BTreeMap<String, String>,
-    /// Static pods to change: current and restored image tag.
-    pub pods: BTreeMap<String, (String, String)>,
-    /// Files that are kept, because the saved certificates have expired or expire soon.
-    pub keep: Vec<String>,
 }
 
 impl World {
@@ -225,141 +170,6 @@ impl Plan {
             _ => None,
         }
     }
-
-    fn decide(&mut self, world: &World, version: Version) {
-        let upgraded: Vec<_> = self
-            .hosts
-            .iter()
-            .filter(|(_, back)| layout::COMPONENTS.iter().any(|name| back.pods.contains_key(*name)))
-            .map(|(name, _)| name.clone())
-            .collect();
-        let mut restores = reasons_to_restore(world, version);
-        match etcd_upgrade(world, self) {
-            Some(upgrade) if restores.is_empty() && upgrade.is_reversible(world) => {
-                self.etcd_downgrade = Some(format!("{}.{}", upgrade.from.0, upgrade.from.1));
-            }
-            Some(upgrade) => restores.push(format!(
-                "the data format of etcd is {}.{}, but was {}.{} before the upgrade",
-                upgrade.to.0, upgrade.to.1, upgrade.from.0, upgrade.from.1
-            )),
-            None => {}
-        }
-        let any_change = self
-            .hosts
-            .values()
-            .any(|back| !back.changes.is_empty() || !back.pods.is_empty() || back.repository);
-        // An interrupted rollback can have restored the hosts, and not yet the objects.
-        let has_objects =
-            world.recorded.as_ref().is_some_and(super::objects::Recorded::has_changes);
-        let case = match (restores.is_empty(), upgraded.is_empty() && !has_objects, any_change) {
-            (false, _, _) => Case::C,
-            (true, false, _) => Case::B,
-            (true, true, true) => Case::A,
-            (true, true, false) => Case::Nothing,
-        };
-        self.reasons = restores;
-        // The user can choose a full restore, but no case that does less than the facts demand.
-        self.case = match world.case {
-            Some(Case::C) => {
-                self.reasons.insert(0, "case C was requested".to_owned());
-                self.etcd_downgrade = None;
-                Case::C
-            }
-            _ => case,
-        };
-        self.reasons.extend(match self.case {
-            Case::Nothing => vec![format!("every host runs {version}")],
-            Case::A => vec![format!("every API server still runs {version}")],
-            Case::B if upgraded.is_empty() => {
-                vec!["the objects that the upgrade has changed are left".to_owned()]
-            }
-            Case::B => vec![
-                format!("upgraded control plane nodes: {}", upgraded.join(", ")),
-                format!("{version} can read all stored objects"),
-            ],
-            Case::C => Vec::new(),
-        });
-    }
-}
-
-fn host_plan(
-    world: &World,
-    (name, host): (&str, &Host),
-    version: Version,
-    kubelet: Version,
-) -> Result<HostPlan, String> {
-    let find = |version: Version| {
-        let wanted = version.to_string();
-        host.saved.iter().rev().find(|record| record.version == wanted)
-    };
-    // Workers have no state of a version that their kubelet has skipped. The kubelets of a cluster can be older than
-    // its control plane from the beginning.
-    let (of_version, of_kubelet) = (find(version), find(kubelet));
-    let (Some(record), Some(with_kubelet)) = (of_version.or(of_kubelet), of_kubelet.or(of_version))
-    else {
-        if host.now.whole().is_some_and(|now| now == version || now == kubelet) {
-            return Ok(HostPlan::default());
-        }
-        let like = nodes::versions_like_others(world, host, version, kubelet);
-        if let Some(like) = like.filter(|_| nodes::has_joined(world, world.before(version), name)) {
-            let restore = |version: Version| json!({"state": "restored", "version": version.to_string(), "components": like.components, "prefer": world.prefer});
-            let (restore, restore_kubelet) = (restore(version), restore(kubelet));
-            return Ok(HostPlan {
-                joined: true,
-                restore,
-                restore_kubelet,
-                ..HostPlan::new(&host.now, &like, &like)
-            });
-        }
-        let saved: Vec<_> = host.saved.iter().map(|record| record.version.as_str()).collect();
-        return Err(match saved.as_slice() {
-            [] => "has no saved state".to_owned(),
-            some => format!("has no saved state of {version}, only of {}", some.join(", ")),
-        });
-    };
-    let restore =
-        |record: &Record| json!({"state": "restored", "path": record.path, "prefer": world.prefer});
-    let back = HostPlan::new(&host.now, &record.host, &with_kubelet.host);
-    Ok(HostPlan {
-        state: record.path.clone(),
-        kubelet_state: with_kubelet.path.clone(),
-        saved_at: record.at.clone(),
-        restore: restore(record),
-        restore_kubelet: restore(with_kubelet),
-        repository: back.changes.is_empty() && host.repository_switched,
-        ..back
-    })
-}
-
-impl HostPlan {
-    /// Creates the changes of versions from `now` to the static pods of one state and the packages of another.
-    fn new(now: &Now, with_pods: &Now, with_kubelet: &Now) -> Self {
-        let differ = |now: &BTreeMap<String, String>, then: &BTreeMap<String, String>| {
-            let changed = then.iter().filter(|(name, was)| now.get(*name) != Some(was));
-            let pair = |(name, was): (&String, &String)| {
-                let is = now.get(name).cloned().unwrap_or_else(|| "nothing".to_owned());
-                (name.clone(), (is, was.clone()))
-            };
-            changed.map(pair).collect::<BTreeMap<_, _>>()
-        };
-        let changes = differ(&now.packages, &with_kubelet.packages);
-        Self {
-            restores: true,
-            kubelet: changes.contains_key("kubelet") || now.kubelet != with_kubelet.kubelet,
-            packages: with_kubelet.packages.clone(),
-            pods: differ(&now.components, &with_pods.components),
-            components: with_pods.components.clone(),
-            changes,
-            ..Self::default()
-        }
-    }
-
-    /// Returns arguments of `host_state` for these parts.
-    pub(super) fn with_parts(arguments: &Json, parts: &[&str]) -> Json {
-        let mut arguments = arguments.clone();
-        arguments["parts"] = json!(parts);
-        arguments
-    }
 }
 
 /// Reports an external etcd on other hosts, which cannot be restored from the control planes.
@@ -374,92 +184,6 @@ fn without_members(world: &World, plan: &Plan) -> Option<String> {
             plan.reasons.join("; ")
         )
     })
-}
-
-/// Returns the reasons why the previous API servers could not use the current data of etcd.
-fn reasons_to_restore(world: &World, version: Version) -> Vec<String> {
-    let mut reasons = Vec::new();
-    let stopped = world.reachable_control_planes().filter(|(_, host)| !host.now.stopped.is_empty());
-    reasons.extend(stopped.map(|(name, host)| {
-        format!(
-            "a previous restore was interrupted: on {name}, these components are stopped: {}",
-            host.now.stopped.join(", ")
-        )
-    }));
-    let alarms: BTreeSet<_> = world
-        .reachable_control_planes()
-        .filter_map(|(_, host)| host.etcd.as_ref())
-        .flat_map(|etcd| etcd.alarms.iter().filter(|alarm| alarm.contains("CORRUPT")))
-        .collect();
-    reasons.extend(alarms.into_iter().map(|alarm| format!("etcd reports the alarm {alarm}")));
-    let apiservers = world
-        .reachable_control_planes()
-        .filter_map(|(_, host)| Version::parse(host.now.components.get("kube-apiserver")?));
-    let newest = apiservers.max();
-    if let Some(newest) = newest
-        && (newest.major, newest.minor) > (version.major, version.minor + 1)
-    {
-        reasons.push(format!(
-            "{newest} is more than one minor version ahead of {version}, which cannot read its data"
-        ));
-    }
-    let kinds = world.unreadable_kinds(version).into_iter().filter(|_| newest > Some(version));
-    // A kind whose objects are unknown stands for them.
-    let objects: Vec<_> =
-        kinds.flat_map(|kind| world.unreadable.get(&kind).cloned().unwrap_or(vec![kind])).collect();
-    if !objects.is_empty() {
-        reasons.push(format!(
-            "stored in API versions that {version} does not support: {}; to roll back without a restore of etcd, save these \
-             objects, delete them, and create them again afterwards, in a version that {version} serves",
-            few(objects)
-        ));
-    }
-    reasons
-}
-
-/// First minor version of etcd that can convert its data to the previous one.
-const REVERSIBLE: (u32, u32) = (3, 6);
-
-/// A change of etcd's data format: the minor versions before the upgrade and now.
-struct EtcdUpgrade {
-    from: (u32, u32),
-    to: (u32, u32),
-}
-
-impl EtcdUpgrade {
-    /// Returns whether etcd can convert its data while it runs. For that, all members have to be healthy.
-    fn is_reversible(&self, world: &World) -> bool {
-        let mut seen = world.reachable_control_planes().filter_map(|(_, host)| host.etcd.as_ref());
-        let is_healthy = seen.any(|etcd| {
-            !etcd.members.is_empty() && etcd.members.iter().all(|member| member.healthy)
-        });
-        let is_previous = (self.from.0, self.from.1 + 1) == self.to;
-        is_healthy && is_previous && self.to >= REVERSIBLE && world.cluster.is_ok()
-    }
-}
-
-/// Detects an upgraded data format of etcd. The format changes only when all members run the new
-/// minor version; until then, members can be rolled back individually.
-fn etcd_upgrade(world: &World, plan: &Plan) -> Option<EtcdUpgrade> {
-    let minor = |text: &str| Version::parse(text).map(|version| (version.major, version.minor));
-    let from = plan.hosts.values().filter_map(|back| minor(back.components.get("etcd")?)).max()?;
-    // The versions reported by the members are more reliable than the image tags in their
-    // manifests.
-    let members: Vec<_> = world
-        .reachable_control_planes()
-        .filter_map(|(_, host)| host.etcd.as_ref())
-        .find_map(|etcd| {
-            let known = etcd.members.iter().map(|member| minor(&member.version));
-            known.collect::<Option<Vec<_>>>().filter(|known| !known.is_empty())
-        })
-        .unwrap_or_else(|| {
-            let tags = world
-                .reachable_control_planes()
-                .filter_map(|(_, host)| host.now.components.get("etcd"));
-            tags.filter_map(|tag| minor(tag)).collect()
-        });
-    let to = members.into_iter().min()?;
-    (to > from).then_some(EtcdUpgrade { from, to })
 }
 
 #[cfg(test)]

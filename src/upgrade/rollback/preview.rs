@@ -6,7 +6,9 @@ use serde_json::Value as Json;
 
 use super::World;
 use super::action::CONCURRENCY;
-use super::plan::{Case, HostPlan, Plan};
+use super::case::Case;
+use super::host_plan::HostPlan;
+use super::plan::Plan;
 use crate::actions::{Context, Error, cluster};
 use crate::kubernetes::Api;
 use kup_host::node::changes::Side;

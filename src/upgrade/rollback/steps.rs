@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use super::case::Case;
+use super::host_plan::HostPlan;
 use super::input::World;
-use super::plan::{Case, HostPlan, Plan};
+use super::plan::Plan;
 
 /// Lists the steps in order: kubelets are downgraded before API servers, because a kubelet must not
 /// be newer than its API server.

@@ -6,8 +6,10 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::action::CONCURRENCY;
+use super::case::Case;
+use super::host_plan::HostPlan;
 use super::losses;
-use super::plan::{Case, HostPlan, Plan};
+use super::plan::Plan;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };

@@ -156,6 +156,47 @@ fn three_furnished_control_planes_keep_their_edits() {
 
 #[test]
 #[ignore = "takes long: make chaos"]
+fn furnished_cluster_is_upgraded_in_two_steps() {
+    let (lab, user) = furnished("furnished", 1, TRAITS);
+    let command = |words: &str| lab.play(&user.args(words));
+    let emulates = || lab.ssh("cp1", COMMANDS).matches("--emulated-version").count();
+    let next = &versions::all()[1];
+    let soak = command(&format!("upgrade --yes --soak --to {next}"));
+
+    let mut first = soak.start();
+    first.wait_until("the lock", || !lab.lease().is_empty());
+    for words in ["rollback --yes", "upgrade --yes --finish"] {
+        assert_has(
+            &lab.play(&Lab::user().args(words)).code(4).run().unwrapped(),
+            &["has held the lock"],
+        );
+    }
+    let first = first.end();
+    assert!(first.is_success(), "{first}");
+    assert_eq!(emulates(), 2);
+    assert_furnished(&lab);
+    command("rollback --trial").run();
+    command("rollback --yes").run();
+    assert_eq!(emulates(), 0);
+    assert_furnished(&lab);
+
+    soak.run();
+    command("upgrade --yes --finish").run();
+    assert_eq!((emulates(), lab.versions()), (0, vec![next.clone(); 2]));
+    assert!(!lab.ssh("cp1", "cat /etc/kubernetes/patches/*").contains("emulat"));
+    assert_furnished(&lab);
+
+    let writer = Writer::start(&lab);
+    later_changes::make(&lab);
+    command("rollback --trial").run();
+    command("rollback --yes -e rollback_keep_changes=false").run();
+    assert!(!lab.ssh("cp1", COMMANDS).contains("--kube-api-qps"));
+    writer.assert_nothing_is_lost(&lab);
+    assert_furnished(&lab);
+}
+
+#[test]
+#[ignore = "takes long: make chaos"]
 fn random_edits_are_kept_or_refused() {
     random_edits::check(&Lab::new("single", 1, 1), 60, rand::random());
 }

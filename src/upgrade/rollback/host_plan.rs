@@ -1,0 +1,128 @@
+//! The part of a rollback's plan for one host.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+
+use super::input::{Host, World};
+use super::nodes;
+use kup_host::node::host_state::{Now, Record};
+use kup_host::version::Version;
+
+/// Changes that restore the previous state of a host.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct HostPlan {
+    /// True if the host has a saved state, or gets the versions of the others.
+    pub restores: bool,
+    /// True if the node has joined the cluster since the backup.
+    pub joined: bool,
+    /// Arguments of `host_state` for the control plane, and for the packages and the kubelet.
+    pub restore: Json,
+    pub restore_kubelet: Json,
+    /// The same arguments, where the result has changes that the previous version has never run with.
+    pub tried: Vec<Json>,
+    /// Images of the restored static pods.
+    pub images: Vec<String>,
+    /// Directory of the saved state on the host; empty if nothing has to be restored.
+    pub state: String,
+    /// Directory of the saved state with the packages and the configuration of the kubelet.
+    pub kubelet_state: String,
+    /// Time at which the state was saved.
+    pub saved_at: String,
+    /// Saved versions of all packages.
+    pub packages: BTreeMap<String, String>,
+    /// Packages to change: current and restored version.
+    pub changes: BTreeMap<String, (String, String)>,
+    /// True if only the package repositories have to be restored.
+    pub repository: bool,
+    /// True if the kubelet changes, so that the node has to be drained.
+    pub kubelet: bool,
+    /// Image tags of the static pods in the saved state.
+    pub components: BTreeMap<String, String>,
+    /// Static pods to change: current and restored image tag.
+    pub pods: BTreeMap<String, (String, String)>,
+    /// Files that are kept, because the saved certificates have expired or expire soon.
+    pub keep: Vec<String>,
+}
+
+/// Plans the rollback of a host to `version`, and of its kubelet to `kubelet`. The error is the reason why it has none.
+pub(super) fn host_plan(
+    world: &World,
+    (name, host): (&str, &Host),
+    version: Version,
+    kubelet: Version,
+) -> Result<HostPlan, String> {
+    let find = |version: Version| {
+        let wanted = version.to_string();
+        host.saved.iter().rev().find(|record| record.version == wanted)
+    };
+    // Workers have no state of a version that their kubelet has skipped. The kubelets of a cluster can be older than
+    // its control plane from the beginning.
+    let (of_version, of_kubelet) = (find(version), find(kubelet));
+    let (Some(record), Some(with_kubelet)) = (of_version.or(of_kubelet), of_kubelet.or(of_version))
+    else {
+        if host.now.whole().is_some_and(|now| now == version || now == kubelet) {
+            return Ok(HostPlan::default());
+        }
+        let like = nodes::versions_like_others(world, host, version, kubelet);
+        if let Some(like) = like.filter(|_| nodes::has_joined(world, world.before(version), name)) {
+            let restore = |version: Version| json!({"state": "restored", "version": version.to_string(), "components": like.components, "prefer": world.prefer});
+            let (restore, restore_kubelet) = (restore(version), restore(kubelet));
+            return Ok(HostPlan {
+                joined: true,
+                restore,
+                restore_kubelet,
+                ..HostPlan::new(&host.now, &like, &like)
+            });
+        }
+        let saved: Vec<_> = host.saved.iter().map(|record| record.version.as_str()).collect();
+        return Err(match saved.as_slice() {
+            [] => "has no saved state".to_owned(),
+            some => format!("has no saved state of {version}, only of {}", some.join(", ")),
+        });
+    };
+    let restore =
+        |record: &Record| json!({"state": "restored", "path": record.path, "prefer": world.prefer});
+    let back = HostPlan::new(&host.now, &record.host, &with_kubelet.host);
+    Ok(HostPlan {
+        state: record.path.clone(),
+        kubelet_state: with_kubelet.path.clone(),
+        saved_at: record.at.clone(),
+        restore: restore(record),
+        restore_kubelet: restore(with_kubelet),
+        repository: back.changes.is_empty() && host.repository_switched,
+        ..back
+    })
+}
+
+impl HostPlan {
+    /// Creates the changes of versions from `now` to the static pods of one state and the packages of another.
+    fn new(now: &Now, with_pods: &Now, with_kubelet: &Now) -> Self {
+        let differ = |now: &BTreeMap<String, String>, then: &BTreeMap<String, String>| {
+            let changed = then.iter().filter(|(name, was)| now.get(*name) != Some(was));
+            let pair = |(name, was): (&String, &String)| {
+                let is = now.get(name).cloned().unwrap_or_else(|| "nothing".to_owned());
+                (name.clone(), (is, was.clone()))
+            };
+            changed.map(pair).collect::<BTreeMap<_, _>>()
+        };
+        let changes = differ(&now.packages, &with_kubelet.packages);
+        Self {
+            restores: true,
+            kubelet: changes.contains_key("kubelet") || now.kubelet != with_kubelet.kubelet,
+            packages: with_kubelet.packages.clone(),
+            pods: differ(&now.components, &with_pods.components),
+            components: with_pods.components.clone(),
+            changes,
+            ..Self::default()
+        }
+    }
+
+    /// Returns arguments of `host_state` for these parts.
+    pub(super) fn with_parts(arguments: &Json, parts: &[&str]) -> Json {
+        let mut arguments = arguments.clone();
+        arguments["parts"] = json!(parts);
+        arguments
+    }
+}
