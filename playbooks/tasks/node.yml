@@ -3,10 +3,10 @@
 - name: Wait for the maintenance window
   maintenance_window: {wait: true}
   args: "{{ maintenance_window }}"
-  when: maintenance_window | length > 0 and not is_rollback
+  when: maintenance_window | length > 0 and not is_repair
 
 - name: Wait until these nodes can be taken down
-  upgrade_guard: {conditions: "{{ 'data' if is_rollback else 'drain' }}", kubelet_version: "{{ node_version }}"}
+  upgrade_guard: {conditions: "{{ gate_conditions }}", kubelet_version: "{{ node_version }}"}
   args: "{{ guard_arguments }}"
   when: has_api
 
@@ -20,7 +20,7 @@
       kubectl_drain: {state: drained}
       args: "{{ drain_arguments }}"
       register: drained
-      when: has_api
+      when: has_drain
 
     - when: not drained.node_skipped | default(false)
       block:
@@ -37,7 +37,7 @@
   always:
     - name: Restore the node's scheduling state
       kubectl_drain: {state: restored}
-      when: has_api
+      when: has_drain
 
 - name: Run your own tasks after the node is back
   include_tasks: "{{ node_hook }}"

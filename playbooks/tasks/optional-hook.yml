@@ -1,4 +1,4 @@
-# Runs the hook for a `moment` at which its failure must not stop the run: after another failure, and in a rollback.
+# Runs the hook for a `moment` at which its failure must not stop the run: after another failure, and in a rollback or repair.
 - when: hook_file is file
   block:
     - name: Run the hook {{ moment }}

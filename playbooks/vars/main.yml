@@ -26,12 +26,16 @@ snapshot_file: >-
   {{ (opened_backup.path ~ '/' ~ restore_snapshot | basename if (opened_backup | default({})).path is defined
       else restore_snapshot) | realpath }}
 
-# For tasks/node.yml. A rollback has to work on a broken cluster, at any hour.
+# For tasks/node.yml. A rollback and the repairs have to work on a broken cluster, at any hour. A procedure can set
+# node_has_api, node_gate and node_drain.
 is_rollback: "{{ node_procedure | default('') == 'rollback' }}"
-has_api: "{{ not is_rollback or rollback.api }}"
+is_repair: "{{ node_procedure | default('') in ['rollback', 'renew-certificates', 'etcd-defragment', 'etcd-replace-member'] }}"
+has_api: "{{ rollback.api if is_rollback else node_has_api | default(true) }}"
+has_drain: "{{ has_api and node_drain | default(true) }}"
+gate_conditions: "{{ node_gate | default('data' if is_repair else 'drain') }}"
 hook_name: "{{ hooks_dir }}/{{ moment }}"
 hook_file: "{{ hook_name }}.{{ 'yaml' if (hook_name ~ '.yaml') is file else 'yml' }}"
-node_hook: "{{ 'optional-hook.yml' if is_rollback else hook_file }}"
+node_hook: "{{ 'optional-hook.yml' if is_repair else hook_file }}"
 node_tasks_file: "{{ [inventory_dir | default(kup_play_dir), node_tasks] | path_join }}"
 is_last_batch: "{{ ansible_play_hosts_all | last in ansible_play_batch }}"
 
@@ -51,6 +55,13 @@ kubeadm_arguments:
   ignore_preflight_errors: "{{ kubeadm_ignore_preflight_errors }}"
   ready_timeout: "{{ ready_timeout }}"
   step: "{{ upgrade_step }}"
+
+join_arguments:
+  host: "{{ etcd_replace_host }}"
+  source: "{{ etcd.source }}"
+  peer_url: "{{ etcd.peer_url }}"
+  patches: "{{ kubeadm_patches }}"
+  ignore_preflight_errors: "{{ kubeadm_ignore_preflight_errors }}"
 
 record_arguments:
   version: "{{ kube_version }}"

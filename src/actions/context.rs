@@ -137,6 +137,14 @@ impl Context {
         }
     }
 
+    /// Returns the options of the run that a suggested command needs, each with a space before it.
+    pub(crate) fn repeated_options(&self) -> String {
+        match self.scope.lookup("kup_play_options") {
+            Some(Variable::Data(options)) => format!(" {options}").trim_end().to_owned(),
+            _ => String::new(),
+        }
+    }
+
     /// Prints a message while the task runs.
     pub(crate) fn message(&self, text: String) {
         self.session.events.emit(Event::Message { text });

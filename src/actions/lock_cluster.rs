@@ -18,7 +18,8 @@ pub(super) struct LockCluster {
     kubeconfig: Option<String>,
     /// Context in the kubeconfig. Default: its current context.
     context: Option<String>,
-    /// This run has restored etcd, and with it the Lease of the run that made the snapshot: take it over. Default: false.
+    /// This run has brought the API back. Connect to it anew, and take over its Lease, which can be that of a run from before a
+    /// restored snapshot. Default: false.
     #[serde(default)]
     restored: Flag,
 }

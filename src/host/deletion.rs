@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use crate::module_utils::{files, programs};
 use crate::node::changes;
-use crate::node::edits::record::{APPLIED, PLANNED, PREVIOUS};
+use crate::node::edits::record::{APPLIED, CERTIFICATES, PLANNED, PREVIOUS, SETTINGS};
 use crate::version::Version;
 
 /// Marks a backup that is not complete yet, or no longer.
@@ -53,7 +53,7 @@ impl Stored {
             }
             (Self::Snapshots, [name], false) => *name == "restore.db" || is_snapshot(name),
             (Self::Records, [name], false) => {
-                [PLANNED, APPLIED, PREVIOUS].contains(name)
+                [PLANNED, APPLIED, PREVIOUS, CERTIFICATES, SETTINGS].contains(name)
                     || changes::is_record(name)
                     || is_temporary(name)
             }

@@ -93,6 +93,7 @@ pub struct Container {
     pub resources: Resources,
     pub restart_policy: Option<String>,
     ports: Ports,
+    readiness_probe: Option<IgnoredAny>,
 }
 
 /// Facts about the ports of a container that drains need.
@@ -237,6 +238,10 @@ impl Pod {
     /// Returns whether it can write to a claim, or to another volume that outlives it.
     pub fn has_writable_volume(&self) -> bool {
         self.spec.volumes.has_writable
+    }
+
+    pub fn has_readiness_probe(&self) -> bool {
+        self.spec.containers.iter().any(|container| container.readiness_probe.is_some())
     }
 
     pub fn has_host_port(&self) -> bool {

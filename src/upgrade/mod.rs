@@ -11,6 +11,7 @@ pub(crate) mod path;
 pub(crate) mod playbooks;
 pub(crate) mod precheck;
 pub(crate) mod procedures;
+pub(crate) mod repair;
 mod rollback;
 pub(crate) mod settings;
 mod trial;
@@ -42,6 +43,13 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<precheck::action::Precheck>(),
     spec::<precheck::convert::K8sConvert>(),
     spec::<precheck::drain_plan::DrainPlan>(),
+    spec::<repair::certificate_plan::CertificatePlan>(),
+    spec::<repair::etcd_cluster::EtcdCluster>(),
+    spec::<repair::join::ControlPlaneJoin>(),
+    spec::<repair::kubelet_certificates::KubeletCertificates>(),
+    spec::<repair::kubelet_restart::KubeletRestart>(),
+    spec::<repair::reconfigure::cluster_settings::ClusterSettings>(),
+    spec::<repair::reconfigure::node_settings::NodeSettings>(),
     spec::<rollback::action::RollbackPlan>(),
     spec::<rollback::decision::RollbackDecision>(),
     spec::<rollback::objects::ClusterChanges>(),

@@ -29,6 +29,15 @@ pub(crate) const ROLLBACK: Procedure = Procedure::new("rollback", "rollback", ""
     .with_prompt("rollback_confirm")
     .with_target("rollback_version", "");
 
+/// Repairs whose commands have files of their own.
+pub(crate) const RECONFIGURE: Procedure =
+    Procedure::new("reconfigure", "reconfiguration", "").with_prompt("reconfigure_confirm");
+pub(crate) const DEFRAGMENT: Procedure =
+    Procedure::new("etcd-defragment", "defragmentation", "").with_prompt("etcd_defragment_confirm");
+pub(crate) const REPLACE_MEMBER: Procedure =
+    Procedure::new("etcd-replace-member", "member replacement", "")
+        .with_prompt("etcd_replace_confirm");
+
 /// The other procedures, in the order of the help.
 pub(crate) const PROCEDURES: &[Procedure] = &[
     Procedure::new("backup", "backup", "Backs up a cluster: etcd, all objects, and the state of every host"),
@@ -41,6 +50,12 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
         "Updates the operating system of each node and reboots it if necessary, one after the other",
     )
     .with_countdown("maintenance_confirm"),
+    Procedure::new(
+        "renew-certificates",
+        "certificate renewal",
+        "Renews the certificates of the control plane and the kubelets, also if they have expired",
+    )
+    .with_prompt("renew_confirm"),
 ];
 
 impl Procedure {
@@ -73,7 +88,13 @@ impl Procedure {
 
     /// Returns the setting that answers the prompt of a playbook.
     pub(super) fn prompt_setting(playbook: &str) -> Option<&'static str> {
-        let mut all = PROCEDURES.iter().chain([&UPGRADE, &ROLLBACK]);
+        let mut all = PROCEDURES.iter().chain([
+            &UPGRADE,
+            &ROLLBACK,
+            &RECONFIGURE,
+            &DEFRAGMENT,
+            &REPLACE_MEMBER,
+        ]);
         all.find(|procedure| procedure.prompts && procedure.playbook() == playbook)?.confirmation
     }
 }

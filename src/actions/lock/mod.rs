@@ -312,12 +312,14 @@ pub(crate) async fn enter(
     Ok(uid.to_owned())
 }
 
-/// Locks a cluster whose etcd this run has restored. If it began without the API, it has only the lock file so far.
+/// Locks a cluster whose etcd or certificates this run has restored. If it began without the API, it has only the lock file so far.
 pub(crate) async fn enter_restored(
     context: &Context,
     kubeconfig: Option<&str>,
     kube_context: Option<&str>,
 ) -> Result<(), Error> {
+    // The clients can have expired certificates.
+    context.session.clusters.lock().await.clear();
     let api = cluster::api(context, kubeconfig, kube_context).await?;
     holding::replace(&api, &context.session.guard.identity()).await?;
     enter(context, kubeconfig, kube_context).await.map(drop)

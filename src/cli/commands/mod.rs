@@ -5,6 +5,7 @@ pub(super) mod completions;
 mod config;
 mod deprecations;
 mod doc;
+mod etcd;
 mod help;
 mod init;
 mod inventory;
@@ -13,6 +14,7 @@ mod operator;
 mod plan;
 mod precheck;
 pub(super) mod procedure;
+mod reconfigure;
 mod replay;
 mod report;
 mod resume;
@@ -100,6 +102,8 @@ const COMMANDS: &[Command] = commands![
         "upgrade" upgrade::Options => upgrade::run;
         "resume" resume::Options => resume::run;
         "rollback" rollback::Options => rollback::run;
+        "reconfigure" reconfigure::Options => reconfigure::run;
+        "etcd" etcd::Options => etcd::run;
         "init" init::Options => init::run;
         "operator" operator::Options => operator::run;
     }

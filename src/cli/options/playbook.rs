@@ -70,6 +70,11 @@ pub(crate) struct Options {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub noun: Option<String>,
 
+    /// The command for reports, if it is not the name of its playbook.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub words: Option<String>,
+
     /// Value of the procedure's option `--to`.
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -87,6 +92,7 @@ impl Options {
         Self {
             of_command: true,
             noun: None,
+            words: None,
             to: None,
             commands: Vec::new(),
             playbooks: vec![playbook],

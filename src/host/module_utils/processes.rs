@@ -1,6 +1,10 @@
 //! Lists the processes of the host, including those in containers.
 
 use std::fs;
+use std::time::{Duration, SystemTime};
+
+/// Clock ticks per second in `/proc/PID/stat`, which are the same on all architectures.
+const TICKS: f64 = 100.0;
 
 /// Returns the PID and the command line of each process; arguments are NUL-terminated.
 pub fn all() -> impl Iterator<Item = (u32, Vec<u8>)> {
@@ -30,6 +34,26 @@ pub fn outside_of_containers(name: &str) -> impl Iterator<Item = u32> {
     by_program(name).into_iter().filter(move |id| namespace(&id.to_string()) == own)
 }
 
+/// Returns the time at which a process has started.
+pub fn started(process: u32) -> Option<SystemTime> {
+    SystemTime::now().checked_sub(Duration::try_from_secs_f64(age(process)?).ok()?)
+}
+
+/// Returns for how many seconds a process has been running.
+pub fn age(process: u32) -> Option<f64> {
+    let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    let uptime = fs::read_to_string("/proc/uptime").ok()?;
+    Some(uptime.split(' ').next()?.parse::<f64>().ok()? - start_time(&stat)?)
+}
+
+/// Returns the start of a process in seconds after the start of the host.
+fn start_time(stat: &str) -> Option<f64> {
+    // The name in parentheses may contain spaces. The start time is the 22nd field.
+    let (_, fields) = stat.rsplit_once(')')?;
+    let ticks: f64 = fields.split_whitespace().nth(19)?.parse().ok()?;
+    Some(ticks / TICKS)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -45,5 +69,17 @@ mod tests {
     #[test]
     fn process_list_contains_this_test() {
         assert!(all().any(|(number, _)| number == std::process::id()));
+    }
+
+    #[test]
+    fn start_time_is_found_after_a_name_with_spaces() {
+        let stat = "7 (a (b) c) S 1 7 7 0 -1 4194560 1 0 0 0 3 2 0 0 20 0 1 0 12345 1 1";
+        assert_eq!(start_time(stat), Some(123.45));
+    }
+
+    #[test]
+    fn age_of_this_test_is_known() {
+        let age = age(std::process::id()).expect("an age");
+        assert!((-1.0..3600.0).contains(&age), "{age}");
     }
 }

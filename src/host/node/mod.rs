@@ -3,15 +3,18 @@
 mod apt_hold;
 pub mod changes;
 pub mod cluster_lock;
+mod component;
 pub mod edits;
 mod edits_host;
 pub mod emulation;
 mod etcd_downgrade;
+mod etcd_member;
 pub mod etcd_snapshot;
 mod etcd_status;
 pub mod host_state;
 mod host_updates;
 mod image_pull;
+mod join_host;
 mod kube_images;
 mod kube_packages;
 mod kube_repository;
@@ -21,8 +24,11 @@ pub(crate) mod kubeadm;
 pub mod kubectl;
 pub mod kubelet_status;
 pub mod layout;
+pub mod node_certificates;
 pub mod precheck_host;
 mod rpm_hold;
+mod served;
+pub mod settings_host;
 mod static_pods;
 mod stored_files;
 pub mod trial_host;
@@ -37,11 +43,13 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<cluster_lock::ClusterLock>(),
     spec::<edits_host::EditsHost>(),
     spec::<etcd_downgrade::EtcdDowngrade>(),
+    spec::<etcd_member::EtcdMember>(),
     spec::<etcd_snapshot::EtcdSnapshot>(),
     spec::<etcd_status::EtcdStatus>(),
     spec::<host_state::HostState>(),
     spec::<host_updates::HostUpdates>(),
     spec::<image_pull::ImagePull>(),
+    spec::<join_host::JoinHost>(),
     spec::<kube_images::KubeImages>(),
     spec::<kube_packages::KubePackages>(),
     spec::<kube_repository::KubeRepository>(),
@@ -49,8 +57,11 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<kube_versions::KubeVersions>(),
     spec::<kubeadm::Kubeadm>(),
     spec::<kubelet_status::KubeletStatus>(),
+    spec::<node_certificates::KubeletHost>(),
+    spec::<node_certificates::NodeCertificates>(),
     spec::<precheck_host::PrecheckHost>(),
     spec::<rpm_hold::RpmHold>(),
+    spec::<settings_host::SettingsHost>(),
     spec::<static_pods::StaticPods>(),
     spec::<stored_files::StoredFiles>(),
     spec::<trial_host::TrialHost>(),

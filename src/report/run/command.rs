@@ -40,7 +40,7 @@ pub(super) fn command(start: &Start) -> String {
         let path = path.display().to_string();
         let name = playbook_name(&path);
         words.push(match name.strip_suffix(".yml").filter(|_| is_of_command) {
-            Some(command) => command.to_owned(),
+            Some(command) => start.options["words"].as_str().unwrap_or(command).to_owned(),
             None => name.into_owned(),
         });
     }

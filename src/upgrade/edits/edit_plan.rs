@@ -57,7 +57,7 @@ async fn read(
 }
 
 /// Reads the cluster's configuration. The inner error is the reason why kubeadm cannot use it.
-async fn read_maps(api: &Api) -> Result<Result<Maps, String>, ApiError> {
+pub(crate) async fn read_maps(api: &Api) -> Result<Result<Maps, String>, ApiError> {
     let missing = |name: &str| Ok(Err(format!("the ConfigMap kube-system/{name} does not exist")));
     let Some(cluster) = read(api, "v1", "configmaps", CLUSTER_MAP).await? else {
         return missing(CLUSTER_MAP);

@@ -342,6 +342,7 @@ impl Precheck {
             certificate_days: self.certificate_days.0,
             renews_key: self.renew_repository_key.0,
             require_images: self.require_images.0,
+            options: context.repeated_options(),
             backup_here: self.backup_dir.as_deref().and_then(|directory| {
                 disk(
                     &std::path::absolute(Path::new(directory)).unwrap_or_else(|_| directory.into()),

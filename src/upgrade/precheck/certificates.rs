@@ -76,12 +76,12 @@ fn check_validity(
         return Some(
             Finding::error(Id::CertificateExpired, object, evidence)
                 .error_if(matters)
-                .fix(remedy(one, file)),
+                .fix(remedy(one, world, file)),
         );
     }
     (days < world.plan.certificate_days).then(|| {
         let evidence = format!("{} expires on {}, in {days} days", one.subject, minute(one.to));
-        Finding::warning(Id::CertificateExpiresSoon, object, evidence).fix(remedy(one, file))
+        Finding::warning(Id::CertificateExpiresSoon, object, evidence).fix(remedy(one, world, file))
     })
 }
 
@@ -101,18 +101,13 @@ fn check_renewable(one: &Validity, host: &str, file: &Certificate) -> Option<Fin
     ))
 }
 
-fn remedy(one: &Validity, file: &Certificate) -> &'static str {
-    let path = file.path.as_str();
+fn remedy(one: &Validity, world: &World, file: &Certificate) -> String {
     if one.is_authority {
-        "replace the certificate authority manually, together with all certificates that it has signed"
-    } else if path.contains("kubelet-client") || path.ends_with("kubelet.conf") {
-        "the kubelet renews it automatically: find out why it does not (rotateCertificates, \
-         kubectl get csr), or join the node again"
-    } else if path.contains("/kubelet/") {
-        "remove it and its key, then restart the kubelet, which creates a new one"
+        "replace the certificate authority manually, together with all certificates that it has signed".to_owned()
+    } else if file.path.ends_with("kubelet-server-current.pem") {
+        "approve the kubelet's request for the next one: kubectl get csr".to_owned()
     } else {
-        "run kubeadm certs renew all (kubeadm alpha certs before 1.20), then restart the static \
-         pods; kubeadm upgrade also renews it, if it gets that far"
+        world.plan.command("renew-certificates")
     }
 }
 

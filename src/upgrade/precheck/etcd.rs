@@ -20,7 +20,7 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
                     host,
                     format!("cannot query the etcd member: {error}"),
                 )
-                .fix("check the container on the host: crictl ps -a | grep etcd, then crictl logs"),
+                .fix(replacement(world, host, "read the container's log (crictl ps -a, crictl logs); if its data are lost or corrupt")),
             );
         }
     }
@@ -35,14 +35,23 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
         world.facts().find_map(|(_, facts)| facts.etcd.as_ref().filter(|e| e.error.is_none()));
     if let Some(etcd) = view {
         found.extend(members(world, etcd));
-        found.extend(quorum(etcd));
+        found.extend(quorum(world, etcd));
         found.extend(etcd.alarms.iter().map(|alarm| {
-            Finding::error(Id::EtcdAlarm, "etcd", alarm).fix(
-                "for NOSPACE, compact, then run etcdctl defrag and etcdctl alarm disarm; for CORRUPT, replace the member",
-            )
+            let member = etcd.members.iter().find(|member| alarm.ends_with(&member.id));
+            let fix = match member.filter(|_| alarm.starts_with("CORRUPT")) {
+                Some(member) => replacement(world, &member.name, "to get the data of the others"),
+                None => world.plan.command("etcd defragment"),
+            };
+            Finding::error(Id::EtcdAlarm, "etcd", alarm).fix(fix)
         }));
     }
     found
+}
+
+/// Returns the fix that replaces the member of a host under a condition.
+fn replacement(world: &World, host: &str, condition: &str) -> String {
+    let host = if world.plan.is_control_plane(host) { host } else { "HOST" };
+    format!("{condition}:\n{}", world.plan.command(&format!("etcd replace-member {host}")))
 }
 
 /// Compares the latency of the disk with the limits in etcd's documentation. kubeadm waits only a few
@@ -78,9 +87,11 @@ fn missing_members(world: &World) -> Vec<Finding> {
             .map(|(host, _)| {
                 let evidence =
                     "no static pod for etcd, although other control plane nodes have one";
-                Finding::error(Id::EtcdMemberMissing, host, evidence).fix(
-                    "restore the manifest of etcd, or remove the member and join the host again",
-                )
+                Finding::error(Id::EtcdMemberMissing, host, evidence).fix(replacement(
+                    world,
+                    host,
+                    "restore the manifest of etcd; or, on a host that was reset or installed anew",
+                ))
             })
             .collect();
     }
@@ -124,10 +135,15 @@ fn members(world: &World, etcd: &Etcd) -> Vec<Finding> {
         let name = display_name(member);
         if !member.healthy {
             let evidence = format!("the member is unhealthy: {}", member.error);
-            found.push(
-                Finding::error(Id::EtcdMemberUnhealthy, &name, evidence)
-                    .fix("repair it first: the upgrade takes another member down"),
-            );
+            let fix = match member.responds && member.error.contains("NOSPACE") {
+                true => world.plan.command("etcd defragment"),
+                false => replacement(
+                    world,
+                    &member.name,
+                    "start it again; if its data are lost or corrupt",
+                ),
+            };
+            found.push(Finding::error(Id::EtcdMemberUnhealthy, &name, evidence).fix(fix));
         }
         if member.learner {
             found.push(
@@ -136,7 +152,11 @@ fn members(world: &World, etcd: &Etcd) -> Vec<Finding> {
                     &name,
                     "the member is a learner and does not vote yet",
                 )
-                .fix("wait until it is in sync and promote it, or remove it"),
+                .fix(replacement(
+                    world,
+                    &member.name,
+                    "unless a node is joining now, complete the join that has left it",
+                )),
             );
         }
         let is_known = etcd.external || world.plan.is_control_plane(&member.name);
@@ -155,7 +175,7 @@ fn members(world: &World, etcd: &Etcd) -> Vec<Finding> {
             );
             found.push(
                 Finding::warning(Id::EtcdDatabaseLarge, &name, evidence)
-                    .fix("compact and defragment the database, or raise --quota-backend-bytes"),
+                    .fix(world.plan.command("etcd defragment")),
             );
         }
     }
@@ -249,7 +269,7 @@ fn gate_of_3_6(world: &World, etcd: &Etcd, oldest: Version) -> Vec<Finding> {
     findings.collect()
 }
 
-fn quorum(etcd: &Etcd) -> Option<Finding> {
+fn quorum(world: &World, etcd: &Etcd) -> Option<Finding> {
     let voters: Vec<_> = etcd.members.iter().filter(|member| !member.learner).collect();
     let healthy = voters.iter().filter(|member| member.healthy).count();
     let (all, quorum) = (voters.len(), voters.len() / 2 + 1);
@@ -257,16 +277,18 @@ fn quorum(etcd: &Etcd) -> Option<Finding> {
     if all >= 3 && healthy.saturating_sub(1) < quorum {
         let down =
             voters.iter().filter(|member| !member.healthy).map(|member| display_name(member));
+        let first = down.clone().next().unwrap_or_default();
         let evidence = format!(
             "{healthy} of {all} members are healthy; when the next control plane node goes down, {} \
              remain, but the quorum is {quorum} (down: {})",
             healthy.saturating_sub(1),
             few(down)
         );
-        return Some(
-            Finding::error(Id::EtcdQuorumAtRisk, "etcd", evidence)
-                .fix("repair the failed members first"),
-        );
+        return Some(Finding::error(Id::EtcdQuorumAtRisk, "etcd", evidence).fix(replacement(
+            world,
+            &first,
+            "start the failed members again; if the data of one are lost or corrupt",
+        )));
     }
     let even = all > 0 && all % 2 == 0;
     even.then(|| {

@@ -224,6 +224,15 @@ impl Finding {
     }
 }
 
+/// Returns the fix for a setting in the cluster's configuration. `options` are those of the run.
+pub(super) fn reconfigure(change: &str, options: &str) -> String {
+    format!(
+        "export the settings, {change} in the file, and apply it:\n\
+         kup-play reconfigure --export settings.yml{options}\n\
+         kup-play reconfigure settings.yml{options}"
+    )
+}
+
 /// Joins names with commas; of a long list, only the first few are shown.
 pub(crate) fn few<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
     const SHOWN: usize = 8;

@@ -73,6 +73,8 @@ pub(crate) struct Plan {
     pub renews_key: bool,
     /// Require that the images are already on the hosts.
     pub require_images: bool,
+    /// Options of the run that suggested commands need, each with a space before it.
+    pub options: String,
     /// File system of the backup directory on this machine.
     pub backup_here: Option<Disk>,
     /// Addresses of hosts whose node has another name.
@@ -92,6 +94,11 @@ pub(crate) struct LeftOut {
 }
 
 impl Plan {
+    /// Returns a command for this cluster, ready to copy.
+    pub(super) fn command(&self, words: &str) -> String {
+        format!("kup-play {words}{}", self.options)
+    }
+
     pub(crate) fn is_known(&self, host: &str) -> bool {
         self.control_planes.iter().chain(&self.workers).any(|known| known == host)
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::finding::{Finding, Id, few};
+use super::finding::{Finding, Id, few, reconfigure};
 use super::input::{Cluster, World, text};
 use super::releases::settings::{REFUSED, Refused};
 use super::releases::{self, WITHOUT_KUBEADM_V1BETA3};
@@ -24,9 +24,6 @@ const WRITTEN_BY_KUBEADM: [&str; 4] = [
     "experimental-watch-progress-notify-interval",
 ];
 
-const EDIT_CONFIGURATION: &str =
-    "change the ClusterConfiguration: kubectl -n kube-system edit configmap kubeadm-config";
-
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let Some(current) = Version::parse(&cluster.version) else {
         return Vec::new();
@@ -37,6 +34,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         .into_iter()
         .map(|(component, section)| (component, extra_args(&cluster.configuration, section)))
         .collect();
+    let fix = reconfigure("remove them", &world.plan.options);
     for (component, section) in STATIC_PODS {
         let problems = upgrade.problems(component, extra.get(component).into_iter().flatten());
         found.extend(problems.findings(
@@ -44,13 +42,12 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
             &format!("{section}.extraArgs"),
             component,
             true,
-            EDIT_CONFIGURATION,
+            &fix,
         ));
     }
     for (name, gates) in &cluster.feature_gates {
         let component = if name == "kube-proxy" { name } else { "kubelet" };
         let problems = upgrade.problems(component, [gates]);
-        let fix = format!("change them: kubectl -n kube-system edit configmap {name}");
         found.extend(problems.findings(name, "the ConfigMap", component, true, &fix));
     }
     for (host, facts) in world.facts() {
@@ -78,10 +75,11 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
                 |option: &&&String| !upgrade.problems(component, [**option]).certain.is_empty();
             let refused = staying.iter().filter(is_refused);
             let ids: Vec<_> =
-                refused.map(|option| format!("'{component}:--{}'", flag_name(option))).collect();
+                refused.map(|option| format!("\"{component}:--{}\"", flag_name(option))).collect();
             let fix = match configured {
                 Some(_) => format!(
-                    "remove them from the manifest and from its patches, or give up the edits: drop_edits: [{}]",
+                    "remove them from your patches, and give up the edits:\n{} -e '{{\"drop_edits\": [{}]}}'",
+                    world.plan.command("reconfigure"),
                     ids.join(", ")
                 ),
                 None => "change the file: the new kubelet would not start".to_owned(),

@@ -230,8 +230,12 @@ fn block(finding: &Finding, objects: &[&str], columns: usize) -> String {
     let mut text = format!("\n{:8} {}: {}\n", word.to_uppercase(), finding.id, few(objects));
     text += &textwrap::fill(&finding.evidence, &options);
     text.push('\n');
-    if !finding.fix.is_empty() {
-        text += &textwrap::fill(&format!("Fix: {}", finding.fix), &options);
+    for (index, line) in finding.fix.lines().enumerate() {
+        let whole = if index == 0 { format!("Fix: {line}") } else { line.to_owned() };
+        // A command stays on one line, so that it can be copied.
+        let is_command = line.starts_with("kup-play ");
+        text +=
+            &if is_command { format!("{indent}{whole}") } else { textwrap::fill(&whole, &options) };
         text.push('\n');
     }
     text

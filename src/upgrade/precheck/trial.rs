@@ -3,7 +3,7 @@
 use futures::stream::{self, StreamExt};
 use serde_json::Value as Json;
 
-use super::finding::{Finding, Id};
+use super::finding::{Finding, Id, reconfigure};
 use super::input::text;
 use super::removed_apis;
 use crate::kubernetes::discovery::{self, Served};
@@ -29,6 +29,7 @@ pub(crate) fn refused(
     refusal: &Refusal,
     configuration: &Json,
     edits: &[Edit],
+    options: &str,
 ) -> Finding {
     let Refusal { component, message, file } = refusal;
     let finding = Finding::error(Id::ComponentRefuses, format!("{host}:{component}"), message);
@@ -45,10 +46,9 @@ pub(crate) fn refused(
     let argument = section
         .and_then(|section| Some((section, named_argument(configuration, section, message)?)));
     match (argument, file) {
-        (Some((section, name)), _) => finding.fix(format!(
-            "change {section}.extraArgs.{name} in the ClusterConfiguration: kubectl -n kube-system \
-             edit configmap kubeadm-config"
-        )),
+        (Some((section, name)), _) => {
+            finding.fix(reconfigure(&format!("change {section}.extraArgs.{name}"), options))
+        }
         (None, Some(file)) => finding.fix(format!("change the setting in {file} on {host}")),
         (None, None) => finding.fix(format!(
             "change this setting of {component} before the upgrade; it would not start afterwards"
@@ -188,16 +188,13 @@ mod tests {
             "etcd": {"local": {"extraArgs": {"enable-v2": "false"}}},
         });
         let fix = |component: &str, message: &str| {
-            refused("cp1", &refusal(component, message), &configuration, &[]).fix
+            refused("cp1", &refusal(component, message), &configuration, &[], "").fix
         };
         let plugin =
             fix("kube-apiserver", "enable-admission-plugins plugin \"Unknown\" is unknown");
-        assert!(
-            plugin.starts_with("change apiServer.extraArgs.enable-admission-plugins"),
-            "{plugin}"
-        );
+        assert!(plugin.contains("change apiServer.extraArgs.enable-admission-plugins"), "{plugin}");
         let flag = fix("etcd", "flag provided but not defined: -enable-v2");
-        assert!(flag.starts_with("change etcd.local.extraArgs.enable-v2"), "{flag}");
+        assert!(flag.contains("change etcd.local.extraArgs.enable-v2"), "{flag}");
         assert!(fix("kube-scheduler", "x").starts_with("change this setting of kube-scheduler"));
     }
 }

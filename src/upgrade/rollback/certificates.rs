@@ -45,7 +45,7 @@ pub(super) fn files_to_keep(
             }
             None if to <= now => problems.push(format!(
                 "the saved {path} expired on {}, and the current one is not valid for longer; renew \
-                 it first (kubeadm certs renew all, or kubeadm alpha certs before 1.20)",
+                 it first with kup-play renew-certificates",
                 minute(to)
             )),
             // The saved certificate expires soon, but there is no better one.

@@ -80,7 +80,8 @@ impl<'a> Copy<'a> {
         let mut current = Started::default();
         if !started.refusals.iter().all(Refusal::is_certain) {
             context.progress("starting the current version in the same way");
-            (arguments["current"], arguments["previous"]) = (true.into(), json!([]));
+            arguments["current"] = true.into();
+            (arguments["previous"], arguments["changes"]) = (json!([]), json!([]));
             current = start(context, &remote, arguments).await?;
             stop(context, &remote).await?;
         }

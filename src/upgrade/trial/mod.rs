@@ -164,9 +164,9 @@ impl Trial {
         let (mut examination, refusals) = copy.finish(examined).await?;
         let (configuration, edits) =
             (&plan.maps.configuration.cluster, host.map_or(&[][..], |host| &host.edits));
-        examination.findings.extend(
-            refusals.iter().map(|refusal| refused(&remote.host, refusal, configuration, edits)),
-        );
+        examination.findings.extend(refusals.iter().map(|refusal| {
+            refused(&remote.host, refusal, configuration, edits, &context.repeated_options())
+        }));
         Ok(examination)
     }
 }

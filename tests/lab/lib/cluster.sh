@@ -24,6 +24,8 @@ global
     maxconn 2000
 defaults
     mode tcp
+    option redispatch
+    retries 1
     timeout connect 3s
     timeout client 10m
     timeout server 10m

@@ -29,6 +29,30 @@ impl Manifest {
         self.container["image"].as_str()
     }
 
+    pub fn command(&self) -> Vec<String> {
+        document::command(&self.container)
+    }
+
+    pub fn flag_names(&self) -> impl Iterator<Item = &str> {
+        self.flags.keys().map(String::as_str)
+    }
+
+    /// Returns the URL at which the kubelet asks whether the container is ready, or else whether it is alive.
+    pub fn probe_url(&self) -> Option<String> {
+        let get = ["readinessProbe", "livenessProbe"]
+            .iter()
+            .find_map(|it| self.container[it].get("httpGet"))?;
+        let named = entries(&self.container["ports"]).find(|port| port["name"] == get["port"]);
+        let port = named.map_or(&get["port"], |port| &port["containerPort"]).as_u64()?;
+        let (scheme, host) =
+            (get["scheme"].as_str().unwrap_or("http").to_lowercase(), get["host"].as_str());
+        let host = match host.unwrap_or("127.0.0.1") {
+            host if host.contains(':') => format!("[{host}]"),
+            host => host.to_owned(),
+        };
+        Some(format!("{scheme}://{host}:{port}{}", get["path"].as_str().unwrap_or("/")))
+    }
+
     /// Returns the last value of a flag, which is the one in effect.
     pub fn flag(&self, name: &str) -> Option<&str> {
         flags::values(self.flags.get(name)?).last()

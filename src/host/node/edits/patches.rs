@@ -84,7 +84,7 @@ pub(super) fn store(path: &Path, own: &Patches) -> Result<(), Failure> {
 }
 
 /// Returns whether a patch for an edit would pin what the next version has to change.
-pub(super) fn would_pin(edit: &Edit) -> bool {
+pub fn would_pin(edit: &Edit) -> bool {
     matches!(edit.in_container().as_deref(), Some([] | ["image" | "command" | "args"]))
 }
 

@@ -22,6 +22,10 @@ pub const PLANNED: &str = "planned.json";
 pub const APPLIED: &str = "applied.json";
 /// The files of the host while kubeadm replaces them.
 pub const PREVIOUS: &str = "previous.json";
+/// The certificates before their last renewal.
+pub const CERTIFICATES: &str = "certificates.json";
+/// Changes of the settings that the cluster has not stored yet.
+pub const SETTINGS: &str = "settings.json";
 
 /// The input of kubeadm for an upgrade, and the values that its output must have.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -15,7 +15,7 @@ use super::document::{self, Documents};
 use super::patches::Patches;
 use super::{API_SERVER, ETCD, KUBELET, Manifest, STATIC_PODS, defaults, file};
 use crate::module_utils::files::cannot;
-use crate::module_utils::process::Process;
+use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
 use crate::version::Version;
 use crate::yaml;
@@ -140,6 +140,35 @@ impl<'a> Renderer<'a> {
         Ok(texts)
     }
 
+    /// Returns the fields of a configuration, and of that of kube-proxy, that kubeadm would ignore with a warning.
+    pub fn unknown_fields(
+        &self,
+        version: Version,
+        configuration: &Configuration,
+        proxy: &Json,
+    ) -> Result<Vec<String>, Failure> {
+        let root = self.root(version, configuration, &Patches::new())?;
+        if proxy.is_object() {
+            let path = root.path().join("kubeadm.yaml");
+            let input = format!(
+                "{}---\n{}\n",
+                self.input(version, configuration, false)?,
+                yaml::to_json(proxy)
+            );
+            fs::write(&path, input).map_err(|error| cannot("write", &path, &error))?;
+        }
+        let warnings = self
+            .output(root.path(), ["kubelet-start", CONFIG].into_iter())?
+            .stderr
+            .replace('\\', "");
+        let fields =
+            warnings.split("unknown field \"").skip(1).filter_map(|rest| rest.split('"').next());
+        let mut fields: Vec<_> = fields.map(str::to_owned).collect();
+        fields.sort();
+        fields.dedup();
+        Ok(fields)
+    }
+
     /// Returns the objects of CoreDNS and kube-proxy, unless kubeadm is too old to print them.
     pub fn addons(
         &self,
@@ -219,7 +248,7 @@ impl<'a> Renderer<'a> {
     }
 
     /// Returns the configuration of `kubeadm init` for this node.
-    fn input(
+    pub(crate) fn input(
         &self,
         version: Version,
         configuration: &Configuration,
@@ -228,14 +257,9 @@ impl<'a> Renderer<'a> {
         let Configuration { mut cluster, kubelet } = configuration.clone();
         if self.node.endpoint.is_none() {
             // The kubeadm of a worker may not know the format of the cluster's configuration yet.
-            let api = match self.kubeadm.minor {
-                ..22 => "v1beta2",
-                22..31 => "v1beta3",
-                _ => "v1beta4",
-            };
             let networking = cluster.get("networking").cloned().unwrap_or_else(|| json!({}));
             cluster = json!({
-                "apiVersion": format!("kubeadm.k8s.io/{api}"),
+                "apiVersion": api_version(self.kubeadm),
                 "kind": "ClusterConfiguration",
                 "networking": networking,
             });
@@ -269,6 +293,14 @@ impl<'a> Renderer<'a> {
         root: &Path,
         words: impl Iterator<Item = &'w str>,
     ) -> Result<String, Failure> {
+        self.output(root, words).map(|output| output.stdout)
+    }
+
+    fn output<'w>(
+        &self,
+        root: &Path,
+        words: impl Iterator<Item = &'w str>,
+    ) -> Result<Output, Failure> {
         let process = Process::new(&self.program)
             .args(["init", "phase"])
             .args(words)
@@ -276,15 +308,32 @@ impl<'a> Renderer<'a> {
             .arg(root);
         let output = process.in_context(self.context).timeout(TIMEOUT).run()?;
         if output.success() {
-            return Ok(output.stdout);
+            return Ok(output);
         }
-        let is_reason =
-            |line: &&str| !line.is_empty() && !line.starts_with("To see the stack trace");
-        let is_log = |line: &&str| line.starts_with(['W', 'I']) && line.contains(".go:");
-        let lines = output.stderr.lines().map(str::trim).filter(is_reason).filter(|it| !is_log(it));
-        let reason = lines.collect::<Vec<_>>().join(" ");
-        Err(Failure::new(format!("kubeadm {} refuses its input: {reason}", self.kubeadm)))
+        Err(Failure::new(format!(
+            "kubeadm {} refuses its input: {}",
+            self.kubeadm,
+            reason(&output.stderr)
+        )))
     }
+}
+
+/// Returns the error in kubeadm's messages, without its log.
+pub fn reason(stderr: &str) -> String {
+    let is_reason = |line: &&str| !line.is_empty() && !line.starts_with("To see the stack trace");
+    let is_log = |line: &&str| line.starts_with(['W', 'I']) && line.contains(".go:");
+    let lines = stderr.lines().map(str::trim).filter(is_reason).filter(|it| !is_log(it));
+    lines.collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the latest format of the configuration that a kubeadm reads.
+pub fn api_version(kubeadm: Version) -> String {
+    let api = match kubeadm.minor {
+        ..22 => "v1beta2",
+        22..31 => "v1beta3",
+        _ => "v1beta4",
+    };
+    format!("kubeadm.k8s.io/{api}")
 }
 
 /// Returns whether the configuration is too old to name patches.

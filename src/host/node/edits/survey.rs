@@ -243,7 +243,7 @@ impl Question {
 }
 
 /// Returns the version for which kubeadm has written the files.
-pub(super) fn running_version(texts: &Texts, renderer: &Renderer) -> Version {
+pub(crate) fn running_version(texts: &Texts, renderer: &Renderer) -> Version {
     render::version(texts, API_SERVER).unwrap_or(renderer.kubeadm)
 }
 

@@ -15,8 +15,9 @@ use crate::node::edits::render;
 
 /// Time limit of a request, in case the container runtime hangs.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Time limit for saving a snapshot of a large database.
-const SAVE_TIMEOUT: Duration = Duration::from_secs(1800);
+/// Commands that go through the whole database, and their time limit.
+const SLOW: [&str; 3] = ["compact", "defrag", "save"];
+const SLOW_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// An etcdctl with the flags for a member.
 pub(crate) struct Client {
@@ -80,11 +81,14 @@ impl Client {
             }
             (Location::Crictl(id), words) => Process::new("crictl").args(["exec", id]).args(words),
         };
-        let limit = if words.contains(&"save") { SAVE_TIMEOUT } else { TIMEOUT };
-        process.in_context(context).timeout(limit).run()
+        if words.iter().any(|word| SLOW.contains(word)) {
+            let own = format!("--command-timeout={}s", SLOW_TIMEOUT.as_secs());
+            return process.arg(own).in_context(context).timeout(SLOW_TIMEOUT).run();
+        }
+        process.in_context(context).timeout(TIMEOUT).run()
     }
 
-    fn run(&self, context: &Context, words: &[&str]) -> Result<Output, Failure> {
+    pub(crate) fn run(&self, context: &Context, words: &[&str]) -> Result<Output, Failure> {
         let mut all = vec!["etcdctl"];
         all.extend(self.flags.iter().map(String::as_str));
         all.extend(words);

@@ -27,6 +27,7 @@ use crate::module_utils::{
 pub(super) use client::Client;
 pub(super) use member::Member as LocalMember;
 use member::Member;
+pub(super) use restore::set_aside;
 use restore::{Restore, cluster_text};
 use status::Status;
 use tool::Tool;
@@ -247,12 +248,30 @@ fn describe_snapshot(outcome: Outcome, path: &Path) -> Result<Outcome, Failure> 
         .with("size", size))
 }
 
-/// Checks the free space of the file system that holds the directory, or that will hold it.
-fn require_space(dir: &Path, database: u64) -> Result<(), Failure> {
+/// Returns the free space of the file system that holds the directory, or that will hold it, and a path on it.
+fn free_space(dir: &Path) -> Result<(u64, &Path), Failure> {
     let existing = dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("/"));
     let stat = rustix::fs::statvfs(existing)
         .map_err(|error| Failure::new(format!("{}: {error}", existing.display())))?;
-    let free = stat.f_bavail * stat.f_frsize;
+    Ok((stat.f_bavail * stat.f_frsize, existing))
+}
+
+/// Checks that a directory has space for this many more bytes.
+pub(super) fn require_free(dir: &Path, bytes: u64) -> Result<(), Failure> {
+    match free_space(dir)? {
+        (free, _) if free > bytes => Ok(()),
+        (free, existing) => Err(Failure::new(format!(
+            "not enough space in {}: {} MB free, but {} MB are needed",
+            existing.display(),
+            free >> 20,
+            bytes >> 20
+        ))),
+    }
+}
+
+/// Checks that a directory has space for a snapshot.
+fn require_space(dir: &Path, database: u64) -> Result<(), Failure> {
+    let (free, existing) = free_space(dir)?;
     if free >= database * HEADROOM {
         return Ok(());
     }

@@ -231,6 +231,20 @@ impl Restore<'_> {
     }
 }
 
+/// Moves the data of a stopped member aside, within their directories, which can be mount points. Returns their new paths.
+pub(crate) fn set_aside(member: &Member) -> Result<Vec<PathBuf>, Failure> {
+    let data = member.data_dir.join("member");
+    fail_if_running(&data, Path::new(layout::ETCD_MANIFEST))?;
+    let suffix = jiff::Timestamp::now().strftime(".failed-%Y%m%dT%H%M%SZ").to_string();
+    let mut moved = Vec::new();
+    for path in std::iter::once(&data).chain(&member.wal_dir).filter(|path| path.exists()) {
+        let kept = PathBuf::from(format!("{}{suffix}", path.display()));
+        fs::rename(path, &kept).map_err(|error| cannot("move", path, &error))?;
+        moved.push(kept);
+    }
+    Ok(moved)
+}
+
 fn read_marker(member: &Path) -> Option<Restored> {
     serde_json::from_str(&fs::read_to_string(member.join(MARKER)).ok()?).ok()
 }

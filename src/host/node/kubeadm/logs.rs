@@ -1,8 +1,8 @@
-//! Reads the last log lines of a static pod.
+//! The logs of a static pod.
 
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::module_utils::process::Process;
 
@@ -12,12 +12,21 @@ const MAX_BYTES: u64 = 64 * 1024;
 const PODS: &str = "/var/log/pods";
 
 /// Returns the last lines of the component's latest log in `/var/log/pods`, or else from crictl.
-pub(super) fn last_lines(component: &str) -> Vec<String> {
+pub(crate) fn last_lines(component: &str) -> Vec<String> {
     let lines = from_files(Path::new(PODS), component);
     if lines.is_empty() { from_crictl(component) } else { lines }
 }
 
+/// Returns how often the container of the component's latest pod was restarted, which is the name of its log.
+pub(crate) fn restarts(component: &str) -> Option<u32> {
+    latest(Path::new(PODS), component)?.file_stem()?.to_str()?.parse().ok()
+}
+
 fn from_files(pods: &Path, component: &str) -> Vec<String> {
+    latest(pods, component).map(|path| last(&read_tail(&path))).unwrap_or_default()
+}
+
+fn latest(pods: &Path, component: &str) -> Option<PathBuf> {
     let newest = |dir: &Path, matches: &dyn Fn(&str) -> bool| {
         let entries = fs::read_dir(dir).ok()?.flatten();
         entries
@@ -26,10 +35,9 @@ fn from_files(pods: &Path, component: &str) -> Vec<String> {
             .map(|entry| entry.path())
     };
     let prefix = format!("kube-system_{component}-");
-    let log = newest(pods, &|name| name.starts_with(&prefix))
+    newest(pods, &|name| name.starts_with(&prefix))
         .and_then(|pod| newest(&pod, &|name| name == component))
-        .and_then(|container| newest(&container, &|name| name.ends_with(".log")));
-    log.map(|path| last(&read_tail(&path))).unwrap_or_default()
+        .and_then(|container| newest(&container, &|name| name.ends_with(".log")))
 }
 
 fn from_crictl(component: &str) -> Vec<String> {

@@ -13,7 +13,7 @@ pub(crate) mod health_checks;
 mod kubeconfig;
 mod kubelet;
 mod kubelet_flags;
-mod logs;
+pub(super) mod logs;
 mod mark;
 mod node;
 mod outage;
@@ -41,7 +41,9 @@ use crate::module_utils::{
 use crate::node::layout;
 pub(super) use crate::version::Version;
 pub(super) use configuration::at_version;
-pub(super) use outage::{await_api_server, replace_manifests};
+pub(super) use outage::{
+    await_api_server, measure_outage, replace_manifests, shorten as shorten_outage,
+};
 pub(super) use readiness::Probe;
 use safeguard::Safeguard;
 use state::ControlPlane;

@@ -48,8 +48,24 @@ const TIME_TO_RESTART: Duration = Duration::from_secs(10);
 const TIME_TO_START: Duration = Duration::from_secs(120);
 
 /// Runs an upgrade with shorter outages. Also returns how long the API server was away.
-pub(super) fn shorten<T>(upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+pub(crate) fn shorten<T>(upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) {
     Host::new().follow(upgrade, Duration::ZERO)
+}
+
+/// Runs a function, and also returns how long the API server was away.
+pub(crate) fn measure_outage<T>(work: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+    let manifest = fs::read_to_string(Path::new(layout::CONFIGURATION).join(API_SERVER));
+    measure(manifest.ok().as_deref().and_then(probe), work)
+}
+
+fn measure<T>(probe: Option<Probe>, work: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+    thread::scope(|scope| {
+        let (is_working, end) = mpsc::channel();
+        let outage = scope.spawn(move || probe.map(|probe| probe.measure_outage(&end)));
+        let result = work();
+        drop(is_working);
+        (result, outage.join().ok().flatten().and_then(milestone))
+    })
 }
 
 /// Replaces manifests with shorter outages. If that of the API server changes, waits until the new one is ready and the
@@ -112,29 +128,27 @@ impl Host {
 
     /// `patience` is the time to wait for an API server that has been replaced.
     fn follow<T>(&self, upgrade: impl FnOnce() -> T, patience: Duration) -> (T, Option<Milestone>) {
-        thread::scope(|scope| {
-            let (upgrade_is_running, end) = mpsc::channel();
-            let (etcd, api_server) = (Pod::read(self.etcd()), Pod::read(self.api_server()));
-            let etcd = etcd.filter(|_| !api_server.as_ref().is_some_and(Pod::has_other_etcd));
-            let before = fs::read_to_string(self.api_server()).ok();
-            let probe = before.as_deref().and_then(probe);
-            let (measuring, measured) = mpsc::channel();
-            let outage = scope.spawn(move || probe.map(|probe| probe.measure_outage(&measured)));
-            let watch = scope.spawn(move || {
-                if let Some(api_server) = api_server {
-                    self.watch(etcd, &api_server, &end);
+        let (etcd, api_server) = (Pod::read(self.etcd()), Pod::read(self.api_server()));
+        let etcd = etcd.filter(|_| !api_server.as_ref().is_some_and(Pod::has_other_etcd));
+        let before = fs::read_to_string(self.api_server()).ok();
+        measure(before.as_deref().and_then(probe), || {
+            thread::scope(|scope| {
+                let (upgrade_is_running, end) = mpsc::channel();
+                let watch = scope.spawn(move || {
+                    if let Some(api_server) = api_server {
+                        self.watch(etcd, &api_server, &end);
+                    }
+                });
+                let result = upgrade();
+                if fs::read_to_string(self.api_server()).ok() != before {
+                    let deadline = Instant::now() + patience;
+                    while Instant::now() < deadline && !watch.is_finished() {
+                        thread::sleep(PAUSE);
+                    }
                 }
-            });
-            let result = upgrade();
-            if fs::read_to_string(self.api_server()).ok() != before {
-                let deadline = Instant::now() + patience;
-                while Instant::now() < deadline && !watch.is_finished() {
-                    thread::sleep(PAUSE);
-                }
-            }
-            drop(upgrade_is_running);
-            drop(measuring);
-            (result, outage.join().ok().flatten().and_then(milestone))
+                drop(upgrade_is_running);
+                result
+            })
         })
     }
 

@@ -87,15 +87,16 @@ fn read(members: &Json, health: &Json, status: &Json, alarms: &Json) -> Etcd {
         list.cloned().unwrap_or_default()
     };
     let (health, status) = (list(health, ""), list(status, ""));
+    let cluster = &members["header"]["cluster_id"];
     let members: Vec<_> = list(members, "members")
         .iter()
-        .map(|member| member_status(member, &health, &status))
+        .map(|member| member_status(member, cluster, &health, &status))
         .collect();
     let alarms = list(alarms, "alarms").iter().map(alarm).collect();
     Etcd { members, alarms, ..Etcd::default() }
 }
 
-fn member_status(member: &Json, health: &[Json], status: &[Json]) -> Member {
+fn member_status(member: &Json, cluster: &Json, health: &[Json], status: &[Json]) -> Member {
     let text = |value: &Json, pointer: &str| {
         value.pointer(pointer).and_then(Json::as_str).unwrap_or_default().to_owned()
     };
@@ -104,19 +105,30 @@ fn member_status(member: &Json, health: &[Json], status: &[Json]) -> Member {
     let mine = |answer: &&Json, key: &str| urls.iter().any(|url| answer.get(key) == Some(*url));
     let health = health.iter().find(|answer| mine(answer, "endpoint"));
     let status = status.iter().find(|answer| mine(answer, "Endpoint"));
+    let number = |pointer: &str| status.and_then(|answer| answer.pointer(pointer)?.as_u64());
+    // The first member of a cluster creates a new one if its data are lost.
+    let is_foreign =
+        number("/Status/header/cluster_id").zip(cluster.as_u64()).is_some_and(|(a, b)| a != b);
+    let leader = number("/Status/leader").filter(|leader| *leader != 0 && !is_foreign);
+    let peers = member["peerURLs"].as_array().into_iter().flatten().filter_map(Json::as_str);
     Member {
+        id: format!("{:x}", member["ID"].as_u64().unwrap_or_default()),
+        peer_urls: peers.map(str::to_owned).collect(),
+        responds: leader.is_some(),
+        leader: leader.is_some() && leader == member["ID"].as_u64(),
+        in_use: number("/Status/dbSizeInUse").unwrap_or_default(),
         name: text(member, "/name"),
         endpoint: urls.first().and_then(|url| url.as_str()).unwrap_or_default().to_owned(),
-        healthy: health.is_some_and(|answer| answer.get("health") == Some(&Json::Bool(true))),
+        healthy: !is_foreign
+            && health.is_some_and(|answer| answer.get("health") == Some(&Json::Bool(true))),
         error: match health {
+            _ if is_foreign => "it runs with the data of another cluster".to_owned(),
             Some(answer) => text(answer, "/error"),
             None => "it has no client URL, because it has not started yet".to_owned(),
         },
         learner: member.get("isLearner").and_then(Json::as_bool).unwrap_or(false),
         version: status.map(|answer| text(answer, "/Status/version")).unwrap_or_default(),
-        database: status
-            .and_then(|answer| answer.pointer("/Status/dbSize")?.as_u64())
-            .unwrap_or_default(),
+        database: number("/Status/dbSize").unwrap_or_default(),
         revision: status
             .and_then(|answer| answer.pointer("/Status/header/revision")?.as_i64())
             .unwrap_or_default(),

@@ -138,4 +138,12 @@ pub struct Member {
     pub database: u64,
     /// Revision of its store; equal on all members while nothing is written.
     pub revision: i64,
+    /// Its ID in hexadecimal, as etcdctl takes it.
+    pub id: String,
+    pub peer_urls: Vec<String>,
+    /// Set if it answers and knows a leader. An alarm makes it unhealthy nevertheless.
+    pub responds: bool,
+    pub leader: bool,
+    /// Bytes of the database that have data.
+    pub in_use: u64,
 }

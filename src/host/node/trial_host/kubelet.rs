@@ -5,12 +5,16 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use rustix::mount::mount_bind;
+
 use super::Refusal;
+use super::isolation::FILES;
 use super::manifest::{Component, Flags};
 use super::reason;
 use super::root::Root;
+use crate::module_utils::files::cannot;
 use crate::module_utils::{Failure, processes};
-use crate::node::edits::document;
+use crate::node::edits::{KUBELET, document, file};
 use crate::node::precheck_host::options;
 
 /// User without privileges, so that the kubelet ends before it changes anything.
@@ -31,6 +35,13 @@ pub(super) fn arguments() -> Vec<String> {
         .map(|word| String::from_utf8_lossy(word).into_owned())
         .filter(|word| !word.is_empty())
         .collect()
+}
+
+/// Hides the kubelet's configuration behind another one, for the processes of the trial.
+pub(super) fn replace_configuration(text: &str) -> Result<(), Failure> {
+    let (copy, own) = (Path::new(FILES).join("kubelet.yaml"), file(KUBELET));
+    let bound = fs::write(&copy, text).and_then(|()| Ok(mount_bind(&copy, &own)?));
+    bound.map_err(|error| cannot("hide", Path::new(&own), &error))
 }
 
 /// Returns the message of the new kubelet if it refuses its flags, its configuration or a feature gate.

@@ -25,6 +25,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use super::edits::Edit;
 use super::edits::patches::Patches;
 use super::edits::render::Configuration;
 use crate::module_utils::args::{HostPath, Text};
@@ -64,6 +65,9 @@ pub struct TrialHost {
     /// Start the previous version instead, with the files that `host_state` restores with these arguments.
     #[serde(default)]
     previous: Vec<Json>,
+    /// With `current`: values that are changed in the manifests and in the kubelet's configuration.
+    #[serde(default)]
+    changes: Vec<Edit>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -85,6 +89,7 @@ struct Setup {
     patches: Patches,
     is_current: bool,
     previous: Vec<Json>,
+    changes: Vec<Edit>,
     group: memory::Group,
     environment: BTreeMap<String, String>,
     /// Arguments of the running kubelet.
@@ -149,6 +154,7 @@ impl Module for TrialHost {
             patches: self.patches,
             is_current: self.current,
             previous: self.previous,
+            changes: self.changes,
             group: memory::Group::new(),
             environment: context.environment.clone(),
             kubelet: kubelet::arguments(),

@@ -13,8 +13,9 @@ use super::{Refusal, Setup, Started, memory, new_files};
 use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Renderer};
-use crate::node::edits::{API_SERVER, STATIC_PODS};
+use crate::node::edits::{API_SERVER, KUBELET, STATIC_PODS};
 use crate::node::etcd_snapshot::{Client, LocalMember};
+use crate::node::settings_host;
 use crate::version::Version;
 
 /// Files and settings of a trial.
@@ -46,7 +47,12 @@ pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Fail
     let previous =
         (!setup.previous.is_empty()).then(|| Previous::new(&context, &setup)).transpose()?;
     // Without manifests, only the kubelet is tried.
-    let has_servers = previous.as_ref().is_none_or(|previous| !previous.manifests().is_empty());
+    let changed = settings_host::apply(&render::live(), &setup.changes)?;
+    let has_servers = match &previous {
+        Some(previous) => !previous.manifests().is_empty(),
+        None => !changed.keys().eq([KUBELET]),
+    };
+    changed.get(KUBELET).map_or(Ok(()), |text| super::kubelet::replace_configuration(text))?;
     let member = LocalMember::find(&context, None, None);
     let client = has_servers.then(|| Client::find(&context, &member)).transpose()?;
     let size = client.as_ref().map_or(Ok(0), |client| client.database_size(&context))?;
@@ -74,7 +80,8 @@ pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Fail
     let manifests = match (previous, Version::parse(&setup.version).filter(|_| !setup.is_current)) {
         (Some(previous), _) => Ok(previous.manifests()),
         (None, Some(version)) => renderer.files(version, &setup.configuration, &setup.patches),
-        (None, None) => Ok(live),
+        (None, None) if has_servers => Ok(live.into_iter().chain(changed).collect()),
+        (None, None) => Ok(changed),
     };
     let manifests = match manifests {
         Ok(manifests) => manifests,

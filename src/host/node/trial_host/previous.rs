@@ -1,15 +1,11 @@
 //! The previous version of a host, with the files that a rollback would give to it.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use rustix::mount::mount_bind;
 use serde::Deserialize;
 
-use super::isolation::FILES;
 use super::{Setup, new_files};
-use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Texts};
 use crate::node::edits::{ETCD, KUBELET, STATIC_PODS, file};
@@ -46,9 +42,7 @@ impl Previous {
             return commands::program(context, "kubelet");
         };
         let [_, kubelet] = new_files::programs(context, setup)?;
-        let (copy, own) = (Path::new(FILES).join("kubelet.yaml"), file(KUBELET));
-        let bound = fs::write(&copy, text).and_then(|()| Ok(mount_bind(&copy, &own)?));
-        bound.map_err(|error| cannot("hide", Path::new(&own), &error))?;
+        super::kubelet::replace_configuration(text)?;
         Ok(kubelet)
     }
 }

@@ -1,0 +1,2 @@
+- name: Defragment the member
+  etcd_member: {state: defragmented, timeout: "{{ ready_timeout }}"}

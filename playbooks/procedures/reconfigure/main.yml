@@ -1,0 +1,95 @@
+# kup-play: procedures/reconfigure/main.yml
+# Changes the settings of the control plane, the kubelets and kube-proxy, on one node after the other.
+#   kup-play reconfigure settings.yml -i inventory.yml
+- name: Plan the change of settings
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Check that there is something to change
+      assert:
+        that: reconfigure_file | length > 0 or drop_edits | length > 0
+        fail_msg: |-
+          no file with settings given
+          hint: write one with kup-play reconfigure --export FILE
+        quiet: true
+      run_once: true
+
+    - name: Check that the host is reachable
+      ping:
+
+    - name: Lock the cluster until the end of the run
+      lock_cluster:
+
+    - name: Compare the settings with those of the nodes
+      cluster_settings: {state: planned, file: "{{ reconfigure_file }}", drop: "{{ drop_edits }}", patches: "{{ kubeadm_patches }}"}
+      register: settings
+
+    - name: Show the plan
+      debug:
+        msg: "{{ settings.lines }}"
+      run_once: true
+
+    - when: settings.has_changes
+      block:
+        - name: Try the settings on a copy of the cluster
+          cluster_settings: {state: tried, plan: "{{ settings }}"}
+          when: trial
+
+        - name: Ask before changing anything
+          include_tasks: ../../tasks/confirm.yml
+          vars:
+            confirmed: "{{ reconfigure_confirm }}"
+            answer_with: reconfigure_confirm
+            question: The settings will be changed as shown above.
+
+        - import_tasks: ../../tasks/baseline.yml
+
+        - name: Save the previous settings
+          cluster_settings: {state: exported, file: "{{ backup_dir }}-settings.yml"}
+          register: previous_settings
+
+        - name: Store the configuration of kube-proxy
+          cluster_settings: {state: begun, plan: "{{ settings }}"}
+          when: settings.proxy
+
+- name: Change the nodes
+  hosts: kube_control_plane:kube_node
+  serial: 1
+  become: true
+  gather_facts: false
+  vars_files: ../../vars/main.yml
+  vars:
+    own: "{{ settings.nodes[inventory_hostname] }}"
+  tasks:
+    - when: inventory_hostname in settings.nodes and (own.files or settings.proxy)
+      block:
+        - name: Check whether the restart of the kubelet needs a drain
+          kubelet_restart:
+          register: restart
+          when: own.kubelet and not own.drain
+
+        - import_tasks: ../../tasks/node.yml
+          vars:
+            node_procedure: reconfigure
+            node_steps: ../procedures/reconfigure/steps.yml
+            node_version: ""
+            node_drain: "{{ own.drain or restart.drain | default(false) }}"
+
+- name: Store the settings
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tasks:
+    - when: settings.has_changes
+      block:
+        - name: Store the settings in the cluster
+          cluster_settings: {state: stored, plan: "{{ settings }}"}
+          when: settings.is_whole
+
+        - name: Show how to undo the change
+          debug:
+            msg: "to restore the previous settings: kup-play reconfigure {{ previous_settings.path | quote }} {{ kup_play_options }}"
+          run_once: true
+          when: not ansible_check_mode

@@ -1,0 +1,25 @@
+# Gives a node the settings that are `applied` or `restored`, as `settings_state` says.
+- name: Write the files, and wait for the control plane
+  node_settings: {state: "{{ settings_state }}", part: files, plan: "{{ settings }}", timeout: "{{ reconfigure_timeout }}"}
+  when: own.files
+
+- when: own.checkpoints
+  block:
+    - name: Stop the kubelet
+      systemd: {name: kubelet, state: stopped}
+
+    - name: Delete the kubelet's checkpoints of CPUs and memory
+      file: {path: "/var/lib/kubelet/{{ item }}_manager_state", state: absent}
+      loop: [cpu, memory]
+
+- when: own.kubelet
+  block:
+    - name: Restart the kubelet
+      systemd: {name: kubelet, state: restarted}
+
+    - name: Wait until the kubelet reports
+      node_ready: {timeout: "{{ reconfigure_timeout }}"}
+
+- name: Restart kube-proxy
+  node_settings: {state: "{{ settings_state }}", part: proxy, plan: "{{ settings }}", timeout: "{{ reconfigure_timeout }}"}
+  when: settings.proxy

@@ -1,0 +1,6 @@
+# Nothing restarts yet.
+- name: Save the certificates
+  node_certificates: {state: saved}
+
+- name: Renew the certificates and the copies of admin.conf
+  node_certificates: {state: renewed, configuration: "{{ renewal.configuration }}", user: "{{ ansible_user | default(omit) }}"}

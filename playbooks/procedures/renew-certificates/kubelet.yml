@@ -1,0 +1,9 @@
+# Steps on a node whose kubelet can restart.
+- name: Renew the kubelet's certificates
+  kubelet_certificates: {state: renewed, signer: "{{ renewal.signer }}", configuration: "{{ renewal.configuration }}"}
+
+- name: Restart the kubelet
+  systemd: {name: kubelet, state: restarted}
+
+- name: Check the certificate that the kubelet serves
+  kubelet_certificates: {state: served}

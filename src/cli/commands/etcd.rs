@@ -1,0 +1,109 @@
+//! `kup-play etcd`: the state of etcd, and the playbooks that repair it.
+
+use clap::{Args, Parser, Subcommand};
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use crate::cli::options::Format;
+use crate::cli::options::common::Common;
+use crate::cli::options::playbook::LockOptions;
+use crate::cli::runner::procedure::{Assignment, Invocation};
+use crate::cli::runner::question::{self, Question};
+use crate::exit_code;
+use crate::upgrade::procedures::{DEFRAGMENT, Procedure, REPLACE_MEMBER};
+use crate::upgrade::repair::etcd_cluster::Status;
+
+/// Play of `status`. The task asks all control plane nodes, whichever of them runs it.
+const QUESTION: Question = Question {
+    hosts: "kube_control_plane[0]",
+    groups: &["kube_control_plane"],
+    tasks: &["- etcd_cluster:"],
+    module: "etcd_cluster",
+    next: None,
+};
+
+/// Shows the state of etcd, defragments it, or replaces a member.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play etcd", version)]
+pub(super) struct Options {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// List the members, the sizes of their databases, and alarms; exits with status 2 unless all is healthy
+    Status {
+        /// Output format
+        #[arg(long, value_enum, default_value_t = Format::Text)]
+        format: Format,
+
+        #[command(flatten)]
+        common: Common,
+    },
+    /// Take a snapshot, defragment one member after the other, and end the alarm NOSPACE
+    Defragment(Repair),
+    /// Give a control plane node a new member, or join one that was installed anew
+    ReplaceMember {
+        /// Name of the control plane node in the inventory
+        #[arg(value_name = "HOST")]
+        host: String,
+
+        #[command(flatten)]
+        repair: Repair,
+    },
+}
+
+#[derive(Debug, Args)]
+struct Repair {
+    /// Start without a question
+    #[arg(short, long)]
+    yes: bool,
+
+    #[command(flatten)]
+    common: Common,
+
+    #[command(flatten)]
+    lock: LockOptions,
+}
+
+impl Repair {
+    /// `words` are the command as it was typed.
+    fn invocation(self, procedure: &Procedure, words: String) -> Invocation {
+        let mut invocation =
+            Invocation::from_procedure(procedure, None, self.yes, self.common, self.lock);
+        invocation.options.words = Some(words);
+        invocation
+    }
+}
+
+pub(super) fn run(options: Options) -> u8 {
+    match options.command {
+        Command::Status { format, common } => status(format, &common),
+        Command::Defragment(repair) => {
+            repair.invocation(&DEFRAGMENT, "etcd defragment".to_owned()).run()
+        }
+        Command::ReplaceMember { host, repair } => {
+            let mut invocation =
+                repair.invocation(&REPLACE_MEMBER, format!("etcd replace-member {host}"));
+            invocation.assignments.push(Assignment::new("HOST", "etcd_replace_host", host));
+            invocation.run()
+        }
+    }
+}
+
+fn status(format: Format, common: &Common) -> u8 {
+    let Status { is_healthy, members, alarms, quota, lines, .. } =
+        match question::ask(&QUESTION, common, Vec::new()) {
+            Ok(result) => Status::deserialize(Json::Object(result)).unwrap_or_default(),
+            Err(code) => return code,
+        };
+    match format {
+        Format::Text => println!("{}", lines.join("\n")),
+        Format::Json => println!(
+            "{:#}",
+            json!({"healthy": is_healthy, "members": members, "alarms": alarms, "quota": quota})
+        ),
+    }
+    if is_healthy { 0 } else { exit_code::FAILED }
+}

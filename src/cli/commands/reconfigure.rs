@@ -1,0 +1,84 @@
+//! `kup-play reconfigure`: the playbook of that name, or the file for it.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, anyhow};
+use clap::{Parser, ValueHint};
+
+use crate::cli::error;
+use crate::cli::options::common::Common;
+use crate::cli::options::playbook::LockOptions;
+use crate::cli::runner::procedure::{Assignment, Invocation};
+use crate::cli::runner::question::{self, Question};
+use crate::upgrade::procedures::RECONFIGURE;
+use kup_host::module_utils::files::write_private;
+
+/// Play of `--export`.
+const QUESTION: Question = Question {
+    hosts: "kube_control_plane[0]",
+    groups: &["kube_control_plane"],
+    tasks: &["- cluster_settings: {state: exported}"],
+    module: "cluster_settings",
+    next: None,
+};
+
+/// Changes the settings of the control plane, the kubelets and kube-proxy, after trying them on a copy of the cluster.
+///
+/// Shows the differences, asks once, changes one node after the other, and stores the settings so that upgrades keep them.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play reconfigure", version, args_override_self = false)]
+pub(super) struct Options {
+    /// File with the settings, as --export writes it
+    #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub file: Option<PathBuf>,
+
+    /// Change nothing: write the cluster's settings to FILE, or to standard output
+    #[arg(long, conflicts_with_all = ["yes", "check"])]
+    pub export: bool,
+
+    /// Start without a question
+    #[arg(short, long)]
+    pub yes: bool,
+
+    #[command(flatten)]
+    pub common: Common,
+
+    #[command(flatten)]
+    pub lock: LockOptions,
+}
+
+pub(super) fn run(Options { file, export, yes, common, lock }: Options) -> u8 {
+    if !export {
+        let mut invocation = Invocation::from_procedure(&RECONFIGURE, None, yes, common, lock);
+        let file = file.map(|file| std::path::absolute(&file).unwrap_or(file));
+        invocation
+            .assignments
+            .extend(file.map(|file| Assignment::new("FILE", "reconfigure_file", file)));
+        return invocation.run();
+    }
+    let result = match question::ask(&QUESTION, &common, Vec::new()) {
+        Ok(result) => result,
+        Err(code) => return code,
+    };
+    let text = result.get("text").and_then(|text| text.as_str()).unwrap_or_default();
+    match file {
+        Some(file) => write(&file, text).map_or_else(|error| error::failed(&error), |()| 0),
+        None => {
+            print!("{text}");
+            0
+        }
+    }
+}
+
+/// Writes the file, and keeps an earlier one that differs.
+fn write(file: &Path, text: &str) -> Result<()> {
+    if fs::read(file).is_ok_and(|earlier| earlier != text.as_bytes() && !earlier.is_empty()) {
+        let copy = format!("{}~", file.display());
+        fs::copy(file, &copy).with_context(|| format!("cannot write {copy}"))?;
+        println!("kept the previous file as {copy}");
+    }
+    write_private(file, &mut text.as_bytes()).map_err(|failure| anyhow!(failure.msg))?;
+    println!("wrote {}", file.display());
+    Ok(())
+}

@@ -1,0 +1,71 @@
+//! The credentials in a kubeconfig.
+
+use std::fs;
+use std::path::Path;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::Value as Json;
+
+use super::list::Parsed;
+use crate::node::edits::document;
+
+const CERTIFICATE: &str = "client-certificate-data";
+const KEY: &str = "client-key-data";
+
+pub(super) struct Kubeconfig {
+    pub text: String,
+    pub document: Json,
+}
+
+/// A user whose certificate and key are embedded, both in base64.
+#[derive(Clone, Copy)]
+pub(super) struct User<'a> {
+    name: &'a Json,
+    pub certificate: &'a str,
+    pub key: &'a str,
+}
+
+impl Kubeconfig {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        Some(Self { document: document::read(text).ok()?, text: text.to_owned() })
+    }
+
+    pub(super) fn read(path: &Path) -> Option<Self> {
+        // A user's file could be a pipe.
+        Self::parse(&path.is_file().then(|| fs::read_to_string(path))?.ok()?)
+    }
+
+    fn entries(&self, list: &str) -> impl Iterator<Item = &Json> {
+        self.document[list].as_array().into_iter().flatten()
+    }
+
+    pub(super) fn users(&self) -> impl Iterator<Item = User<'_>> {
+        self.entries("users").filter_map(|entry| {
+            let (certificate, key) =
+                (entry["user"][CERTIFICATE].as_str()?, entry["user"][KEY].as_str()?);
+            Some(User { name: &entry["name"], certificate, key })
+        })
+    }
+
+    /// Returns the authority of the first cluster with which a user has a context.
+    pub(super) fn authority_of(&self, user: User) -> Option<&str> {
+        let context = self.entries("contexts").find(|it| it["context"]["user"] == *user.name)?;
+        let cluster =
+            self.entries("clusters").find(|it| it["name"] == context["context"]["cluster"])?;
+        cluster["cluster"]["certificate-authority-data"].as_str()
+    }
+}
+
+impl User<'_> {
+    pub(super) fn certificate(self) -> Option<Parsed> {
+        Parsed::from_pem(&STANDARD.decode(self.certificate).ok()?)
+    }
+
+    /// Returns the certificate and the key as one file.
+    pub(super) fn pem(self) -> Option<String> {
+        let parts =
+            [self.certificate, self.key].map(|text| STANDARD.decode(text).unwrap_or_default());
+        String::from_utf8(parts.concat()).ok()
+    }
+}

@@ -1,0 +1,182 @@
+//! The certificates of a node, and whether they can be renewed here.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use x509_parser::extensions::GeneralName;
+
+use super::kubeconfig::Kubeconfig;
+use super::kubelet;
+use crate::node::edits::{API_SERVER, ETCD, Manifest};
+use crate::node::{layout, static_pods};
+
+pub const KUBELET_CLIENT: &str = "kubelet-client";
+pub const KUBELET_SERVER: &str = "kubelet-server";
+const ETCD_CA: &str = "etcd/ca";
+const AUTHORITIES: [&str; 3] = ["ca", ETCD_CA, "front-proxy-ca"];
+/// Names in `kubeadm certs renew`, with their authorities.
+const OF_KUBEADM: [(&str, &str); 11] = [
+    ("admin.conf", "ca"),
+    ("super-admin.conf", "ca"),
+    ("controller-manager.conf", "ca"),
+    ("scheduler.conf", "ca"),
+    ("apiserver", "ca"),
+    ("apiserver-kubelet-client", "ca"),
+    ("apiserver-etcd-client", ETCD_CA),
+    ("etcd-healthcheck-client", ETCD_CA),
+    ("etcd-peer", ETCD_CA),
+    ("etcd-server", ETCD_CA),
+    ("front-proxy-client", "front-proxy-ca"),
+];
+
+/// A certificate of a node.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Entry {
+    /// Its name in kubeadm, or that of the kubelet's certificate.
+    pub name: String,
+    pub path: PathBuf,
+    /// Unset if it cannot be read.
+    pub expires: Option<Timestamp>,
+    pub fate: Fate,
+}
+
+/// The result of a renewal for a certificate.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Fate {
+    Renewed,
+    /// An authority, and whether this host has its key.
+    Authority(bool),
+    /// Something else maintains it.
+    Kept(String),
+    /// It would have to be renewed, which is impossible for this reason.
+    Refused(String),
+}
+
+/// The properties of a certificate that a renewal depends on.
+#[derive(Clone, Debug)]
+pub(crate) struct Parsed {
+    pub expires: Timestamp,
+    pub common_name: String,
+    pub subject: String,
+    pub issuer: String,
+    has_usages: bool,
+    /// Names and addresses of a server.
+    pub names: Vec<String>,
+}
+
+impl Parsed {
+    /// Parses the first certificate of a file, which can also have a key.
+    pub(crate) fn from_pem(text: &[u8]) -> Option<Self> {
+        let mut blocks = x509_parser::pem::Pem::iter_from_buffer(text).map_while(Result::ok);
+        let pem = blocks.find(|pem| pem.label == "CERTIFICATE")?;
+        let certificate = pem.parse_x509().ok()?;
+        let name = |name: &GeneralName| match name {
+            GeneralName::DNSName(name) => Some((*name).to_owned()),
+            GeneralName::IPAddress(bytes) => {
+                let short = <[u8; 4]>::try_from(*bytes).map(std::net::IpAddr::from);
+                Some(
+                    short
+                        .or_else(|_| <[u8; 16]>::try_from(*bytes).map(Into::into))
+                        .ok()?
+                        .to_string(),
+                )
+            }
+            _ => None,
+        };
+        let names = certificate.subject_alternative_name().ok().flatten();
+        let common_name =
+            certificate.subject().iter_common_name().next().and_then(|it| it.as_str().ok());
+        Some(Self {
+            expires: Timestamp::from_second(certificate.validity().not_after.timestamp()).ok()?,
+            common_name: common_name.unwrap_or_default().to_owned(),
+            subject: certificate.subject().to_string(),
+            issuer: certificate.issuer().to_string(),
+            has_usages: certificate.extended_key_usage().is_ok_and(|usages| usages.is_some()),
+            names: names.iter().flat_map(|it| &it.value.general_names).filter_map(name).collect(),
+        })
+    }
+
+    pub(crate) fn read(path: &Path) -> Option<Self> {
+        Self::from_pem(&fs::read(path).ok()?)
+    }
+}
+
+pub(super) fn admin_conf() -> PathBuf {
+    layout::ADMIN_CONF.into()
+}
+
+/// Returns kubeadm's directory of certificates.
+pub(crate) fn directory() -> PathBuf {
+    let text = static_pods::manifest(API_SERVER).and_then(|path| fs::read_to_string(path).ok());
+    let key =
+        text.and_then(|text| Manifest::parse(API_SERVER, &text).host_path("kubelet-client-key"));
+    key.and_then(|key| Some(key.parent()?.to_owned())).unwrap_or_else(|| layout::PKI.into())
+}
+
+/// Returns all certificates but the copies of `admin.conf`.
+pub(super) fn all() -> Vec<Entry> {
+    let pki = directory();
+    let authorities = AUTHORITIES.into_iter().filter_map(|name| {
+        let path = pki.join(format!("{name}.crt"));
+        let fate = Fate::Authority(path.with_extension("key").exists());
+        Some(Entry {
+            name: name.to_owned(),
+            expires: Some(Parsed::read(&path)?.expires),
+            path,
+            fate,
+        })
+    });
+    signed(&pki).into_iter().chain(kubelet::entries()).chain(authorities).collect()
+}
+
+/// Returns the certificates that kubeadm renews here.
+pub(super) fn of_kubeadm() -> Vec<Entry> {
+    signed(&directory()).into_iter().filter(|entry| entry.fate == Fate::Renewed).collect()
+}
+
+fn signed(pki: &Path) -> Vec<Entry> {
+    // People copy admin.conf to workers.
+    if static_pods::manifest(API_SERVER).is_none() {
+        return Vec::new();
+    }
+    let has_etcd = static_pods::manifest(ETCD).is_some();
+    let entry = |(name, authority): (&str, &str)| {
+        let (path, parsed) = if name.ends_with(".conf") {
+            let path = PathBuf::from(layout::file(name));
+            let parsed = Kubeconfig::read(&path).and_then(|it| it.users().next()?.certificate());
+            (path, parsed)
+        } else {
+            let file =
+                name.strip_prefix("etcd-").map_or(name.to_owned(), |it| format!("etcd/{it}"));
+            let path = pki.join(format!("{file}.crt"));
+            (path.clone(), Parsed::read(&path))
+        };
+        let fate = fate(parsed.as_ref(), &pki.join(authority), authority == ETCD_CA && !has_etcd);
+        let expires = parsed.map(|it| it.expires);
+        path.exists().then(|| Entry { name: name.to_owned(), path, expires, fate })
+    };
+    OF_KUBEADM.into_iter().filter_map(entry).collect()
+}
+
+/// `authority` is the path of the authority's files without their extension.
+fn fate(parsed: Option<&Parsed>, authority: &Path, is_external: bool) -> Fate {
+    let (key, signer) =
+        (authority.with_extension("key"), Parsed::read(&authority.with_extension("crt")));
+    match parsed {
+        _ if is_external && !key.exists() => {
+            Fate::Kept("it belongs to the external etcd".to_owned())
+        }
+        None => Fate::Refused("it has no certificate that can be read".to_owned()),
+        Some(own) if signer.is_some_and(|signer| signer.subject != own.issuer) => {
+            Fate::Kept(format!("it was issued by {}", own.issuer))
+        }
+        Some(_) if !key.exists() => Fate::Refused(format!("{} is missing", key.display())),
+        Some(own) if !own.has_usages => {
+            Fate::Refused("it has no extended key usage, which kubeadm needs".to_owned())
+        }
+        Some(_) => Fate::Renewed,
+    }
+}

@@ -1,0 +1,123 @@
+//! `node_certificates`: renews the certificates of a node, and proves that its components use them.
+
+mod copies;
+mod kubeconfig;
+mod kubelet;
+mod list;
+mod restart;
+mod signer;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+
+use super::edits::record::{self, CERTIFICATES};
+use crate::format::Format;
+use crate::module_utils::args::{Number, Text};
+use crate::module_utils::files::write_private;
+use crate::module_utils::{
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+};
+pub use kubelet::KubeletHost;
+pub use list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER};
+pub(super) use list::{Parsed, directory};
+pub use signer::FIELDS;
+pub(super) use signer::Signer;
+
+/// Lists or renews the certificates of a control plane node that kubeadm signs, and the copies of `admin.conf` in home
+/// directories. It needs no API.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct NodeCertificates {
+    /// Action to perform.
+    state: State,
+    /// The cluster's `ClusterConfiguration`, for the validity and the kind of keys. Default: those of kubeadm.
+    #[serde(default)]
+    configuration: Json,
+    /// User whose `~/.kube/config` is renewed, like that of root, also if it is a copy of an earlier `admin.conf`.
+    user: Option<Text>,
+    /// Seconds to wait for each component. Default: `300`.
+    timeout: Option<Number>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum State {
+    /// Returns all `certificates`, also those of the kubelet and the authorities.
+    Listed,
+    /// Saves the files that `renewed` replaces.
+    Saved,
+    Renewed,
+    /// Restarts the components that are older than their certificates, and returns the `ports` that serve the new ones.
+    Served,
+    /// Restores the saved files.
+    Restored,
+}
+
+/// The files before the last renewal.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Saved {
+    format: Format,
+    files: BTreeMap<PathBuf, String>,
+}
+
+impl Module for NodeCertificates {
+    const DECLARATION: Declaration = Declaration::new(
+        "node_certificates",
+        Repeat::Converges,
+        Locking::TakesUnless(&["listed"]),
+        ClusterEffect::Changes,
+    );
+
+    fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        let user = self.user.as_ref().map(|user| user.0.as_str());
+        let saved =
+            || Ok::<_, Failure>(record::read::<Saved>(CERTIFICATES)?.unwrap_or_default().files);
+        match self.state {
+            State::Listed => {
+                let copies = copies::find(user, None).into_iter().map(|copy| copy.entry());
+                let all: Vec<_> = list::all().into_iter().chain(copies).collect();
+                Ok(Outcome::default().with("certificates", json!(all)))
+            }
+            _ if context.check => Ok(Outcome::changed(true)),
+            State::Saved => {
+                let own = list::of_kubeadm().into_iter().map(|entry| entry.path);
+                let own = own.flat_map(|path| [path.with_extension("key"), path]);
+                let files =
+                    own.filter_map(|path| Some((path.clone(), fs::read_to_string(path).ok()?)));
+                record::write(CERTIFICATES, &Saved { files: files.collect(), ..Saved::default() })?;
+                Ok(Outcome::default().with("path", format!("{}/{CERTIFICATES}", record::DIRECTORY)))
+            }
+            State::Renewed => {
+                // The copies are recognised by the key that is replaced here.
+                let copies =
+                    copies::find(user, saved()?.get(&list::admin_conf()).map(String::as_str));
+                let mut renewed = Vec::new();
+                for entry in list::of_kubeadm() {
+                    Signer::new(context, &self.configuration)?.renew(&entry.name)?;
+                    renewed.push(entry.path);
+                }
+                for copy in copies {
+                    renewed.push(copy.renew()?);
+                }
+                Ok(Outcome::changed(!renewed.is_empty()).with("renewed", json!(renewed)))
+            }
+            State::Served => {
+                let seconds = self.timeout.map_or(300, |it| it.0.try_into().unwrap_or(0));
+                restart::run(Duration::from_secs(seconds))
+            }
+            State::Restored => {
+                let files = saved()?;
+                files
+                    .iter()
+                    .try_for_each(|(path, text)| write_private(path, &mut text.as_bytes()))?;
+                Ok(Outcome::changed(!files.is_empty()))
+            }
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! The names in the certificate of the API server, which loads a new one without a restart.
+
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use crate::module_utils::{Context, Failure};
+use crate::node::component::Component;
+use crate::node::edits::API_SERVER;
+use crate::node::node_certificates::{Parsed, Signer, directory};
+use crate::node::served;
+
+/// Changes of the names. Those that were added by hand stay.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Names {
+    pub added: Vec<String>,
+    pub removed: Vec<String>,
+}
+
+fn certificate() -> PathBuf {
+    directory().join("apiserver.crt")
+}
+
+fn configured(cluster: &Json) -> Vec<String> {
+    let names =
+        cluster["apiServer"]["certSANs"].as_array().into_iter().flatten().filter_map(Json::as_str);
+    names.map(|name| name.parse::<IpAddr>().map_or(name.to_owned(), |ip| ip.to_string())).collect()
+}
+
+impl Names {
+    /// Compares the certificate with the old and the new `ClusterConfiguration`.
+    pub(super) fn new(old: &Json, new: &Json) -> Result<Self, Failure> {
+        let Some(present) = Parsed::read(&certificate()).map(|it| it.names) else {
+            return Ok(Self::default());
+        };
+        let (old, new) = (configured(old), configured(new));
+        let names = Self {
+            removed: old
+                .iter()
+                .filter(|it| !new.contains(it) && present.contains(it))
+                .cloned()
+                .collect(),
+            added: new.iter().filter(|it| !present.contains(it)).cloned().collect(),
+        };
+        let key = directory().join("ca.key");
+        let issuer = Parsed::read(&certificate()).map(|it| it.issuer);
+        let can_sign =
+            key.exists() && issuer == Parsed::read(&key.with_extension("crt")).map(|it| it.subject);
+        match names {
+            names if can_sign || names.is_empty() => Ok(names),
+            // Whoever signs the certificate has not added these names.
+            _ if old == new => Ok(Self::default()),
+            _ => Err(Failure::new(format!(
+                "cannot change the names in {}: this host does not have the key of its issuer",
+                certificate().display()
+            ))),
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.added.is_empty() && self.removed.is_empty()
+    }
+
+    /// Returns the new key and certificate with their paths, if the names change.
+    pub(super) fn files(
+        &self,
+        context: &Context,
+        cluster: &Json,
+    ) -> Result<Vec<(PathBuf, String)>, Failure> {
+        let Some(present) = Parsed::read(&certificate()).filter(|_| !self.is_empty()) else {
+            return Ok(Vec::new());
+        };
+        let kept = present.names.into_iter().filter(|name| !self.removed.contains(name));
+        Signer::new(context, cluster)?
+            .api_server(&kept.chain(self.added.clone()).collect::<Vec<_>>())
+    }
+}
+
+/// Waits until the API server serves its certificate, if that is among these files.
+pub(super) fn wait<'a>(mut changed: impl Iterator<Item = &'a PathBuf>) -> Result<(), Failure> {
+    let file = certificate();
+    let server = Component::all().into_iter().find(|it| it.name == API_SERVER);
+    let server = server.filter(|it| it.manifest.host_path("tls-cert-file").as_ref() == Some(&file));
+    match server.filter(|_| changed.any(|path| *path == file)) {
+        Some(server) => served::wait(served::of_api_server(&server.manifest), &file),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,242 @@
+//! Module `certificate_plan`: the certificates of all nodes, and the order of their renewal.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+
+use super::{ask, by_line, on_each, outcome};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+};
+use crate::upgrade::edits::edit_plan;
+use kup_host::module_utils::args::{Flag, Text};
+use kup_host::node::node_certificates::{Entry, FIELDS, Fate, KUBELET_CLIENT, KUBELET_SERVER};
+
+/// Certificates without which etcd or the API server do not work.
+const OF_SERVERS: [&str; 4] = ["apiserver", "apiserver-etcd-client", "etcd-peer", "etcd-server"];
+
+/// Lists the certificates of the play's hosts as `lines`, and fails if one of them cannot be renewed. It needs no API. The result
+/// has the hosts with `expired` certificates of kubeadm, and those whose `servers` or `kubelets` are down because of that.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CertificatePlan {
+    /// Also renew the certificates of kubelets that work. Default: true.
+    #[serde(default = "Flag::yes")]
+    kubelets: Flag,
+    /// User whose copy of `admin.conf` is renewed, as in `node_certificates`.
+    user: Option<Text>,
+}
+
+#[derive(Debug, Default, PartialEq, Serialize)]
+struct Plan {
+    lines: Vec<String>,
+    expired: Vec<String>,
+    servers: Vec<String>,
+    kubelets: Vec<String>,
+    /// Host that signs the certificates of the kubelets.
+    signer: Option<String>,
+}
+
+impl Action for CertificatePlan {
+    const DECLARATION: Declaration =
+        Declaration::new("certificate_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const ONCE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let hosts = cluster::hosts_in(context, "ansible_play_hosts");
+        let list = async |host: &String| {
+            let arguments = json!({"state": "listed", "user": self.user});
+            ask::<Vec<Entry>>(context, host, ("node_certificates", arguments), "certificates").await
+        };
+        let listed = on_each(hosts.iter().map(list).collect())
+            .await
+            .into_iter()
+            .collect::<Result<Vec<_>, _>>()?;
+        let all: Vec<_> = hosts.iter().map(String::as_str).zip(listed).collect();
+        let mut plan = Plan::new(&all, self.kubelets.0, Timestamp::now());
+        for host in
+            cluster::control_plane_names(context).iter().filter(|host| !hosts.contains(host))
+        {
+            if plan.signer.is_none() && list(host).await.is_ok_and(|entries| can_sign(&entries)) {
+                plan.signer = Some(host.clone());
+            }
+        }
+        let problems = plan.problems(&all, self.kubelets.0, Timestamp::now());
+        if !problems.is_empty() {
+            return Err(Error::failed(format!(
+                "cannot renew the certificates:\n{}\nhint: put the keys of the authorities on the control plane nodes, or \
+                 renew these certificates with whatever has issued them",
+                problems.join("\n")
+            )));
+        }
+        let has_api =
+            plan.servers.len() < hosts.len() && cluster::is_up(context, None, None).await.is_ok();
+        let configuration = if has_api { configuration(context).await? } else { Json::Null };
+        Ok(outcome(&plan).with("api", has_api).with("configuration", configuration))
+    }
+}
+
+/// Returns the part of the `ClusterConfiguration` that certificates depend on.
+async fn configuration(context: &Context) -> Result<Json, Error> {
+    let maps = edit_plan::read_maps(&cluster::api(context, None, None).await?).await;
+    let cluster = maps.ok().and_then(Result::ok).unwrap_or_default().configuration.cluster;
+    Ok(FIELDS.into_iter().map(|field| (field, cluster[field].clone())).collect())
+}
+
+fn can_sign(entries: &[Entry]) -> bool {
+    entries.iter().any(|entry| entry.name == "ca" && entry.fate == Fate::Authority(true))
+}
+
+fn is_of_kubelet(entry: &Entry) -> bool {
+    [KUBELET_CLIENT, KUBELET_SERVER].contains(&entry.name.as_str())
+}
+
+fn has_expired(entry: &Entry, now: Timestamp) -> bool {
+    entry.expires.is_none_or(|time| time <= now)
+}
+
+impl Plan {
+    fn new(all: &[(&str, Vec<Entry>)], renews_kubelets: bool, now: Timestamp) -> Self {
+        let with_expired = |is_meant: &dyn Fn(&Entry) -> bool| {
+            let is_found =
+                |it: &Entry| it.fate == Fate::Renewed && is_meant(it) && has_expired(it, now);
+            let hosts = all.iter().filter(|(_, entries)| entries.iter().any(is_found));
+            hosts.map(|(host, _)| (*host).to_owned()).collect::<Vec<_>>()
+        };
+        let mut plan = Self {
+            lines: Vec::new(),
+            expired: with_expired(&|entry| !is_of_kubelet(entry)),
+            servers: with_expired(&|entry| OF_SERVERS.contains(&entry.name.as_str())),
+            kubelets: with_expired(&|entry| entry.name == KUBELET_CLIENT),
+            signer: all
+                .iter()
+                .find(|(_, entries)| can_sign(entries))
+                .map(|(host, _)| (*host).to_owned()),
+        };
+        let line = |host: &str, entry: &Entry| {
+            let date = match entry.expires.map(|time| time.strftime("%Y-%m-%d")) {
+                Some(date) if has_expired(entry, now) => format!("EXPIRED on {date}"),
+                Some(date) => format!("expires on {date}"),
+                None => "cannot be read".to_owned(),
+            };
+            let fate = match &entry.fate {
+                Fate::Renewed
+                    if is_of_kubelet(entry) && !plan.renews_kubelet(host, renews_kubelets) =>
+                {
+                    "kept".to_owned()
+                }
+                Fate::Renewed => "renewed".to_owned(),
+                Fate::Authority(_) => "an authority, kept".to_owned(),
+                Fate::Kept(reason) | Fate::Refused(reason) => format!("kept, as {reason}"),
+            };
+            format!("{} {date}: {fate}", entry.path.display())
+        };
+        let lines = all
+            .iter()
+            .flat_map(|(host, entries)| entries.iter().map(|entry| (*host, line(host, entry))));
+        plan.lines = by_line(lines);
+        if !plan.servers.is_empty() {
+            plan.lines.push(format!(
+                "The control plane is down on {}, and restarts there at once.",
+                plan.servers.join(", ")
+            ));
+        }
+        plan
+    }
+
+    fn renews_kubelet(&self, host: &str, renews_all: bool) -> bool {
+        renews_all || self.kubelets.iter().chain(&self.servers).any(|down| down == host)
+    }
+
+    fn problems(
+        &self,
+        all: &[(&str, Vec<Entry>)],
+        renews_kubelets: bool,
+        now: Timestamp,
+    ) -> Vec<String> {
+        let problem = |host: &str, entry: &Entry| {
+            let needs_signer =
+                entry.name == KUBELET_CLIENT && self.renews_kubelet(host, renews_kubelets);
+            let reason = match &entry.fate {
+                Fate::Refused(reason) => reason,
+                Fate::Authority(_) if has_expired(entry, now) => "this authority has expired",
+                Fate::Renewed if needs_signer && self.signer.is_none() => {
+                    "no control plane node has ca.key"
+                }
+                _ => return None,
+            };
+            Some(format!("{}: {reason}", entry.path.display()))
+        };
+        by_line(all.iter().flat_map(|(host, entries)| {
+            entries.iter().filter_map(|it| Some((*host, problem(host, it)?)))
+        }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
+
+    fn entry(name: &str, days: i64, fate: Fate) -> Entry {
+        let expires = Some(NOW + jiff::SignedDuration::from_hours(24 * days));
+        Entry { name: name.to_owned(), path: name.into(), expires, fate }
+    }
+
+    #[test]
+    fn only_hosts_that_are_down_restart_at_once() {
+        let all = [
+            (
+                "cp1",
+                vec![entry("admin.conf", -1, Fate::Renewed), entry("apiserver", 1, Fate::Renewed)],
+            ),
+            (
+                "cp2",
+                vec![entry("etcd-peer", -1, Fate::Renewed), entry("ca", 9, Fate::Authority(true))],
+            ),
+            ("w1", vec![entry(KUBELET_CLIENT, -1, Fate::Renewed)]),
+            (
+                "w2",
+                vec![
+                    entry(KUBELET_CLIENT, 1, Fate::Renewed),
+                    entry(KUBELET_SERVER, -1, Fate::Renewed),
+                ],
+            ),
+        ];
+        let plan = Plan::new(&all, false, NOW);
+        assert_eq!(plan.problems(&all, false, NOW), [""; 0]);
+        assert_eq!(
+            json!([plan.expired, plan.servers, plan.kubelets, plan.signer]),
+            json!([["cp1", "cp2"], ["cp2"], ["w1"], "cp2"])
+        );
+        assert!(
+            plan.lines.contains(&"w1: kubelet-client EXPIRED on 2027-01-14: renewed".to_owned()),
+            "{:?}",
+            plan.lines
+        );
+        assert!(
+            plan.lines.contains(&"w2: kubelet-client expires on 2027-01-16: kept".to_owned()),
+            "{:?}",
+            plan.lines
+        );
+    }
+
+    #[test]
+    fn certificates_without_a_usable_authority_are_named() {
+        let missing = Fate::Refused("ca.key is missing".to_owned());
+        let all = [
+            ("cp1", vec![entry("apiserver", 1, missing), entry("ca", -1, Fate::Authority(false))]),
+            ("w1", vec![entry(KUBELET_CLIENT, 1, Fate::Renewed)]),
+        ];
+        assert_eq!(
+            Plan::new(&all, true, NOW).problems(&all, true, NOW),
+            [
+                "cp1: apiserver: ca.key is missing",
+                "cp1: ca: this authority has expired",
+                "w1: kubelet-client: no control plane node has ca.key"
+            ]
+        );
+    }
+}

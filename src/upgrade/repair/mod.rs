@@ -1,0 +1,53 @@
+//! The actions of the repairs: certificates, settings, and members of etcd.
+
+pub(super) mod certificate_plan;
+pub(crate) mod etcd_cluster;
+pub(super) mod join;
+pub(super) mod kubelet_certificates;
+pub(super) mod kubelet_restart;
+pub(super) mod reconfigure;
+
+use std::collections::BTreeMap;
+
+use futures::stream::{self, StreamExt};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value as Json;
+
+use super::precheck::few;
+use crate::actions::{Context, Error, Outcome, cluster};
+
+/// Number of hosts that are asked in parallel.
+const CONCURRENCY: usize = 50;
+
+/// Runs a module on a host, and parses one value of its result.
+async fn ask<T: DeserializeOwned>(
+    context: &Context,
+    host: &str,
+    (module, arguments): (&str, Json),
+    key: &str,
+) -> Result<T, Error> {
+    let mut result = cluster::call(context, host, module, arguments).await?.result;
+    serde_json::from_value(result.shift_remove(key).unwrap_or_default())
+        .map_err(|error| Error::failed(format!("cannot parse the response of {host}: {error}")))
+}
+
+/// Waits for the work on all hosts, and keeps their order.
+async fn on_each<T>(work: Vec<impl Future<Output = T>>) -> Vec<T> {
+    stream::iter(work).buffered(CONCURRENCY).collect().await
+}
+
+/// Returns each distinct line once, after the hosts that have it.
+fn by_line<'a>(lines: impl IntoIterator<Item = (&'a str, String)>) -> Vec<String> {
+    let mut hosts: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for (host, line) in lines {
+        hosts.entry(line).or_default().push(host);
+    }
+    hosts.into_iter().map(|(line, hosts)| format!("{}: {line}", few(hosts))).collect()
+}
+
+/// Returns the outcome with the fields of a value.
+fn outcome(value: &impl Serialize) -> Outcome {
+    let result = serde_json::json!(value).as_object().cloned().unwrap_or_default();
+    Outcome { result, ..Outcome::default() }
+}

@@ -1,0 +1,193 @@
+//! Module `cluster_settings`: the steps of a change of settings that concern the whole cluster.
+
+use std::os::unix::fs::DirBuilderExt;
+use std::path::Path;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use super::plan::Plan;
+use super::proxy;
+use super::settings::{Input, Settings};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+};
+use crate::upgrade::edits::edit_plan;
+use crate::upgrade::precheck::{Examination, Finding, few, read_all};
+use crate::upgrade::repair::{by_line, on_each, outcome};
+use crate::upgrade::trial::copy::Copy;
+use kup_host::module_utils::args::{Text, TextList};
+use kup_host::module_utils::files::write_private;
+use kup_host::node::edits::Edit;
+
+/// Exports, plans, tries or stores the settings of the control plane, the kubelets and kube-proxy. `node_settings` applies them.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ClusterSettings {
+    /// Action to perform.
+    state: State,
+    /// File with the settings on this machine: the input of `planned`, or the output of `exported`.
+    #[serde(default)]
+    file: Text,
+    /// Patterns of edits that are undone, for `planned`, as `drop` of `keep_edits`. Default: none.
+    #[serde(default)]
+    drop: TextList,
+    /// Directory with kubeadm's patches on the hosts, for `planned`. Default: none.
+    patches: Option<Text>,
+    /// Registered result of `planned`, for the later states.
+    #[serde(default)]
+    plan: Json,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum State {
+    /// Writes the cluster's settings to `file`, or returns them as `text`.
+    Exported,
+    /// Returns the differences as `lines`, and the work on the play's `nodes`.
+    Planned,
+    /// Starts the components with the settings, isolated as in `trial`, and fails if one refuses them.
+    Tried,
+    /// Stores the configuration of kube-proxy, which its pods need first.
+    Begun,
+    /// Stores the other configurations, and fails if a node lacks them.
+    Stored,
+}
+
+impl Action for ClusterSettings {
+    const DECLARATION: Declaration = Declaration::new(
+        "cluster_settings",
+        Repeat::Converges,
+        Locking::TakesUnless(&["exported", "planned", "tried"]),
+        ClusterEffect::Changes,
+    );
+    const ONCE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        match self.state {
+            State::Exported => return export(context, &self.file.0).await,
+            State::Planned => {
+                let file = std::path::absolute(&self.file.0).map(|path| path.display().to_string());
+                let input =
+                    Input { file: file.unwrap_or_default(), patches: self.patches.map(|it| it.0) };
+                return Ok(outcome(&Plan::new(context, input, self.drop.0).await?));
+            }
+            _ => {}
+        }
+        let plan = Plan::from_result(&self.plan)?;
+        let settings = Settings::read(context, &plan.input).await?;
+        settings.check(&plan.digests)?;
+        match self.state {
+            State::Tried => try_all(context, &plan, &settings).await,
+            _ if context.check => Ok(Outcome::changed(settings.new != settings.old)),
+            State::Begun => Ok(Outcome::changed(proxy::store(&settings).await?)),
+            _ => store(context, &plan, &settings).await,
+        }
+    }
+}
+
+async fn export(context: &Context, file: &str) -> Result<Outcome, Error> {
+    let text = Settings::read(context, &Input::default()).await?.old.export();
+    let text = text.map_err(|error| Error::failed(error.to_string()))?;
+    if file.is_empty() {
+        return Ok(Outcome::default().with("text", text));
+    }
+    if !context.check {
+        let directory = Path::new(file).parent().unwrap_or(Path::new("."));
+        let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory);
+        created.map_err(|error| {
+            Error::failed(format!("cannot create {}: {error}", directory.display()))
+        })?;
+        write_private(Path::new(file), &mut text.as_bytes())?;
+    }
+    Ok(Outcome::default().with("path", file))
+}
+
+async fn try_all(context: &Context, plan: &Plan, settings: &Settings) -> Result<Outcome, Error> {
+    let mut changes = plan.changes(context, settings).await?;
+    changes.retain(|(_, on_host)| !on_host.changes.is_empty());
+    let tried = changes.iter().map(|(host, on_host)| {
+        try_host(
+            context,
+            settings,
+            host,
+            on_host.changes.iter().map(|change| change.edit.clone()).collect(),
+        )
+    });
+    let (mut errors, mut warnings) = (Vec::new(), Vec::new());
+    for ((host, _), tried) in changes.iter().zip(on_each(tried.collect()).await) {
+        let (findings, refusals) = tried?;
+        errors.extend(refusals.into_iter().map(|text| (host.as_str(), text)));
+        for finding in findings {
+            if finding.stops() { &mut errors } else { &mut warnings }
+                .push((host.as_str(), finding.line()));
+        }
+    }
+    if !errors.is_empty() {
+        return Err(Error::failed(format!(
+            "the settings do not work, and nothing was changed:\n{}",
+            by_line(errors).join("\n")
+        )));
+    }
+    Ok(if warnings.is_empty() {
+        Outcome::default()
+    } else {
+        Outcome::default().with("warnings", by_line(warnings))
+    })
+}
+
+/// Returns the findings of a trial on a host, and the messages of the components that refuse the changes.
+async fn try_host(
+    context: &Context,
+    settings: &Settings,
+    host: &str,
+    changes: Vec<Edit>,
+) -> Result<(Vec<Finding>, Vec<String>), Error> {
+    context.progress("starting the components with the settings, on a copy of the cluster");
+    let version = settings.old.cluster["kubernetesVersion"]
+        .as_str()
+        .unwrap_or_default()
+        .trim_start_matches('v');
+    let arguments = json!({"version": version, "current": true, "changes": changes});
+    let copy = Copy::start(context, cluster::remote(context, host)?, arguments).await?;
+    let examined = match copy.is_running() {
+        true => async { Ok(read_all(&settings.api, &copy.connect().await?.api).await?) }.await,
+        false => Ok(Examination::default()),
+    };
+    let (examination, refusals) = copy.finish(examined).await?;
+    Ok((
+        examination.findings,
+        refusals
+            .iter()
+            .map(|it| format!("{} refuses them: {}", it.component, it.message))
+            .collect(),
+    ))
+}
+
+async fn store(context: &Context, plan: &Plan, settings: &Settings) -> Result<Outcome, Error> {
+    let changes = plan.changes(context, settings).await?;
+    let left: Vec<_> = changes
+        .iter()
+        .filter(|(_, on_host)| !on_host.changes.is_empty())
+        .map(|(host, _)| host)
+        .collect();
+    if !left.is_empty() {
+        return Err(Error::failed(format!(
+            "cannot store the settings: they are not on {}\nhint: start kup-play reconfigure again",
+            few(left)
+        )));
+    }
+    let [_, new] = settings.configurations();
+    let patches = settings.maps.patches(&new).map_err(|error| Error::failed(error.to_string()))?;
+    for (name, patch) in &patches {
+        settings.api.merge(&edit_plan::path("v1", "configmaps", name)?, patch).await?;
+    }
+    proxy::complete(settings).await?;
+    let completed = plan
+        .nodes
+        .keys()
+        .map(|host| cluster::call(context, host, "settings_host", json!({"state": "completed"})));
+    on_each(completed.collect()).await.into_iter().try_for_each(|done| done.map(drop))?;
+    Ok(Outcome::changed(!patches.is_empty()))
+}

@@ -1,0 +1,8 @@
+//! Changes of the cluster's settings, from a file with kubeadm's own kinds.
+
+pub(crate) mod cluster_settings;
+mod file;
+pub(crate) mod node_settings;
+mod plan;
+mod proxy;
+mod settings;
