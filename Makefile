@@ -42,12 +42,12 @@ test: deps
 
 # KUP_CHAOS_KILLS: number of kills. KUP_CHAOS_SEED: seed for their times, random by default. PART=2/4 runs a quarter of the tests.
 chaos: RUN = tests/run --profile chaos $(if $(PART),--partition count:$(PART) --no-tests pass)
-chaos: NEWEST = ^(edits|databases|later_changes|two_steps)::|nobody_notices
+chaos: NEWEST = ^(edits|databases|later_changes|repairs|two_steps)::|nobody_notices
 chaos: export KUP_CHAOS_KILLS ?= 40
 chaos: deps
 	KUP_LAB_KUBERNETES= $(RUN) --run-ignored all -E '(binary(lab) & !test(/$(NEWEST)/)) | binary(conformance)'
-	KUP_LAB_KUBERNETES=$$(tests/lab/lab download --minors 3) $(RUN) --run-ignored all -E 'binary(lab) & test(/^edits::.*furnished/)'
-	$(RUN) --run-ignored only -E 'binary(lab) & test(/$(NEWEST)/) & !test(furnished)'
+	KUP_LAB_KUBERNETES=$$(tests/lab/lab download --minors 3) $(RUN) --run-ignored all -E 'binary(lab) & test(/^edits::.*furnished.*keep/)'
+	$(RUN) --run-ignored only -E 'binary(lab) & test(/$(NEWEST)/) & !test(/furnished.*keep/)'
 	KUP_LAB_KUBERNETES= KUP_LAB_TO=1.22.2 $(RUN) --run-ignored only -E 'binary(lab) & test(nodes_are_drained)'
 
 # FROM and TO choose versions of the directory; TESTS is a filter of cargo-nextest.

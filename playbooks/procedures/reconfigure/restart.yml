@@ -14,8 +14,7 @@
 
 - when: own.kubelet
   block:
-    - name: Restart the kubelet
-      systemd: {name: kubelet, state: restarted}
+    - import_tasks: ../../tasks/restart-kubelet.yml
 
     - name: Wait until the kubelet reports
       node_ready: {timeout: "{{ reconfigure_timeout }}"}

@@ -2,8 +2,7 @@
 - name: Renew the kubelet's certificates
   kubelet_certificates: {state: renewed, signer: "{{ renewal.signer }}", configuration: "{{ renewal.configuration }}"}
 
-- name: Restart the kubelet
-  systemd: {name: kubelet, state: restarted}
+- import_tasks: ../../tasks/restart-kubelet.yml
 
 - name: Check the certificate that the kubelet serves
   kubelet_certificates: {state: served}

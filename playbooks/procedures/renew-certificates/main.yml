@@ -27,7 +27,7 @@
       vars:
         confirmed: "{{ renew_confirm }}"
         answer_with: renew_confirm
-        question: The certificates will be renewed, and the components restarted.
+        question: The certificates will be renewed unless they are marked as kept, and the components restarted.
 
 # There is no gate for hosts that are down, and etcd needs most of its members at once.
 - name: Bring back the hosts with expired certificates

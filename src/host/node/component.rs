@@ -20,7 +20,7 @@ const TIME_TO_END: Duration = Duration::from_secs(5);
 /// Time for which a component has to stay healthy.
 const STEADY: Duration = Duration::from_secs(2);
 /// Number of restarts of a container after which it is not waited for.
-const CRASHES: u32 = 3;
+const CRASHES: u32 = 2;
 
 pub(super) struct Component {
     pub name: &'static str,
@@ -38,7 +38,7 @@ impl Component {
     }
 
     /// Returns the process with the command line of the manifest, in which the kubelet replaces variables.
-    fn process(&self) -> Option<u32> {
+    pub(super) fn process(&self) -> Option<u32> {
         let command = self.manifest.command();
         let is_own = |line: &[u8]| {
             let words: Vec<_> =

@@ -134,7 +134,10 @@ impl RunReport {
 
     /// Describes the outages of this many Services, unless the run has done nothing that could cause one.
     pub(super) fn service_lines(&self, shown: usize) -> Vec<String> {
-        let services = self.services.as_ref().filter(|_| self.has_begun || !self.nodes.is_empty());
+        let has_worked = self.has_begun
+            || !self.nodes.is_empty()
+            || self.kind == Kind::Other && self.has_changes;
+        let services = self.services.as_ref().filter(|_| has_worked);
         services.map(|services| services.lines(shown, self.resumed > 0)).unwrap_or_default()
     }
 

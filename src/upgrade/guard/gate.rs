@@ -256,8 +256,9 @@ impl Gate<'_> {
             match etcd(context, plane).await {
                 Ok(Some(etcd)) => {
                     reasons.extend(etcd_problems(&etcd));
-                    // kubeadm waits for etcd, but not when only the kubelet is upgraded.
-                    slow = slow_etcd(plane, &etcd).filter(|_| kubelet.is_none());
+                    // kubeadm waits for etcd, but not when only the kubelet is upgraded, or in other procedures.
+                    let is_for_kubeadm = kubelet.is_none() && settings.conditions.is_none();
+                    slow = slow_etcd(plane, &etcd).filter(|_| is_for_kubeadm);
                 }
                 // etcd is external; the readiness of the API servers covers it.
                 Ok(None) => {}

@@ -52,6 +52,7 @@ pub(crate) use releases::kubeadm_skew;
 pub(crate) use removed_apis::{Outdated, check_manifest, find_manifests};
 pub(crate) use report::{FINDINGS_WIDTH, Report};
 pub(crate) use room::sort as sort_by_room;
+pub(crate) use scheduling::tolerates_all;
 pub(crate) use trial::{Examination, examine, read_all, refused};
 pub(crate) use versions::{apiservers, kubelet};
 

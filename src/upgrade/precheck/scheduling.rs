@@ -205,7 +205,7 @@ fn has_node(required: &Json, node: &Json) -> bool {
     })
 }
 
-fn tolerates_all(pod: &Pod, node: &Json) -> bool {
+pub(crate) fn tolerates_all(pod: &Pod, node: &Json) -> bool {
     let mut hard =
         list(node, "/spec/taints").filter(|taint| text(taint, "/effect") != "PreferNoSchedule");
     hard.all(|taint| pod.spec.tolerations.iter().any(|toleration| tolerates(toleration, taint)))

@@ -115,27 +115,27 @@ impl Plan {
                 .map(|(host, _)| (*host).to_owned()),
         };
         let line = |host: &str, entry: &Entry| {
-            let date = match entry.expires.map(|time| time.strftime("%Y-%m-%d")) {
-                Some(date) if has_expired(entry, now) => format!("EXPIRED on {date}"),
-                Some(date) => format!("expires on {date}"),
-                None => "cannot be read".to_owned(),
-            };
-            let fate = match &entry.fate {
+            let date = entry
+                .expires
+                .map_or("unreadable".to_owned(), |time| time.strftime("%Y-%m-%d").to_string());
+            let expired =
+                if entry.expires.is_some_and(|time| time <= now) { " EXPIRED" } else { "" };
+            let kept = match &entry.fate {
                 Fate::Renewed
-                    if is_of_kubelet(entry) && !plan.renews_kubelet(host, renews_kubelets) =>
+                    if !is_of_kubelet(entry) || plan.renews_kubelet(host, renews_kubelets) =>
                 {
-                    "kept".to_owned()
+                    String::new()
                 }
-                Fate::Renewed => "renewed".to_owned(),
-                Fate::Authority(_) => "an authority, kept".to_owned(),
-                Fate::Kept(reason) | Fate::Refused(reason) => format!("kept, as {reason}"),
+                Fate::Renewed | Fate::Authority(_) => " (kept)".to_owned(),
+                Fate::Kept(reason) | Fate::Refused(reason) => format!(" (kept: {reason})"),
             };
-            format!("{} {date}: {fate}", entry.path.display())
+            format!("{date}{expired} {}{kept}", entry.path.display())
         };
         let lines = all
             .iter()
             .flat_map(|(host, entries)| entries.iter().map(|entry| (*host, line(host, entry))));
-        plan.lines = by_line(lines);
+        plan.lines =
+            [vec!["The certificates expire on these dates.".to_owned()], by_line(lines)].concat();
         if !plan.servers.is_empty() {
             plan.lines.push(format!(
                 "The control plane is down on {}, and restarts there at once.",
@@ -212,12 +212,12 @@ mod tests {
             json!([["cp1", "cp2"], ["cp2"], ["w1"], "cp2"])
         );
         assert!(
-            plan.lines.contains(&"w1: kubelet-client EXPIRED on 2027-01-14: renewed".to_owned()),
+            plan.lines.contains(&"  2027-01-14 EXPIRED kubelet-client".to_owned()),
             "{:?}",
             plan.lines
         );
         assert!(
-            plan.lines.contains(&"w2: kubelet-client expires on 2027-01-16: kept".to_owned()),
+            plan.lines.contains(&"  2027-01-16 kubelet-client (kept)".to_owned()),
             "{:?}",
             plan.lines
         );
@@ -233,9 +233,11 @@ mod tests {
         assert_eq!(
             Plan::new(&all, true, NOW).problems(&all, true, NOW),
             [
-                "cp1: apiserver: ca.key is missing",
-                "cp1: ca: this authority has expired",
-                "w1: kubelet-client: no control plane node has ca.key"
+                "cp1:",
+                "  apiserver: ca.key is missing",
+                "  ca: this authority has expired",
+                "w1:",
+                "  kubelet-client: no control plane node has ca.key"
             ]
         );
     }

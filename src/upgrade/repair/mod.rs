@@ -37,13 +37,23 @@ async fn on_each<T>(work: Vec<impl Future<Output = T>>) -> Vec<T> {
     stream::iter(work).buffered(CONCURRENCY).collect().await
 }
 
-/// Returns each distinct line once, after the hosts that have it.
+/// Returns each distinct line once, below the hosts that have it.
 fn by_line<'a>(lines: impl IntoIterator<Item = (&'a str, String)>) -> Vec<String> {
     let mut hosts: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for (host, line) in lines {
         hosts.entry(line).or_default().push(host);
     }
-    hosts.into_iter().map(|(line, hosts)| format!("{}: {line}", few(hosts))).collect()
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (line, hosts) in hosts {
+        groups
+            .entry((std::cmp::Reverse(hosts.len()), hosts))
+            .or_default()
+            .push(format!("  {line}"));
+    }
+    groups
+        .into_iter()
+        .flat_map(|((_, hosts), lines)| [vec![format!("{}:", few(hosts))], lines].concat())
+        .collect()
 }
 
 /// Returns the outcome with the fields of a value.

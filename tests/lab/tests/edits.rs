@@ -9,7 +9,7 @@ use crate::support::versions::{self, is_debian, minor, new, old};
 use crate::support::writer::Writer;
 use crate::{later_changes, random_edits};
 
-const TRAITS: &str = "edits,expired-key,hardened,keepalived,moved-etcd,patches,registry";
+pub(crate) const TRAITS: &str = "edits,expired-key,hardened,keepalived,moved-etcd,patches,registry";
 
 /// Prints the flags with which the control plane runs.
 const COMMANDS: &str = "pgrep -a -f '^(etcd|kube-apiserver|kube-scheduler) '";
@@ -22,14 +22,14 @@ fn system(lab: &Lab, object: &str) -> String {
 }
 
 #[track_caller]
-fn assert_has(text: &str, parts: &[&str]) {
+pub(crate) fn assert_has(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "'{part}' is missing in:\n{text}");
     }
 }
 
 /// Checks that the edits of the traits are in effect, and that the cluster has its data.
-fn assert_furnished(lab: &Lab) {
+pub(crate) fn assert_furnished(lab: &Lab) {
     let hosts = lab.hosts();
     for host in hosts.iter().filter(|host| host.starts_with("cp")) {
         let commands = lab.ssh(host, COMMANDS);
@@ -62,7 +62,7 @@ fn assert_furnished(lab: &Lab) {
     assert_has(&lab.kubectl(&["get", "secret", "orders", "-o", "yaml"]), &["word: ZXhhbXBsZQ=="]);
 }
 
-fn furnished(name: &str, control_planes: usize, traits: &str) -> (Lab, Test) {
+pub(crate) fn furnished(name: &str, control_planes: usize, traits: &str) -> (Lab, Test) {
     let lab = Lab::furnished(name, control_planes, 1, traits);
     lab.kubectl(&["create", "secret", "generic", "orders", "--from-literal=word=example"]);
     (lab, Lab::user().with_hooks())

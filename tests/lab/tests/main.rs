@@ -16,6 +16,7 @@ mod programs;
 mod random_edits;
 mod release;
 mod released;
+mod repairs;
 mod rollback;
 mod rpm;
 mod safety;

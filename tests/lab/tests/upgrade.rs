@@ -354,6 +354,8 @@ fn three_control_planes_with_workloads_are_upgraded() {
     assert!(!run.contains("PLAY [Plan the rollback]"), "{run}");
     assert_eq!(run.stdout.matches("TASK [Delete the kubelet's checkpoints]").count(), 3, "{run}");
     assert!(checkpoints().iter().zip(&before).all(|(now, before)| now != before));
+
+    crate::repairs::replace_member(&lab, "cp2", "rm -r /var/lib/etcd/member");
 }
 
 #[test]

@@ -31,6 +31,8 @@ fn latest(pods: &Path, component: &str) -> Option<PathBuf> {
         let entries = fs::read_dir(dir).ok()?.flatten();
         entries
             .filter(|entry| matches(&entry.file_name().to_string_lossy()))
+            // A container that has just started has not written anything.
+            .filter(|entry| entry.metadata().is_ok_and(|it| it.is_dir() || it.len() > 0))
             .max_by_key(|entry| entry.metadata().and_then(|metadata| metadata.modified()).ok())
             .map(|entry| entry.path())
     };

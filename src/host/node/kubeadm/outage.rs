@@ -61,7 +61,8 @@ pub(crate) fn measure_outage<T>(work: impl FnOnce() -> T) -> (T, Option<Mileston
 fn measure<T>(probe: Option<Probe>, work: impl FnOnce() -> T) -> (T, Option<Milestone>) {
     thread::scope(|scope| {
         let (is_working, end) = mpsc::channel();
-        let outage = scope.spawn(move || probe.map(|probe| probe.measure_outage(&end)));
+        let is_ready = probe.as_ref().is_some_and(Probe::is_ready);
+        let outage = scope.spawn(move || probe.map(|probe| probe.measure_outage(is_ready, &end)));
         let result = work();
         drop(is_working);
         (result, outage.join().ok().flatten().and_then(milestone))

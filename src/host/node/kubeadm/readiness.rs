@@ -53,9 +53,8 @@ impl Probe {
     }
 
     /// Returns for how long the API server is not ready, until the channel closes. An outage counts when it has ended.
-    pub(super) fn measure_outage(&self, end: &Receiver<()>) -> Duration {
+    pub(super) fn measure_outage(&self, mut was_ready: bool, end: &Receiver<()>) -> Duration {
         let (mut total, mut since) = (Duration::ZERO, None);
-        let mut was_ready = false;
         while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
             let asked = Instant::now();
             if self.is_ready() {

@@ -20,7 +20,7 @@ use super::edits::patches::Directory;
 use super::edits::record::{self, SETTINGS};
 use super::edits::render::{self, Configuration, Renderer};
 use super::edits::survey::running_version;
-use super::edits::{Edit, file};
+use super::edits::{API_SERVER, Edit, file};
 use super::{kubeadm, layout};
 use crate::format::Format;
 use crate::module_utils::files::write_private;
@@ -152,7 +152,7 @@ impl SettingsHost {
         since: impl Fn(&Path) -> SystemTime,
     ) -> Result<Outcome, Failure> {
         let (written, outage) = kubeadm::shorten_outage(|| {
-            files.iter().try_for_each(|(path, text)| write_private(path, &mut text.as_bytes()))?;
+            replace(files)?;
             let manifest = |it: &Component| PathBuf::from(layout::manifest(it.name));
             let components = Component::all().into_iter();
             // The components after a changed one depend on it.
@@ -171,6 +171,18 @@ impl SettingsHost {
         written.map_err(|failure| Failure { changed: true, ..failure })?;
         Ok(Outcome::changed(!unstored.files.is_empty()).with_milestones(outage))
     }
+}
+
+/// Writes files. The API server ends before its etcd does, so that it fails no request.
+fn replace(files: &[(PathBuf, String)]) -> Result<(), Failure> {
+    let server =
+        Component::all().iter().find(|it| it.name == API_SERVER).and_then(Component::process);
+    let (etcd, others): (Vec<_>, Vec<_>) =
+        files.iter().partition(|(path, _)| path == Path::new(layout::ETCD_MANIFEST));
+    let write = |(path, text): &(PathBuf, String)| write_private(path, &mut text.as_bytes());
+    others.into_iter().try_for_each(write)?;
+    server.filter(|_| !etcd.is_empty()).into_iter().for_each(component::end);
+    etcd.into_iter().try_for_each(write)
 }
 
 impl Request {

@@ -118,8 +118,8 @@ impl Plan {
                 .map(|edit| format!("{} keeps its edit {edit}", edit.component));
             lines.extend(describe(on_host).chain(kept).map(|line| (name.as_str(), line)));
         }
+        lines.extend(proxy.iter().map(|change| ("all nodes", change.to_string())));
         plan.lines = by_line(lines);
-        plan.lines.extend(proxy.iter().map(|change| format!("all nodes: {change}")));
         let inventory = [
             cluster::control_plane_names(context),
             context.session.hosts.group(&cluster::worker_group().0),

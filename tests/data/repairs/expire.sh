@@ -1,0 +1,21 @@
+# Signs every certificate of a host again, so that it expired yesterday. The cluster's authority is in /srv/shared/ca.
+set -eu
+expire() { openssl x509 -CA "$1.crt" -CAkey "$1.key" -set_serial "$RANDOM" -days -1; }
+expire_file() { text=$(expire "$2" <"$1") && echo "$text" >"$1"; }
+
+current=/var/lib/kubelet/pki/kubelet-client-current.pem
+text=$(expire /srv/shared/ca <$current && openssl pkey <$current)
+echo "$text" >$current
+
+cd /etc/kubernetes
+if [ -e admin.conf ]; then
+    for name in apiserver apiserver-kubelet-client; do expire_file pki/$name.crt pki/ca; done
+    for name in apiserver-etcd-client etcd/server etcd/peer etcd/healthcheck-client; do expire_file pki/$name.crt pki/etcd/ca; done
+    expire_file pki/front-proxy-client.crt pki/front-proxy-ca
+    for file in *admin.conf controller-manager.conf scheduler.conf; do
+        data=$(awk '/client-certificate-data/ { print $2 }' "$file" | base64 -d | expire pki/ca | base64 -w0)
+        sed -i "s|client-certificate-data: .*|client-certificate-data: $data|" "$file"
+    done
+fi
+systemctl restart kubelet
+pkill -KILL -f '^(etcd|kube-apiserver|kube-controller-manager|kube-scheduler) ' || true
