@@ -71,7 +71,7 @@ impl Action for CertificatePlan {
             )));
         }
         let has_api =
-            plan.servers.len() < hosts.len() && cluster::is_up(context, None, None).await.is_ok();
+            cluster::is_up(context, None, None).await.is_ok();
         let configuration = if has_api { configuration(context).await? } else { Json::Null };
         Ok(outcome(&plan).with("api", has_api).with("configuration", configuration))
     }

@@ -261,9 +261,9 @@ fn furnished_cluster_is_reconfigured_and_renewed() {
     change_settings(&lab, &user);
     assert_furnished(&lab);
 
-    let drop = r#"reconfigure --yes -e '{"drop_edits": ["kube-scheduler:--kube-api-burst"]}'"#;
-    lab.play(&user.args(drop)).run();
-    assert!(!lab.ssh("cp1", PROCESSES).contains("--kube-api-burst=123"));
+    let dropped = lab.play(&user.args(r#"reconfigure --yes -e '{"drop_edits": ["kubelet:maxPods"]}'"#)).run();
+    assert_has(&dropped.unwrapped(), &["These nodes are drained: w1"]);
+    assert!(!lab.ssh("w1", FILES).contains("maxPods"));
 }
 
 #[test]
