@@ -70,8 +70,7 @@ impl Action for CertificatePlan {
                 problems.join("\n")
             )));
         }
-        let has_api =
-            cluster::is_up(context, None, None).await.is_ok();
+        let has_api = cluster::is_up(context, None, None).await.is_ok();
         let configuration = if has_api { configuration(context).await? } else { Json::Null };
         Ok(outcome(&plan).with("api", has_api).with("configuration", configuration))
     }

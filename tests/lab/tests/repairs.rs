@@ -261,7 +261,8 @@ fn furnished_cluster_is_reconfigured_and_renewed() {
     change_settings(&lab, &user);
     assert_furnished(&lab);
 
-    let dropped = lab.play(&user.args(r#"reconfigure --yes -e '{"drop_edits": ["kubelet:maxPods"]}'"#)).run();
+    let dropped =
+        lab.play(&user.args(r#"reconfigure --yes -e '{"drop_edits": ["kubelet:maxPods"]}'"#)).run();
     assert_has(&dropped.unwrapped(), &["These nodes are drained: w1"]);
     assert!(!lab.ssh("w1", FILES).contains("maxPods"));
 }
