@@ -2,7 +2,7 @@
 - name: Take a snapshot of etcd
   etcd_snapshot:
     state: "{{ 'saved' if backup_encrypt else 'copied' }}"
-    dest: "{{ backup_dir }}-etcd/etcd-snapshot.db"
+    dest: "{{ repair_backup }}-etcd/etcd-snapshot.db"
     keep: "{{ backup_keep }}"
   delegate_to: "{{ etcd.source }}"
   run_once: true

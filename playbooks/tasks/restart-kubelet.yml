@@ -5,3 +5,14 @@
 - name: Wait for the kubelet's first report about its pods
   wait_for: {timeout: 5}
   when: not ansible_check_mode
+
+- name: Read how long the kubelet has been running
+  kubelet_status:
+  register: restarted_kubelet
+
+- name: Check that the kubelet has kept running
+  assert:
+    that: restarted_kubelet.seconds | default(0, true) >= 4
+    fail_msg: "the kubelet keeps ending: read 'journalctl -u kubelet' on {{ inventory_hostname }}"
+    quiet: true
+  when: not ansible_check_mode

@@ -25,6 +25,8 @@ back: "{{ rollback.hosts[inventory_hostname] }}"
 snapshot_file: >-
   {{ (opened_backup.path ~ '/' ~ restore_snapshot | basename if (opened_backup | default({})).path is defined
       else restore_snapshot) | realpath }}
+# Beginning of the name of a repair's backup. Another cluster can make one in the same directory and second.
+repair_backup: "{{ backup_dir }}-{{ '%06x' | format(16777216 | random) }}"
 
 # For tasks/node.yml. A rollback and the repairs have to work on a broken cluster, at any hour. A procedure can set
 # node_has_api, node_gate and node_drain.

@@ -101,6 +101,8 @@ impl ApiError {
     fn is_passing(&self) -> bool {
         match self {
             Self::Unreachable(_) => true,
+            // etcd refuses writes until somebody ends its alarm.
+            Self::Status { message, .. } if message.contains("database space exceeded") => false,
             Self::Status { code, .. } => matches!(code, 429 | 500 | 502 | 503 | 504),
             Self::Other(_) => false,
         }

@@ -6,6 +6,7 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
+  vars_files: ../../vars/main.yml
   tasks:
     - import_tasks: ../../tasks/etcd-plan.yml
       vars: {etcd_work: {purpose: defragment}}

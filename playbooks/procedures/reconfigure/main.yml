@@ -6,6 +6,7 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
+  vars_files: ../../vars/main.yml
   tasks:
     - name: Check that there is something to change
       assert:
@@ -47,7 +48,7 @@
         - import_tasks: ../../tasks/baseline.yml
 
         - name: Save the previous settings
-          cluster_settings: {state: exported, file: "{{ backup_dir }}-settings.yml"}
+          cluster_settings: {state: exported, file: "{{ repair_backup }}-settings.yml"}
           register: previous_settings
 
         - name: Store the configuration of kube-proxy
@@ -66,16 +67,16 @@
     - when: inventory_hostname in settings.nodes and (own.files or settings.proxy)
       block:
         - name: Check whether the restart of the kubelet needs a drain
-          kubelet_restart:
+          kubelet_restart: {drain: "{{ own.drain }}"}
           register: restart
-          when: own.kubelet and not own.drain
+          when: own.kubelet or own.drain
 
         - import_tasks: ../../tasks/node.yml
           vars:
             node_procedure: reconfigure
             node_steps: ../procedures/reconfigure/steps.yml
             node_version: ""
-            node_drain: "{{ own.drain or restart.drain | default(false) }}"
+            node_drain: "{{ restart.drain | default(false) }}"
 
 - name: Store the settings
   hosts: kube_control_plane:kube_node

@@ -35,6 +35,9 @@
   become: true
   gather_facts: false
   tasks:
+    - name: Watch the Services until the end of the run
+      watch_services:
+
     - import_tasks: files.yml
       when: inventory_hostname in renewal.expired
 
@@ -49,9 +52,6 @@
     - name: Lock the cluster through its API too
       lock_cluster: {restored: true}
       when: not renewal.api and renewal.expired | length > 0
-
-    - name: Watch the Services until the end of the run
-      watch_services:
 
 - name: Renew the control planes' certificates
   hosts: kube_control_plane
@@ -88,7 +88,10 @@
           when: has_api
 
         - import_tasks: ../../tasks/node.yml
-          vars: {node_steps: ../procedures/renew-certificates/kubelet.yml, node_drain: "{{ restart.drain | default(false) }}"}
+          vars:
+            node_steps: ../procedures/renew-certificates/kubelet.yml
+            node_drain: "{{ restart.drain | default(false) }}"
+            node_gate: "{{ 'drain' if node_drain else 'data' }}"
 
 - name: Report the renewal
   hosts: kube_control_plane:kube_node

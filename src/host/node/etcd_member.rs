@@ -93,7 +93,7 @@ impl Module for EtcdMember {
                 let member = etcd.members.iter().find(|member| member.name == self.name.0);
                 match member.ok_or_else(|| Failure::new("it has not started"))? {
                     Member { learner: true, id, .. } => {
-                        client.run(context, &["member", "promote", id]).map(drop)?
+                        client.run(context, &["member", "promote", id])?;
                     }
                     Member { healthy: true, .. } => return Ok(Outcome::changed(true)),
                     Member { error, .. } => return Err(Failure::new(error)),

@@ -283,7 +283,7 @@ impl Hosts {
             Some(local) => (local.name.clone(), local.peer_url.clone()),
             None => (
                 host.to_owned(),
-                own.iter().flat_map(|it| it.peer_urls.first()).next().cloned().unwrap_or_default(),
+                own.iter().find_map(|it| it.peer_urls.first()).cloned().unwrap_or_default(),
             ),
         };
         status.lines.push(match status.joins {

@@ -15,7 +15,7 @@ use crate::upgrade::edits::edit_plan;
 use kup_host::module_utils::args::{Text, TextList};
 
 const HOST: &str = "join_host";
-/// Number of seconds within which a node without its kubelet is no longer Ready.
+/// Number of seconds within which the cluster notices that a node has lost its kubelet.
 const NOTICED: usize = 120;
 
 /// Runs `kubeadm join` for a control plane node whose member of etcd was removed. It gets the authorities, patches and other
@@ -126,7 +126,7 @@ async fn former_node(
         match node::get(api, name).await {
             Err(error) if error.is_not_found() => return Ok(None),
             Ok(node) if is_ready(&node) && !has_joined => {
-                context.progress(format!("waiting until {name} is not Ready"))
+                context.progress(format!("waiting until {name} is not Ready"));
             }
             node => return Ok(Some(node?)),
         }

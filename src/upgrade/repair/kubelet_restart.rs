@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
@@ -9,26 +10,36 @@ use serde_json::Value as Json;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
+use crate::kubernetes::drain::pod::apiservers;
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::service::Services;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Pod, Query, is_ready, node};
 use crate::upgrade::precheck::{few, tolerates_all};
+use kup_host::module_utils::args::Flag;
 use kup_host::version::Version;
 
 /// First minor version whose kubelet keeps the readiness of its pods when it restarts.
 const KEEPS_READINESS: u32 = 35;
 /// Time for the pods of the previous node to be ready again.
 const RECOVERY: Duration = Duration::from_secs(30);
+/// Time from the start of the only API server within which its clients return: they pause longer after each attempt.
+const RECONNECTION: Duration = Duration::from_secs(45);
 
 /// Finds the `services` that a restart of this host's kubelet would leave without a ready pod: before 1.35, pods are not ready
 /// until their next probe. `drain` is true if a drain avoids that, and causes no other outage; otherwise there is a warning.
+/// Before a drain, it waits until kube-proxy has had time to reach a restarted API server.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct KubeletRestart {}
+pub(crate) struct KubeletRestart {
+    /// The node is drained in any case. Default: false.
+    #[serde(default)]
+    drain: Flag,
+}
 
 impl Action for KubeletRestart {
     const DECLARATION: Declaration =
         Declaration::new("kubelet_restart", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let (api, host, began) =
@@ -43,8 +54,12 @@ impl Action for KubeletRestart {
         };
         services.sort();
         services.dedup();
-        let mut outcome = Outcome::default().with("drain", can_drain && !services.is_empty());
-        if !can_drain && !services.is_empty() {
+        let drains = self.drain.0 || can_drain && !services.is_empty();
+        if drains && !context.check {
+            await_proxies(context, &api).await?;
+        }
+        let mut outcome = Outcome::default().with("drain", drains);
+        if !drains && !services.is_empty() {
             let text = format!(
                 "the restart of the kubelet on {host} interrupts {} until the next probe",
                 few(&services)
@@ -53,6 +68,19 @@ impl Action for KubeletRestart {
         }
         Ok(outcome.with("services", services))
     }
+}
+
+/// A kube-proxy without its watch would keep sending requests to evicted pods.
+async fn await_proxies(context: &Context, api: &Api) -> Result<(), ApiError> {
+    if let [server] = &apiservers(api).await?[..] {
+        let started =
+            server["status"]["containerStatuses"][0]["state"]["running"]["startedAt"].as_str();
+        let age = started
+            .and_then(|time| Timestamp::now().duration_since(time.parse().ok()?).try_into().ok());
+        context.progress("waiting until kube-proxy has reached the API server again");
+        tokio::time::sleep(RECONNECTION.saturating_sub(age.unwrap_or_default())).await;
+    }
+    Ok(())
 }
 
 /// The Services that depend on the readiness of one node's pods.

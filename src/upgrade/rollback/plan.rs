@@ -188,9 +188,11 @@ fn without_members(world: &World, plan: &Plan) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use kup_host::node::host_state::Record;
     use kup_host::node::precheck_host::{Etcd, Member};
 
     use super::*;
+    use crate::upgrade::rollback::Host;
     use crate::upgrade::rollback::testing::{host, upgraded, world};
 
     fn plan(world: &World) -> Plan {

@@ -202,7 +202,7 @@ fn change_settings(lab: &Lab, user: &Test) {
             "does not know the field maxPod",
         ),
         (
-            export.replace("syncFrequency:", "containerLogMaxFiles: 1\nsyncFrequency:"),
+            export.replace("HighThresholdPercent: 100", "HighThresholdPercent: 101"),
             "kubelet refuses",
         ),
     ] {
@@ -210,13 +210,21 @@ fn change_settings(lab: &Lab, user: &Test) {
         assert_eq!(state(), before);
     }
 
-    // The trial does not start the scheduler.
-    let broken = apply(&with("scheduler", "config", "/missing")).code(2).run();
-    assert_has(
-        &broken.unwrapped(),
-        &["cp1 does not work with the settings, and has its previous ones again", "/missing"],
-    );
-    assert_eq!(state()[0], before[0]);
+    // The trial does not start the scheduler, and ends the kubelet before it opens its logs.
+    for (text, reason) in [
+        (with("scheduler", "config", "/missing"), "open /missing"),
+        (
+            export.replace("syncFrequency:", "containerLogMaxFiles: 1\nsyncFrequency:"),
+            "the kubelet keeps ending",
+        ),
+    ] {
+        let broken = apply(&text).code(2).run().unwrapped();
+        assert_has(
+            &broken,
+            &["cp1 does not work with the settings, and has its previous ones again", reason],
+        );
+        assert_eq!(state()[0], before[0]);
+    }
 
     let right = with("apiServer", "event-ttl", "2h")
         .replace("apiServer: {", "apiServer: {certSANs: [api.lab.example], ")
@@ -295,6 +303,8 @@ fn members_are_replaced_without_a_lost_write() {
     );
     lab.ssh("cp2", "ls /var/lib/etcd/member.failed-*/snap/db");
 
+    assert_unnoticed(&lab);
+
     lab.kubectl(&["label", "node", "cp3", "rack=3"]);
     lab.ssh("cp3", "kubeadm reset --force --skip-phases=remove-etcd-member && rm -rf /var/lib/etcd/* /etc/kubernetes/*");
     // A machine within a machine has no kernel configuration for kubeadm's checks.
@@ -331,6 +341,7 @@ fn defragment_full_database(name: &str, control_planes: usize) {
     assert_has(&etcd_status(&lab)["alarms"].to_string(), &["NOSPACE"]);
     println!("{}", lab.play(&user.args("etcd defragment --yes")).run());
     lab.kubectl(&["create", "configmap", "written"]);
+    assert_unnoticed(&lab);
     assert_eq!(etcd_status(&lab)["healthy"], true);
 }
 

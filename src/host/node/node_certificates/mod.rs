@@ -97,10 +97,11 @@ impl Module for NodeCertificates {
                 // The copies are recognised by the key that is replaced here.
                 let copies =
                     copies::find(user, saved()?.get(&list::admin_conf()).map(String::as_str));
-                let mut renewed = Vec::new();
-                for entry in list::of_kubeadm() {
-                    Signer::new(context, &self.configuration)?.renew(&entry.name)?;
-                    renewed.push(entry.path);
+                let (own, mut renewed) = (list::of_kubeadm(), Vec::new());
+                if !own.is_empty() {
+                    let signer = Signer::new(context, &self.configuration)?;
+                    own.iter().try_for_each(|entry| signer.renew(&entry.name))?;
+                    renewed.extend(own.into_iter().map(|entry| entry.path));
                 }
                 for copy in copies {
                     renewed.push(copy.renew()?);
