@@ -41,7 +41,7 @@
     - meta: end_host
       when: inventory_hostname != etcd_replace_host
 
-    # The plan has checked the other members. This host's API server can be the one that answers.
+    # The gate would wait for this member, so the steps check the others themselves.
     - import_tasks: ../../tasks/node.yml
       vars:
         node_procedure: etcd-replace-member

@@ -1,4 +1,8 @@
-# Steps on the node whose member is replaced. Their caches can be from other data, so all its components stop.
+# Steps on the node whose member is replaced.
+- name: Check that the other members still have a quorum
+  etcd_cluster: {purpose: replace, host: "{{ inventory_hostname }}"}
+
+# Their caches can be from other data, so all components stop.
 - name: Stop the control plane
   static_pods: {names: [kube-controller-manager, kube-scheduler, kube-apiserver, etcd], state: stopped}
   when: not etcd.joins

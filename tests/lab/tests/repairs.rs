@@ -18,6 +18,9 @@ const CERTIFICATES: &str = "find /etc/kubernetes /var/lib/kubelet/pki '(' -name 
     ! -name '*ca.crt' ! -name kubelet.conf | sort | xargs sha256sum";
 const PROCESSES: &str =
     "pgrep -a -f '^(etcd|kube-apiserver|kube-controller-manager|kube-scheduler|/usr/bin/kubelet) '";
+/// Prints the configuration with which kube-proxy runs.
+const PROXY: &str =
+    "exec 3<>/dev/tcp/127.0.0.1/10249; printf 'GET /configz HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
 const FILES: &str = "cat /var/lib/kubelet/config.yaml; find /etc/kubernetes/manifests -name '*.yaml' | sort | xargs -r cat";
 
 /// Returns a section of the `ClusterConfiguration` with one flag.
@@ -236,10 +239,7 @@ fn change_settings(lab: &Lab, user: &Test) {
             let running =
                 lab.kubectl(&["get", "--raw", &format!("/api/v1/nodes/{host}/proxy/configz")]);
             assert_has(&running, &["\"registryBurst\":77"]);
-            assert_has(
-                &lab.ssh(&host, "busybox wget -qO- http://127.0.0.1:10249/configz"),
-                &["\"EnableProfiling\":true"],
-            );
+            assert_has(&lab.ssh(&host, PROXY), &["\"EnableProfiling\":true"]);
             if host.starts_with("cp") {
                 let served = "openssl s_client -connect 127.0.0.1:6443 </dev/null 2>/dev/null | openssl x509 -noout -text";
                 assert_has(
