@@ -4,7 +4,6 @@
 mod api;
 pub mod availability;
 pub mod catalog;
-pub mod certificate;
 pub mod cluster;
 pub mod components;
 pub mod conditions;

@@ -27,6 +27,17 @@ pub fn by_program(name: &str) -> Vec<u32> {
     all().filter(|(_, words)| is_program(words, name)).map(|(number, _)| number).collect()
 }
 
+/// Returns the process with the command line of a manifest, in which the kubelet replaces variables. Other programs of the
+/// same name may run on the host.
+pub fn by_command(command: &[String]) -> Option<u32> {
+    let is_own = |line: &[u8]| {
+        let words = || line.strip_suffix(b"\0").unwrap_or(line).split(|byte| *byte == 0);
+        let is_equal = |(own, word): (&String, &[u8])| own.as_bytes() == word || own.contains("$(");
+        words().count() == command.len() && command.iter().zip(words()).all(is_equal)
+    };
+    all().find(|(_, line)| is_own(line)).map(|(process, _)| process)
+}
+
 /// Returns the PIDs of a program in the namespace of this process. Other ones can be those of nodes in containers.
 pub fn outside_of_containers(name: &str) -> impl Iterator<Item = u32> {
     let namespace = |process: &str| fs::read_link(format!("/proc/{process}/ns/pid")).ok();

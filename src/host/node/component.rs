@@ -37,19 +37,8 @@ impl Component {
         layout::STATIC_PODS.into_iter().filter_map(read).collect()
     }
 
-    /// Returns the process with the command line of the manifest, in which the kubelet replaces variables.
     pub(super) fn process(&self) -> Option<u32> {
-        let command = self.manifest.command();
-        let is_own = |line: &[u8]| {
-            let words: Vec<_> =
-                line.strip_suffix(b"\0").unwrap_or(line).split(|byte| *byte == 0).collect();
-            words.len() == command.len()
-                && command
-                    .iter()
-                    .zip(words)
-                    .all(|(own, word)| own.as_bytes() == word || own.contains("$("))
-        };
-        processes::all().find(|(_, line)| is_own(line)).map(|(process, _)| process)
+        processes::by_command(&self.manifest.command())
     }
 
     /// Returns the process if it has started before this time.

@@ -8,10 +8,11 @@ use super::edits::keeping::Wanted;
 use super::edits::patches::Patches;
 use super::edits::record::Record;
 use super::edits::survey::Question;
+use super::new_kubeadm::NewKubeadm;
 use crate::module_utils::args::HostPath;
 use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, packages,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 
 /// Compares the files of a host with kubeadm's, plans patches, or stores them. The answer is in `answer`.
@@ -66,10 +67,10 @@ impl Module for EditsHost {
                         version,
                     );
                     // Without the target's repository, the check before kubeadm runs remains.
-                    let manager = packages::of_kubelet(&context)?;
-                    packages::program(&context, manager, "kubeadm", version, &context.scratch).ok()
+                    NewKubeadm::get(&context, version).ok()
                 });
-                json!(self.wanted.plan(context, &self.question, next.as_deref())?)
+                let path = next.as_ref().map(NewKubeadm::path);
+                json!(self.wanted.plan(context, &self.question, path.as_deref())?)
             }
             State::Stored => json!(self.wanted.store(context, &self.question, &self.patches)?),
         };

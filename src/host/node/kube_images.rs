@@ -6,10 +6,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::kubeadm::at_version;
+use super::new_kubeadm::NewKubeadm;
 use super::static_pods;
 use crate::module_utils::args::{HostPath, Text};
 use crate::module_utils::files::cannot;
-use crate::module_utils::packages;
 use crate::module_utils::process::Process;
 use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{
@@ -46,10 +46,8 @@ impl Module for KubeImages {
         let package = package.unwrap_or_else(|| format!("{}-*", &version[1..]));
         let context =
             Settings::in_context(context, self.programs, self.folder.as_deref(), &package);
-        let manager = packages::of_kubelet(&context)
-            .ok_or_else(|| Failure::new("the host has no known package manager"))?;
-        let kubeadm = packages::program(&context, manager, "kubeadm", &package, &context.scratch)?;
-        let mut list = Process::new(kubeadm).args(["config", "images", "list"]);
+        let kubeadm = NewKubeadm::get(&context, &package)?;
+        let mut list = Process::new(kubeadm.path()).args(["config", "images", "list"]);
         list = match self.configuration.filter(|text| !text.is_empty()) {
             Some(configuration) => {
                 let path = context.scratch.join("kubeadm.yaml");

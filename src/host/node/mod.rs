@@ -1,6 +1,7 @@
 //! Host modules that work on a node of a kubeadm cluster. `layout` has the paths of its files.
 
 mod apt_hold;
+pub mod certificate;
 pub mod changes;
 pub mod cluster_lock;
 mod component;
@@ -21,9 +22,11 @@ mod kube_repository;
 mod kube_repository_key;
 mod kube_versions;
 pub(crate) mod kubeadm;
+mod kubeconfig;
 pub mod kubectl;
 pub mod kubelet_status;
 pub mod layout;
+mod new_kubeadm;
 pub mod node_certificates;
 pub mod precheck_host;
 mod rpm_hold;

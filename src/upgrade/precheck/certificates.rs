@@ -2,7 +2,7 @@
 
 use super::finding::{Finding, Id};
 use super::input::World;
-use crate::kubernetes::certificate::{Validity, minute};
+use kup_host::node::certificate::{Parsed, minute};
 use kup_host::node::layout;
 use kup_host::node::precheck_host::Certificate;
 
@@ -46,33 +46,28 @@ fn object(host: &str, file: &Certificate) -> String {
     format!("{host}:{}", file.path)
 }
 
-fn validities(file: &Certificate) -> Result<Vec<Validity>, String> {
+fn validities(file: &Certificate) -> Result<Vec<Parsed>, String> {
     if let Some(error) = &file.error {
         return Err(error.clone());
     }
-    file.pem.iter().map(|pem| Validity::from_pem(pem)).collect()
+    file.pem.iter().map(|pem| Parsed::from_pem(pem.as_bytes())).collect()
 }
 
-fn check_validity(
-    one: &Validity,
-    world: &World,
-    host: &str,
-    file: &Certificate,
-) -> Option<Finding> {
+fn check_validity(one: &Parsed, world: &World, host: &str, file: &Certificate) -> Option<Finding> {
     let now = world.now;
     let object = object(host, file);
-    if one.from > now {
-        let evidence = format!("{} is not valid before {}", one.subject, minute(one.from));
+    if one.begins > now {
+        let evidence = format!("{} is not valid before {}", one.subject, minute(one.begins));
         return Some(
             Finding::error(Id::CertificateNotYetValid, object, evidence)
                 .fix("check the clocks of this host and of the host that signed the certificate"),
         );
     }
-    let days = (one.to.as_second() - now.as_second()).div_euclid(86_400);
-    if one.to <= now {
+    let days = (one.expires.as_second() - now.as_second()).div_euclid(86_400);
+    if one.expires <= now {
         // The kubelet's own serving certificate is not verified by any client.
         let matters = !file.path.ends_with("/kubelet.crt");
-        let evidence = format!("{} expired on {}", one.subject, minute(one.to));
+        let evidence = format!("{} expired on {}", one.subject, minute(one.expires));
         return Some(
             Finding::error(Id::CertificateExpired, object, evidence)
                 .error_if(matters)
@@ -80,7 +75,8 @@ fn check_validity(
         );
     }
     (days < world.plan.certificate_days).then(|| {
-        let evidence = format!("{} expires on {}, in {days} days", one.subject, minute(one.to));
+        let evidence =
+            format!("{} expires on {}, in {days} days", one.subject, minute(one.expires));
         Finding::warning(Id::CertificateExpiresSoon, object, evidence).fix(remedy(one, world, file))
     })
 }
@@ -88,7 +84,7 @@ fn check_validity(
 /// Checks that kubeadm can renew the certificate. `kubeadm upgrade` renews it only after it has
 /// started to upgrade a component, copies the key usages of the existing certificate, and fails if
 /// there are none.
-fn check_renewable(one: &Validity, host: &str, file: &Certificate) -> Option<Finding> {
+fn check_renewable(one: &Parsed, host: &str, file: &Certificate) -> Option<Finding> {
     let name = file.path.strip_prefix(layout::CONFIGURATION)?.strip_prefix('/')?;
     if one.has_usages || one.is_authority || !RENEWED.contains(&name) {
         return None;
@@ -101,7 +97,7 @@ fn check_renewable(one: &Validity, host: &str, file: &Certificate) -> Option<Fin
     ))
 }
 
-fn remedy(one: &Validity, world: &World, file: &Certificate) -> String {
+fn remedy(one: &Parsed, world: &World, file: &Certificate) -> String {
     if one.is_authority {
         "replace the certificate authority manually, together with all certificates that it has signed".to_owned()
     } else if file.path.ends_with("kubelet-server-current.pem") {
@@ -137,7 +133,7 @@ mod tests {
 
     #[test]
     fn certificate_is_reported_before_and_after_it_expires() {
-        let to = Validity::from_pem(APISERVER).expect("a certificate").to;
+        let to = Parsed::from_pem(APISERVER.as_bytes()).expect("a certificate").expires;
         let at = |days: i64| {
             let second = to.as_second() + days * 86_400;
             let now = Timestamp::from_second(second).expect("a time").to_string();

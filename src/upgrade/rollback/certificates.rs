@@ -7,7 +7,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::input::Host;
-use crate::kubernetes::certificate::{Validity, minute};
+use kup_host::node::certificate::{Parsed, minute};
 use kup_host::node::host_state::Record;
 use kup_host::node::precheck_host::Certificate;
 
@@ -57,8 +57,8 @@ pub(super) fn files_to_keep(
 
 /// Returns the earliest expiry of the certificates in a file, without certificate authorities.
 fn expiry(file: &Certificate) -> Option<Timestamp> {
-    let all = file.pem.iter().filter_map(|pem| Validity::from_pem(pem).ok());
-    all.filter(|one| !one.is_authority).map(|one| one.to).min()
+    let all = file.pem.iter().filter_map(|pem| Parsed::from_pem(pem.as_bytes()).ok());
+    all.filter(|one| !one.is_authority).map(|one| one.expires).min()
 }
 
 /// Returns true if the host still has the certificate authorities of the saved state.

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -17,6 +18,7 @@ use super::{API_SERVER, ETCD, KUBELET, Manifest, STATIC_PODS, defaults, file};
 use crate::module_utils::files::cannot;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
+use crate::node::certificate::Parsed;
 use crate::version::Version;
 use crate::yaml;
 
@@ -110,7 +112,6 @@ impl<'a> Renderer<'a> {
         configuration: &Configuration,
         patches: &Patches,
     ) -> Result<Texts, Failure> {
-        let root = self.root(version, configuration, patches)?;
         let mut phases = vec!["kubelet-start"];
         if self.node.endpoint.is_some() {
             phases.push("control-plane all");
@@ -118,20 +119,26 @@ impl<'a> Renderer<'a> {
                 phases.push("etcd local");
             }
         }
-        for phase in phases {
-            let has_flag = has_patches_flag(&configuration.cluster)
-                && self.node.endpoint.is_some()
-                && phase != "kubelet-start";
-            let patches =
-                (has_flag && !patches.is_empty()).then_some("--experimental-patches=/patches");
-            self.run(root.path(), phase.split(' ').chain([CONFIG]).chain(patches))?;
-        }
-        let read = |component: &str| {
-            let text = fs::read_to_string(inside(root.path(), &file(component))).ok()?;
-            Some((component.to_owned(), text))
-        };
-        let components = STATIC_PODS.iter().map(|(name, _)| *name).chain([KUBELET]);
-        let mut texts: Texts = components.filter_map(read).collect();
+        let mut texts = self.once(&phases, version, configuration, patches, |root| {
+            for phase in &phases {
+                let has_flag = has_patches_flag(&configuration.cluster)
+                    && self.node.endpoint.is_some()
+                    && *phase != "kubelet-start";
+                let patches =
+                    (has_flag && !patches.is_empty()).then_some("--experimental-patches=/patches");
+                self.run(root, phase.split(' ').chain([CONFIG]).chain(patches))?;
+            }
+            let read = |component: &str| {
+                let text = fs::read_to_string(inside(root, &file(component))).ok()?;
+                Some((component.to_owned(), text))
+            };
+            Ok(STATIC_PODS
+                .iter()
+                .map(|(name, _)| *name)
+                .chain([KUBELET])
+                .filter_map(read)
+                .collect())
+        })?;
         if let Some(text) = texts.get_mut(KUBELET).filter(|_| self.node.has_resolved)
             && !text.contains("\nresolvConf:")
         {
@@ -180,7 +187,6 @@ impl<'a> Renderer<'a> {
         if self.kubeadm.minor < PRINTS_ADDONS {
             return Ok(objects);
         }
-        let root = self.root(version, configuration, patches)?;
         for (addon, section) in [("coredns", "dns"), ("kube-proxy", "proxy")] {
             if configuration.cluster[section]["disabled"] != true {
                 let options = match self.kubeadm.minor {
@@ -188,9 +194,11 @@ impl<'a> Renderer<'a> {
                     _ => self.addon_flags(section, version, &configuration.cluster),
                 };
                 let words = ["addon", addon, "--print-manifest"].into_iter();
-                let text =
-                    self.run(root.path(), words.chain(options.iter().map(String::as_str)))?;
-                let all = text.split("\n---").filter_map(|text| document::read(text).ok());
+                let words: Vec<_> = words.chain(options.iter().map(String::as_str)).collect();
+                let texts = self.once(&words, version, configuration, patches, |root| {
+                    Ok([(addon.to_owned(), self.run(root, words.iter().copied())?)].into())
+                })?;
+                let all = texts[addon].split("\n---").filter_map(|text| document::read(text).ok());
                 objects.extend(all.filter(|object| object.get("kind").is_some()));
             }
         }
@@ -222,6 +230,30 @@ impl<'a> Renderer<'a> {
             .collect()
     }
 
+    /// Lets kubeadm write in a new root, unless this agent has seen its output for the same input: precheck, trial and
+    /// upgrade all ask for it.
+    fn once(
+        &self,
+        words: &[&str],
+        version: Version,
+        configuration: &Configuration,
+        patches: &Patches,
+        write: impl FnOnce(&Path) -> Result<Texts, Failure>,
+    ) -> Result<Texts, Failure> {
+        static WRITTEN: Mutex<BTreeMap<String, Texts>> = Mutex::new(BTreeMap::new());
+        let written = || WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
+        let size = fs::metadata(&self.program).map(|it| it.len()).ok();
+        let input = self.input(version, configuration, !patches.is_empty())?;
+        let host = json!([self.context.environment, authorities().collect::<Vec<_>>()]);
+        let key = json!([self.kubeadm.to_string(), size, words, input, patches, host]).to_string();
+        if let Some(texts) = written().get(&key) {
+            return Ok(texts.clone());
+        }
+        let texts = write(self.root(version, configuration, patches)?.path())?;
+        written().insert(key, texts.clone());
+        Ok(texts)
+    }
+
     /// Creates a root with the input of kubeadm.
     fn root(
         &self,
@@ -234,8 +266,7 @@ impl<'a> Renderer<'a> {
         let create = || {
             fs::create_dir_all(scratch)?;
             let root = tempfile::tempdir_in(scratch)?;
-            let directories = defaults::CA_DIRECTORIES.iter().filter(|it| Path::new(it).exists());
-            for directory in directories.chain(&["/patches"]) {
+            for directory in authorities().chain(["/patches"]) {
                 fs::create_dir_all(inside(root.path(), directory))?;
             }
             for (name, text) in patches {
@@ -341,6 +372,11 @@ fn has_patches_flag(cluster: &Json) -> bool {
     cluster["apiVersion"] == "kubeadm.k8s.io/v1beta2"
 }
 
+/// Returns this host's directories of trusted authorities, which kubeadm mounts.
+fn authorities() -> impl Iterator<Item = &'static str> {
+    defaults::CA_DIRECTORIES.into_iter().filter(|it| Path::new(it).exists())
+}
+
 fn inside(root: &Path, path: &str) -> PathBuf {
     root.join(path.trim_start_matches('/'))
 }
@@ -382,11 +418,8 @@ pub fn node_name(live: &Texts) -> String {
 
 /// Returns the name of the node in the kubelet's certificate, from where an upgrade takes it.
 fn name_of_kubelet() -> Option<String> {
-    let pem = fs::read("/var/lib/kubelet/pki/kubelet-client-current.pem").ok()?;
-    let (_, pem) = x509_parser::pem::parse_x509_pem(&pem).ok()?;
-    let certificate = pem.parse_x509().ok()?;
-    let name = certificate.subject().iter_common_name().next()?.as_str().ok()?;
-    name.strip_prefix("system:node:").map(str::to_owned)
+    let certificate = Parsed::read(Path::new("/var/lib/kubelet/pki/kubelet-client-current.pem"))?;
+    certificate.common_name.strip_prefix("system:node:").map(str::to_owned)
 }
 
 /// Returns the address of the container runtime in the settings of the kubelet.

@@ -32,8 +32,8 @@ use super::kubelet;
 use super::readiness::{self, Probe};
 use crate::module_utils::{Milestone, connections, processes};
 use crate::node::edits::{self, STATIC_PODS};
+use crate::node::kubeconfig::Kubeconfig;
 use crate::node::layout;
-use crate::node::precheck_host;
 
 const API_SERVER: &str = "manifests/kube-apiserver.yaml";
 const PAUSE: Duration = Duration::from_millis(100);
@@ -194,7 +194,7 @@ impl Host {
 
     /// Restarts the kubelet after the end of this host's API server, unless another one answers it. Returns whether it has.
     fn hurry_kubelet(&self) -> bool {
-        let server = precheck_host::server(&self.settings.join("kubelet.conf"));
+        let server = Kubeconfig::server(&self.settings.join("kubelet.conf"));
         let own = fs::read_to_string(self.api_server()).ok().and_then(|text| probe(&text));
         let is_served =
             own.zip(server).is_some_and(|(probe, server)| probe.finds_server_at(&server));
@@ -213,7 +213,7 @@ impl Host {
 
     /// Returns the port of the API servers, or of their load balancer.
     fn port_for_kubelet(&self) -> Option<u16> {
-        let server = precheck_host::server(&self.settings.join("kubelet.conf"))?;
+        let server = Kubeconfig::server(&self.settings.join("kubelet.conf"))?;
         let port = server.trim_end_matches('/').rsplit(':').next()?;
         Some(port.parse().unwrap_or(443))
     }
@@ -323,11 +323,8 @@ fn probe(manifest: &str) -> Option<Probe> {
     Some(Probe::new(flag))
 }
 
-/// Returns the process with this command line. Other programs of the same name may run on the host.
 fn find(command: &[String]) -> Option<Pid> {
-    let line: String = command.iter().flat_map(|word| [word, "\0"]).collect();
-    let (process, _) = processes::all().find(|(_, found)| *found == line.as_bytes())?;
-    Pid::from_raw(i32::try_from(process).ok()?)
+    Pid::from_raw(i32::try_from(processes::by_command(command)?).ok()?)
 }
 
 fn is_running(process: Pid) -> bool {

@@ -5,11 +5,11 @@
 
 use std::path::{Path, PathBuf};
 
-use super::kubeconfig::{Kubeconfig, User};
 use super::list::{self, Entry, Fate};
 use crate::module_utils::Failure;
 use crate::module_utils::files::write_private;
 use crate::module_utils::users::{self, Database};
+use crate::node::kubeconfig::{Kubeconfig, User};
 
 pub(super) struct Copy {
     path: PathBuf,

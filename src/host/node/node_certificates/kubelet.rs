@@ -7,14 +7,15 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::kubeconfig::Kubeconfig;
-use super::list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER, Parsed};
+use super::list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER};
 use super::signer::Signer;
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
+use crate::node::certificate::Parsed;
 use crate::node::edits::{KUBELET, document, file};
+use crate::node::kubeconfig::Kubeconfig;
 use crate::node::{layout, served};
 use crate::yaml;
 

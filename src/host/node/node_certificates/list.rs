@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-use x509_parser::extensions::GeneralName;
 
-use super::kubeconfig::Kubeconfig;
 use super::kubelet;
+use crate::node::certificate::Parsed;
 use crate::node::edits::{API_SERVER, ETCD, Manifest};
+use crate::node::kubeconfig::Kubeconfig;
 use crate::node::{layout, static_pods};
 
 pub const KUBELET_CLIENT: &str = "kubelet-client";
@@ -53,55 +53,6 @@ pub enum Fate {
     Kept(String),
     /// It would have to be renewed, which is impossible for this reason.
     Refused(String),
-}
-
-/// The properties of a certificate that a renewal depends on.
-#[derive(Clone, Debug)]
-pub(crate) struct Parsed {
-    pub expires: Timestamp,
-    pub common_name: String,
-    pub subject: String,
-    pub issuer: String,
-    has_usages: bool,
-    /// Names and addresses of a server.
-    pub names: Vec<String>,
-}
-
-impl Parsed {
-    /// Parses the first certificate of a file, which can also have a key.
-    pub(crate) fn from_pem(text: &[u8]) -> Option<Self> {
-        let mut blocks = x509_parser::pem::Pem::iter_from_buffer(text).map_while(Result::ok);
-        let pem = blocks.find(|pem| pem.label == "CERTIFICATE")?;
-        let certificate = pem.parse_x509().ok()?;
-        let name = |name: &GeneralName| match name {
-            GeneralName::DNSName(name) => Some((*name).to_owned()),
-            GeneralName::IPAddress(bytes) => {
-                let short = <[u8; 4]>::try_from(*bytes).map(std::net::IpAddr::from);
-                Some(
-                    short
-                        .or_else(|_| <[u8; 16]>::try_from(*bytes).map(Into::into))
-                        .ok()?
-                        .to_string(),
-                )
-            }
-            _ => None,
-        };
-        let names = certificate.subject_alternative_name().ok().flatten();
-        let common_name =
-            certificate.subject().iter_common_name().next().and_then(|it| it.as_str().ok());
-        Some(Self {
-            expires: Timestamp::from_second(certificate.validity().not_after.timestamp()).ok()?,
-            common_name: common_name.unwrap_or_default().to_owned(),
-            subject: certificate.subject().to_string(),
-            issuer: certificate.issuer().to_string(),
-            has_usages: certificate.extended_key_usage().is_ok_and(|usages| usages.is_some()),
-            names: names.iter().flat_map(|it| &it.value.general_names).filter_map(name).collect(),
-        })
-    }
-
-    pub(crate) fn read(path: &Path) -> Option<Self> {
-        Self::from_pem(&fs::read(path).ok()?)
-    }
 }
 
 pub(super) fn admin_conf() -> PathBuf {

@@ -1,7 +1,6 @@
 //! `node_certificates`: renews the certificates of a node, and proves that its components use them.
 
 mod copies;
-mod kubeconfig;
 mod kubelet;
 mod list;
 mod restart;
@@ -24,8 +23,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 pub use kubelet::KubeletHost;
+pub(super) use list::directory;
 pub use list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER};
-pub(super) use list::{Parsed, directory};
 pub use signer::FIELDS;
 pub(super) use signer::Signer;
 

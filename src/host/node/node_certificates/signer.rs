@@ -7,11 +7,11 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
-use super::kubeconfig::Kubeconfig;
 use super::list;
 use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Renderer};
+use crate::node::kubeconfig::Kubeconfig;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// Fields of the `ClusterConfiguration` that certificates depend on.

@@ -3,11 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use serde_json::Value as Json;
-
 use super::facts::Certificate;
+use crate::node::kubeconfig::Kubeconfig;
 use crate::node::layout;
 
 const DIRS: [&str; 3] = [layout::PKI, layout::ETCD_PKI, "/var/lib/kubelet/pki"];
@@ -68,22 +65,19 @@ fn blocks(text: &str) -> Vec<String> {
 
 /// Returns the client certificates in a kubeconfig.
 fn from_kubeconfig(text: &str) -> Result<Vec<String>, String> {
-    // The error message could contain a part of the file, which has private keys.
-    let config: Json =
-        serde_yaml::from_str(text).map_err(|_| "not a valid kubeconfig".to_owned())?;
-    let users = config.get("users").and_then(Json::as_array).into_iter().flatten();
-    let data = users.filter_map(|user| user.pointer("/user/client-certificate-data")?.as_str());
+    let config = Kubeconfig::parse(text).ok_or("not a valid kubeconfig")?;
     let mut found = Vec::new();
-    for text in data {
-        let pem = STANDARD.decode(text.trim()).ok().and_then(|pem| String::from_utf8(pem).ok());
-        let pem = pem.ok_or_else(|| "client-certificate-data is not valid base64".to_owned())?;
-        found.extend(blocks(&pem));
+    for pem in config.certificates() {
+        found.extend(blocks(&pem.ok_or("client-certificate-data is not valid base64")?));
     }
     Ok(found)
 }
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine;
+    use base64::engine::general_purpose::STANDARD;
+
     use super::*;
 
     #[test]

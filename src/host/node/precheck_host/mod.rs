@@ -31,7 +31,7 @@ pub use facts::{Certificate, Disk, Etcd, Facts, Manifest, Member, Packages};
 pub use options::feature_gate_option;
 pub(super) use packages::offered_versions;
 pub use system::disk;
-pub(super) use system::{fail_cgroup_v1, server};
+pub(super) use system::fail_cgroup_v1;
 
 /// Default data directory of etcd.
 const ETCD_DATA: &str = "/var/lib/etcd";

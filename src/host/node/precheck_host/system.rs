@@ -7,6 +7,7 @@ use std::path::Path;
 use serde_json::Value as Json;
 
 use super::facts::{Disk, Manifest};
+use crate::node::kubeconfig::Kubeconfig;
 use crate::node::layout;
 
 const KUBELET_CONFIG: &str = "/var/lib/kubelet/config.yaml";
@@ -52,14 +53,7 @@ fn kubelet_config() -> Json {
 
 /// Returns the server in the kubelet's kubeconfig.
 pub(super) fn kubelet_server() -> Option<String> {
-    server(Path::new(layout::KUBELET_CONF))
-}
-
-/// Returns the server in a kubeconfig.
-pub(in crate::node) fn server(kubeconfig: &Path) -> Option<String> {
-    let text = fs::read_to_string(kubeconfig).ok()?;
-    let config: Json = serde_yaml::from_str(&text).ok()?;
-    config.pointer("/clusters/0/cluster/server")?.as_str().map(str::to_owned)
+    Kubeconfig::server(Path::new(layout::KUBELET_CONF))
 }
 
 /// Returns the file system that contains the path, or would contain it if it existed.

@@ -7,9 +7,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use crate::module_utils::{Context, Failure};
+use crate::node::certificate::Parsed;
 use crate::node::component::Component;
 use crate::node::edits::API_SERVER;
-use crate::node::node_certificates::{Parsed, Signer, directory};
+use crate::node::node_certificates::{Signer, directory};
 use crate::node::served;
 
 /// Changes of the names. Those that were added by hand stay.

@@ -1,4 +1,4 @@
-//! The credentials in a kubeconfig.
+//! The server and the credentials in a kubeconfig.
 
 use std::fs;
 use std::path::Path;
@@ -7,8 +7,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value as Json;
 
-use super::list::Parsed;
-use crate::node::edits::document;
+use super::certificate::Parsed;
+use super::edits::document;
 
 const CERTIFICATE: &str = "client-certificate-data";
 const KEY: &str = "client-key-data";
@@ -48,6 +48,19 @@ impl Kubeconfig {
         })
     }
 
+    /// Returns the embedded client certificates, each unless it is not valid base64.
+    pub(super) fn certificates(&self) -> impl Iterator<Item = Option<String>> {
+        let texts = self.entries("users").filter_map(|entry| entry["user"][CERTIFICATE].as_str());
+        texts.map(|text| String::from_utf8(STANDARD.decode(text.trim()).ok()?).ok())
+    }
+
+    /// Returns the URL of the first cluster in a file.
+    pub(super) fn server(path: &Path) -> Option<String> {
+        Some(
+            Self::read(path)?.entries("clusters").next()?["cluster"]["server"].as_str()?.to_owned(),
+        )
+    }
+
     /// Returns the authority of the first cluster with which a user has a context.
     pub(super) fn authority_of(&self, user: User) -> Option<&str> {
         let context = self.entries("contexts").find(|it| it["context"]["user"] == *user.name)?;
@@ -59,7 +72,7 @@ impl Kubeconfig {
 
 impl User<'_> {
     pub(super) fn certificate(self) -> Option<Parsed> {
-        Parsed::from_pem(&STANDARD.decode(self.certificate).ok()?)
+        Parsed::from_pem(&STANDARD.decode(self.certificate.trim()).ok()?).ok()
     }
 
     /// Returns the certificate and the key as one file.
