@@ -36,6 +36,8 @@ pub enum Milestone {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_repository_switched: bool,
     },
+    /// The host has its previous settings again, because it did not work with the new ones.
+    SettingsRestored,
     /// The host uses the package repositories of another version.
     Repository,
     /// The host differs from its saved state: it has begun to use another version.

@@ -68,6 +68,9 @@ pub(crate) struct RunReport {
     /// Version that an upgrade has restored itself, or tried to, and whether it has.
     pub rolled_back: Option<String>,
     pub is_restored: bool,
+    /// Whether a node did not work with new settings, and has its previous ones again.
+    #[serde(skip)]
+    has_restored_settings: bool,
     /// Whether the run has begun to upgrade a host.
     #[serde(skip)]
     pub has_begun: bool,

@@ -270,6 +270,7 @@ impl Reader {
                     }
                 }
             }
+            Milestone::SettingsRestored => report.has_restored_settings = true,
             Milestone::Begun => report.has_begun = true,
             Milestone::Drained(drained) => self.moves.drained(drained),
             Milestone::Backup { directory, sha256, revision } => {

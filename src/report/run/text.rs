@@ -165,6 +165,10 @@ impl RunReport {
                 "Nothing was upgraded: there are only backups and downloads".to_owned()
             }
             RunProgress::Restored => "The previous version is restored".to_owned(),
+            RunProgress::HalfDone if self.has_taken_back() => {
+                "Stopped: earlier nodes have the new settings, all others the previous ones"
+                    .to_owned()
+            }
             RunProgress::HalfDone => match (&self.to, self.planned) {
                 (Some(to), planned) if planned > 0 && self.kind == Kind::Upgrade => {
                     let done = self.nodes.iter().filter(|node| node.to.as_ref() == Some(to));
@@ -332,7 +336,7 @@ impl RunReport {
             State::Finished => back.into_iter().collect(),
             State::Running => Vec::new(),
             // Nothing is to be continued or restored.
-            _ if !self.has_changes || self.is_restored => Vec::new(),
+            _ if !self.has_changes || self.is_restored || self.has_taken_back() => Vec::new(),
             // A resumed run would continue the upgrade.
             _ if self.rolled_back.is_some() => vec![step(rollback(), "completes the rollback")],
             _ => {
@@ -347,6 +351,11 @@ impl RunReport {
     /// Returns the version that the control plane emulates after this run.
     fn emulation(&self) -> Option<&str> {
         self.emulates.as_deref().filter(|_| self.result == State::Finished && self.is_upgraded())
+    }
+
+    /// Returns whether the run has ended because a node did not work with new settings. A resumed run would end there again.
+    fn has_taken_back(&self) -> bool {
+        self.result == State::Failed && self.has_restored_settings
     }
 
     /// Returns whether the run has begun to upgrade a host.

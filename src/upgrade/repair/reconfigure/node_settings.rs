@@ -12,6 +12,7 @@ use super::settings::Settings;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
+use kup_host::module_utils::Milestone;
 use kup_host::module_utils::args::Number;
 
 /// Gives one part of this node the settings of a plan, and waits until it runs with them. The kubelet is not restarted.
@@ -58,13 +59,14 @@ impl Action for NodeSettings {
             return Ok(Outcome::changed(true));
         }
         let timeout = self.timeout.map_or(120, |it| it.0.try_into().unwrap_or(0));
+        let restored = (self.state == State::Restored).then_some(Milestone::SettingsRestored);
         if self.part == Part::Proxy {
             let api = cluster::api(context, None, None).await?;
             if self.state == State::Restored {
                 proxy::restore(&api).await?;
             }
             proxy::restart(context, &api, Duration::from_secs(timeout)).await?;
-            return Ok(Outcome::changed(true));
+            return Ok(Outcome::changed(true).with_milestones(restored));
         }
         let mut arguments = json!({"state": "restored", "plan": plan.id, "timeout": timeout});
         if self.state == State::Applied {
@@ -75,6 +77,7 @@ impl Action for NodeSettings {
             (arguments["state"], arguments["request"]) =
                 (json!("applied"), json!(settings.request(&places)));
         }
-        cluster::call(context, &context.host, "settings_host", arguments).await
+        let outcome = cluster::call(context, &context.host, "settings_host", arguments).await?;
+        Ok(outcome.with_milestones(restored))
     }
 }
