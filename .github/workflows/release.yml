@@ -23,8 +23,7 @@ jobs:
         env:
           KEY: ${{ secrets.SIGN_KEY }}
         run: |
-          umask 077
-          if [ -n "$KEY" ]; then printf '%s\n' "$KEY" >"$RUNNER_TEMP/key"; fi
+          if [ -n "$KEY" ]; then (umask 077; printf '%s\n' "$KEY" >"$RUNNER_TEMP/key"); fi
           make dist SIGN_KEY="${KEY:+$RUNNER_TEMP/key}"
 
       - name: Publish the release
