@@ -15,7 +15,7 @@ use serde_json::{Value as Json, json};
 use super::changes::files::is_credential;
 use super::component::Component;
 use super::edits::API_SERVER;
-use super::edits::patches::Directory;
+use super::edits::patches::{self, Directory, Patches};
 use super::edits::render::{self, Renderer, Texts};
 use super::etcd_snapshot::{LocalMember, set_aside};
 use super::{layout, node_certificates, served};
@@ -52,6 +52,9 @@ pub(super) struct JoinHost {
     /// The answer of `collected`, for `joined`.
     #[serde(default)]
     bundle: Bundle,
+    /// kup-play's patches on each of the other control plane nodes, for `joined`.
+    #[serde(default)]
+    others: Vec<Patches>,
     /// `nodeRegistration` of kubeadm's configuration, for `joined`.
     #[serde(default)]
     registration: Json,
@@ -62,7 +65,7 @@ pub(super) struct JoinHost {
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
-    /// Returns the version of `kubeadm`, and whether this host `is_node`.
+    /// Returns the version of `kubeadm`, whether this host `is_node`, and kup-play's `patches`.
     Described,
     /// Returns the `bundle`, which has private keys.
     Collected,
@@ -76,7 +79,8 @@ struct Bundle {
     port: u16,
     data_dir: PathBuf,
     files: BTreeMap<PathBuf, String>,
-    has_patches: bool,
+    /// The user's patches.
+    patches: Patches,
 }
 
 impl Module for JoinHost {
@@ -92,6 +96,7 @@ impl Module for JoinHost {
         match self.state {
             State::Described => Ok(Outcome::default()
                 .with("kubeadm", kubeadm().ok().map(|version| version.to_string()))
+                .with("patches", json!(self.directory()?.own))
                 .with("is_node", Path::new(layout::KUBELET_CONF).exists())),
             State::Collected => {
                 Ok(Outcome::default().with("bundle", json!(self.collect(context)?)))
@@ -102,6 +107,10 @@ impl Module for JoinHost {
 }
 
 impl JoinHost {
+    fn directory(&self) -> Result<Directory, Failure> {
+        Ok(self.patches.as_deref().map(Directory::read).transpose()?.unwrap_or_default())
+    }
+
     fn collect(&self, context: &Context) -> Result<Bundle, Failure> {
         let read =
             |path: &Path| fs::read_to_string(path).map_err(|error| cannot("read", path, &error));
@@ -122,21 +131,13 @@ impl JoinHost {
                 files.insert(path.clone(), read(&path)?);
             }
         }
-        let patches =
-            self.patches.as_deref().map(Directory::read).transpose()?.unwrap_or_default().of_user;
-        let has_patches = !patches.is_empty();
-        files.extend(
-            patches
-                .into_iter()
-                .filter_map(|(name, text)| Some((self.patches.as_ref()?.join(name), text))),
-        );
         let server = components.iter().find(|it| it.name == API_SERVER);
         Ok(Bundle {
             admin_conf: read(Path::new(layout::ADMIN_CONF))?,
             port: server.map_or(6443, |it| served::of_api_server(&it.manifest).port()),
             data_dir: LocalMember::find(context, None, None).data_dir,
             files,
-            has_patches,
+            patches: self.directory()?.of_user,
         })
     }
 
@@ -149,7 +150,8 @@ impl JoinHost {
         {
             return Ok(Outcome::default());
         }
-        let Bundle { admin_conf, port, data_dir, files, has_patches } = &self.bundle;
+        let Bundle { admin_conf, port, data_dir, files, patches: of_user } = &self.bundle;
+        let mut files = files.clone();
         let kept =
             set_aside(&LocalMember { data_dir: data_dir.clone(), ..LocalMember::default() })?;
         let (discovery, config) =
@@ -165,8 +167,12 @@ impl JoinHost {
         if let Some(address) = self.address.as_ref().and_then(|it| it.parse().ok()).filter(is_own) {
             join["controlPlane"]["localAPIEndpoint"]["advertiseAddress"] = json!(address);
         }
-        if *has_patches {
-            join["patches"] = json!({"directory": self.patches});
+        // The configuration lacks edits of the kubelets unless the workers have them too.
+        let all: Vec<_> =
+            of_user.clone().into_iter().chain(patches::common(&self.others)).collect();
+        if let Some(directory) = self.patches.as_ref().filter(|_| !all.is_empty()) {
+            join["patches"] = json!({"directory": directory});
+            files.extend(all.into_iter().map(|(name, text)| (directory.join(name), text)));
         }
         let join = yaml::to_string(&join).map_err(|error| Failure::new(error.to_string()))?;
         for (path, text) in files.iter().chain([(&discovery, admin_conf), (&config, &join)]) {

@@ -82,10 +82,16 @@ impl Action for ControlPlaneJoin {
             };
             registration["taints"] = taints.filter(is_of_role).cloned().collect();
         }
+        let mut others = Vec::new();
+        for other in cluster::control_plane_names(context).iter().filter(|other| *other != host) {
+            let describe = (HOST, json!({"state": "described", "patches": self.patches}));
+            others.extend(ask::<Json>(context, other, describe, "patches").await.ok());
+        }
         let address = self.peer_url.0.split_once("://").and_then(|(_, rest)| rest.rsplit_once(':'));
         let arguments = json!({
             "state": "joined",
             "bundle": bundle,
+            "others": others,
             "patches": self.patches,
             "registration": registration,
             "address": address.map(|(address, _)| address.trim_matches(['[', ']'])),

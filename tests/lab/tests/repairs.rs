@@ -81,6 +81,15 @@ pub(crate) fn replace_member(lab: &Lab, host: &str, damage: &str) {
     assert_ne!(member_id(lab, host), before);
 }
 
+/// Removes everything of the cluster from a control plane node, and lets it join again.
+fn reinstall(lab: &Lab, host: &str) {
+    lab.kubectl(&["label", "node", host, "rack=3"]);
+    lab.ssh(host, include_str!("../../data/repairs/reinstall.sh"));
+    println!("{}", lab.play(&Lab::user().args(&format!("etcd replace-member {host} --yes"))).run());
+    assert_eq!(etcd_status(lab)["healthy"], true);
+    assert_has(&lab.kubectl(&["get", "nodes", "-l", "rack=3"]), &[host, " Ready "]);
+}
+
 fn assert_unnoticed(lab: &Lab) {
     let uses = lab.take_uses();
     assert!(uses.values().all(|uses| uses.failures.is_empty()), "{uses:?}");
@@ -226,6 +235,7 @@ fn change_settings(lab: &Lab, user: &Test) {
             &broken,
             &["cp1 does not work with the settings, and has its previous ones again", reason],
         );
+        assert!(!broken.contains("kup-play resume"), "{broken}");
         assert_eq!(state()[0], before[0]);
     }
 
@@ -305,13 +315,7 @@ fn members_are_replaced_without_a_lost_write() {
 
     assert_unnoticed(&lab);
 
-    lab.kubectl(&["label", "node", "cp3", "rack=3"]);
-    lab.ssh("cp3", "kubeadm reset --force --skip-phases=remove-etcd-member && rm -rf /var/lib/etcd/* /etc/kubernetes/*");
-    // A machine within a machine has no kernel configuration for kubeadm's checks.
-    let join = r#"etcd replace-member cp3 --yes -e '{"kubeadm_ignore_preflight_errors": ["SystemVerification", "Swap"]}'"#;
-    println!("{}", lab.play(&user.args(join)).run());
-    assert_eq!(etcd_status(&lab)["healthy"], true);
-    assert_has(&lab.kubectl(&["get", "nodes", "-l", "rack=3"]), &["cp3", " Ready "]);
+    reinstall(&lab, "cp3");
     writer.assert_nothing_is_lost(&lab);
 
     for host in ["cp2", "cp3"] {
@@ -322,6 +326,36 @@ fn members_are_replaced_without_a_lost_write() {
     });
     let refused = lab.play(&user.args("etcd replace-member cp2 --yes")).code(2).run();
     assert_has(&refused.unwrapped(), &["no quorum", "kup-play restore-etcd.yml"]);
+}
+
+#[test]
+#[ignore = "takes long: make chaos"]
+fn members_of_a_furnished_cluster_are_replaced() {
+    let (lab, user) = furnished("furnished-ha", 3, &format!("{TRAITS},containerd-2"));
+    for addon in ["deployment/coredns", "daemonset/kube-proxy"] {
+        lab.kubectl(&["-n", "kube-system", "rollout", "status", addon, "--timeout=300s"]);
+    }
+    lab.start_app();
+    let writer = Writer::start(&lab);
+    replace_member(&lab, "cp2", "rm -r /var/lib/etcd-from-backup/member");
+    println!("while a member was replaced: {:?}", lab.take_uses());
+    assert_furnished(&lab);
+
+    reinstall(&lab, "cp3");
+    let server = "--server https://cp3:6443 get secret orders -o yaml";
+    assert_has(&lab.ssh("cp3", &format!("{KUBECTL} {server}")), &["word: ZXhhbXBsZQ=="]);
+    let flags = ["--quota-backend-bytes=8589934592", "--bind-address=0.0.0.0"];
+    assert_has(&lab.ssh("cp3", PROCESSES), &flags);
+    let kept = ["/var/lib/etcd-from-backup", "memory: 123Mi", "containerLogMaxFiles: 7"];
+    assert_has(&lab.ssh("cp3", FILES), &kept);
+
+    let settings = format!(
+        "etcd: {{{}}}\n{}",
+        with_flag("local", "max-wals", "7"),
+        with_flag("apiServer", "event-ttl", "2h")
+    );
+    println!("{}", reconfigure(&lab, &user, &settings).run());
+    writer.assert_nothing_is_lost(&lab);
 }
 
 fn defragment_full_database(name: &str, control_planes: usize) {

@@ -24,7 +24,7 @@ pub type Patches = BTreeMap<String, String>;
 /// Suffix of kup-play's patches. kubeadm applies patches in the order of their names, so these are the last.
 const OWN: &str = "~kup-play+";
 const HEADER: &str = "\
-# Keeps edits by hand when kubeadm writes this component anew: kubeadm upgrade … --patches layout::PATCHES.
+# Keeps edits by hand when kubeadm writes this component anew: kubeadm upgrade … --patches DIRECTORY.
 # Each upgrade with kup-play replaces this file. Change the component itself, or add a patch of another name.
 ";
 pub(super) const COREDNS: &str = "deployment/coredns";
@@ -81,6 +81,26 @@ pub(super) fn store(path: &Path, own: &Patches) -> Result<(), Failure> {
         fs::remove_file(&file).map_err(|error| cannot("remove", &file, &error))?;
     }
     Ok(())
+}
+
+/// Returns the operations and top-level fields that are in kup-play's patches on all of these hosts. A single host does not
+/// show which of them are only its own.
+pub fn common(hosts: &[Patches]) -> Patches {
+    let [first, others @ ..] = hosts else { return Patches::new() };
+    let reduce = |(name, text): (&String, &String)| {
+        let mut patch = document::read(text).ok()?;
+        for other in others {
+            match (&mut patch, document::read(other.get(name)?).ok()?) {
+                (Json::Array(own), Json::Array(other)) => own.retain(|it| other.contains(it)),
+                (Json::Object(own), other) => own.retain(|key, it| other.get(key) == Some(it)),
+                _ => return None,
+            }
+        }
+        let text =
+            yaml::to_string(&patch).ok().filter(|_| patch != json!([]) && patch != json!({}))?;
+        Some((name.clone(), format!("{HEADER}{text}")))
+    };
+    first.iter().filter(|_| !others.is_empty()).filter_map(reduce).collect()
 }
 
 /// Returns whether a patch for an edit would pin what the next version has to change.
@@ -201,5 +221,22 @@ mod tests {
         store(path, &own("kube-scheduler")).expect("store");
         let found = Directory::read(path).expect("patches");
         assert_eq!((found.own, found.of_user.len()), (own("kube-scheduler"), 1));
+    }
+
+    #[test]
+    fn new_host_gets_only_what_all_others_have() {
+        let host = |kubelet: &str, etcd: &str| {
+            Patches::from(
+                [("kubelet", kubelet), ("etcd", etcd)]
+                    .map(|(name, text)| (name.into(), text.into())),
+            )
+        };
+        let hosts =
+            [host("{maxPods: 9, port: 1}", "[{value: a}]"), host("{maxPods: 9}", "[{value: b}]")];
+        assert_eq!(
+            common(&hosts),
+            Patches::from([("kubelet".into(), format!("{HEADER}maxPods: 9\n"))])
+        );
+        assert_eq!(common(&hosts[..1]), Patches::new());
     }
 }
