@@ -235,7 +235,6 @@ fn change_settings(lab: &Lab, user: &Test) {
             &broken,
             &["cp1 does not work with the settings, and has its previous ones again", reason],
         );
-        assert!(!broken.contains("kup-play resume"), "{broken}");
         assert_eq!(state()[0], before[0]);
     }
 
@@ -338,7 +337,7 @@ fn members_of_a_furnished_cluster_are_replaced() {
     lab.start_app();
     let writer = Writer::start(&lab);
     replace_member(&lab, "cp2", "rm -r /var/lib/etcd-from-backup/member");
-    println!("while a member was replaced: {:?}", lab.take_uses());
+    assert_unnoticed(&lab);
     assert_furnished(&lab);
 
     reinstall(&lab, "cp3");
@@ -349,12 +348,9 @@ fn members_of_a_furnished_cluster_are_replaced() {
     let kept = ["/var/lib/etcd-from-backup", "memory: 123Mi", "containerLogMaxFiles: 7"];
     assert_has(&lab.ssh("cp3", FILES), &kept);
 
-    let settings = format!(
-        "etcd: {{{}}}\n{}",
-        with_flag("local", "max-wals", "7"),
-        with_flag("apiServer", "event-ttl", "2h")
-    );
-    println!("{}", reconfigure(&lab, &user, &settings).run());
+    let broken =
+        reconfigure(&lab, &user, &with_flag("scheduler", "config", "/missing")).code(2).run();
+    assert!(broken.contains("Stopped: ") && !broken.contains("kup-play resume"), "{broken}");
     writer.assert_nothing_is_lost(&lab);
 }
 
