@@ -1,6 +1,7 @@
 # The settings of the built-in playbooks, in the form of Ansible's argument specifications. Defaults, checks,
 # `kup-play schema vars` and docs/reference/variables.md come from this file, so a new setting needs only an
-# entry here. Settings of a single procedure are in procedures/NAME/settings.yml, in the same form.
+# entry here; one with keys also names the module that reads it, in src/upgrade/settings/readers.rs.
+# Settings of a single procedure are in procedures/NAME/settings.yml, in the same form.
 #
 # Additions to Ansible's form: a mapping with `elements: dict` has the same `options` for each of its values, and
 # values of a setting with `no_log` are never shown. `placeholders` has those of a string, and whether they are required.
@@ -47,6 +48,7 @@ argument_specs:
               `https://dl.k8s.io/release/v{version}/bin/linux/{arch}/{program}`.
           checksums:
             type: dict
+            elements: str
             description: >-
               SHA-256 checksums by program, version and architecture, such as `{kubelet-1.34.9-amd64: 3f2a…}`. Default:
               those at the URL with the suffix `.sha256`.
@@ -347,6 +349,7 @@ argument_specs:
             description: "Name of an object, which has to exist. Default: all."
           labels:
             type: dict
+            elements: str
             description: Labels of the objects.
           when:
             type: str
@@ -465,6 +468,7 @@ argument_specs:
             description: Namespace of the pods.
           labels:
             type: dict
+            elements: str
             description: Labels of the pods.
           max_priority:
             type: int
@@ -482,6 +486,7 @@ argument_specs:
             description: Namespace of the pods.
           labels:
             type: dict
+            elements: str
             description: Labels of the pods.
           max_priority:
             type: int

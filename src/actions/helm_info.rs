@@ -1,5 +1,7 @@
 //! Module `helm_info`: a Helm release and its history, read from the cluster.
 
+use std::path::Path;
+
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
@@ -8,6 +10,7 @@ use super::{
     Action, ClusterEffect, Context, Declaration, Error, Group, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::{CollectionPath, Query, helm};
+use crate::source;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 
 /// States that are shown by default, as by `helm list`.
@@ -62,7 +65,7 @@ impl Action for HelmInfo {
         let outcome = Outcome::default().with("history", history);
         let found = revisions.iter().rfind(|revision| self.counts(revision));
         Ok(match found {
-            Some(release) => outcome.with("status", self.status(release)),
+            Some(release) => outcome.with("status", self.status(release)?),
             None => outcome,
         })
     }
@@ -79,7 +82,7 @@ impl HelmInfo {
             .any(|word| *word == "all" || state == *word || state.starts_with(&format!("{word}-")))
     }
 
-    fn status(&self, release: &Json) -> Json {
+    fn status(&self, release: &Json) -> Result<Json, Error> {
         let mut status = entry(release);
         let own = release["config"].clone();
         let own = if own.is_null() { json!({}) } else { own };
@@ -87,22 +90,29 @@ impl HelmInfo {
             (true, Json::Object(chart), Json::Object(own)) => Json::Object(merged(chart, own)),
             _ => own,
         };
-        let documents = |text: &Json| -> Vec<Json> {
-            let text = text.as_str().unwrap_or_default();
-            let documents = serde_yaml::Deserializer::from_str(text);
-            documents
-                .filter_map(|one| Json::deserialize(one).ok())
-                .filter(|one| !one.is_null())
-                .collect()
+        let documents = |text: &Json| {
+            let read =
+                source::load_all_str(text.as_str().unwrap_or_default(), Path::new("manifest"));
+            // The whole error has a line of the manifest, which may be that of a Secret.
+            let nodes = read.map_err(|error| {
+                let name = &self.release_name.0;
+                Error::failed(format!(
+                    "cannot read the manifest of release {name}: {}",
+                    error.message
+                ))
+            })?;
+            Ok(nodes.iter().map(source::Node::to_json).filter(|one| !one.is_null()).collect())
         };
         let hooks = release["hooks"].as_array().into_iter().flatten();
         status["name"] = release["name"].clone();
         status["namespace"] = release["namespace"].clone();
         status["values"] = values;
-        status["manifest"] = documents(&release["manifest"]).into();
-        status["hooks"] = hooks.flat_map(|hook| documents(&hook["manifest"])).collect();
+        status["manifest"] = Json::Array(documents(&release["manifest"])?);
+        let hooks: Result<Vec<Vec<Json>>, Error> =
+            hooks.map(|hook| documents(&hook["manifest"])).collect();
+        status["hooks"] = hooks?.concat().into();
         status["notes"] = release["info"]["notes"].as_str().unwrap_or_default().into();
-        status
+        Ok(status)
     }
 }
 

@@ -1,7 +1,6 @@
 //! Versions of stored data formats.
 
 use std::fmt::Display;
-use std::fs;
 use std::io;
 use std::path::Path;
 
@@ -63,7 +62,8 @@ impl Format {
     /// Reads a versioned JSON file.
     pub fn read<T: DeserializeOwned>(self, path: &Path) -> Result<T, Unreadable> {
         let name = || path.display().to_string();
-        let text = fs::read(path).map_err(|error| Unreadable::Missing(name(), error))?;
+        let text =
+            crate::limits::read_file(path).map_err(|error| Unreadable::Missing(name(), error))?;
         let damaged = |error| Unreadable::Damaged(name(), error);
         let data: Json = serde_json::from_slice(&text).map_err(damaged)?;
         self.check(path.display(), data.get(FIELD))?;
@@ -82,6 +82,8 @@ impl Format {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use serde_json::json;
 
     use super::*;

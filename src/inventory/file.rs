@@ -153,7 +153,7 @@ fn read_configured(reader: &mut Reader<'_>, wanted: &Node, file: &File<'_>) -> R
 
 /// Returns whether the file is an executable program. Also checks how it starts, because some file
 /// systems make every file executable.
-fn is_script(path: &Path) -> bool {
+pub(super) fn is_script(path: &Path) -> bool {
     let executable = path
         .metadata()
         .is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & 0o111 != 0);

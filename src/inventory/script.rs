@@ -10,6 +10,7 @@ use super::load::Reader;
 use crate::encoding;
 use crate::source::{self, Error, Node, Span, Yaml};
 use crate::template::Variable;
+use kup_host::limits;
 
 pub(super) fn read(reader: &mut Reader<'_>, path: &Path) -> Result<(), Error> {
     let answer = run(path, &["--list"])?;
@@ -109,11 +110,10 @@ fn set_host_vars(reader: &mut Reader<'_>, host: &str, vars: &Node) -> Result<(),
 fn run(path: &Path, arguments: &[&str]) -> Result<Node, Error> {
     let failed =
         |reason: String| Error::new(format!("Inventory script ({}) {reason}", path.display()));
-    let output = Command::new(path)
-        .args(arguments)
-        .stdin(Stdio::null())
-        .output()
-        .map_err(|error| failed(format!("had an execution error: {error}")))?;
+    let output = limits::output(
+        Command::new(path).args(arguments).stdin(Stdio::null()).stderr(Stdio::piped()),
+    )
+    .map_err(|error| failed(format!("had an execution error: {error}")))?;
     if !output.status.success() {
         let errors = String::from_utf8_lossy(&output.stderr);
         return Err(failed(format!("had an execution error: {}", errors.trim_end())));

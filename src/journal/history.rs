@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
+use super::damage::{Damage, MAX_RECORD};
 use super::earlier;
 use super::record::{Access, FORMAT, Record, Start};
 use kup_host::format::Newer;
@@ -19,6 +20,8 @@ use kup_host::module_utils::Milestone;
 pub struct History {
     /// The journal, and its size when the overview was read.
     journal: Option<(PathBuf, u64)>,
+    /// The journal ends with a line that is too long to be the beginning of a record.
+    has_long_end: bool,
     pub start: Option<Start>,
     /// Nodes that the run has cordoned and not restored, by cluster and name, with the time.
     pub cordons: BTreeMap<(String, String), String>,
@@ -55,51 +58,84 @@ struct Lines {
     line: Vec<u8>,
     /// Size of the lines that were read.
     size: u64,
+    /// The last line was longer than a record can be. It is returned as an empty one.
+    is_too_long: bool,
 }
 
 impl Lines {
     fn open(path: &Path, size: u64) -> io::Result<Self> {
-        let reader = BufReader::new(File::open(path)?.take(size));
-        Ok(Self { reader, line: Vec::new(), size: 0 })
+        let reader = BufReader::with_capacity(1 << 16, File::open(path)?.take(size));
+        Ok(Self { reader, line: Vec::new(), size: 0, is_too_long: false })
     }
 
     fn next(&mut self) -> io::Result<Option<&[u8]>> {
-        self.line.clear();
-        self.size += self.reader.read_until(b'\n', &mut self.line)? as u64;
-        match self.line.strip_suffix(b"\n") {
-            Some(line) => Ok(Some(line)),
-            None => {
-                self.size -= self.line.len() as u64;
-                Ok(None)
+        let mut length = 0;
+        self.is_too_long = false;
+        loop {
+            self.line.clear();
+            let read =
+                self.reader.by_ref().take(MAX_RECORD).read_until(b'\n', &mut self.line)? as u64;
+            length += read;
+            if self.line.pop() == Some(b'\n') {
+                self.size += length;
+                return Ok(Some(if self.is_too_long { &[] } else { &self.line }));
             }
+            if read < MAX_RECORD {
+                return Ok(None);
+            }
+            self.is_too_long = true;
         }
     }
 }
 
 /// Valid records of a journal.
-struct Records(Option<Lines>);
+pub(crate) struct Records {
+    lines: Option<io::Result<Lines>>,
+    /// Number of the lines that were read.
+    count: u64,
+    has_long_end: bool,
+    damage: Damage,
+}
+
+impl Records {
+    /// Returns the lines that were skipped so far, if there are any.
+    pub(crate) fn into_damage(self) -> Option<Damage> {
+        self.damage.found()
+    }
+}
 
 impl Iterator for Records {
     type Item = io::Result<Record>;
 
     fn next(&mut self) -> Option<Self::Item> {
+        let mut lines = match self.lines.take()? {
+            Ok(lines) => lines,
+            Err(error) => return Some(Err(error)),
+        };
         loop {
-            let line = match self.0.as_mut()?.next() {
-                Ok(line) => line?,
-                Err(error) => {
-                    self.0 = None;
-                    return Some(Err(error));
-                }
+            self.count += 1;
+            let line = match lines.next() {
+                Ok(Some(line)) => line,
+                Ok(None) => break,
+                Err(error) => return Some(Err(error)),
             };
             if let Ok(record) = serde_json::from_slice(line) {
+                self.lines = Some(Ok(lines));
                 return Some(Ok(earlier::complete(record)));
             }
+            if !line.trim_ascii().is_empty() || lines.is_too_long {
+                self.damage.add(self.count, lines.is_too_long);
+            }
         }
+        if self.has_long_end {
+            self.damage.add(self.count, true);
+        }
+        None
     }
 }
 
 impl History {
-    /// Reads the overview of a journal. Invalid records are skipped.
+    /// Reads the overview of a journal. Invalid records are skipped; [`Self::damage`] lists them.
     ///
     /// # Errors
     /// The journal cannot be read, or was written by a newer kup-play.
@@ -118,7 +154,15 @@ impl History {
             }
         }
         history.journal = Some((path.to_owned(), lines.size));
+        history.has_long_end = lines.is_too_long;
         Ok(Ok(history))
+    }
+
+    /// Reads all records, and returns the lines that are not valid ones, if there are any.
+    pub(crate) fn damage(&self) -> io::Result<Option<Damage>> {
+        let mut records = self.records();
+        records.try_for_each(|record| record.map(drop))?;
+        Ok(records.into_damage())
     }
 
     /// Returns the size of the journal, without an incomplete last line.
@@ -127,13 +171,14 @@ impl History {
     }
 
     /// Reads the valid records up to the time at which the overview was read.
-    pub(crate) fn records(&self) -> impl Iterator<Item = io::Result<Record>> + use<> {
-        let lines = self.journal.as_ref().map(|(path, size)| Lines::open(path, *size)).transpose();
-        let (lines, error) = match lines {
-            Ok(lines) => (lines, None),
-            Err(error) => (None, Some(Err(error))),
-        };
-        error.into_iter().chain(Records(lines))
+    pub(crate) fn records(&self) -> Records {
+        let journal = self.journal.as_ref();
+        Records {
+            lines: journal.map(|(path, size)| Lines::open(path, *size)),
+            count: 0,
+            has_long_end: self.has_long_end,
+            damage: Damage::new(journal.map(|(path, _)| path.clone()).unwrap_or_default()),
+        }
     }
 
     fn take(&mut self, record: Record) {

@@ -1,6 +1,7 @@
 //! Journal of a run. The start and end of each task are written to disk before the run relies on
 //! them, so that a killed run can be resumed where it stopped.
 
+mod damage;
 mod earlier;
 mod history;
 mod identity;
@@ -15,7 +16,7 @@ mod writer;
 
 pub(crate) use history::History;
 pub(crate) use identity::absolute_sources;
-pub(crate) use options::repeated_options;
+pub(crate) use options::{quoted, repeated_options};
 pub(crate) use progress::{Done, Progress};
 pub(crate) use record::{
     Access, FORMAT, Interruption, Key, NotedFailure, Record, Start, Unfinished, now,

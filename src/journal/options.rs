@@ -78,7 +78,8 @@ fn variables(text: &str) -> Vec<String> {
     found.into_iter().filter(|text| kup_host::credentials::hide(text) == *text).collect()
 }
 
-fn quoted(word: &str) -> String {
+/// Quotes a word for a shell, unless it needs no quotes.
+pub(crate) fn quoted(word: &str) -> String {
     let is_plain =
         !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "/.,:=@_-+".contains(c));
     shlex::try_quote(word).ok().filter(|_| !is_plain).map_or_else(|| word.to_owned(), Into::into)

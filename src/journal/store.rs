@@ -176,9 +176,12 @@ impl Store {
     /// Reads the journal of a run.
     pub(crate) fn run(&self, id: String) -> io::Result<Summary> {
         let path = self.path(&id);
-        let file = File::open(&path)?;
+        let named = |error: io::Error| {
+            io::Error::new(error.kind(), format!("cannot read {}: {error}", path.display()))
+        };
+        let file = File::open(&path).map_err(named)?;
         let running = lock(&file, FlockOperation::NonBlockingLockShared).is_err();
-        let history = History::read(&path)?;
+        let history = History::read(&path).map_err(named)?;
         let state = match history.as_ref().map(|history| history.code) {
             _ if running => State::Running,
             Err(_) => State::Unknown,

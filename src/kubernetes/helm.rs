@@ -1,33 +1,60 @@
 //! Releases of Helm 3, which stores them in Secrets.
 
-use std::io::Read;
+use std::io::ErrorKind;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flate2::read::GzDecoder;
+use serde::Deserialize;
 use serde_json::Value as Json;
 
-/// Maximum size of an uncompressed release in bytes.
-const LIMIT: u64 = 64 * 1024 * 1024;
+use kup_host::limits::{self, MAX_VALUES};
+
+/// The part of a release that has its objects.
+#[derive(Deserialize)]
+struct Objects {
+    #[serde(default)]
+    manifest: Option<String>,
+}
 
 /// Reads a release from its Secret. Errors name it and do not quote its contents.
 pub fn decode(secret: &Json) -> Result<Json, String> {
-    let text = |pointer: &str| secret.pointer(pointer).and_then(Json::as_str).unwrap_or_default();
-    let wrong = |what: &str| {
-        let (namespace, name) = (text("/metadata/namespace"), text("/metadata/labels/name"));
-        format!("Helm release {namespace}/{name}: {what}")
-    };
-    // The API encodes Helm's own base64, which contains gzip-compressed JSON.
-    let outer = STANDARD.decode(text("/data/release")).map_err(|_| wrong("invalid base64"))?;
-    let packed = STANDARD.decode(outer.trim_ascii()).map_err(|_| wrong("invalid inner base64"))?;
-    let mut unpacked = Vec::new();
-    match packed.starts_with(&[0x1f, 0x8b]) {
-        true => {
-            let mut decoder = GzDecoder::new(packed.as_slice()).take(LIMIT);
-            decoder.read_to_end(&mut unpacked).map_err(|_| wrong("invalid gzip data"))?;
-        }
-        // Releases of early Helm 3 versions are not compressed.
-        false => unpacked = packed,
+    let unpacked = unpack(secret)?;
+    if limits::has_too_many_values(&unpacked) {
+        return Err(wrong(secret, &format!("it exceeds the limit of {MAX_VALUES} values")));
     }
-    serde_json::from_slice(&unpacked).map_err(|_| wrong("invalid JSON"))
+    serde_json::from_slice(&unpacked).map_err(|_| wrong(secret, "invalid JSON"))
+}
+
+/// Reads only the manifest of a release, like [`decode`].
+pub fn manifest(secret: &Json) -> Result<String, String> {
+    let objects = serde_json::from_slice::<Objects>(&unpack(secret)?);
+    Ok(objects.map_err(|_| wrong(secret, "invalid JSON"))?.manifest.unwrap_or_default())
+}
+
+/// Returns an error that names the release.
+pub fn wrong(secret: &Json, reason: &str) -> String {
+    let [namespace, name] =
+        ["/metadata/namespace", "/metadata/labels/name"].map(|pointer| text(secret, pointer));
+    format!("Helm release {namespace}/{name}: {reason}")
+}
+
+fn text<'a>(secret: &'a Json, pointer: &str) -> &'a str {
+    secret.pointer(pointer).and_then(Json::as_str).unwrap_or_default()
+}
+
+fn unpack(secret: &Json) -> Result<Vec<u8>, String> {
+    let wrong = |reason: &str| wrong(secret, reason);
+    // The API encodes Helm's own base64, which contains gzip-compressed JSON.
+    let outer =
+        STANDARD.decode(text(secret, "/data/release")).map_err(|_| wrong("invalid base64"))?;
+    let packed = STANDARD.decode(outer.trim_ascii()).map_err(|_| wrong("invalid inner base64"))?;
+    // Releases of early Helm 3 versions are not compressed.
+    if !packed.starts_with(&[0x1f, 0x8b]) {
+        return Ok(packed);
+    }
+    limits::read(GzDecoder::new(packed.as_slice())).map_err(|error| match error.kind() {
+        ErrorKind::FileTooLarge => wrong(&error.to_string()),
+        _ => wrong("invalid gzip data"),
+    })
 }

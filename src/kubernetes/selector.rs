@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
 use serde_json::Value as Json;
 
 use kup_host::module_utils::args::Text;
@@ -12,7 +13,17 @@ use kup_host::module_utils::glob;
 /// Labels that an object has to have. A value can be `*`, or have alternatives: `a|b`.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(transparent)]
-pub struct Labels(BTreeMap<String, Text>);
+pub struct Labels(#[serde(deserialize_with = "values")] BTreeMap<String, Text>);
+
+/// Reads the values of labels. YAML makes booleans and numbers of some.
+fn values<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeMap<String, Text>, D::Error> {
+    let label = |(key, value): (String, Json)| match value {
+        Json::String(text) => Ok((key, Text(text))),
+        Json::Bool(_) | Json::Number(_) => Ok((key, Text(value.to_string()))),
+        _ => Err(D::Error::custom(format!("expected a string for the label {key}, not {value}"))),
+    };
+    BTreeMap::deserialize(from)?.into_iter().map(label).collect()
+}
 
 impl Labels {
     pub fn is_empty(&self) -> bool {

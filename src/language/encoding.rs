@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use encoding_rs::{Encoding, UTF_8, UTF_16LE, WINDOWS_1252};
 
 /// Error at the first position where a file is not text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -46,6 +46,19 @@ pub fn decode(mut bytes: Vec<u8>) -> Result<String, DecodeError> {
         );
         DecodeError::after(&String::from_utf8_lossy(before), reason)
     })
+}
+
+/// Encodes text like the content of a file that [`decode`] has read, with its byte-order mark.
+pub fn encode_like(original: &[u8], text: &str) -> Vec<u8> {
+    let (encoding, mark) = Encoding::for_bom(original).unwrap_or((UTF_8, 0));
+    let mut bytes = original[..mark].to_vec();
+    if encoding == UTF_8 {
+        bytes.extend(text.as_bytes());
+    } else {
+        let order = if encoding == UTF_16LE { u16::to_le_bytes } else { u16::to_be_bytes };
+        bytes.extend(text.encode_utf16().flat_map(order));
+    }
+    bytes
 }
 
 /// Rejects text with a NUL character, which text files never contain.

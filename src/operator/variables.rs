@@ -4,23 +4,25 @@ use std::path::Path;
 
 use super::resource::ClusterUpgradeSpec;
 use crate::source;
+use crate::upgrade::settings;
 use crate::vars::Declarations;
 
-/// Checks the values of settings. Returns a warning for each name that seems to be misspelt.
+/// Checks the values of settings. Returns a warning for each name that seems to be misspelt, and for keys without effect.
 pub(super) fn check(spec: &ClusterUpgradeSpec) -> Result<Vec<String>, String> {
     let mut warnings = Vec::new();
     for (name, value) in &spec.variables {
-        let Some(setting) = Declarations::get().setting(name) else {
+        if Declarations::get().setting(name).is_none() {
             warnings.extend(unknown(spec, name));
             continue;
-        };
+        }
         // The run reads the values as YAML, and JSON is YAML too.
         let value = source::load_str(&value.to_string(), Path::new("spec"));
-        let checked = value.and_then(|value| setting.convert(name, &value));
-        checked.map_err(|error| {
+        let checked = value.and_then(|value| settings::check_value(name, &value));
+        let found = checked.map_err(|error| {
             let help = error.help.map(|help| format!("; {help}")).unwrap_or_default();
             format!("spec.variables: {}{help}", error.message)
         })?;
+        warnings.extend(found.into_iter().map(|warning| warning.message));
     }
     Ok(warnings)
 }

@@ -102,6 +102,9 @@ impl Loader<'_> {
         split_free_form(&mut action, &module, deferred)?;
         let own = task.get("module_defaults").map(parse_defaults).transpose()?.unwrap_or_default();
         add_defaults(&mut action, context.keywords.module_defaults.iter().chain(&own));
+        if let Some(arguments) = &mut action.arguments {
+            arguments.keep_written(module.declaration.quirks.keeps_written);
+        }
         self.check_arguments(task, key, &action, &module, deferred)?;
         Ok(action)
     }

@@ -97,6 +97,18 @@ impl Target {
         Ok(targets)
     }
 
+    /// Returns the reason why a key has no effect.
+    pub(crate) fn ineffective(&self) -> Option<&'static str> {
+        if self.events.as_ref().is_some_and(Vec::is_empty) {
+            return Some("'events' is empty, so nothing is sent");
+        }
+        match (&self.url, self.format) {
+            (None, Format::Slack) => Some("'format' applies only to 'url'; a command gets JSON"),
+            (Some(url), _) if !url.contains("://") => Some("'url' does not begin with https://"),
+            _ => None,
+        }
+    }
+
     fn wants(&self, kind: Kind) -> bool {
         self.events.as_ref().is_none_or(|kinds| kinds.contains(&kind))
     }

@@ -12,6 +12,7 @@ use serde_json::Value as Json;
 use super::Layer;
 use crate::template::{self, Variable};
 use kup_host::format::{Format, Newer};
+use kup_host::limits;
 
 /// Format version of the cache directory. It is stored in a separate file because the files of
 /// hosts have Ansible's format.
@@ -53,7 +54,8 @@ impl FactCache {
         if self.has_expired(&path) {
             return None;
         }
-        let facts: BTreeMap<String, Json> = serde_json::from_slice(&fs::read(path).ok()?).ok()?;
+        let facts: BTreeMap<String, Json> =
+            serde_json::from_slice(&limits::read_file(&path).ok()?).ok()?;
         let facts = facts.into_iter();
         Some(facts.map(|(name, fact)| (name, Variable::Data(template::from_json(&fact)))).collect())
     }

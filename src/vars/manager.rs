@@ -176,12 +176,9 @@ impl Manager {
         facts: impl IntoIterator<Item = (String, Value)>,
     ) -> std::io::Result<()> {
         let facts = facts.into_iter().map(|(name, value)| (name, Variable::Data(value)));
-        let known = self.host(host).facts;
-        let mut all = (*known).clone();
-        all.extend(facts);
-        let stored = self.cache.as_ref().map_or(Ok(()), |cache| cache.store(host, &all));
-        self.update(host, |variables| variables.facts = Arc::new(all));
-        stored
+        self.load_cached_facts(host);
+        self.update(host, |host| Arc::make_mut(&mut host.facts).extend(facts));
+        self.cache.as_ref().map_or(Ok(()), |cache| cache.store(host, &self.facts(host)))
     }
 
     /// Adds variables of level 18 (`include_vars`).

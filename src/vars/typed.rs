@@ -169,6 +169,9 @@ impl Value<'_> {
     }
 
     fn mapping(self, entries: &[(Node, Node)], node: &Node) -> Result<Option<Node>, Error> {
+        if self.argument.elements == Some(Kind::Str) {
+            return self.strings(entries, node);
+        }
         if !self.argument.is_dict_of_dicts() {
             return self.options(entries, node);
         }
@@ -180,6 +183,15 @@ impl Value<'_> {
             };
         }
         Ok(None)
+    }
+
+    /// Converts the values of a mapping with any keys, such as labels.
+    fn strings(self, entries: &[(Node, Node)], node: &Node) -> Result<Option<Node>, Error> {
+        let values = entries.iter().map(|(key, value)| {
+            let name = format!("{}.{}", self.name, key.as_str().unwrap_or_default());
+            Value { name: &name, ..self }.convert(Kind::Str, value)
+        });
+        Ok(with_values(values.collect::<Result<_, _>>()?, entries, node))
     }
 
     /// Checks the keys of a mapping, and converts their values.
@@ -206,11 +218,7 @@ impl Value<'_> {
             let text = format!("cannot use '{}': '{missing}' is missing", self.name);
             return Err(error_at(&node.span, text));
         }
-        let old: Vec<_> = entries.iter().map(|(_, value)| value.clone()).collect();
-        Ok(merged(values, &old).map(|values| {
-            let keys = entries.iter().map(|(key, _)| key.clone());
-            Node::new(Yaml::Map(keys.zip(values).collect()), node.span.clone())
-        }))
+        Ok(with_values(values, entries, node))
     }
 
     fn unknown(self, key: &str, node: &Node) -> Error {
@@ -303,16 +311,16 @@ fn merged(converted: Vec<Option<Node>>, old: &[Node]) -> Option<Vec<Node>> {
     })
 }
 
-/// Returns a scalar as it is written in its file: `1.30` is the number 1.3 and `22:00` is 1320, which
-/// nobody means.
+/// Replaces the converted values of a mapping. Returns `None` if there are none.
+fn with_values(values: Vec<Option<Node>>, entries: &[(Node, Node)], node: &Node) -> Option<Node> {
+    let old: Vec<_> = entries.iter().map(|(_, value)| value.clone()).collect();
+    let keys = entries.iter().map(|(key, _)| key.clone());
+    Some(Node::new(Yaml::Map(keys.zip(merged(values, &old)?).collect()), node.span.clone()))
+}
+
+/// Returns a scalar as it is written in its file, or else as Python prints it.
 fn written(node: &Node) -> String {
-    let line = node.span.file.line(node.span.line).unwrap_or_default();
-    let rest: String = line.chars().skip(node.span.column.saturating_sub(1)).collect();
-    let token = rest.split([' ', '\t', ',', ']', '}']).next().unwrap_or_default();
-    match source::resolve_scalar(token) == node.value {
-        true => token.to_owned(),
-        false => template::python_text(&template::from_json(&node.to_json())),
-    }
+    node.written().unwrap_or_else(|| template::python_text(&template::from_json(&node.to_json())))
 }
 
 #[cfg(test)]

@@ -92,10 +92,10 @@ pub(crate) struct KubectlDrain {
     pub(crate) budget_policies: BTreeMap<String, NamespacePolicy>,
     /// Pods that are evicted one group after another, such as `[{labels: {app: web}}, {max_priority: 1000}]`. Those in no
     /// group are evicted last. Default: all at once.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "pod_groups")]
     pub(crate) order: Vec<PodGroup>,
     /// Pods that are not evicted, such as running jobs: the drain begins when they have finished. Default: none.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "pod_groups")]
     pub(crate) wait_for: Vec<PodGroup>,
     /// Seconds to wait until the volumes of the evicted pods are detached from the node, so that the pods can start on
     /// others. A warning names those that stay attached. Default: 0, which does not look at them.
@@ -148,6 +148,15 @@ fn pod_selectors<'de, D: Deserializer<'de>>(from: D) -> Result<Selectors, D::Err
     let TextList(mut all) = Option::deserialize(from)?.unwrap_or_default();
     all.retain(|selector| !selector.trim().is_empty());
     serde_json::from_value(json!(all)).map_err(D::Error::custom)
+}
+
+/// Reads groups of pods. One without a condition would have all pods.
+fn pod_groups<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<PodGroup>, D::Error> {
+    let groups = Vec::<PodGroup>::deserialize(from)?;
+    match groups.iter().any(PodGroup::is_everything) {
+        true => Err(D::Error::custom("a group of pods needs namespace, labels or max_priority")),
+        false => Ok(groups),
+    }
 }
 
 fn default_replacement_timeout() -> Number {
@@ -304,11 +313,6 @@ impl KubectlDrain {
         cluster: &str,
         context: &Context,
     ) -> Result<Outcome, Error> {
-        if self.order.iter().chain(&self.wait_for).any(PodGroup::is_everything) {
-            return Err(Error::failed(
-                "invalid group of pods {} in drain_order or drain_wait_for: it needs namespace, labels or max_priority",
-            ));
-        }
         let mut options = self.options();
         options.handover.turns = context.session.turns.clone();
         // Find pods that cannot be evicted before the node is cordoned.

@@ -6,6 +6,7 @@ use anyhow::Result;
 use clap::Parser;
 
 use crate::cli::error;
+use crate::cli::journals;
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::{self, LockOptions};
 use crate::cli::runner::procedure::{Assignment, Invocation};
@@ -34,7 +35,9 @@ pub(super) struct Options {
 
 /// Runs the command; returns the exit code.
 pub(super) fn run(options: Options) -> u8 {
-    if let Err(error) = clean_here(options.older_than, options.common.check) {
+    if !options.common.is_listing()
+        && let Err(error) = clean_here(options.older_than, options.common.check)
+    {
         return error::failed(&error);
     }
     // Without an inventory, only this machine is cleaned.
@@ -56,6 +59,7 @@ fn clean_here(days: u32, check: bool) -> Result<()> {
     let (mut deleted, mut used) = (0, Vec::new());
     for run in store.runs()? {
         let run = run?;
+        journals::warn_if_unidentified(&run);
         let Ok(history) = &run.history else { continue };
         let is_old = history.begun_at().is_some_and(|begun| begun < limit);
         if run.state == State::Finished && is_old {

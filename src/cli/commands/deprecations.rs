@@ -1,7 +1,8 @@
 //! `kup-play deprecations`: removed API versions in manifests on disk.
 
-use std::fs;
-use std::path::PathBuf;
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use clap::{Parser, ValueHint};
@@ -11,9 +12,13 @@ use crate::cli::error;
 use crate::cli::options::Format;
 use crate::encoding;
 use crate::exit_code;
-use crate::source;
-use crate::upgrade::precheck::{Outdated, check_manifest, find_manifests};
+use crate::upgrade::precheck::{Outdated, Unread, check_manifest, list_files, removed_version_in};
+use crate::vault;
+use kup_host::limits;
 use kup_host::version::Version;
+
+/// Number of bytes that are searched of a file that does not have the name of a manifest.
+const SEARCHED: u64 = 1 << 20;
 
 /// Finds manifests in API versions that a Kubernetes version no longer serves, and converts them.
 #[derive(Debug, Parser)]
@@ -50,60 +55,142 @@ struct Finding {
     is_fixed: bool,
 }
 
-/// Runs the command; returns the exit code: 2 if something is left to be changed.
-pub(super) fn run(options: Options) -> u8 {
-    match check(&options) {
-        Ok((files, found)) => {
-            print(&options, files, &found);
-            if found.iter().all(|finding| finding.is_fixed) { 0 } else { exit_code::FAILED }
-        }
-        Err(error) => error::failed(&error),
-    }
+/// A file, or a place in one, that was not checked.
+struct Gap {
+    path: PathBuf,
+    line: Option<usize>,
+    reason: String,
+    /// It is a manifest, and cannot be read.
+    is_error: bool,
 }
 
-/// Returns the number of files and the findings.
-fn check(options: &Options) -> Result<(usize, Vec<Finding>)> {
-    let mut files = Vec::new();
-    for path in &options.paths {
-        match path.is_dir() {
-            true => files.extend(
-                find_manifests(path).with_context(|| format!("cannot read {}", path.display()))?,
-            ),
-            false => files.push(path.clone()),
+/// Result of the command.
+#[derive(Default)]
+struct Results {
+    /// Number of manifests.
+    files: usize,
+    found: Vec<Finding>,
+    gaps: Vec<Gap>,
+}
+
+/// Runs the command; returns the exit code: 2 if something is left to be changed, otherwise 1 if a manifest cannot be
+/// read.
+pub(super) fn run(options: Options) -> u8 {
+    let mut results = Results::default();
+    let checked = results.check(&options);
+    results.gaps.iter().for_each(Gap::print);
+    if let Err(error) = checked {
+        return error::failed(&error);
+    }
+    print(&options, &results);
+    if !results.found.iter().all(|finding| finding.is_fixed) {
+        return exit_code::FAILED;
+    }
+    if results.gaps.iter().any(|gap| gap.is_error) { exit_code::ERROR } else { 0 }
+}
+
+impl Results {
+    fn check(&mut self, options: &Options) -> Result<()> {
+        let target = options.to.unwrap_or(u32::MAX);
+        let mut files = Vec::new();
+        for path in &options.paths {
+            if !path.is_dir() {
+                files.push(path.clone());
+                continue;
+            }
+            let listing =
+                list_files(path).with_context(|| format!("cannot read {}", path.display()))?;
+            files.extend(listing.manifests);
+            let closed = listing.closed.into_iter().map(|(path, reason)| (path, reason.to_owned()));
+            let others = listing.others.into_iter().filter_map(|path| {
+                let reason = suspicion(&path, target)?;
+                Some((path, reason))
+            });
+            let gap = |(path, reason)| Gap { path, line: None, reason, is_error: false };
+            self.gaps.extend(closed.chain(others).map(gap));
         }
+        files.sort();
+        files.dedup();
+        self.gaps.retain(|gap| files.binary_search(&gap.path).is_err());
+        if files.is_empty() {
+            bail!("cannot find manifests: no YAML or JSON file in the given directories");
+        }
+        self.files = files.len();
+        files.into_iter().try_for_each(|path| self.check_file(path, target, options.fix))
     }
-    files.sort();
-    if files.is_empty() {
-        bail!("cannot find manifests: no YAML or JSON file in the given directories");
-    }
-    let mut found = Vec::new();
-    for path in &files {
-        let text =
-            source::read_text(path).with_context(|| format!("cannot read {}", path.display()))?;
-        let plain = encoding::plain(&text);
-        let (outdated, converted) = check_manifest(&plain, options.to.unwrap_or(u32::MAX));
-        let writes = options.fix && converted != *plain;
+
+    fn check_file(&mut self, path: PathBuf, target: u32, fixes: bool) -> Result<()> {
+        let (content, text) = match read(&path) {
+            Ok(read) => read,
+            Err(error) => {
+                self.gaps.push(Gap { path, line: None, reason: error.to_string(), is_error: true });
+                return Ok(());
+            }
+        };
+        let checked = check_manifest(&text, target);
+        let writes = fixes && checked.converted != text;
         if writes {
-            fs::write(path, converted)
+            fs::write(&path, encoding::encode_like(&content, &checked.converted))
                 .with_context(|| format!("cannot write {}", path.display()))?;
         }
-        found.extend(outdated.into_iter().map(|outdated| Finding {
+        self.found.extend(checked.outdated.into_iter().map(|outdated| Finding {
             path: path.clone(),
             is_fixed: writes && outdated.instead.is_some() && outdated.obstacle.is_none(),
             outdated,
         }));
+        self.gaps.extend(checked.unread.into_iter().map(|Unread { line, reason, is_template }| {
+            Gap { path: path.clone(), line: Some(line), reason, is_error: !is_template }
+        }));
+        Ok(())
     }
-    Ok((files.len(), found))
 }
 
-fn print(options: &Options, files: usize, found: &[Finding]) {
+/// Returns the content of a manifest and its text.
+fn read(path: &Path) -> Result<(Vec<u8>, String)> {
+    let content = limits::read_file(path)?;
+    if vault::is_vault(&content) {
+        bail!("it is encrypted");
+    }
+    let text = encoding::decode(content.clone())?;
+    encoding::check_no_nul(&text)?;
+    Ok((content, text))
+}
+
+/// Returns the reason to name a file that is not taken for a manifest.
+fn suspicion(path: &Path, target: u32) -> Option<String> {
+    let mut start = Vec::new();
+    if let Err(error) =
+        File::open(path).and_then(|file| file.take(SEARCHED).read_to_end(&mut start))
+    {
+        return Some(error.to_string());
+    }
+    let version = removed_version_in(&String::from_utf8_lossy(&start), target)?;
+    Some(format!(
+        "it mentions {version}, but is hidden or has another extension; name it to check it"
+    ))
+}
+
+impl Gap {
+    fn print(&self) {
+        let line = self.line.map(|line| format!(":{line}")).unwrap_or_default();
+        let (path, reason) = (self.path.display(), &self.reason);
+        match self.is_error {
+            true => eprintln!("ERROR! cannot read {path}{line}: {reason}"),
+            false => eprintln!("[WARNING]: {path}{line} is not checked: {reason}"),
+        }
+    }
+}
+
+fn print(options: &Options, Results { files, found, gaps }: &Results) {
     if options.format == Format::Json {
         let entries = found.iter().map(|Finding { path, outdated, is_fixed }| {
-            json!({"path": path, "line": outdated.line, "kind": outdated.removal.kind,
+            json!({"path": path.to_string_lossy(), "line": outdated.line, "kind": outdated.removal.kind,
                 "api_version": outdated.removal.api_version, "removed_in": format!("1.{}", outdated.removal.minor),
                 "replacement": outdated.instead, "obstacle": outdated.obstacle, "fixed": is_fixed})
         });
-        println!("{:#}", json!({"files": files, "findings": entries.collect::<Vec<_>>()}));
+        let gaps = gaps.iter().map(|gap| json!({"path": gap.path.to_string_lossy(), "line": gap.line, "reason": gap.reason}));
+        let (entries, gaps): (Vec<_>, Vec<_>) = (entries.collect(), gaps.collect());
+        println!("{:#}", json!({"files": files, "findings": entries, "not_checked": gaps}));
         return;
     }
     for Finding { path, outdated, is_fixed } in found {
@@ -128,5 +215,7 @@ fn print(options: &Options, files: usize, found: &[Finding]) {
     let fixed = if fixed > 0 { format!(", {fixed} converted") } else { String::new() };
     let some =
         |count: usize, word: &str| format!("{count} {word}{}", if count == 1 { "" } else { "s" });
-    println!("{}, {} to change{fixed}", some(files, "file"), some(count, "object"));
+    let gaps =
+        if gaps.is_empty() { String::new() } else { format!(", {} not checked", gaps.len()) };
+    println!("{}, {} to change{fixed}{gaps}", some(*files, "file"), some(count, "object"));
 }

@@ -46,6 +46,9 @@ pub(super) struct Options {
 /// Runs the checks; returns the exit code.
 pub(super) fn run(options: Options) -> u8 {
     if let Some(directory) = &options.fleet.clusters {
+        if options.common.is_listing() {
+            return fleet::list(directory);
+        }
         return fleet::precheck(directory, options.format == Format::Json);
     }
     let mut variables = options.target.variables();

@@ -34,6 +34,7 @@ pub(super) fn run(options: Options) -> u8 {
 fn print(options: &Options) -> Result<()> {
     let run = options.selection.find()?;
     let history = run.history?;
+    journals::warn_about_damage(history.damage()?);
     let config = Config::load()?;
     let output = OutputOptions::from_config(&config).map_err(|error| anyhow!(error))?;
     let verbosity = common::verbosity(options.verbose, &config);

@@ -46,6 +46,7 @@ fn text(options: &Options) -> Result<String> {
         Ok(history) => RunReport::new(&run, history),
         Err(newer) => return Err(newer.clone().into()),
     };
+    journals::warn_about_damage(report.damage.as_ref());
     Ok(match options.format {
         Format::Text => report.text(),
         Format::Json => serde_json::to_string_pretty(&report)?,

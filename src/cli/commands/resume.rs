@@ -40,6 +40,10 @@ pub(super) struct Options {
     #[arg(long)]
     pub changed: bool,
 
+    /// Resume although lines of the journal cannot be read; the tasks that they recorded run again
+    #[arg(long)]
+    pub damaged: bool,
+
     /// Extra variables: secrets that the journal does not keep, or new values
     #[arg(short, long, value_name = "VARS")]
     pub extra_vars: Vec<String>,
@@ -73,11 +77,18 @@ fn prepare(options: &Options) -> Result<(PlaybookOptions, Recording)> {
         Some(id) => journals::with_id(id)?,
         None => unfinished_run::find(&options.inventory, options.yes)?,
     };
-    run.history?;
+    let history = run.history?;
     if run.state == State::Finished {
         bail!("cannot resume run {}: it has finished", run.id);
     }
     let id = run.id;
+    match history.damage()? {
+        Some(damage) if !options.damaged => bail!(
+            "cannot resume run {id}: {damage}\ntasks that these lines recorded would run again\n\
+             hint: see what is left with 'kup-play show {id}', then resume with --damaged"
+        ),
+        damage => journals::warn_about_damage(damage),
+    }
     // The journal is locked from here on, so the state read now is final.
     let mut recording =
         Store::find()?.reopen(&id).with_context(|| format!("cannot resume run {id}"))?;

@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 
 use crate::cli::error::failed;
 use crate::cli::journals::Selection;
-use crate::cli::journals::none_with;
+use crate::cli::journals::{none_with, warn_about_damage};
 use crate::cli::options::Format;
 use crate::journal::{History, Record, Store, Summary};
 use crate::kubernetes::availability::Observation;
@@ -52,6 +52,7 @@ fn print_list(format: Format) -> Result<u8> {
                 None
             }
         };
+        warn_about_damage(report.as_ref().and_then(|(report, _)| report.damage.as_ref()));
         match format {
             Format::Text => print!("{}", entry(&run, report.as_ref())),
             Format::Json => all.push(document(&run, report.as_ref())),
@@ -117,9 +118,11 @@ fn report(selection: &Selection) -> Result<String> {
     let run = selection.find()?;
     let history = run.history?;
     let mut out = format!("run {}: {}\n", run.id, run.state.word());
-    for record in history.records() {
+    let mut records = history.records();
+    for record in records.by_ref() {
         line(&mut out, &record?);
     }
+    warn_about_damage(records.into_damage());
     for (_, node) in history.cordons.keys() {
         // Writing to a String cannot fail.
         let _ = writeln!(out, "node {node} is still cordoned by this run");

@@ -34,11 +34,14 @@ pub(super) struct Options {
 pub(super) fn run(options: Options) -> u8 {
     let Options { target, yes, fleet, common, lock } = options;
     if let Some(directory) = &fleet.clusters {
+        if common.is_listing() {
+            return fleet::list(directory);
+        }
         if !yes && !common.check {
             eprintln!("ERROR! cannot ask about several clusters: add --yes");
             return exit_code::OPTIONS;
         }
-        return fleet::upgrade(directory);
+        return fleet::upgrade(directory, common.check);
     }
     let mut invocation =
         Invocation::from_procedure(&UPGRADE, target.to.as_deref(), yes, common, lock);

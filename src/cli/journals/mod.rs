@@ -2,6 +2,8 @@
 
 pub(crate) mod unfinished_run;
 
+use std::fmt::Display;
+
 use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueHint};
 use clap_complete::ArgValueCompleter;
@@ -33,8 +35,26 @@ impl Selection {
             if is_chosen(&run) {
                 return Ok(run);
             }
+            warn_if_unidentified(&run);
         }
         Err(none_with(&self.inventory))
+    }
+}
+
+/// Warns about a run whose journal does not tell its playbooks and its inventory.
+pub(crate) fn warn_if_unidentified(run: &Summary) {
+    let reason = match &run.history {
+        Ok(history) if history.start.is_some() => return,
+        Ok(_) => "its first record is damaged",
+        Err(_) => "a newer kup-play has written it",
+    };
+    eprintln!("[WARNING]: cannot read the journal of run {}: {reason}", run.id);
+}
+
+/// Warns about the lines of a journal that cannot be read.
+pub(crate) fn warn_about_damage(damage: Option<impl Display>) {
+    if let Some(damage) = damage {
+        eprintln!("[WARNING]: {damage}");
     }
 }
 

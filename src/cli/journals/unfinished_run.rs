@@ -19,6 +19,7 @@ pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Summary> {
     let (mut all, mut running, mut replaced) = (Vec::new(), None, None);
     for run in Store::find()?.runs()? {
         let run = run?;
+        journals::warn_if_unidentified(&run);
         match run.state {
             State::Running => running = Some(run.id),
             State::Finished => {

@@ -251,6 +251,11 @@ impl Common {
         typed.or_else(|| config.text("DEFAULT_BECOME_METHOD")).unwrap_or_else(|| "sudo".to_owned())
     }
 
+    /// Returns true if the options only ask for a listing or a check, and nothing is run.
+    pub(crate) fn is_listing(&self) -> bool {
+        self.list_hosts || self.syntax_check
+    }
+
     /// Returns the width of an output line in characters.
     pub(crate) fn columns(&self) -> usize {
         columns()

@@ -1,7 +1,7 @@
 //! Passwords for login and privilege escalation, from a prompt, a file or a program.
 
 use std::fs::File;
-use std::io::{self, BufRead, Read, Write};
+use std::io::{self, BufRead, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -122,16 +122,14 @@ fn from_file(path: &Path) -> Result<Secret, LoadError> {
     let unreadable =
         |error: io::Error| LoadError::new(format!("Could not read password file {shown}: {error}"));
     let bytes = if path == Path::new("-") {
-        let mut bytes = Vec::new();
-        io::stdin().lock().read_to_end(&mut bytes).map_err(unreadable)?;
-        bytes
+        kup_host::limits::read(io::stdin().lock()).map_err(unreadable)?
     } else {
         let Ok(metadata) = path.metadata() else {
             return Err(LoadError::new(format!("The password file {shown} was not found")));
         };
         match metadata.is_file() && metadata.permissions().mode() & 0o111 != 0 {
             true => from_program(path)?,
-            false => std::fs::read(path).map_err(unreadable)?,
+            false => kup_host::limits::read_file(path).map_err(unreadable)?,
         }
     };
     let text = encoding::decode(bytes)
@@ -146,15 +144,14 @@ fn from_file(path: &Path) -> Result<Secret, LoadError> {
 
 fn from_program(path: &Path) -> Result<Vec<u8>, LoadError> {
     let shown = path.display();
-    let output = Command::new(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()))
-        .stdin(Stdio::inherit())
-        .output()
+    let mut command = Command::new(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()));
+    let output = kup_host::limits::output(command.stdin(Stdio::inherit()).stderr(Stdio::piped()))
         .map_err(|error| {
-            LoadError::new(format!(
-                "Problem occurred when trying to run the password script {shown} ({error}). If \
+        LoadError::new(format!(
+            "Problem occurred when trying to run the password script {shown} ({error}). If \
                  this is not a script, remove the executable bit from the file."
-            ))
-        })?;
+        ))
+    })?;
     if output.status.success() {
         return Ok(output.stdout);
     }

@@ -111,8 +111,7 @@ impl Options {
 
     /// Returns true if the options only ask for a listing or a check, and nothing is run.
     pub(crate) fn is_listing(&self) -> bool {
-        let common = &self.common;
-        common.list_hosts || common.syntax_check || self.list_tasks || self.list_tags
+        self.common.is_listing() || self.list_tasks || self.list_tags
     }
 }
 

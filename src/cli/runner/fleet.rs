@@ -20,7 +20,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::cli::error;
 use crate::exit_code;
-use crate::inventory::cluster_name;
+use crate::inventory::{DirectoryEntry, cluster_name};
 use crate::report::{failure_in_log, next_in_log};
 use crate::upgrade::precheck::Report;
 
@@ -44,21 +44,28 @@ struct Cluster {
     inventory: PathBuf,
 }
 
-/// Returns the clusters of a directory, sorted by name: each inventory file, and each directory.
+/// Returns the clusters of a directory, sorted by name: each inventory file, and each directory. Warns about what it
+/// leaves out.
 fn clusters(directory: &Path) -> Result<Vec<Cluster>> {
     let failed = || format!("cannot read the clusters in {}", directory.display());
     let mut found = Vec::new();
-    for entry in fs::read_dir(directory).with_context(failed)? {
-        let path = entry.with_context(failed)?.path();
-        let stem = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        let extension = path.extension().unwrap_or_default().to_string_lossy().to_lowercase();
-        let is_variables = matches!(stem.as_str(), "group_vars" | "host_vars" | "backups" | "logs");
-        let is_inventory =
-            path.is_dir() || matches!(&*extension, "" | "yml" | "yaml" | "ini" | "json");
-        if is_inventory && !is_variables && !stem.starts_with('.') {
-            let name = cluster_name(&[path.display().to_string()]);
-            found.push(Cluster { name: name.unwrap_or(stem), inventory: path });
-        }
+    let paths = fs::read_dir(directory).with_context(failed)?.map(|entry| Ok(entry?.path()));
+    let mut paths = paths.collect::<io::Result<Vec<_>>>().with_context(failed)?;
+    paths.sort();
+    for path in paths {
+        let file = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let name = match DirectoryEntry::from_path(&path) {
+            DirectoryEntry::Inventory => {
+                cluster_name(&[path.display().to_string()]).unwrap_or(file)
+            }
+            DirectoryEntry::DottedInventory => file,
+            DirectoryEntry::Support => continue,
+            DirectoryEntry::LeftOut(reason) => {
+                eprintln!("[WARNING]: {} is left out: {reason}", path.display());
+                continue;
+            }
+        };
+        found.push(Cluster { name, inventory: path });
     }
     if found.is_empty() {
         bail!("no inventory found in {}", directory.display());
@@ -126,6 +133,21 @@ fn in_parallel<T: Send>(clusters: &[Cluster], run: impl Fn(&Cluster) -> T + Sync
     results.into_iter().map(|(_, result)| result).collect()
 }
 
+/// Passes an option that only lists or checks to each cluster of a directory; returns the highest exit code.
+pub(crate) fn list(directory: &Path) -> u8 {
+    let highest = clusters(directory).and_then(|clusters| {
+        clusters.iter().try_fold(0, |highest, cluster| {
+            println!("cluster {}", cluster.name);
+            Ok(code(command(cluster, &[])?.status()?).max(highest))
+        })
+    });
+    highest.unwrap_or_else(|error| error::failed(&error))
+}
+
+fn code(status: ExitStatus) -> u8 {
+    status.code().map_or(exit_code::FAILED, |code| code as u8)
+}
+
 /// Checks all clusters of a directory and prints one table, or one JSON document; returns the exit code.
 pub(crate) fn precheck(directory: &Path, as_json: bool) -> u8 {
     let clusters = match clusters(directory) {
@@ -136,10 +158,9 @@ pub(crate) fn precheck(directory: &Path, as_json: bool) -> u8 {
         let output = command(cluster, &["--format", "json"])?.stderr(Stdio::piped()).output()?;
         serde_json::from_slice(&output.stdout).map_err(|_| {
             let text = String::from_utf8_lossy(&output.stderr);
-            anyhow::anyhow!(
-                "{}",
-                text.lines().next().unwrap_or("the check failed without a message")
-            )
+            let error = text.lines().find(|line| line.starts_with("ERROR!"));
+            let error = error.or_else(|| text.lines().next());
+            anyhow::anyhow!("{}", error.unwrap_or("the check failed without a message"))
         })
     });
     let failed =
@@ -189,23 +210,24 @@ fn table(clusters: &[Cluster], reports: &[Result<Report>]) -> String {
 
 /// Upgrades all clusters of a directory in waves: the first one, then several at a time. Stops after a wave
 /// with a failure; returns the exit code.
-pub(crate) fn upgrade(directory: &Path) -> u8 {
-    match waves(directory) {
+pub(crate) fn upgrade(directory: &Path, is_check: bool) -> u8 {
+    match waves(directory, is_check) {
         Ok(code) => code,
         Err(error) => error::failed(&error),
     }
 }
 
-fn waves(directory: &Path) -> Result<u8> {
+fn waves(directory: &Path, is_check: bool) -> Result<u8> {
     let clusters = clusters(directory)?;
-    let logs = directory.join("logs");
+    // A check keeps the logs of the last upgrade.
+    let logs = directory.join(if is_check { "logs/check" } else { "logs" });
     fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
     let children = Children::new()?;
     let (first, others) = clusters.split_at(1);
     for wave in std::iter::once(first).chain(others.chunks(PARALLEL)) {
         let names: Vec<_> = wave.iter().map(|cluster| cluster.name.as_str()).collect();
-        println!("upgrading {}", names.join(", "));
-        let code = run_wave(wave, &logs, &children)?;
+        println!("{} {}", if is_check { "checking" } else { "upgrading" }, names.join(", "));
+        let code = run_wave(wave, &logs, &children, is_check)?;
         if code != 0 {
             let left = clusters
                 .iter()
@@ -222,7 +244,7 @@ fn waves(directory: &Path) -> Result<u8> {
 }
 
 /// Upgrades some clusters at the same time, and prints what happens to each; returns the highest exit code.
-fn run_wave(wave: &[Cluster], logs: &Path, children: &Children) -> Result<u8> {
+fn run_wave(wave: &[Cluster], logs: &Path, children: &Children, is_check: bool) -> Result<u8> {
     let running = Mutex::new(wave.iter().collect::<Vec<_>>());
     let running = || running.lock().unwrap_or_else(PoisonError::into_inner);
     let (end, ended) = channel::<()>();
@@ -238,14 +260,13 @@ fn run_wave(wave: &[Cluster], logs: &Path, children: &Children) -> Result<u8> {
             let result = run_logged(cluster, logs, children);
             running().retain(|other| other.name != cluster.name);
             if let Ok(status) = &result {
-                println!("{}", cluster.result(*status, logs));
+                println!("{}", cluster.result(*status, logs, is_check));
             }
             result
         });
         drop(end);
         results
     });
-    let code = |status: ExitStatus| status.code().map_or(exit_code::FAILED, |code| code as u8);
     results.into_iter().try_fold(0, |highest, status| Ok(code(status?).max(highest)))
 }
 
@@ -266,9 +287,9 @@ impl Cluster {
     }
 
     /// Describes the result of an upgrade, with the reason of a failure.
-    fn result(&self, status: ExitStatus, logs: &Path) -> String {
+    fn result(&self, status: ExitStatus, logs: &Path, is_check: bool) -> String {
         if status.success() {
-            return format!("{} is upgraded", self.name);
+            return format!("{} is {}", self.name, if is_check { "checked" } else { "upgraded" });
         }
         let log = self.log(logs);
         let text = fs::read_to_string(&log).unwrap_or_default();

@@ -21,7 +21,7 @@ pub(crate) fn begin(options: &Options, prepared: &Prepared) -> Result<Option<Rec
     }
     let directory = std::env::current_dir()?;
     let inventory = journal::absolute_sources(&prepared.settings.inventory, &directory);
-    let (extra_vars, withheld) = without_secrets(&options.common.extra_vars)?;
+    let (extra_vars, withheld) = without_secrets(&options.common.extra_vars, prepared)?;
     let mut plain = options.clone();
     plain.common.extra_vars.clear();
     plain.lock = LockOptions::default();
@@ -51,7 +51,10 @@ pub(crate) fn options(start: &Start) -> Result<Options> {
 }
 
 /// Returns the `-e` arguments without secrets, and the names of the variables that were withheld.
-fn without_secrets(arguments: &[String]) -> Result<(Vec<String>, Vec<String>)> {
+fn without_secrets(
+    arguments: &[String],
+    prepared: &Prepared,
+) -> Result<(Vec<String>, Vec<String>)> {
     let (mut all, mut withheld) = (Vec::new(), Vec::new());
     for argument in arguments {
         if argument.starts_with('@') {
@@ -63,7 +66,8 @@ fn without_secrets(arguments: &[String]) -> Result<(Vec<String>, Vec<String>)> {
             .iter()
             .map(|(name, variable)| {
                 let value = match variable {
-                    Variable::Source(node) => node.to_json(),
+                    // JSON would have the number 1320 for the time `22:00`.
+                    Variable::Source(node) => crate::upgrade::settings::typed(prepared, name, node),
                     Variable::Data(value) => template::to_json(value).unwrap_or(Json::Null),
                 };
                 (name.clone(), value)

@@ -397,6 +397,10 @@ impl<'a> Batch<'a> {
             self.run.services.emit_task(&info, hosts.len());
         }
         let finished = self.run_on_hosts(task, &info, hosts, position, &scope, run_once).await?;
+        // The scope shares the variables of its host, which each new one would copy. Only a failure needs it again.
+        let has_failed =
+            |it: &TaskOutcome| matches!(it.status, Status::Failed | Status::Unreachable);
+        let scope = finished.iter().any(has_failed).then_some(scope);
         let mut includes = Vec::new();
         let mut failures = Failures::default();
         for outcome in finished {
@@ -414,7 +418,11 @@ impl<'a> Batch<'a> {
             }
             self.apply_outcome(task, &outcome, &targets, position)?;
         }
-        self.apply_failures(task, &failures, run_once, &scope)?;
+        if !failures.failed.is_empty() || !failures.unreachable.is_empty() {
+            // The debugger may have run the task again.
+            let scope = scope.unwrap_or_else(|| Arc::new(self.scope(&first, task, position)));
+            self.apply_failures(task, &failures, run_once, &scope)?;
+        }
         self.run_includes(task, includes, position).await
     }
 

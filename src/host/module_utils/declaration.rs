@@ -135,6 +135,8 @@ pub struct Quirks {
     pub expression: Option<&'static str>,
     /// Gathers the facts of a host, which are too long to be printed.
     pub gathers_facts: bool,
+    /// Arguments whose numbers are passed as they are written: YAML reads both `15:00` and `900` as 900.
+    pub keeps_written: &'static [&'static str],
     /// Returns a list of diffs even if there is only one. The diff of a file's attributes alone has no
     /// header and is not in a list.
     pub lists_diffs: bool,
@@ -160,6 +162,7 @@ impl Quirks {
         displays: false,
         expression: None,
         gathers_facts: false,
+        keeps_written: &[],
         lists_diffs: false,
         reads_file: None,
         reads_job: false,

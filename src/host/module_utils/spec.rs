@@ -15,7 +15,7 @@ pub struct Spec<R = ()> {
     pub free_form: Option<&'static str>,
     /// Distinguishes an argument that is null from one that is not given.
     pub null_is_meant: bool,
-    /// Arguments whose values are not displayed.
+    /// Arguments whose values are not displayed, under each of their names.
     pub secrets: &'static [&'static str],
     /// Returns the names of all arguments, including aliases; empty if any name is accepted.
     pub arguments: fn() -> &'static [&'static str],

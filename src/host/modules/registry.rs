@@ -54,8 +54,12 @@ fn parse<M: Module>(mut arguments: Json) -> serde_json::Result<(M, Map<String, J
 
 /// Returns the values of secret arguments.
 fn secret_values(names: &[&str], arguments: &Json) -> Vec<String> {
-    let values = names.iter().filter_map(|name| arguments.get(*name)?.as_str());
-    values.filter(|text| !text.is_empty()).map(str::to_owned).collect()
+    let values = names.iter().filter_map(|name| match arguments.get(*name)? {
+        Json::String(text) => Some(text.clone()),
+        Json::Number(number) => Some(number.to_string()),
+        _ => None,
+    });
+    values.filter(|text| !text.is_empty()).collect()
 }
 
 /// Replaces secrets in the result with asterisks.

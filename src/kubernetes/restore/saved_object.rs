@@ -44,6 +44,9 @@ fn walk(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
 fn read(directory: &Path, file: &Path) -> Result<SavedObject, ApiError> {
     let failed = |why: String| ApiError::Other(format!("{}: {why}", file.display()));
     let text = source::read(file).map_err(|error| failed(error.to_string()))?;
+    let limits =
+        source::check_values(&text, file).and_then(|()| source::check_aliases(&text, file));
+    limits.map_err(|error| failed(error.message))?;
     let object: Json = serde_yaml::from_str(&text).map_err(|error| failed(error.to_string()))?;
     for pointer in ["/apiVersion", "/kind", "/metadata/name"] {
         if object.pointer(pointer).and_then(Json::as_str).is_none_or(str::is_empty) {

@@ -11,6 +11,8 @@ use super::{Error, Node, SourceFile, Span, Yaml, duplicates, hint, scalar};
 /// Maximum total weight of the values that anchors and aliases copy. It suffices for any playbook
 /// and stops files whose aliases expand without bound.
 const MAX_COPIED: usize = 1_000_000;
+/// End of the error beyond that weight.
+pub(super) const TOO_MANY_COPIES: &str = "expand to too many values";
 /// Number of bytes in a string that weigh as much as a value.
 const BYTES_PER_VALUE: usize = 32;
 /// Maximum nesting depth of lists and mappings.
@@ -95,7 +97,7 @@ impl<'a, 'w> Composer<'a, 'w> {
         };
         if anchor > 0 {
             self.copy(&node).ok_or_else(|| {
-                node.span.error("the anchors in this file expand to too many values")
+                node.span.error(format!("the anchors in this file {TOO_MANY_COPIES}"))
             })?;
             self.anchors.insert(anchor, node.clone());
         }
@@ -151,7 +153,7 @@ impl<'a, 'w> Composer<'a, 'w> {
             .cloned()
             .ok_or_else(|| span.error("this alias refers to an anchor that contains it"))?;
         self.copy(&node)
-            .ok_or_else(|| span.error("the aliases in this file expand to too many values"))?;
+            .ok_or_else(|| span.error(format!("the aliases in this file {TOO_MANY_COPIES}")))?;
         Ok(node)
     }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::compose::Composer;
 use super::indentation::{Relaxed, relax};
-use super::{Error, Node, SourceFile, Span, Yaml, json};
+use super::{Error, Node, SourceFile, Span, Yaml, json, size};
 use crate::encoding::{self, DecodeError};
 use crate::vault;
 
@@ -26,6 +26,7 @@ pub fn load_str(text: &str, path: &Path) -> Result<Node, Error> {
 
 /// Parses a JSON list or object. Returns `None` if the text is neither.
 pub fn load_json_str(text: &str, path: &Path) -> Option<Node> {
+    size::check_values(text, path).ok()?;
     json::read(text, path, &mut Vec::new()).ok().flatten()
 }
 
@@ -37,6 +38,7 @@ pub fn load_yaml_str(text: &str, path: &Path) -> Result<Node, Error> {
 
 /// Parses JSON as such, and everything else as YAML, like Ansible.
 fn load_one(text: &str, path: &Path, warnings: &mut Vec<Error>) -> Result<Node, Error> {
+    size::check_values(text, path)?;
     if let Some(node) = json::read(text, path, warnings)? {
         return Ok(node);
     }
@@ -92,7 +94,7 @@ pub fn read(path: &Path) -> Result<String, Error> {
 
 /// Reads a file whose text is copied to a host or a variable. Keeps its line endings.
 pub fn read_text(path: &Path) -> io::Result<String> {
-    text_of(std::fs::read(path)?, path)
+    text_of(kup_host::limits::read_file(path)?, path)
 }
 
 fn text_of(content: Vec<u8>, path: &Path) -> io::Result<String> {
@@ -106,6 +108,7 @@ fn not_text(error: DecodeError) -> io::Error {
 }
 
 fn load_documents(text: &str, path: &Path, warnings: &mut Vec<Error>) -> Result<Vec<Node>, Error> {
+    size::check_values(text, path)?;
     // The byte-order mark is not part of the text.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let file = SourceFile::new(path, text);

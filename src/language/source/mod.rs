@@ -10,8 +10,10 @@ pub mod literal;
 mod load;
 mod node;
 mod scalar;
+mod size;
 mod suggest;
 mod surrogates;
+mod written;
 
 pub use duplicates::{Duplicates, set_policy as set_duplicates};
 pub use error::Error;
@@ -21,4 +23,5 @@ pub use load::{
 };
 pub use node::{Node, SourceFile, Span, Yaml, float_to_json};
 pub use scalar::resolve as resolve_scalar;
+pub use size::{check_aliases, check_values};
 pub use suggest::suggest;

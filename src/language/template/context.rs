@@ -22,6 +22,11 @@ const MAX_DEPTH: usize = 1000;
 const STACK_LEFT: usize = 2 << 20;
 const STACK: usize = 16 << 20;
 
+/// Runs a step of a recursion, on a new stack if the current one is nearly full.
+pub(super) fn with_enough_stack<T>(step: impl FnOnce() -> T) -> T {
+    stacker::maybe_grow(STACK_LEFT, STACK, step)
+}
+
 /// An undefined variable or attribute.
 #[derive(Clone, Debug)]
 pub struct UndefinedValue {
@@ -151,7 +156,7 @@ impl Context {
         node: &crate::source::Node,
     ) -> Result<Value, TemplateError> {
         let _level = Level::enter(self, name).map_err(|error| error.at(Some(&node.span)))?;
-        stacker::maybe_grow(STACK_LEFT, STACK, || self.templar.render_in(node, self))
+        with_enough_stack(|| self.templar.render_in(node, self))
     }
 
     /// Records that a map or object does not have an attribute.

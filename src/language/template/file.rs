@@ -203,10 +203,10 @@ impl Templar {
         extra: Option<Value>,
     ) -> Result<Value, TemplateError> {
         let context = context.with_variables(file_vars::variables(options, context));
-        match extra {
+        super::recursion::nested(|| match extra {
             None => self.file_in(text, options, &context),
             Some(extra) => self.file_in(text, options, &context.with_variables(extra)),
-        }
+        })
     }
 
     fn file_in(

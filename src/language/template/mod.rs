@@ -21,6 +21,7 @@ mod omit;
 mod output;
 mod plugins;
 mod python;
+mod recursion;
 mod rendering;
 mod syntax;
 mod templar;

@@ -141,7 +141,8 @@ fn from_file(path: &Path, found: &[(String, Secret)], asked: Asked) -> Result<Ve
     let shown = path.display();
     let unreadable =
         |reason: String| format!("Could not read vault password file {shown}: {reason}");
-    let mut bytes = std::fs::read(path).map_err(|error| unreadable(error.to_string()))?;
+    let mut bytes =
+        kup_host::limits::read_file(path).map_err(|error| unreadable(error.to_string()))?;
     if is_vault(&bytes) {
         // A password file can be encrypted with a password that was read before it.
         let text =
@@ -171,13 +172,13 @@ fn from_program(path: &Path, id: &str) -> Result<Secret, String> {
         command.args(["--vault-id", id]);
     }
     // The program can prompt on the terminal.
-    let output =
-        command.stderr(Stdio::piped()).stdin(Stdio::inherit()).output().map_err(|error| {
-            format!(
-                "Problem running vault password script {shown} ({error}). If this is not a script, \
+    let output = kup_host::limits::output(command.stderr(Stdio::piped()).stdin(Stdio::inherit()))
+        .map_err(|error| {
+        format!(
+            "Problem running vault password script {shown} ({error}). If this is not a script, \
              remove the executable bit from the file."
-            )
-        })?;
+        )
+    })?;
     let errors = String::from_utf8_lossy(&output.stderr).trim_end().to_owned();
     match output.status.code() {
         Some(0) => {}

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use serde_json::{Map, Value as Json};
 
-use crate::journal::Start;
+use crate::journal::{Start, quoted};
 use crate::template::normal_path;
 
 /// Variables for `--to`, in journals that do not have the option itself.
@@ -41,16 +41,16 @@ pub(super) fn command(start: &Start) -> String {
         let name = playbook_name(&path);
         words.push(match name.strip_suffix(".yml").filter(|_| is_of_command) {
             Some(command) => start.options["words"].as_str().unwrap_or(command).to_owned(),
-            None => name.into_owned(),
+            None => quoted(&name),
         });
     }
     let to = start.options["to"].as_str().map(str::to_owned);
     let to = to.or_else(|| start.extra_vars.iter().rev().find_map(|text| target(text)));
-    words.extend(to.into_iter().flat_map(|version| ["--to".to_owned(), version]));
+    words.extend(to.into_iter().flat_map(|version| ["--to".to_owned(), quoted(&version)]));
     for (option, place) in [("-i", "/common/inventory")].into_iter().chain(SELECTIONS) {
         let values = start.options.pointer(place).and_then(Json::as_array).into_iter().flatten();
         for value in values.filter_map(Json::as_str) {
-            words.extend([option.to_owned(), value.to_owned()]);
+            words.extend([option.to_owned(), quoted(value)]);
         }
     }
     words.join(" ")

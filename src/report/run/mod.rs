@@ -111,6 +111,9 @@ pub(crate) struct RunReport {
     pub phases: Vec<Phase>,
     pub tasks: Vec<Task>,
     pub notes: Vec<String>,
+    /// Lines of the journal that cannot be read, and that the report therefore lacks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub damage: Option<String>,
     /// Failures of tasks that the journal has only notes about, since the run was last resumed. They are
     /// also in `tasks`.
     pub unrecorded: Vec<String>,
@@ -236,6 +239,7 @@ impl RunReport {
         Some(match self.result {
             State::Running => return None,
             State::Finished => RunProgress::Complete,
+            _ if self.damage.is_some() => RunProgress::HalfDone,
             _ if !self.has_changes => RunProgress::NothingChanged,
             _ if self.is_restored => RunProgress::Restored,
             _ if self.kind == Kind::Upgrade && !self.has_begun && self.nodes.is_empty() => {

@@ -18,7 +18,8 @@ use kup_host::module_utils::{Milestone, Part};
 /// Returns what the records say about a run in this state.
 pub(super) fn read(history: &History, state: State) -> RunReport {
     let mut reader = Reader::default();
-    for record in history.records() {
+    let mut records = history.records();
+    for record in records.by_ref() {
         match record {
             Ok(record) => reader.record(&record),
             Err(error) => {
@@ -26,6 +27,8 @@ pub(super) fn read(history: &History, state: State) -> RunReport {
             }
         }
     }
+    reader.report.damage = records.into_damage().map(|damage| damage.to_string());
+    reader.report.notes.extend(reader.report.damage.clone());
     if state == State::Running {
         reader.clock.at(&crate::journal::now());
     }

@@ -156,6 +156,9 @@ impl RunReport {
     pub(crate) fn state(&self) -> Option<String> {
         Some(match self.progress? {
             RunProgress::Complete => return None,
+            _ if self.damage.is_some() => {
+                "The state is not known: the journal is damaged".to_owned()
+            }
             RunProgress::NothingChanged => match self.result {
                 State::Failed => "Nothing was changed: start again when the problem is solved",
                 _ => "Nothing was changed",

@@ -355,14 +355,17 @@ impl UpgradeGuard {
     }
 
     fn limit(&self, workers: usize) -> Result<Option<usize>, Error> {
-        let Some(text) = self.max_unavailable.as_ref().filter(|text| !text.0.is_empty()) else {
-            return Ok(None);
-        };
-        serial::size(&text.0, workers).map(Some).ok_or_else(|| {
-            let text = &text.0;
-            Error::failed(format!(
-                "invalid max_unavailable '{text}': expected a number or a percentage (25%)"
-            ))
-        })
+        let text = self.max_unavailable.as_ref().map_or("", |text| &text.0);
+        max_unavailable(text, workers).map_err(Error::failed)
     }
+}
+
+/// Returns the number of workers that may be unavailable; `None` if the text is empty.
+pub(crate) fn max_unavailable(text: &str, workers: usize) -> Result<Option<usize>, String> {
+    if text.is_empty() {
+        return Ok(None);
+    }
+    serial::size(text, workers).map(Some).ok_or_else(|| {
+        format!("invalid max_unavailable '{text}': expected a number or a percentage (25%)")
+    })
 }

@@ -182,6 +182,13 @@ fn default_certificate_days() -> Number {
     Number(30)
 }
 
+/// Parses the version of containerd that an upgrade installs.
+pub(crate) fn containerd_version(text: &str) -> Result<Version, String> {
+    Version::parse(text).or_else(|| Version::parse(&format!("{text}.0"))).ok_or_else(|| {
+        format!("invalid containerd_version '{text}': expected a version such as 2.1.4 or 2.1")
+    })
+}
+
 impl Action for Precheck {
     const DECLARATION: Declaration =
         Declaration::new("precheck", Repeat::Reads, Locking::None, ClusterEffect::None);
@@ -290,12 +297,7 @@ impl Precheck {
 
     fn containerd(&self) -> Result<Option<Version>, Error> {
         let Some(Text(text)) = &self.containerd_version else { return Ok(None) };
-        let version = Version::parse(text).or_else(|| Version::parse(&format!("{text}.0")));
-        version.map(Some).ok_or_else(|| {
-            Error::failed(format!(
-                "invalid containerd_version '{text}': expected a version such as 2.1.4 or 2.1"
-            ))
-        })
+        containerd_version(text).map(Some).map_err(Error::failed)
     }
 
     fn plan(&self, context: &Context, containerd: Option<Version>) -> Plan {

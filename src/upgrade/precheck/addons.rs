@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World};
+use crate::source::suggest;
 use kup_host::module_utils::args::TextList;
 use kup_host::version::Version;
 
@@ -77,7 +78,7 @@ impl TryFrom<String> for Range {
             }
             None => text.strip_suffix('+').and_then(minor).map(|from| Self { from, to: None }),
         };
-        range.ok_or_else(|| {
+        range.filter(|range| range.reaches(range.from)).ok_or_else(|| {
             format!("invalid versions of Kubernetes '{text}': expected a range such as 1.31-1.35, or 1.31+")
         })
     }
@@ -120,6 +121,25 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         );
     }
     found
+}
+
+/// Returns the reasons why images of the user's add-ons match no pod.
+pub(crate) fn unmatched(own: &Addons) -> Vec<String> {
+    let mut reasons = Vec::new();
+    for (name, addon) in own {
+        if addon.images.0.is_empty() && !KNOWN.contains_key(name) {
+            let known = suggest(name, KNOWN.keys().map(String::as_str));
+            let known = known.map(|known| format!(", and is not the known add-on '{known}'"));
+            reasons.push(format!("it has no images{}", known.unwrap_or_default()));
+        }
+        for image in &addon.images.0 {
+            let last = image.rsplit('/').next().unwrap_or_default();
+            if last.is_empty() || last.contains([':', '@']) || image.contains('*') {
+                reasons.push(format!("'{image}' is not the name of an image without its tag"));
+            }
+        }
+    }
+    reasons
 }
 
 /// Returns the known add-ons, with what the user adds or replaces.

@@ -59,7 +59,10 @@ pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, Api
     let releases = all.with_labels(HELM_SELECTOR);
     for secret in unread.or_none("Secrets of Helm", api.list(&SECRETS, &releases).await) {
         match removed_apis::release(&secret) {
-            Ok(release) => cluster.releases.push(release),
+            Ok(release) => {
+                unread.0.extend(release.unread.iter().cloned());
+                cluster.releases.push(release);
+            }
             Err(why) => unread.0.push(why),
         }
     }

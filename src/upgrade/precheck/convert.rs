@@ -57,8 +57,12 @@ impl Action for K8sConvert {
             if self.exclude.0.iter().any(|pattern| glob::matches(pattern, &name)) {
                 continue;
             }
-            let (found, new) = check_manifest(&text, target.minor);
-            for outdated in &found {
+            let checked = check_manifest(&text, target.minor);
+            let unread = checked.unread.iter();
+            left.extend(
+                unread.map(|it| format!("{name}: cannot read line {}: {}", it.line, it.reason)),
+            );
+            for outdated in &checked.outdated {
                 let removal = outdated.removal;
                 let what = format!("{name}: {} in {}", removal.kind, removal.api_version);
                 match (outdated.instead, outdated.obstacle) {
@@ -67,8 +71,8 @@ impl Action for K8sConvert {
                     (None, _) => left.push(format!("{what}: the kind no longer exists")),
                 }
             }
-            if new != text && !context.check {
-                fs::write(&file, new).map_err(|error| failed(&error))?;
+            if checked.converted != text && !context.check {
+                fs::write(&file, checked.converted).map_err(|error| failed(&error))?;
             }
         }
         let changed = !converted.is_empty();

@@ -40,7 +40,7 @@ mod trial;
 mod versions;
 mod webhooks;
 
-pub(crate) use addons::Addons;
+pub(crate) use addons::{Addons, unmatched as unmatched_addons};
 pub(crate) use collect::collect;
 pub(crate) use edits::check as edit_findings;
 pub(crate) use etcd::slow_writes;
@@ -49,7 +49,9 @@ pub(crate) use ignore::{Ignore, Tolerated};
 pub(crate) use images::missing as missing_images;
 pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
 pub(crate) use releases::kubeadm_skew;
-pub(crate) use removed_apis::{Outdated, check_manifest, find_manifests};
+pub(crate) use removed_apis::{
+    Outdated, Unread, check_manifest, find_manifests, list_files, removed_version_in,
+};
 pub(crate) use report::{FINDINGS_WIDTH, Report};
 pub(crate) use room::sort as sort_by_room;
 pub(crate) use scheduling::tolerates_all;

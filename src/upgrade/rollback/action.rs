@@ -166,7 +166,7 @@ impl RollbackPlan {
     ) -> Result<Result<Plan, Vec<String>>, Error> {
         world.backups = match self.named() {
             Some(named) => vec![backups::named(named)?],
-            None => backups::all(&self.backups, world)?,
+            None => backups::all(&self.backups, world, |text| context.urgent(text))?,
         };
         if let Some(version) = world.version() {
             if self.prefer.is_some() {

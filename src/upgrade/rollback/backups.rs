@@ -1,6 +1,7 @@
 //! The backup that a rollback uses.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::path::{Path, PathBuf};
 
 use jiff::{SignedDuration, Timestamp};
@@ -10,6 +11,7 @@ use crate::actions::Error;
 use crate::journal;
 use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
 use crate::upgrade::backup::{SNAPSHOT, SNAPSHOT_SUM};
+use kup_host::format::Unreadable;
 use kup_host::paths;
 use kup_host::version::Version;
 
@@ -19,7 +21,7 @@ const MAX_LAG: SignedDuration = SignedDuration::from_hours(1);
 /// Returns the backup that the user has chosen.
 pub(super) fn named(directory: &str) -> Result<Backup, Error> {
     let directory = paths::expand_home(directory);
-    read(&directory)?.ok_or_else(|| {
+    read(&directory).map_err(|error| Error::failed(error.to_string()))?.ok_or_else(|| {
         Error::failed(format!(
             "invalid backup {}: it has no resources/{CLUSTER}",
             directory.display()
@@ -27,15 +29,35 @@ pub(super) fn named(directory: &str) -> Result<Backup, Error> {
     })
 }
 
-/// Returns the backups in a directory, and those that the hosts know, if this machine has them.
-pub(super) fn all(root: &str, world: &World) -> Result<Vec<Backup>, Error> {
+/// Returns the backups in a directory, and those that the hosts know, if this machine has them. Reports
+/// those that cannot be read.
+pub(super) fn all(root: &str, world: &World, warn: impl Fn(String)) -> Result<Vec<Backup>, Error> {
     let roots = [paths::expand_home(root)].into_iter().chain(earlier_places());
-    let entries = roots.flat_map(std::fs::read_dir).flatten().flatten().map(|entry| entry.path());
+    let entries = roots.filter_map(|root| match std::fs::read_dir(&root) {
+        Err(error) if !is_absent(&error) => {
+            warn(format!("cannot read the backups in {}: {error}", root.display()));
+            None
+        }
+        entries => entries.ok(),
+    });
+    let entries = entries.flatten().flatten().map(|entry| entry.path());
     let saved = world.reachable().flat_map(|(_, host)| &host.saved);
     let known =
         saved.flat_map(|record| &record.backups).filter_map(|location| location.split_once(':'));
     let directories: BTreeSet<_> = entries.chain(known.map(|(_, path)| path.into())).collect();
-    directories.iter().filter_map(|directory| read(directory).transpose()).collect()
+    let mut backups = Vec::new();
+    for directory in &directories {
+        match read(directory) {
+            Ok(backup) => backups.extend(backup),
+            Err(Unreadable::Newer(newer)) => return Err(Error::failed(newer.to_string())),
+            Err(error) => warn(format!("the backup {} is left out: {error}", directory.display())),
+        }
+    }
+    Ok(backups)
+}
+
+fn is_absent(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
 }
 
 /// Tells where the backup of a version is, and how to name it.
@@ -63,15 +85,17 @@ fn earlier_places() -> impl Iterator<Item = PathBuf> {
 }
 
 /// Reads the backup in a directory; returns None if there is no complete one.
-fn read(directory: &Path) -> Result<Option<Backup>, Error> {
+fn read(directory: &Path) -> Result<Option<Backup>, Unreadable> {
     let plain = directory.join("resources").join(CLUSTER);
     // An encrypted backup has no other directories.
     let file = if plain.exists() { plain } else { directory.join(CLUSTER) };
-    let cluster = FORMAT.read_whole::<Cluster>(&file);
-    let cluster = cluster.map_err(|newer| Error::failed(newer.to_string()))?;
+    let cluster = match FORMAT.read::<Cluster>(&file) {
+        Err(Unreadable::Missing(_, error)) if is_absent(&error) => return Ok(None),
+        cluster => cluster?,
+    };
     let snapshot = directory.join(SNAPSHOT);
     let has_snapshot = snapshot.is_file() || directory.join(SNAPSHOT_SUM).is_file();
-    Ok(cluster.map(|cluster| Backup {
+    Ok(Some(Backup {
         directory: directory.to_owned(),
         cluster,
         snapshot: has_snapshot.then_some(snapshot),
@@ -138,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn backup_is_rejected_when_format_is_newer() {
+    fn backup_is_rejected_when_newer_or_damaged() {
         let backup = read(Path::new("tests/data/written-by-0.1.0/backup")).expect("read");
         assert_eq!(backup.expect("a backup").cluster.version, "v1.30.2");
         let directory = tempfile::tempdir().expect("a directory");
@@ -146,7 +170,9 @@ mod tests {
         let resources = directory.path().join("resources");
         std::fs::create_dir(&resources).expect("made");
         std::fs::write(resources.join(CLUSTER), r#"{"format": 2}"#).expect("written");
-        let error = read(directory.path()).expect_err("a later format").message();
+        let error = read(directory.path()).expect_err("a later format").to_string();
         assert!(error.contains("format 2 is newer than this kup-play"), "{error}");
+        std::fs::write(resources.join(CLUSTER), "{").expect("written");
+        assert!(matches!(read(directory.path()), Err(Unreadable::Damaged(..))));
     }
 }

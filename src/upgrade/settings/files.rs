@@ -104,7 +104,12 @@ impl Settings<'_> {
 
     /// Checks the hooks in a directory. Warns about files that never run.
     fn check_hooks(&self, directory: &Path, warnings: &mut Vec<String>) -> Result<(), Error> {
-        let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+        let entries = fs::read_dir(directory).inspect_err(|error| {
+            if error.kind() == std::io::ErrorKind::PermissionDenied {
+                warnings.push(format!("cannot read the hooks in {}: {error}", directory.display()));
+            }
+        });
+        let entries = entries.into_iter().flatten().flatten();
         let mut files: Vec<_> = entries.map(|entry| entry.path()).collect();
         files.sort();
         files.retain(|path| {

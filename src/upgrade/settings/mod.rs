@@ -1,12 +1,15 @@
 //! Checks the settings of the built-in playbooks before the run connects to a host.
 
+mod app_checks;
 mod files;
+mod readers;
 mod values;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use indexmap::IndexSet;
+use serde_json::Value as Json;
 
 use crate::engine::{LoadError, Prepared, UsedSettings, play_hosts};
 use crate::exit_code;
@@ -53,12 +56,34 @@ pub(crate) fn check(prepared: &mut Prepared) -> Result<(), LoadError> {
     let settings = Settings { prepared, play, hosts: hosts(prepared), templar };
     let mut warnings = settings.name_warnings();
     let user_settings = settings.user_settings(used);
-    let checked = user_settings.iter().try_for_each(|user_setting| settings.check(user_setting));
+    let checked = user_settings.iter().try_for_each(|user_setting| {
+        warnings.extend(settings.check(user_setting)?.iter().map(ToString::to_string));
+        Ok(())
+    });
     let checked = checked.and_then(|()| settings.check_step(used));
     let checked = checked.and_then(|()| settings.check_files(used, &mut warnings));
     checked.map_err(|error| LoadError::from(error).with_code(exit_code::OPTIONS))?;
-    prepared.warnings.extend(warnings);
+    // A template is checked for each host.
+    prepared.warnings.extend(warnings.into_iter().collect::<IndexSet<_>>());
     Ok(())
+}
+
+/// Checks the value of a setting without an inventory; returns warnings. Templates are left to the run.
+pub(crate) fn check_value(name: &str, value: &Node) -> Result<Vec<Error>, Error> {
+    let Some(setting) = Declarations::get().setting(name) else { return Ok(Vec::new()) };
+    let converted = setting.convert(name, value)?;
+    let literal = |value: &Node| (!is_template(value)).then(|| value.clone());
+    readers::check(name, converted.as_ref().unwrap_or(value), &literal)
+}
+
+/// Returns a variable as JSON. Values within a setting of the run get their declared types, for which the text of
+/// the source is needed.
+pub(crate) fn typed(prepared: &Prepared, name: &str, value: &Node) -> Json {
+    let is_used = prepared.settings.used_settings.as_ref().is_some_and(|used| used.contains(name));
+    let is_collection = matches!(value.value, Yaml::Seq(_) | Yaml::Map(_));
+    let setting = (is_used && is_collection).then(|| Declarations::get().setting(name)).flatten();
+    let converted = setting.and_then(|setting| setting.convert(name, value).ok().flatten());
+    converted.as_ref().unwrap_or(value).to_json()
 }
 
 impl Settings<'_> {

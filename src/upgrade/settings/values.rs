@@ -1,68 +1,68 @@
 //! Values of settings that have the right type, but cannot be used.
 
-use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::{Settings, UserSetting};
+use super::{Settings, UserSetting, readers};
 use crate::inventory::{CONTROL_PLANES, WORKERS};
-use crate::kubernetes::operators::Operators;
 use crate::playbook::serial;
 use crate::source::{Error, Node, suggest};
-use crate::upgrade::guard::maintenance_window::window::Window;
-use crate::upgrade::path::TargetVersion;
-use crate::upgrade::precheck::Ignore;
-use crate::vars::{Declarations, error_at};
-use kup_host::module_utils::args::TextList;
+use crate::vars::{Declarations, error_at, node_of};
 
 /// Size of a batch with all workers, for people who want that.
 const ALL: &str = "100%";
 
 impl Settings<'_> {
-    /// Checks the type of a value, and what the type does not tell. Templates that cannot be rendered yet are
-    /// checked when they are used.
-    pub(super) fn check(&self, user_setting: &UserSetting) -> Result<(), Error> {
-        let Some(setting) = Declarations::get().setting(user_setting.name) else { return Ok(()) };
-        setting.convert(user_setting.name, &user_setting.value)?;
-        let Some(value) = self.rendered(&user_setting.value, &user_setting.host) else {
-            return Ok(());
-        };
-        let value = setting.convert(user_setting.name, &value)?.unwrap_or(value);
-        let failed = |reason: String| {
-            error_at(
-                &user_setting.value.span,
-                format!("cannot use '{}': {reason}", user_setting.name),
-            )
-        };
-        match user_setting.name {
-            "maintenance_window" => check_window(&value).map_err(failed),
-            "worker_canary" => self.check_canary(&value).map_err(|(reason, help)| {
-                let error = failed(reason);
-                if help.is_empty() { error } else { error.with_help(help) }
-            }),
-            "worker_serial" => self.check_serial(&value).map_err(|(reason, help)| {
-                let error = failed(reason);
-                if help.is_empty() { error } else { error.with_help(help) }
-            }),
-            "kube_version" => match value.as_str().map(str::trim) {
-                Some(text) if !text.is_empty() && TargetVersion::parse(text).is_none() => {
-                    Err(failed(format!(
-                        "expected a version such as 1.34.9 or 1.34, or patch or minor, not '{text}'"
-                    )))
-                }
+    /// Checks the type of a value, and what the type does not tell; returns warnings. Templates that cannot be rendered
+    /// yet are checked when they are used.
+    pub(super) fn check(&self, user_setting: &UserSetting) -> Result<Vec<Error>, Error> {
+        let UserSetting { name, host, value: given } = user_setting;
+        let Some(setting) = Declarations::get().setting(name) else { return Ok(Vec::new()) };
+        setting.convert(name, given)?;
+        if let Some(value) = self.rendered(given, host) {
+            let value = setting.convert(name, &value)?.unwrap_or(value);
+            let checked = match *name {
+                "worker_canary" => self.check_canary(&value),
+                "worker_serial" => self.check_serial(&value),
                 _ => Ok(()),
-            },
-            "precheck_ignore" => {
-                let ids = value.as_seq().unwrap_or_default().iter().filter_map(Node::as_str);
-                let unknown = ids.into_iter().find(|id| Ignore::from_name(id).is_none());
-                unknown.map_or(Ok(()), |id| Err(failed(format!("unknown finding '{id}'"))))
+            };
+            checked.map_err(|(reason, help)| {
+                let error = error_at(&given.span, format!("cannot use '{name}': {reason}"));
+                if help.is_empty() { error } else { error.with_help(help) }
+            })?;
+        }
+        // Tasks get the result of a template as it is, without a conversion to the declared type.
+        let passed = self.scope(host).lookup(name).as_ref().and_then(node_of);
+        let render = |value: &Node| self.rendered(value, host);
+        let mut warnings = readers::check(name, passed.as_ref().unwrap_or(given), &render)?;
+        if matches!(*name, "wait_for_objects" | "stateful_operators") {
+            self.check_expressions(given)?;
+        }
+        if let Some(reason) = self.idle(user_setting) {
+            warnings.push(error_at(&given.span, format!("'{name}' has no effect: {reason}")));
+        }
+        Ok(warnings)
+    }
+
+    /// Returns the reason why nothing uses a setting.
+    fn idle(&self, UserSetting { name, host, value }: &UserSetting) -> Option<String> {
+        // Old copies of the playbooks set everything to its default.
+        if super::is_template(value)
+            || Declarations::get().setting(name)?.default == value.to_json()
+        {
+            return None;
+        }
+        match *name {
+            "hooks_dir" => {
+                let directory = self.path(name, host)?;
+                let exists = kup_host::paths::expand_home(&directory).is_dir()
+                    || self.play.directory().join(&directory).is_dir();
+                (!exists).then(|| format!("{directory} is not a directory"))
             }
-            "wait_for_objects" => self.check_expressions(&user_setting.value),
-            "stateful_operators" => {
-                Operators::deserialize(value.to_json())
-                    .map_err(|error| failed(error.to_string()))?;
-                self.check_expressions(&user_setting.value)
+            "prometheus_query" => {
+                let url = node_of(&self.scope(host).lookup("prometheus_url")?)?;
+                (url.as_str() == Some("")).then(|| "prometheus_url is not set".to_owned())
             }
-            _ => Ok(()),
+            _ => None,
         }
     }
 
@@ -144,15 +144,4 @@ impl Settings<'_> {
 
 fn text(value: &Json) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
-}
-
-fn check_window(value: &Node) -> Result<(), String> {
-    if value.as_map().is_none_or(<[_]>::is_empty) {
-        return Ok(());
-    }
-    let key = |name: &str| value.get(name).map(|node| text(&node.to_json())).unwrap_or_default();
-    let days = value.get("days").map(Node::to_json).unwrap_or_default();
-    let days: TextList = serde_json::from_value(days).unwrap_or_default();
-    let zone = value.get("timezone").and_then(Node::as_str);
-    Window::new(&days.0, &key("start"), &key("end"), zone).map(drop)
 }

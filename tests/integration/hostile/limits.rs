@@ -320,3 +320,108 @@ fn unclosed_syntax_never_panics() {
         }
     }
 }
+
+#[test]
+fn manifests_beyond_a_limit_are_named() {
+    let head = "apiVersion: policy/v1beta1\nkind: PodDisruptionBudget\n";
+    let aliases = format!("s: &s {}\nl: [{}]\n", "x".repeat(100_000), "*s,".repeat(50_000));
+    for (rest, message) in [
+        (aliases.clone(), "too many values"),
+        (format!("{aliases}name: {{{{ .name }}}}\n"), "it is a template"),
+        (format!("spec: {}{}\n", "[".repeat(100_000), "]".repeat(100_000)), "cannot read a.yaml"),
+        (format!("spec: [{}]\n", "0,".repeat(4_000_001)), "the limit of 4000000 values"),
+    ] {
+        let test = Test::new().file("a.yaml", format!("{head}{rest}"));
+        assert_rejected(&test, "deprecations a.yaml", message);
+    }
+}
+
+#[test]
+fn endless_files_and_programs_are_rejected() {
+    let limit = "exceeds the limit of 64 MiB";
+    let test = Test::new().executable("endless", "#!/bin/sh\ncat /dev/zero\n");
+    let test = test.file("site.yml", "- hosts: all\n  gather_facts: false\n  tasks: []\n");
+    std::fs::File::create(test.path("large"))
+        .and_then(|file| file.set_len(2 << 30))
+        .expect("a sparse file");
+    for arguments in [
+        "deprecations /dev/zero",
+        "inventory -i endless --list",
+        "-i a, site.yml --vault-password-file /dev/zero",
+        "-i a, site.yml --vault-password-file endless",
+        "-i a, site.yml --become-password-file /dev/zero",
+        "-i a, site.yml --connection-password-file endless",
+    ] {
+        assert_rejected(&test, arguments, limit);
+    }
+    let (endless, large) = (test.path("endless"), test.path("large"));
+    for (lookup, path) in
+        [("pipe", &endless), ("lines", &endless), ("file", &large), ("template", &large)]
+    {
+        assert_template_rejected(
+            &format!("{{{{ lookup('{lookup}', '{}') }}}}", path.display()),
+            limit,
+        );
+    }
+}
+
+#[test]
+fn values_that_grow_in_a_loop_are_rejected() {
+    for (statement, message) in [
+        ("set ns.a = ns.a + ns.a", "the limit of 4000000 items"),
+        ("set _ = ns.a.extend(ns.a)", "the limit of 4000000 items"),
+        ("set ns.a = [ns.a]", "nested too deeply"),
+        ("set ns.a = [1, 2, 3, 4, 5, ns.a]", "nested too deeply"),
+        ("set ns.a = {'a': ns.a}", "nested too deeply"),
+        ("set ns.a = (ns.a, ns.a)", "nested too deeply"),
+        ("set ns.a = namespace(a=ns.a)", "nested too deeply"),
+        ("set ns.a = ns.a | batch(1) | list", "nested too deeply"),
+    ] {
+        let grow = format!("{{% for i in range(500000) %}}{{% {statement} %}}{{% endfor %}}");
+        assert_template_rejected(&format!("{{% set ns = namespace(a=[1]) %}}{grow}"), message);
+    }
+}
+
+#[test]
+fn branches_of_a_condition_are_limited() {
+    let template =
+        |count| format!("{{% if false %}}{}{{% endif %}}", "{% elif false %}".repeat(count));
+    assert_template_rejected(&template(10_000), "nested too deeply");
+    let playbook = format!(
+        "- hosts: all\n  gather_facts: false\n  tasks:\n    - debug: {{msg: '{}'}}\n",
+        template(1_000)
+    );
+    assert!(run(&Test::new().file("site.yml", playbook), "-i h1, -c local site.yml").is_success());
+}
+
+#[test]
+fn template_that_looks_itself_up_fails_its_task() {
+    let playbook = "- hosts: all
+  gather_facts: false
+  vars: {again: \"{{ lookup('template', 'a.j2') }}\"}
+  tasks:
+    - block: [debug: {var: again}]
+      always: [debug: {msg: cleaned up}]
+";
+    for template in ["{{ lookup('template', 'a.j2') }}", "{% include 'b.j2' %}", "{{ again }}"] {
+        let test = Test::new().file("site.yml", playbook).file("a.j2", template);
+        let test = test.file("b.j2", "{{ query('template', 'a.j2') }}");
+        let output = assert_rejected(&test, "-i h1, -c local site.yml", "recursion limit exceeded");
+        assert!(output.contains("cleaned up"), "{}", start(&output));
+    }
+}
+
+#[test]
+fn new_variable_does_not_copy_the_others() {
+    // With a copy for each task, the run needs several times the limit of CPU time.
+    let many: String = (0..100_000).map(|index| format!("m{index}: 1\n")).collect();
+    let tasks: String = (0..2_000)
+        .map(|index| format!("    - include_vars: {{file: one.yml, name: v{index}}}\n"))
+        .collect();
+    let playbook = format!(
+        "- hosts: all\n  gather_facts: false\n  tasks:\n    - include_vars: many.yml\n{tasks}"
+    );
+    let test =
+        Test::new().file("many.yml", many).file("one.yml", "a: 1\n").file("site.yml", playbook);
+    assert!(run(&test, "-i h1, -c local site.yml").is_success());
+}

@@ -67,7 +67,7 @@ impl Module for HelmRepository {
     const DECLARATION: Declaration =
         Declaration::new("helm_repository", Repeat::Converges, Locking::None, ClusterEffect::None)
             .with_groups(&[Group::Helm]);
-    const SECRETS: &'static [&'static str] = &["repo_password", "api_key"];
+    const SECRETS: &'static [&'static str] = &["repo_password", "password", "api_key"];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let name = &self.repo_name.0;

@@ -2,8 +2,10 @@
 
 use std::process::{Command, Stdio};
 
+use kup_host::limits;
+
 use super::Request;
-use crate::template::{TemplateError, Value};
+use crate::template::{TemplateError, Value, python};
 
 /// The lookup `pipe`: returns the output of each command without trailing line feeds.
 pub(super) fn pipe(request: &Request<'_>) -> Result<Vec<Value>, TemplateError> {
@@ -15,6 +17,7 @@ pub(super) fn lines(request: &Request<'_>) -> Result<Vec<Value>, TemplateError> 
     let mut found = Vec::new();
     for text in request.texts() {
         let output = output(request, &text, "lines")?;
+        python::check_items(found.len() + output.lines().count())?;
         found.extend(output.lines().map(Value::from));
     }
     Ok(found)
@@ -30,7 +33,9 @@ fn output(request: &Request<'_>, command: &str, lookup: &str) -> Result<String, 
     let failed = |reason: String| {
         TemplateError::new(format!("lookup_plugin.{lookup}({command}) returned {reason}"))
     };
-    let output = shell.output().map_err(|error| failed(error.to_string()))?;
+    let output = limits::output(&mut shell).map_err(|error| {
+        TemplateError::new(format!("cannot look up {lookup}({command}): {error}"))
+    })?;
     if !output.status.success() {
         return Err(failed(
             output.status.code().map_or("no exit code".to_owned(), |code| code.to_string()),

@@ -66,7 +66,10 @@ pub(crate) fn read(path: &Path) -> Result<String, TemplateError> {
 
 /// Reads a file with an encoding that is given by its name in Python.
 pub(crate) fn read_as(path: &Path, encoding: &str) -> Result<String, TemplateError> {
-    let bytes = crate::vault::read(path).map_err(|error| {
+    let opened = |bytes| {
+        crate::vault::opened(bytes).map_err(|error| std::io::Error::other(error.with_path(path)))
+    };
+    let bytes = kup_host::limits::read_file(path).and_then(opened).map_err(|error| {
         TemplateError::new(format!("could not read {}: {error}", path.display()))
     })?;
     let charset = Charset::named(encoding)?;

@@ -18,6 +18,7 @@ use minijinja::value::{Enumerator, Object, ObjectRepr, Tuple, ValueKind};
 
 use super::{TemplateError, Value};
 use crate::source::{Node, SourceFile, Span, Yaml, literal};
+use kup_host::limits::MAX_VALUES;
 pub(super) use kup_host::python_text::{float, quoted};
 
 /// Maximum size of a string or list that a small expression can create.
@@ -28,6 +29,16 @@ pub(super) fn check_length(count: usize, each: usize) -> Result<(), TemplateErro
     match count.checked_mul(each) {
         Some(length) if length <= MAX_LENGTH => Ok(()),
         _ => Err(TemplateError::new(format!("the result is too large: {count} times {each}"))),
+    }
+}
+
+/// Returns an error if a list with this number of items would be too large.
+pub(super) fn check_items(count: usize) -> Result<(), TemplateError> {
+    match count {
+        0..=MAX_VALUES => Ok(()),
+        _ => Err(TemplateError::new(format!(
+            "the result is too large: it exceeds the limit of {MAX_VALUES} items"
+        ))),
     }
 }
 
@@ -196,7 +207,11 @@ pub(super) fn items(value: &Value) -> Result<Vec<Value>, TemplateError> {
     let iterator = value.try_iter().map_err(|_| {
         TemplateError::new(format!("'{}' object is not iterable", type_name(value)))
     })?;
-    iterator.checked().collect::<Result<_, _>>().map_err(|error| convert_error(&error))
+    // A sum of lists knows its length before it takes any memory.
+    check_items(iterator.size_hint().0)?;
+    let items: Result<Vec<_>, _> = iterator.checked().take(MAX_VALUES + 1).collect();
+    let items = items.map_err(|error| convert_error(&error))?;
+    check_items(items.len()).map(|()| items)
 }
 
 /// Returns the keys and values of a map.

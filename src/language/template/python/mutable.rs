@@ -18,19 +18,71 @@ use crate::template::{TemplateError, Value};
 /// undefined values) unchanged.
 pub(crate) fn mutable(call: &mut Call) -> Result<Value, TemplateError> {
     let value = call.value()?;
-    Ok(match value.kind() {
+    let copy = match value.kind() {
         _ if value.downcast_object_ref::<List>().is_some() => value.clone(),
         ValueKind::Seq if value.downcast_object_ref::<Vec<Value>>().is_some() => {
-            Value::from_object(List(Mutex::new(python::items(value)?)))
+            List::value(python::items(value)?)
         }
         // The sum of two lists.
-        ValueKind::Iterable => Value::from_object(List(Mutex::new(python::items(value)?))),
+        ValueKind::Iterable => List::value(python::items(value)?),
         ValueKind::Map if value.downcast_object_ref::<IndexMap<Value, Value>>().is_some() => {
             let entries = python::entries(value)?.into_iter().collect();
-            Value::from_object(Dictionary(Mutex::new(entries)))
+            Dictionary::value(entries)
         }
         _ => value.clone(),
-    })
+    };
+    // A loop that wraps a value again and again would overflow the stack when the value is dropped.
+    match depth(&copy) {
+        0..=python::MAX_DEPTH => Ok(copy),
+        _ => Err(TemplateError::new("the value is nested too deeply")),
+    }
+}
+
+/// Number of items whose immutable collections count for the depth of a list or dictionary.
+const FOLLOWED: usize = 4;
+
+/// Returns the depth that a mutable collection had when it was created.
+fn known_depth(value: &Value) -> Option<usize> {
+    let list = value.downcast_object_ref::<List>().map(|list| list.1);
+    list.or_else(|| value.downcast_object_ref::<Dictionary>().map(|dictionary| dictionary.1))
+}
+
+/// Returns the depth of a value, or less. Follows only one path through immutable collections, so that an assignment
+/// in a loop does not visit everything that the loop has collected.
+fn depth(value: &Value) -> usize {
+    let mut value = value.clone();
+    for levels in 0..=python::MAX_DEPTH {
+        if let Some(known) = known_depth(&value) {
+            return levels + known;
+        }
+        match first_collection(&value) {
+            Some(inner) => value = inner,
+            None => return levels,
+        }
+    }
+    python::MAX_DEPTH + 1
+}
+
+/// Returns the first collection among the first items of another one. Lazy maps are not read.
+fn first_collection(value: &Value) -> Option<Value> {
+    let is_collection = |item: &Value| matches!(item.kind(), ValueKind::Seq | ValueKind::Map);
+    let object = value.as_object()?;
+    if value.kind() == ValueKind::Seq {
+        return object.try_iter()?.take(FOLLOWED).find(is_collection);
+    }
+    let is_stored = value.downcast_object_ref::<IndexMap<Value, Value>>().is_some()
+        || object.type_name().ends_with("Namespace");
+    let pairs = is_stored.then(|| object.try_iter_pairs())??;
+    pairs.take(FOLLOWED).map(|(_, item)| item).find(is_collection)
+}
+
+/// Returns the depth of a collection with these items.
+fn depth_around<'a>(items: impl Iterator<Item = &'a Value>) -> usize {
+    let depths = items.enumerate().map(|(index, item)| match index < FOLLOWED {
+        true => depth(item),
+        false => known_depth(item).unwrap_or_default(),
+    });
+    1 + depths.max().unwrap_or_default()
 }
 
 // A panic elsewhere cannot leave inconsistent data, because every change is a single call.
@@ -42,8 +94,16 @@ fn unknown() -> minijinja::Error {
     minijinja::Error::from(minijinja::ErrorKind::UnknownMethod)
 }
 
+/// Items, and their [`known_depth`].
 #[derive(Debug)]
-struct List(Mutex<Vec<Value>>);
+struct List(Mutex<Vec<Value>>, usize);
+
+impl List {
+    fn value(items: Vec<Value>) -> Value {
+        let depth = depth_around(items.iter());
+        Value::from_object(Self(Mutex::new(items), depth))
+    }
+}
 
 impl Object for List {
     fn repr(self: &Arc<Self>) -> ObjectRepr {
@@ -75,7 +135,10 @@ impl Object for List {
         let mut items = locked(&self.0);
         match (method, arguments) {
             ("append", [item]) => items.push(item.clone()),
-            ("extend", [_]) => items.extend(more),
+            ("extend", [_]) => {
+                python::check_items(items.len() + more.len())?;
+                items.extend(more);
+            }
             ("insert", [index, item]) => {
                 let index = place(index, items.len() + 1).unwrap_or(items.len());
                 items.insert(index, item.clone());
@@ -107,7 +170,7 @@ impl Object for List {
                     *place = item.clone();
                 }
             }
-            ("copy", []) => return Ok(Value::from_object(List(Mutex::new(items.clone())))),
+            ("copy", []) => return Ok(Value::from_object(Self(Mutex::new(items.clone()), self.1))),
             _ => return Err(unknown()),
         }
         Ok(Value::from(()))
@@ -154,8 +217,16 @@ fn place(index: &Value, length: usize) -> Option<usize> {
     usize::try_from(index).ok().filter(|index| *index < length)
 }
 
+/// Entries, and their [`known_depth`].
 #[derive(Debug)]
-struct Dictionary(Mutex<IndexMap<Value, Value>>);
+struct Dictionary(Mutex<IndexMap<Value, Value>>, usize);
+
+impl Dictionary {
+    fn value(entries: IndexMap<Value, Value>) -> Value {
+        let depth = depth_around(entries.values());
+        Value::from_object(Self(Mutex::new(entries), depth))
+    }
+}
 
 impl Object for Dictionary {
     fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
@@ -192,7 +263,9 @@ impl Object for Dictionary {
                 return Ok(found.ok_or_else(|| TemplateError::new(python::repr(key)))?);
             }
             ("clear", []) => entries.clear(),
-            ("copy", []) => return Ok(Value::from_object(Self(Mutex::new(entries.clone())))),
+            ("copy", []) => {
+                return Ok(Value::from_object(Self(Mutex::new(entries.clone()), self.1)));
+            }
             _ => return Err(unknown()),
         }
         Ok(Value::from(()))

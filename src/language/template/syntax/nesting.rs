@@ -11,6 +11,9 @@ const MAX_DEPTH: usize = 400;
 /// Maximum depth of nested statements.
 const MAX_BLOCKS: usize = 100;
 
+/// Maximum number of `elif` in the open statements. The parser nests each one in the previous one.
+const MAX_BRANCHES: usize = 1000;
+
 /// Returns the offset at which an expression is nested too deeply.
 pub(crate) fn too_deep(text: &str, tokens: &[Token]) -> Option<usize> {
     let mut outer: Vec<usize> = Vec::new();
@@ -47,21 +50,22 @@ pub(crate) fn too_deep(text: &str, tokens: &[Token]) -> Option<usize> {
     None
 }
 
-/// Counter of open statements.
+/// Open statements, each with the number of its `elif`.
 #[derive(Default)]
-pub(crate) struct Blocks(usize);
+pub(crate) struct Blocks(Vec<usize>);
 
 impl Blocks {
     /// Counts a statement, given its first word. Returns whether there are too many.
     pub(crate) fn enter(&mut self, word: &str) -> bool {
         match word {
             "if" | "for" | "macro" | "call" | "filter" | "block" | "with" | "autoescape" => {
-                self.0 += 1;
+                self.0.push(0);
             }
-            _ if word.starts_with("end") && word != "endset" => self.0 = self.0.saturating_sub(1),
+            "elif" => self.0.last_mut().into_iter().for_each(|branches| *branches += 1),
+            _ if word.starts_with("end") && word != "endset" => drop(self.0.pop()),
             _ => {}
         }
-        self.0 > MAX_BLOCKS
+        self.0.len() > MAX_BLOCKS || self.0.iter().sum::<usize>() > MAX_BRANCHES
     }
 }
 

@@ -12,6 +12,7 @@ use self::window::{State, Window};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
+use kup_host::module_utils::Quirks;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 
 /// Longest time between two looks at the clock, which may be set.
@@ -35,16 +36,21 @@ pub(crate) struct MaintenanceWindow {
     wait: Flag,
 }
 
+impl MaintenanceWindow {
+    pub(crate) fn window(&self) -> Result<Window, String> {
+        Window::new(&self.days.0, &self.start.0, &self.end.0, self.timezone.as_deref())
+    }
+}
+
 impl Action for MaintenanceWindow {
     const DECLARATION: Declaration =
-        Declaration::new("maintenance_window", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("maintenance_window", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .with_quirks(Quirks { keeps_written: &["start", "end"], ..Quirks::NONE });
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let window =
-            Window::new(&self.days.0, &self.start.0, &self.end.0, self.timezone.as_deref())
-                .map_err(Error::failed)?;
+        let window = self.window().map_err(Error::failed)?;
         let mut is_told = false;
         loop {
             let now = ZonedDateTime::now();

@@ -68,22 +68,24 @@ impl Window {
 /// Number of minutes in a day.
 const DAY: u32 = 24 * 60;
 
-/// Returns the minutes since midnight of a time such as `22:00`, or `22`. YAML 1.1 reads `22:00` without quotes as
-/// 1320 minutes, and `22:00:00` as 79200 seconds.
+/// Returns the minutes since midnight of a time such as `22:00`, or `22`. Longer numbers are ambiguous: `900` can mean
+/// 09:00, and is what YAML 1.1 makes of `15:00` without quotes.
 fn minutes(name: &str, text: &str) -> Result<u32, String> {
     let text = text.trim();
-    let numbers: Option<Vec<u32>> = text.split(':').map(|part| part.trim().parse().ok()).collect();
+    let number = |part: &str| Some(part.trim()).filter(|part| part.len() <= 2)?.parse().ok();
+    let numbers: Option<Vec<u32>> = text.split(':').map(number).collect();
     let minutes = match numbers.as_deref() {
         Some([hours @ 0..=24]) => Some(hours * 60),
-        Some([minutes @ 60..=DAY]) => Some(*minutes),
-        Some([seconds @ 3600..=86400]) if seconds % 60 == 0 => Some(seconds / 60),
         Some([hours @ 0..=24, minutes @ 0..60] | [hours @ 0..=24, minutes @ 0..60, 0]) => {
             Some(hours * 60 + minutes)
         }
         _ => None,
     };
     minutes.filter(|minutes| *minutes <= DAY).ok_or_else(|| {
-        format!("invalid {name} of the maintenance window '{text}': expected a time such as 22:00")
+        let form = if text.parse::<u32>().is_ok() { ", with its colon and in quotes" } else { "" };
+        format!(
+            "invalid {name} of the maintenance window '{text}': expected a time such as 22:00{form}"
+        )
     })
 }
 
@@ -139,7 +141,7 @@ mod tests {
     #[test]
     fn window_without_days_opens_daily_even_when_clocks_change() {
         // 02:30 does not exist on 2027-03-28 in Berlin.
-        let at = |now: &str| state(&[], "150", "05:00", now);
+        let at = |now: &str| state(&[], "2:30", "05:00", now);
         assert_eq!(at("2027-03-28T01:00[Europe/Berlin]"), "closed until Sun 2027-03-28 03:30 CEST");
         assert_eq!(at("2027-03-28T06:00[Europe/Berlin]"), "closed until Mon 2027-03-29 02:30 CEST");
         assert_eq!(
@@ -153,15 +155,19 @@ mod tests {
     }
 
     #[test]
-    fn time_is_read_in_every_form_that_yaml_makes_of_it() {
+    fn time_is_read_only_when_it_has_one_meaning() {
         for (text, expected) in [
             ("22", Some(22 * 60)),
             ("0", Some(0)),
             ("24", Some(DAY)),
             ("22:00", Some(22 * 60)),
-            ("1320", Some(22 * 60)),
+            ("1320", None),
+            ("900", None),
+            ("0100", None),
+            ("0010", None),
+            ("64", None),
             ("22:00:00", Some(22 * 60)),
-            ("79200", Some(22 * 60)),
+            ("79200", None),
             ("0:30", Some(30)),
             ("25", None),
             ("2200", None),

@@ -5,22 +5,18 @@ use serde_yaml::{Mapping, Value as Yaml};
 use super::scalars;
 use kup_host::yaml;
 
-/// Converts one document. Comments remain if only the API version changes.
-pub(super) fn convert(text: &str, from: &str, to: &str) -> Result<String, &'static str> {
-    let wrong = "it is a template, or not valid YAML";
-    let mut object: Yaml = serde_yaml::from_str(&scalars::for_yaml_1_2(text)).map_err(|_| wrong)?;
-    object.apply_merge().map_err(|_| wrong)?;
+/// Obstacle of a document that cannot be parsed.
+pub(super) const NOT_YAML: &str = "it is a template, or not valid YAML";
+
+/// Converts one document. Returns `None` if only its API version has to change, so that its comments can remain.
+pub(super) fn convert(text: &str, from: &str, to: &str) -> Result<Option<String>, &'static str> {
+    let mut object: Yaml =
+        serde_yaml::from_str(&scalars::for_yaml_1_2(text)).map_err(|_| NOT_YAML)?;
+    object.apply_merge().map_err(|_| NOT_YAML)?;
     let mut converted = object.clone();
     adapt(&mut converted, from)?;
     if converted == object {
-        return Ok(text
-            .lines()
-            .map(|line| match line.starts_with("apiVersion:") {
-                true => line.replacen(from, to, 1),
-                false => line.to_owned(),
-            })
-            .collect::<Vec<_>>()
-            .join("\n"));
+        return Ok(None);
     }
     // Expressions such as {{ .Values.name }} can be read as YAML, but would not be written again.
     if text.contains("{{") {
@@ -29,7 +25,7 @@ pub(super) fn convert(text: &str, from: &str, to: &str) -> Result<String, &'stat
     if let Some(version) = converted.get_mut("apiVersion") {
         *version = to.into();
     }
-    yaml::to_string(&converted).map_err(|_| "it cannot be written as YAML")
+    yaml::to_string(&converted).map(Some).map_err(|_| "it cannot be written as YAML")
 }
 
 /// Changes the fields that differ between the versions.
@@ -139,8 +135,10 @@ mod tests {
     #[test]
     fn ingress_gets_the_fields_of_the_new_version() {
         let old = "apiVersion: networking.k8s.io/v1beta1\nkind: Ingress\nspec:\n  backend: {serviceName: web, servicePort: http}\n  rules:\n  - http:\n      paths:\n      - backend: {serviceName: api, servicePort: 80}\n";
-        let new =
-            convert(old, "networking.k8s.io/v1beta1", "networking.k8s.io/v1").expect("converted");
+        let new = convert(old, "networking.k8s.io/v1beta1", "networking.k8s.io/v1")
+            .ok()
+            .flatten()
+            .expect("converted");
         let new: serde_json::Value = serde_yaml::from_str(&new).expect("YAML");
         let api = serde_json::json!({"service": {"name": "api", "port": {"number": 80}}});
         assert_eq!(
@@ -155,7 +153,10 @@ mod tests {
     #[test]
     fn strings_and_booleans_keep_their_types() {
         let old = "apiVersion: extensions/v1beta1\nkind: Ingress\nmetadata:\n  annotations: {buffering: \"off\", size: \"1_000\"}\nspec:\n  backend: {serviceName: web, servicePort: 8_0}\n  other: yes\n";
-        let new = convert(old, "extensions/v1beta1", "networking.k8s.io/v1").expect("converted");
+        let new = convert(old, "extensions/v1beta1", "networking.k8s.io/v1")
+            .ok()
+            .flatten()
+            .expect("converted");
         for line in [
             "    buffering: \"off\"\n",
             "    size: \"1_000\"\n",
@@ -169,7 +170,7 @@ mod tests {
     #[test]
     fn workload_gets_the_selector_that_was_the_default() {
         let old = "apiVersion: extensions/v1beta1\nkind: Deployment\nspec: {template: {metadata: {labels: {app: web}}}}\n";
-        let new = convert(old, "extensions/v1beta1", "apps/v1").expect("converted");
+        let new = convert(old, "extensions/v1beta1", "apps/v1").ok().flatten().expect("converted");
         let new: serde_json::Value = serde_yaml::from_str(&new).expect("YAML");
         assert_eq!(new["spec"]["selector"], serde_json::json!({"matchLabels": {"app": "web"}}));
     }

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
 
-use super::manifests::documents;
+use super::documents::documents;
+use super::manifests::unread;
 use crate::kubernetes::helm;
 use crate::upgrade::precheck::finding::{Finding, Id, few};
 use crate::upgrade::precheck::input::text;
@@ -19,6 +20,8 @@ pub(crate) struct Release {
     /// `namespace/name`.
     pub name: String,
     pub used: Vec<&'static Removal>,
+    /// Parts of the manifest that cannot be read.
+    pub unread: Vec<String>,
 }
 
 /// Reads a release from the Secret in which Helm stores it. Errors do not quote its contents.
@@ -28,22 +31,22 @@ pub(crate) fn release(secret: &Json) -> Result<Release, String> {
         text(secret, "/metadata/namespace"),
         text(secret, "/metadata/labels/name")
     );
-    let release = helm::decode(secret)?;
-    let used = removed_in(text(&release, "/manifest"));
-    Ok(Release { name, used })
-}
-
-/// Returns the removed API versions in a manifest with several documents.
-fn removed_in(manifest: &str) -> Vec<&'static Removal> {
-    let mut found: Vec<&'static Removal> = Vec::new();
-    for document in documents(manifest) {
-        if let Some(removal) = apis::find(document.api_version, document.kind)
-            && !found.contains(&removal)
-        {
-            found.push(removal);
+    let manifest = helm::manifest(secret)?;
+    let mut release = Release { name, used: Vec::new(), unread: Vec::new() };
+    for document in documents(&manifest) {
+        let places = unread(&document, &manifest[document.bytes.clone()], u32::MAX).into_iter();
+        let reasons =
+            places.map(|place| format!("cannot read line {} of its manifest", place.line));
+        release.unread.extend(reasons.map(|reason| helm::wrong(secret, &reason)));
+        for header in &document.headers {
+            if let Some(removal) = apis::find(&header.api_version, &header.kind)
+                && !release.used.contains(&removal)
+            {
+                release.used.push(removal);
+            }
         }
     }
-    found
+    Ok(release)
 }
 
 pub(super) fn check(from: u32, to: u32, releases: &[Release]) -> Vec<Finding> {
@@ -105,6 +108,22 @@ mod tests {
         assert!(
             check(24, 25, &releases)[0].evidence.contains("PodDisruptionBudget in policy/v1beta1")
         );
+    }
+
+    #[test]
+    fn each_document_of_a_release_is_read_or_named() {
+        let manifest =
+            "  apiVersion: batch/v1beta1\n  kind: CronJob\n---\napiVersion: v1\nkind: [Secret\n";
+        let release = release(&secret(manifest)).expect("a release");
+        assert_eq!((release.used.len(), release.unread.len()), (1, 1), "{release:?}");
+    }
+
+    #[test]
+    fn release_beyond_a_limit_is_refused() {
+        let error = release(&secret(&"x".repeat(65 << 20))).expect_err("too large");
+        assert!(error.ends_with("exceeds the limit of 64 MiB"), "{error}");
+        let error = helm::decode(&secret(&",".repeat(5 << 20))).expect_err("too many values");
+        assert!(error.ends_with("exceeds the limit of 4000000 values"), "{error}");
     }
 
     #[test]

@@ -1,13 +1,10 @@
 //! Removed API versions in manifests on disk.
 
-use std::fs;
-use std::io;
-use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use serde_yaml::Value as Yaml;
-
-use super::conversion;
+use super::documents::{Document, Form, Header, documents};
+use super::{conversion, template};
+use crate::source;
 use crate::upgrade::precheck::releases::apis::{self, Removal};
 
 /// An object in a removed API version.
@@ -22,129 +19,140 @@ pub(crate) struct Outdated {
     pub obstacle: Option<&'static str>,
 }
 
-/// Returns the YAML and JSON files below a directory, templates of Helm charts included, sorted by path.
-pub(crate) fn find_manifests(directory: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut files = Vec::new();
-    let mut directories = vec![directory.to_owned()];
-    while let Some(directory) = directories.pop() {
-        for entry in fs::read_dir(directory)? {
-            let entry = entry?;
-            let path = entry.path();
-            let is_hidden = entry.file_name().to_string_lossy().starts_with('.');
-            let extension = path.extension().unwrap_or_default().to_string_lossy().to_lowercase();
-            // Symbolic links to directories could form a loop.
-            if entry.file_type()?.is_dir() {
-                directories.extend((!is_hidden).then_some(path));
-            } else if matches!(&*extension, "yml" | "yaml" | "json" | "tpl") && path.is_file() {
-                files.push(path);
-            }
-        }
+/// A place where an object in a removed API version would not be found.
+#[derive(Clone, Debug)]
+pub(crate) struct Unread {
+    /// Counted from 1.
+    pub line: usize,
+    pub reason: String,
+    /// It can be checked after it has been rendered.
+    pub is_template: bool,
+}
+
+/// Result of the check of a manifest.
+#[derive(Debug, Default)]
+pub(crate) struct Checked {
+    pub outdated: Vec<Outdated>,
+    pub unread: Vec<Unread>,
+    /// The manifest in which all objects that can be converted are replaced. Other text is unchanged.
+    pub converted: String,
+}
+
+/// Finds the objects in a manifest that the target no longer serves.
+pub(crate) fn check(text: &str, target: u32) -> Checked {
+    if text.contains('\r') && !text.contains('\n') {
+        let checked = check(&text.replace('\r', "\n"), target);
+        return Checked { converted: checked.converted.replace('\n', "\r"), ..checked };
     }
-    files.sort();
-    Ok(files)
-}
-
-/// Top-level keys of a YAML document. Others are not read, so that templates can be checked too.
-pub(super) struct Document<'a> {
-    pub api_version: &'a str,
-    pub kind: &'a str,
-    /// Indices of its lines.
-    lines: Range<usize>,
-    /// Index of the line with `apiVersion`.
-    line: usize,
-}
-
-/// Returns the documents that have an API version and a kind.
-pub(super) fn documents(text: &str) -> Vec<Document<'_>> {
-    let mut found = Vec::new();
-    let mut first = 0;
-    let (mut api_version, mut kind) = (None, None);
-    let count = text.lines().count();
-    for (index, line) in text.lines().chain(["---"]).enumerate() {
-        if line.starts_with("---") {
-            if let (Some((line, api_version)), Some(kind)) = (api_version.take(), kind.take()) {
-                let lines = first..index.min(count);
-                found.push(Document { api_version, kind, lines, line });
-            }
-            first = index + 1;
-        } else if let Some(value) = line.strip_prefix("apiVersion:") {
-            api_version = Some((index, plain(value)));
-        } else if let Some(value) = line.strip_prefix("kind:") {
-            kind = Some(plain(value));
-        }
-    }
-    found
-}
-
-/// Returns a scalar without quotes and comments.
-fn plain(value: &str) -> &str {
-    let value = value.split(" #").next().unwrap_or_default();
-    value.trim().trim_matches(['"', '\''])
-}
-
-/// Returns the objects in a manifest that the target no longer serves, and the manifest in which all that
-/// can be converted are replaced.
-pub(crate) fn check(text: &str, target: u32) -> (Vec<Outdated>, String) {
-    let lines: Vec<_> = text.lines().collect();
-    if text.trim_start().starts_with('{') {
-        return (items(&lines, 0, target), text.to_owned());
-    }
-    let mut found = Vec::new();
-    let mut converted = Vec::new();
+    let mut checked = Checked::default();
     let mut next = 0;
     for document in documents(text) {
-        let own = lines.get(document.lines.clone()).unwrap_or_default();
-        if document.kind == "List" {
-            found.extend(items(own, document.lines.start, target));
-            continue;
-        }
-        let Some(mut outdated) = find(document.api_version, document.kind, target) else {
-            continue;
-        };
-        outdated.line = document.line + 1;
-        if let Some(instead) = outdated.instead {
-            match conversion::convert(&own.join("\n"), document.api_version, instead) {
-                Ok(text) => {
-                    let before = lines.get(next..document.lines.start).unwrap_or_default();
-                    converted.extend(before.iter().map(|line| (*line).to_owned()));
-                    converted.extend(text.lines().map(str::to_owned));
-                    next = document.lines.end;
+        let own = &text[document.bytes.clone()];
+        checked.unread.extend(unread(&document, own, target));
+        for header in &document.headers {
+            let Some(mut outdated) = find(&header.api_version, &header.kind, target) else {
+                continue;
+            };
+            outdated.line = document.offset + header.line;
+            match outdated.instead.map(|instead| converted(&document, own, header, instead)) {
+                Some(Ok(new)) => {
+                    checked.converted.extend([&text[next..document.bytes.start], &new]);
+                    next = document.bytes.end;
                 }
-                Err(obstacle) => outdated.obstacle = Some(obstacle),
+                Some(Err(obstacle)) => outdated.obstacle = Some(obstacle),
+                None => {}
             }
+            checked.outdated.push(outdated);
         }
-        found.push(outdated);
     }
-    converted.extend(lines.iter().skip(next).map(|line| (*line).to_owned()));
-    let end = if text.contains("\r\n") { "\r\n" } else { "\n" };
-    let mut converted = converted.join(end);
-    if text.ends_with('\n') {
-        converted.push_str(end);
-    }
-    (found, converted)
+    checked.converted.push_str(&text[next..]);
+    checked
 }
 
-/// Returns the outdated objects in a list, or in a JSON file. They are not converted.
-fn items(lines: &[&str], first: usize, target: u32) -> Vec<Outdated> {
-    let Ok(object) = serde_yaml::from_str::<Yaml>(&lines.join("\n")) else { return Vec::new() };
-    let items = object.get("items").and_then(Yaml::as_sequence);
-    let items = items.map_or(std::slice::from_ref(&object), Vec::as_slice).iter();
-    let mut place = lines.iter().enumerate();
-    items
-        .filter_map(|item| {
-            let text = |key: &str| item.get(key).and_then(Yaml::as_str);
-            let version = text("apiVersion")?;
-            let line =
-                place.find(|(_, line)| line.contains("apiVersion") && line.contains(version));
-            let outdated = find(version, text("kind")?, target)?;
-            let obstacle = Some("only YAML files without lists are converted");
-            Some(Outdated {
-                line: first + line.map_or(0, |(index, _)| index) + 1,
-                obstacle,
-                ..outdated
-            })
-        })
-        .collect()
+/// Returns an API version that a text mentions, and in which the target no longer serves some kind.
+pub(crate) fn removed_version_in(text: &str, target: u32) -> Option<&'static str> {
+    let mut versions = apis::removed_between(0, target).map(|removal| removal.api_version);
+    text.contains("apiVersion").then(|| versions.find(|version| text.contains(version)))?
+}
+
+/// Returns the places of a document that may hide an outdated object.
+pub(super) fn unread(document: &Document, text: &str, target: u32) -> Vec<Unread> {
+    let at = |line: usize, reason: String, is_template| Unread {
+        line: document.offset + line,
+        reason,
+        is_template,
+    };
+    if let Form::Invalid(reason, line) = &document.form {
+        return vec![at(*line, reason.clone(), false)];
+    }
+    if document.form == Form::Template && document.headers.is_empty() {
+        let version = removed_version_in(text, target);
+        let reason =
+            version.map(|version| format!("the template mentions {version} outside of an object"));
+        return Vec::from_iter(reason.map(|reason| at(1, reason, true)));
+    }
+    let unknown =
+        document.headers.iter().filter_map(|Header { api_version, kind, line, .. }| {
+            let mut removals = apis::removed_between(0, target);
+            let reason = match (template::is_expression(api_version), template::is_expression(kind))
+            {
+                (true, true) => "the API version and the kind are expressions".to_owned(),
+                (true, false) if removals.any(|removal| removal.kind == kind) => {
+                    format!("the API version of the {kind} is an expression")
+                }
+                (false, true) if removals.any(|removal| removal.api_version == api_version) => {
+                    format!("the kind in {api_version} is an expression")
+                }
+                _ => return None,
+            };
+            Some(at(*line, reason, true))
+        });
+    unknown.collect()
+}
+
+/// Returns a document in another API version, with its line ends.
+fn converted(
+    document: &Document,
+    text: &str,
+    header: &Header,
+    instead: &str,
+) -> Result<String, &'static str> {
+    // The converter has no limits of its own.
+    let is_yaml = || source::load_all_str(&template::without_tags(text), Path::new("")).is_ok();
+    match document.form {
+        Form::Object => {}
+        Form::Template if document.headers.len() == 1 && is_yaml() => {}
+        Form::Container => return Err("only YAML files without lists are converted"),
+        Form::Template | Form::Invalid(..) => return Err(conversion::NOT_YAML),
+    }
+    let Some(mut new) = conversion::convert(text, &header.api_version, instead)? else {
+        return with_version(text, header, instead)
+            .ok_or("its apiVersion is an alias, or has escapes");
+    };
+    let lines = || text.split_inclusive('\n');
+    let is_comment = |line: &&str| line.trim_start().starts_with('#') || line.trim().is_empty();
+    let mut before: String = lines().take_while(is_comment).collect();
+    if before.is_empty() && document.bytes.start > 0 {
+        // The object began on the line of its marker.
+        new.insert(0, '\n');
+    }
+    if !text.ends_with('\n') && !new.contains('|') {
+        new.pop();
+    }
+    let has_returns =
+        lines().find(|line| !is_comment(line)).is_some_and(|line| line.ends_with("\r\n"));
+    before.push_str(&if has_returns { new.replace('\n', "\r\n") } else { new });
+    Ok(before)
+}
+
+/// Replaces only the API version of a document.
+fn with_version(text: &str, header: &Header, instead: &str) -> Option<String> {
+    let mut lines = text.split_inclusive('\n');
+    let before: usize = lines.by_ref().take(header.line - 1).map(str::len).sum();
+    let line = lines.next()?;
+    let (column, _) = line.char_indices().nth(header.column)?;
+    let start = before + column + line[column..].find(&header.api_version)?;
+    Some([&text[..start], instead, &text[start + header.api_version.len()..]].concat())
 }
 
 /// Returns the removal of a kind, if the target does not serve it, and the version that it serves.
@@ -162,6 +170,11 @@ fn find(api_version: &str, kind: &str, target: u32) -> Option<Outdated> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn check(text: &str, target: u32) -> (Vec<Outdated>, String) {
+        let checked = super::check(text, target);
+        (checked.outdated, checked.converted)
+    }
 
     #[test]
     fn api_version_is_replaced_and_the_rest_remains() {

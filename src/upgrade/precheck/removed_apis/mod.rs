@@ -1,18 +1,22 @@
 //! API versions that the target no longer serves, and their remaining users.
 
 mod conversion;
+mod documents;
+mod files;
 mod helm;
 mod manifests;
 mod metric;
 mod objects;
 mod scalars;
+mod template;
 
 use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World};
 use kup_host::version::Version;
 
+pub(crate) use files::{find_manifests, list_files};
 pub(super) use helm::{Release, SELECTOR as HELM_SELECTOR, release};
-pub(crate) use manifests::{Outdated, check as check_manifest, find_manifests};
+pub(crate) use manifests::{Outdated, Unread, check as check_manifest, removed_version_in};
 pub(super) use metric::{Requested, requested};
 pub(super) use objects::{Written, used_versions};
 

@@ -1,0 +1,198 @@
+//! Settings, checked by the modules and types that read them during a run, so that both cannot disagree.
+
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use super::app_checks;
+use crate::report::Target;
+use crate::source::{Error, Node, Yaml};
+use crate::upgrade::MODULES;
+use crate::upgrade::guard::gate;
+use crate::upgrade::guard::maintenance_window::MaintenanceWindow;
+use crate::upgrade::path::TargetVersion;
+use crate::upgrade::precheck::{self, Addons, Ignore};
+use crate::vars::{Declarations, Kind, error_at};
+
+/// Reasons why a value has no effect, or the reason why it cannot be used.
+pub(super) type Verdict = Result<Vec<String>, String>;
+
+/// Number of workers with which a percentage is checked.
+const WORKERS: usize = 100;
+
+/// Returns the function that passes a setting to its reader.
+fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
+    Some(match name {
+        "app_checks" | "bluegreen_checks" => app_checks::check,
+        "containerd_version" => |value| match text(value) {
+            "" => Ok(Vec::new()),
+            text => precheck::action::containerd_version(text).map(|_| Vec::new()),
+        },
+        "drain_budget_policies" => budget_policies,
+        "drain_order" => |value| pod_groups("order", value),
+        "drain_wait_for" => |value| pod_groups("wait_for", value),
+        "kube_programs" => |value| accepts("precheck", json!({"version": "", "programs": value})),
+        "kube_version" => target,
+        "maintenance_window" => window,
+        "notifications" => notifications,
+        "precheck_addons" => addons,
+        "precheck_ignore" => ignored_findings,
+        "prometheus_url" => |value| match text(value) {
+            "" => Ok(Vec::new()),
+            url => app_checks::check_url(url).map(|()| Vec::new()),
+        },
+        "rollback_case" => |value| match text(value) {
+            "" => Ok(Vec::new()),
+            case => accepts("rollback_plan", json!({"backups": "", "case": case})),
+        },
+        "rollback_on" => |value| accepts("rollback_decision", json!({"conditions": value})),
+        "stateful_operators" => |value| accepts("upgrade_guard", json!({"operators": value})),
+        "wait_for_objects" => |value| accepts("upgrade_guard", json!({"wait_for_objects": value})),
+        "worker_max_unavailable" => max_unavailable,
+        _ => return None,
+    })
+}
+
+/// Checks a setting as its reader gets it; returns warnings about parts without effect. `render` returns `None` for a
+/// template that cannot be rendered yet.
+pub(crate) fn check(
+    name: &str,
+    value: &Node,
+    render: &dyn Fn(&Node) -> Option<Node>,
+) -> Result<Vec<Error>, Error> {
+    let Some(read) = reader(name) else { return Ok(Vec::new()) };
+    let whole = value.as_str().and_then(|_| render(value));
+    let mut warnings = Vec::new();
+    for (name, part) in parts(name, whole.as_ref().unwrap_or(value)) {
+        let Some(rendered) = render(&part) else { continue };
+        let reasons = read(&rendered.to_json())
+            .map_err(|reason| error_at(&part.span, format!("cannot use '{name}': {reason}")))?;
+        let warning =
+            |reason| error_at(&part.span, format!("'{name}' has no effect as written: {reason}"));
+        warnings.extend(reasons.into_iter().map(warning));
+    }
+    Ok(warnings)
+}
+
+/// Splits a collection of mappings into collections with one each, so that errors have their name and their place.
+fn parts(name: &str, value: &Node) -> Vec<(String, Node)> {
+    let elements = Declarations::get().setting(name).and_then(|setting| setting.elements);
+    match (&value.value, elements) {
+        (Yaml::Seq(items), Some(Kind::Dict)) => {
+            let part = |(index, item): (usize, &Node)| {
+                let list = Node::new(Yaml::Seq(vec![item.clone()]), item.span.clone());
+                (format!("{name}[{index}]"), list)
+            };
+            items.iter().enumerate().map(part).collect()
+        }
+        (Yaml::Map(entries), Some(Kind::Dict)) => {
+            let part = |entry @ (key, _): &(Node, Node)| {
+                let mapping = Node::new(Yaml::Map(vec![entry.clone()]), key.span.clone());
+                (format!("{name}.{}", key.as_str().unwrap_or_default()), mapping)
+            };
+            entries.iter().map(part).collect()
+        }
+        _ => vec![(name.to_owned(), value.clone())],
+    }
+}
+
+/// Passes arguments to the check of a module.
+fn accepts(module: &str, arguments: Json) -> Verdict {
+    let spec = MODULES.find(module).ok_or_else(|| format!("module {module} is missing"))?;
+    (spec.validate)(arguments).map(|()| Vec::new())
+}
+
+fn text(value: &Json) -> &str {
+    value.as_str().unwrap_or_default().trim()
+}
+
+fn target(value: &Json) -> Verdict {
+    match text(value) {
+        text if text.is_empty() || TargetVersion::parse(text).is_some() => Ok(Vec::new()),
+        text => Err(format!(
+            "expected a version such as 1.34.9 or 1.34, or patch or minor, not '{text}'"
+        )),
+    }
+}
+
+fn ignored_findings(value: &Json) -> Verdict {
+    let mut ids = value.as_array().into_iter().flatten().filter_map(Json::as_str);
+    let unknown = ids.find(|id| Ignore::from_name(id).is_none());
+    unknown.map_or(Ok(Vec::new()), |id| Err(format!("unknown finding '{id}'")))
+}
+
+fn max_unavailable(value: &Json) -> Verdict {
+    let text = value.as_number().map_or_else(|| text(value).to_owned(), ToString::to_string);
+    match gate::max_unavailable(&text, WORKERS)? {
+        Some(0) => Err("no worker could be drained: expected 1 or more".to_owned()),
+        _ => Ok(Vec::new()),
+    }
+}
+
+fn window(value: &Json) -> Verdict {
+    if value.as_object().is_none_or(serde_json::Map::is_empty) {
+        return Ok(Vec::new());
+    }
+    let arguments = MaintenanceWindow::deserialize(value).map_err(|error| error.to_string())?;
+    arguments.window().map(|_| Vec::new())
+}
+
+fn notifications(value: &Json) -> Verdict {
+    let targets = Target::read(value.clone())?;
+    Ok(targets.iter().filter_map(Target::ineffective).map(str::to_owned).collect())
+}
+
+fn addons(value: &Json) -> Verdict {
+    let addons = Addons::deserialize(value).map_err(|error| error.to_string())?;
+    Ok(precheck::unmatched_addons(&addons))
+}
+
+/// Returns whether Kubernetes allows the characters of a name or of the value of a label.
+fn is_literal(text: &str) -> bool {
+    text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+}
+
+fn pod_groups(argument: &str, value: &Json) -> Verdict {
+    accepts("kubectl_drain", json!({"state": "drained", argument: value}))?;
+    let values = value.as_array().into_iter().flatten().flat_map(|group| {
+        let labels = group["labels"].as_object().into_iter().flat_map(serde_json::Map::values);
+        labels.chain([&group["namespace"]]).filter_map(Json::as_str)
+    });
+    let patterns = values.filter(|text| !is_literal(text));
+    Ok(patterns
+        .map(|text| format!("no pod can have '{text}', which is compared literally"))
+        .collect())
+}
+
+fn budget_policies(value: &Json) -> Verdict {
+    accepts("kubectl_drain", json!({"state": "drained", "budget_policies": value}))?;
+    let reason = |(name, own): (&String, &Json)| {
+        if !name.splitn(2, '/').all(is_literal) {
+            return Some("its name is compared literally with NAMESPACE and NAMESPACE/NAME");
+        }
+        let is_idle = own["policy"] == "wait" && !own["timeout"].is_null();
+        is_idle.then_some("'timeout' does not apply to the policy wait")
+    };
+    Ok(value.as_object().into_iter().flatten().filter_map(reason).map(str::to_owned).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_setting_with_keys_has_a_reader() {
+        for (name, setting) in Declarations::get().settings() {
+            let has_keys = setting.kind == Kind::Dict || setting.elements == Some(Kind::Dict);
+            // The inventory reads `kube_groups` before the settings are checked.
+            assert!(!has_keys || reader(name).is_some() || name == "kube_groups", "{name}");
+        }
+    }
+
+    #[test]
+    fn readers_accept_the_defaults() {
+        for (name, setting) in Declarations::get().settings() {
+            let verdict = reader(name).map_or(Ok(Vec::new()), |read| read(&setting.default));
+            assert_eq!(verdict, Ok(Vec::new()), "{name}");
+        }
+    }
+}
