@@ -163,14 +163,17 @@ mod tests {
             "manifest": "---\n# Source: x\nkind: Service\n---\nkind: Deployment\n",
             "info": {"status": "deployed", "last_deployed": "2026-12-22T10:00:00.5Z", "notes": "done"},
             "chart": {"metadata": {"name": "web", "version": "1.2.0", "appVersion": "3"}, "values": {"a": {"b": 1, "c": 1}}}});
-        let status = info(&json!({"get_all_values": true})).status(&release);
+        let status = info(&json!({"get_all_values": true})).status(&release).expect("a status");
         assert_eq!(status["values"], json!({"a": {"b": 2, "c": 1}}));
         assert_eq!(status["manifest"], json!([{"kind": "Service"}, {"kind": "Deployment"}]));
         assert_eq!(
             (&status["chart"], &status["revision"], &status["updated"]),
             (&json!("web-1.2.0"), &json!("2"), &json!("2026-12-22 10:00:00.5 +0000 UTC"))
         );
-        assert_eq!(info(&json!({})).status(&release)["values"], json!({"a": {"b": 2}}));
+        assert_eq!(
+            info(&json!({})).status(&release).expect("a status")["values"],
+            json!({"a": {"b": 2}})
+        );
     }
 
     #[test]

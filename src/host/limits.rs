@@ -27,8 +27,7 @@ pub fn read(stream: impl Read) -> io::Result<Vec<u8>> {
     let mut content = Vec::new();
     stream.take(MAX_DATA as u64 + 1).read_to_end(&mut content)?;
     if content.len() > MAX_DATA {
-        let reason = format!("it exceeds the limit of {} MiB", MAX_DATA >> 20);
-        return Err(io::Error::new(io::ErrorKind::FileTooLarge, reason));
+        return Err(too_large());
     }
     Ok(content)
 }
@@ -36,6 +35,19 @@ pub fn read(stream: impl Read) -> io::Result<Vec<u8>> {
 /// Reads a file, a device or a pipe of at most [`MAX_DATA`] bytes.
 pub fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     read(File::open(path)?)
+}
+
+/// Fails if a file is larger than [`MAX_DATA`] bytes, before a library reads it without a limit.
+pub fn check_file(path: &Path) -> io::Result<()> {
+    match path.metadata() {
+        Ok(metadata) if metadata.len() > MAX_DATA as u64 => Err(too_large()),
+        _ => Ok(()),
+    }
+}
+
+fn too_large() -> io::Error {
+    let reason = format!("it exceeds the limit of {} MiB", MAX_DATA >> 20);
+    io::Error::new(io::ErrorKind::FileTooLarge, reason)
 }
 
 /// Runs a program, and kills it if it prints more than [`MAX_DATA`] bytes. Its error output is returned only if the

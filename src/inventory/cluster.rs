@@ -54,7 +54,7 @@ impl Cluster<'_> {
         let path = self.kubeconfig.clone().or_else(default_kubeconfig)?;
         let own = stem(&path).filter(|name| !is_generic(name));
         own.or_else(|| {
-            let text = std::fs::read_to_string(path).ok()?;
+            let text = String::from_utf8(kup_host::limits::read_file(&path).ok()?).ok()?;
             server_of(&Secret::new(text)).ok().map(|(host, _)| host)
         })
     }

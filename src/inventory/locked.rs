@@ -20,8 +20,9 @@ pub struct LockedFile {
 impl LockedFile {
     /// Returns `None` unless the file is encrypted and cannot be decrypted.
     pub(super) fn from_path(path: &Path) -> Option<Self> {
-        let text =
-            std::fs::read_to_string(path).ok().filter(|text| vault::is_vault(text.as_bytes()))?;
+        let text = String::from_utf8(kup_host::limits::read_file(path).ok()?)
+            .ok()
+            .filter(|text| vault::is_vault(text.as_bytes()))?;
         let reason = vault::current().decrypt(&text).err()?;
         let span = source::load_str("", path).ok()?.span;
         Some(Self {

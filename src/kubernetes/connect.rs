@@ -47,10 +47,17 @@ pub async fn server_url(source: &Source) -> Result<String, ApiError> {
     Ok(config(source).await?.cluster_url.to_string().trim_end_matches('/').to_owned())
 }
 
+/// Reads a kubeconfig, unless the file is too large to be one.
+pub fn read_kubeconfig(path: &std::path::Path) -> Result<Kubeconfig, KubeconfigError> {
+    kup_host::limits::check_file(path)
+        .map_err(|error| KubeconfigError::ReadConfig(error, path.into()))?;
+    Kubeconfig::read_from(path)
+}
+
 async fn config(source: &Source) -> Result<Config, ApiError> {
     let (kubeconfig, context) = match source {
         Source::File { path, context } => {
-            let read = Kubeconfig::read_from(path);
+            let read = read_kubeconfig(path);
             (
                 read.map_err(|error| kubeconfig_error(&error, &path.display().to_string()))?,
                 context.clone(),

@@ -36,7 +36,7 @@ pub mod wait;
 mod watch;
 
 pub use api::{Api, ApiError, Reconnect};
-pub use connect::{Source, client, connect, server_of, server_url};
+pub use connect::{Source, client, connect, read_kubeconfig, server_of, server_url};
 pub use discovery::Resource;
 pub use path::{ApiPath, CollectionPath, ObjectPath, Query};
 pub use pod::Pod;

@@ -55,6 +55,23 @@ mod tests {
     }
 
     #[test]
+    fn values_are_checked_by_their_readers() {
+        assert_eq!(
+            checked(json!({"drain_order": [{"labels": {"tier": 1}}]}), None),
+            Ok(Vec::new())
+        );
+        for variables in [
+            json!({"drain_order": [{}]}),
+            json!({"drain_wait_for": [{"labels": {"app": ["a"]}}]}),
+            json!({"maintenance_window": {"start": "900", "end": "1100"}}),
+        ] {
+            assert!(checked(variables.clone(), None).is_err(), "{variables}");
+        }
+        let idle = json!({"app_checks": [{"command": "true", "contains": "ok"}]});
+        assert!(checked(idle, None).expect("valid")[0].contains("has no effect"));
+    }
+
+    #[test]
     fn values_have_the_type_of_the_setting() {
         let good = json!({"drain_timeout": "600", "drain_force": "yes", "soak_seconds": 5,
             "ready_timeout": "{{ 2 * 300 }}", "worker_serial": 1});

@@ -20,6 +20,8 @@ pub struct TaskScope {
     batch: Arc<BatchVars>,
     /// Local variables, such as the item of a loop. They take precedence over magic variables.
     locals: Arc<Layer>,
+    /// Variables that the previous items of a loop have set. Only local ones take precedence.
+    previous: Option<Arc<Layer>>,
     place: Arc<TaskPlace>,
     layers: Vec<Arc<Layer>>,
     /// Replaces all variables of the layers if a file of the host cannot be decrypted.
@@ -49,7 +51,7 @@ impl TaskScope {
         let place = Arc::new(place);
         let locked = manager.inventory().locked_file(host).map(|file| file.variable.clone());
         let (host, locals) = (Arc::from(host), Arc::default());
-        Self { manager, host, batch, locals, place, layers, locked, delegate: None }
+        Self { manager, host, batch, locals, previous: None, place, layers, locked, delegate: None }
     }
 
     /// Returns the scope of a task that is delegated to the host of `to`, whose variables are added
@@ -79,6 +81,11 @@ impl TaskScope {
         let mut merged = (*self.locals).clone();
         merged.extend(locals);
         Self { locals: Arc::new(merged), ..self.clone() }
+    }
+
+    /// Returns a copy of the scope with the variables of the previous items of a loop.
+    pub fn with_previous(&self, previous: &Arc<Layer>) -> Self {
+        Self { previous: Some(previous.clone()), ..self.clone() }
     }
 
     /// Returns all variables as a mapping that renders them on access.
@@ -117,7 +124,7 @@ impl TaskScope {
     /// Returns the settings of the built-in playbooks that the user has not set, not even to their defaults.
     pub(crate) fn unset_settings(&self) -> impl Iterator<Item = &'static str> {
         let unset = Declarations::get().defaults.iter().filter(|(name, default)| {
-            let mut layers = std::iter::once(&self.locals).chain(&self.layers);
+            let mut layers = std::iter::once(&self.locals).chain(&self.previous).chain(&self.layers);
             matches!((layers.find_map(|layer| layer.get(*name)), default),
                 (Some(Variable::Source(value)), Variable::Source(default)) if Arc::ptr_eq(value, default))
         });
@@ -126,7 +133,7 @@ impl TaskScope {
 
     /// Returns the value of a variable that is set explicitly.
     pub(crate) fn lookup_set(&self, name: &str) -> Option<Variable> {
-        if let Some(local) = self.locals.get(name) {
+        if let Some(local) = self.locals.get(name).or_else(|| self.previous.as_ref()?.get(name)) {
             return Some(local.clone());
         }
         if let Some(value) = magic::lookup(self, name) {
@@ -160,7 +167,7 @@ impl Scope for TaskScope {
 
     fn names(&self) -> Vec<String> {
         // In the order in which they were set.
-        let set = self.layers.iter().rev().chain([&self.locals]);
+        let set = self.layers.iter().rev().chain(&self.previous).chain([&self.locals]);
         let set = set.flat_map(|layer| layer.keys().cloned());
         set.chain(magic::names()).collect::<IndexSet<_>>().into_iter().collect()
     }

@@ -215,7 +215,7 @@ impl HostTask<'_> {
         let mut results = Vec::with_capacity(count);
         finished.resumed = true;
         // Variables that previous items have set.
-        let mut previous_variables = Layer::new();
+        let (mut previous_variables, mut new_variables) = (Arc::<Layer>::default(), Layer::new());
         let mut can_pipeline = self.can_pipeline();
         let mut ahead = VecDeque::new();
         let mut delegates = BTreeSet::new();
@@ -225,8 +225,9 @@ impl HostTask<'_> {
                 break;
             }
             let locals = locals(control, &items, index);
-            let scope =
-                self.scope.with_locals(previous_variables.clone()).with_locals(locals.clone());
+            // No scope shares them here, so they are not copied.
+            Arc::make_mut(&mut previous_variables).extend(new_variables);
+            let scope = self.scope.with_previous(&previous_variables).with_locals(locals.clone());
             let dynamic: Arc<dyn Scope> = Arc::new(scope.clone());
             let started = Instant::now();
             let item_of = Item { index, locals: &locals };
@@ -249,17 +250,13 @@ impl HostTask<'_> {
                 return;
             }
             self.add_item_variables(&mut outcome.result, control, index, item, &locals);
-            previous_variables.extend(outcome.effects.iter().flat_map(Effect::variables));
+            new_variables = outcome.effects.iter().flat_map(Effect::variables).collect();
             if let Some(name) = &self.task.register {
                 let value = result::to_variable(&outcome.result);
-                previous_variables.insert(name.clone(), Variable::Data(value));
+                new_variables.insert(name.clone(), Variable::Data(value));
             }
-            let label = self.label(
-                control,
-                item,
-                &scope.with_locals(previous_variables.clone()),
-                &mut outcome,
-            );
+            let label =
+                self.label(control, item, &scope.with_locals(new_variables.clone()), &mut outcome);
             finished.resumed &= outcome.resumed;
             match &mut outcome.include {
                 Some(include) => include.item = Some(label),

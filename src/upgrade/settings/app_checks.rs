@@ -21,7 +21,7 @@ fn one(check: &Json) -> Verdict {
     if !KINDS.iter().any(has) {
         return Err("it needs http, tcp or command".to_owned());
     }
-    for key in KINDS.into_iter().chain(["from"]).filter(has) {
+    for key in KINDS.into_iter().filter(has) {
         let text = check[key].as_str().map(str::trim).filter(|text| !text.is_empty());
         match (key, text) {
             (_, None) => return Err(format!("expected a string that is not empty for '{key}'")),
@@ -34,7 +34,7 @@ fn one(check: &Json) -> Verdict {
         let idle = OF_HTTP.into_iter().filter(has);
         return Ok(idle.map(|key| format!("'{key}' applies only to http")).collect());
     }
-    match check.get("status").is_none_or(is_status) {
+    match check["status"].is_null() || is_status(&check["status"]) {
         true => Ok(Vec::new()),
         false => Err("expected a number such as 200, or a list of them, for 'status'".to_owned()),
     }

@@ -4,11 +4,12 @@ use std::collections::{BTreeSet, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use kube::config::{Kubeconfig, KubeconfigError};
+use kube::config::KubeconfigError;
 use serde_json::json;
 
 use super::Settings;
 use crate::engine::UsedSettings;
+use crate::kubernetes::read_kubeconfig;
 use crate::source::{self, Error, suggest};
 use crate::template::Variable;
 use crate::vars::error_at;
@@ -193,7 +194,7 @@ fn check_kubeconfig() -> Result<(), Error> {
         Ok(path) if !path.starts_with("group:") => paths::expand_home(&path),
         _ => return Ok(()),
     };
-    let reason = match Kubeconfig::read_from(&path) {
+    let reason = match read_kubeconfig(&path) {
         Ok(_) => return Ok(()),
         Err(KubeconfigError::ReadConfig(error, _)) => error.to_string(),
         // The error may quote a part of the file, which contains keys.

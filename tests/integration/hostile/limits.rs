@@ -347,6 +347,7 @@ fn endless_files_and_programs_are_rejected() {
     for arguments in [
         "deprecations /dev/zero",
         "inventory -i endless --list",
+        "inventory -i cluster:large --list",
         "-i a, site.yml --vault-password-file /dev/zero",
         "-i a, site.yml --vault-password-file endless",
         "-i a, site.yml --become-password-file /dev/zero",
@@ -409,6 +410,21 @@ fn template_that_looks_itself_up_fails_its_task() {
         let output = assert_rejected(&test, "-i h1, -c local site.yml", "recursion limit exceeded");
         assert!(output.contains("cleaned up"), "{}", start(&output));
     }
+}
+
+#[test]
+fn item_of_a_loop_does_not_copy_the_variables_of_the_others() {
+    let many: String = (0..100_000).map(|index| format!("m{index}: 1\n")).collect();
+    let playbook = "- hosts: all
+  gather_facts: false
+  tasks:
+    - include_vars: '{{ item }}'
+      loop: \"{{ ['many.yml'] + ['one.yml'] * 2000 }}\"
+      no_log: true
+";
+    let test =
+        Test::new().file("many.yml", many).file("one.yml", "a: 1\n").file("site.yml", playbook);
+    assert!(run(&test, "-i h1, -c local site.yml").is_success());
 }
 
 #[test]

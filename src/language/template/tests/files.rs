@@ -54,8 +54,8 @@ fn same_file(call: &mut Call) -> Result<Value, TemplateError> {
 
 fn vaulted_file(call: &mut Call) -> Result<Value, TemplateError> {
     let path = python::text(call.value()?);
-    let content = std::fs::read(&path).map_err(|error| {
+    let is_vault = crate::vault::is_encrypted_file(path.as_ref()).map_err(|error| {
         TemplateError::new(format!("Cannot test if the file {path} is a vault: {error}"))
     })?;
-    Ok(Value::from(content.starts_with(b"$ANSIBLE_VAULT")))
+    Ok(Value::from(is_vault))
 }

@@ -131,7 +131,7 @@ fn collect(node: &Node, list: Option<&Header>, headers: &mut Vec<Header>) {
         api_version.zip(kind).map(|(api_version, kind)| Header { api_version, kind, line, column });
     match (items(node), header) {
         (Some(items), header) => {
-            items.iter().for_each(|item| collect(item, header.as_ref(), headers))
+            items.iter().for_each(|item| collect(item, header.as_ref(), headers));
         }
         (None, Some(header)) => headers.push(header),
         (None, None) => search(node, headers),

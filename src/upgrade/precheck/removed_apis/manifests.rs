@@ -71,8 +71,10 @@ pub(crate) fn check(text: &str, target: u32) -> Checked {
 
 /// Returns an API version that a text mentions, and in which the target no longer serves some kind.
 pub(crate) fn removed_version_in(text: &str, target: u32) -> Option<&'static str> {
-    let mut versions = apis::removed_between(0, target).map(|removal| removal.api_version);
-    text.contains("apiVersion").then(|| versions.find(|version| text.contains(version)))?
+    let versions = apis::removed_between(0, target).map(|removal| removal.api_version);
+    // One name can be the end of another one.
+    let mentioned = versions.filter(|version| text.contains(version));
+    text.contains("apiVersion").then(|| mentioned.max_by_key(|version| version.len()))?
 }
 
 /// Returns the places of a document that may hide an outdated object.
