@@ -43,8 +43,11 @@ impl Action for Assert {
                 // An empty list item is not a condition, so it cannot be false.
                 Json::Null => true,
                 Json::String(text) => {
-                    let file = SourceFile::new(Path::new("that"), text);
-                    let node = Node::new(Yaml::Str(text.clone()), Span::start(&file));
+                    let own = || Span::start(&SourceFile::new(Path::new("that"), text));
+                    let node = Node::new(
+                        Yaml::Str(text.clone()),
+                        context.span.clone().unwrap_or_else(own),
+                    );
                     context
                         .templar
                         .condition(&node, &context.scope)

@@ -94,6 +94,17 @@ fn named_kubeconfig(kubeconfig: Option<&str>) -> Option<String> {
     kubeconfig.map(str::to_owned).or_else(|| std::env::var("K8S_AUTH_KUBECONFIG").ok())
 }
 
+/// Makes the relative path in the argument `kubeconfig` start at the working directory of a local task.
+pub(crate) fn resolve_kubeconfig(arguments: &mut Map<String, Json>, directory: &std::path::Path) {
+    if let Some(Json::String(named)) = arguments.get_mut("kubeconfig")
+        && !named.is_empty()
+        && !named.starts_with(['/', '~'])
+        && !named.starts_with(GROUP)
+    {
+        *named = directory.join(&*named).display().to_string();
+    }
+}
+
 /// Returns the path of the kubeconfig on this machine, unless the one of a control plane node is used.
 pub(crate) fn kubeconfig_file(kubeconfig: Option<&str>) -> Option<String> {
     named_kubeconfig(kubeconfig).filter(|named| !named.starts_with(GROUP))

@@ -10,6 +10,7 @@ use serde_json::{Map, Value as Json};
 use super::session::Session;
 use super::{Error, Failure, Milestone, Outcome};
 use crate::events::Event;
+use crate::source::Span;
 use crate::template::{Scope, Templar, Value, Variable, python_text};
 use crate::transport::{Become, ConnectionError, Contents, Endpoint, FileSource, Pending, Pool};
 use kup_host::agent::protocol::{Job, Request};
@@ -39,6 +40,8 @@ pub(crate) struct Context {
     pub session: Arc<Session>,
     /// The task's arguments as rendered, before they became JSON.
     pub rendered: Value,
+    /// Position of the task in its file.
+    pub span: Option<Span>,
     effects: Mutex<Vec<Effect>>,
     milestones: Mutex<Vec<Milestone>>,
 }
@@ -107,6 +110,7 @@ impl Context {
             search,
             session,
             rendered: Value::UNDEFINED,
+            span: None,
             effects,
             milestones: Mutex::default(),
         }

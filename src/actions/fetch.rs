@@ -10,7 +10,8 @@ use serde_json::{Map, Value as Json, json};
 use tokio::io::AsyncWriteExt;
 
 use super::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Part, Repeat,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Part, Quirks,
+    Repeat,
 };
 use crate::transport::DownloadError;
 use kup_host::module_utils::args::Flag;
@@ -39,7 +40,8 @@ pub(super) struct Fetch {
 impl Action for Fetch {
     const DECLARATION: Declaration =
         Declaration::new("fetch", Repeat::Converges, Locking::None, ClusterEffect::None)
-            .with_part(Part::Backup);
+            .with_part(Part::Backup)
+            .with_quirks(Quirks { ignores_unknown_arguments: true, ..Quirks::NONE });
 
     async fn run(mut self, context: &Context) -> Result<Outcome, Error> {
         if context.check {

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Quirks, Repeat,
 };
 use kup_host::module_utils::bounded_output;
 
@@ -28,7 +28,8 @@ pub(super) struct Raw {
 
 impl Action for Raw {
     const DECLARATION: Declaration =
-        Declaration::new("raw", Repeat::Command, Locking::None, ClusterEffect::None);
+        Declaration::new("raw", Repeat::Command, Locking::None, ClusterEffect::None)
+            .with_quirks(Quirks { ignores_unknown_arguments: true, ..Quirks::NONE });
     const FREE_FORM: Option<&'static str> = Some("_raw_params");
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {

@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json, json};
 
 use super::argument_spec::{self, Spec};
 use super::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Quirks, Repeat,
 };
 use crate::template::{self, Variable};
 
@@ -30,7 +30,8 @@ impl Action for ValidateArgumentSpec {
         Repeat::InRun,
         Locking::None,
         ClusterEffect::None,
-    );
+    )
+    .with_quirks(Quirks { ignores_unknown_arguments: true, ..Quirks::NONE });
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let data = Json::Object(self.argument_spec);

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::actions::Registry;
 use crate::actions::lock::BreakLock;
 use crate::inventory::Pattern;
+use crate::playbook::Play;
 use crate::secret::Secret;
 use crate::settings::Config;
 use crate::vars::FactCache;
@@ -29,6 +30,10 @@ pub struct Settings {
     /// Settings of the built-in playbooks that the run uses: they have defaults, and their values are checked.
     /// None for other playbooks.
     pub used_settings: Option<UsedSettings>,
+    /// Files with the user's own plays in a run that also has built-in ones or copies of them.
+    pub unrelated_playbooks: BTreeSet<PathBuf>,
+    /// The program was called by one of Ansible's names.
+    pub is_ansible: bool,
     pub limit: Option<Pattern>,
     pub tags: Vec<String>,
     pub skip_tags: Vec<String>,
@@ -116,6 +121,21 @@ pub struct Settings {
     pub lists_like_ansible: bool,
     /// Whether the run may take a cluster lock from another run.
     pub break_lock: BreakLock,
+}
+
+impl Settings {
+    /// Returns whether everything that Ansible runs is run. An upgrade does not begin with a task that would fail.
+    pub(super) fn is_lenient(&self) -> bool {
+        self.is_ansible && self.used_settings.is_none()
+    }
+
+    /// Returns the directory in which the local tasks of a play run; `None` for the current one, from which the paths in
+    /// the settings of the built-in playbooks start.
+    pub(super) fn local_directory(&self, play: &Play) -> Option<PathBuf> {
+        let is_users =
+            self.used_settings.is_none() || self.unrelated_playbooks.contains(play.span.path());
+        is_users.then(|| play.directory())
+    }
 }
 
 /// When to gather facts in plays without `gather_facts`.

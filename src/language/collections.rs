@@ -2,25 +2,39 @@
 
 use std::path::{Path, PathBuf};
 
-/// Returns the directories of a collection, in the order in which a playbook in `directory` searches
-/// them.
-pub fn installed(namespace: &str, name: &str, directory: &Path) -> Vec<PathBuf> {
-    let named = std::env::var_os("ANSIBLE_COLLECTIONS_PATH").unwrap_or_default();
+/// Name of the directory with the namespaces of collections.
+const ROOT: &str = "ansible_collections";
+
+/// Returns the directories of a collection, in the order in which they are searched. `places` are the directories of
+/// playbooks and roles, and `configured` those of the setting `collections_path`.
+pub fn installed(
+    namespace: &str,
+    name: &str,
+    places: &[PathBuf],
+    configured: &[PathBuf],
+) -> Vec<PathBuf> {
     let home =
         std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".ansible/collections"));
     // A playbook of a collection finds the collections that are installed next to its own.
-    let around = directory.ancestors().find(|path| path.ends_with("ansible_collections"));
+    let around = places.iter().filter_map(|place| place.ancestors().find(|it| it.ends_with(ROOT)));
     let below = PathBuf::from(namespace).join(name);
-    std::iter::once(directory.join("collections"))
-        .chain(std::env::split_paths(&named))
+    let own = places.iter().map(|place| place.join("collections"));
+    own.chain(configured.iter().cloned())
         .chain(home)
         .chain([PathBuf::from("/usr/share/ansible/collections")])
-        .map(|directory| directory.join("ansible_collections"))
+        .map(|directory| if directory.ends_with(ROOT) { directory } else { directory.join(ROOT) })
         .chain(around.map(PathBuf::from))
         .chain(of_package())
         .map(|directory| directory.join(&below))
         .filter(|path| path.is_dir())
         .collect()
+}
+
+/// Returns the name of the collection that contains a path, as `namespace.name`.
+pub fn containing(path: &Path) -> Option<String> {
+    let parts: Vec<_> = path.iter().map(|part| part.to_string_lossy()).collect();
+    let root = parts.iter().rposition(|part| part == ROOT)?;
+    Some(parts.get(root + 1..root + 3)?.join("."))
 }
 
 /// Returns the collections that the Python package `ansible` contains.
@@ -36,7 +50,7 @@ fn of_package() -> Vec<PathBuf> {
             path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("python3"))
         })
         .flat_map(|path| ["site-packages", "dist-packages"].map(|packages| path.join(packages)))
-        .map(|packages| packages.join("ansible_collections"))
+        .map(|packages| packages.join(ROOT))
         .filter(|path| path.is_dir())
         .collect()
 }

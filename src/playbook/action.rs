@@ -1,12 +1,11 @@
 //! The action of a task: its module and arguments.
 
-use std::path::Path;
-
+use super::collections::Module;
 use super::keyword_values::is_template;
-use super::keywords::parse_defaults;
+use super::keywords::{parse_collections, parse_defaults};
 use super::load::{Context, Loader};
 use super::task::{is_task_keyword, task_keywords};
-use super::{collections, key_value, module_groups, routing};
+use super::{Statement, collections, key_value, module_groups, routing};
 use crate::source::{Error, Node, Yaml, suggest};
 use kup_host::boolean;
 use kup_host::module_utils::{Declaration, Spec};
@@ -66,6 +65,8 @@ pub(crate) struct Action {
     pub module: String,
     pub declaration: Declaration,
     pub written: String,
+    /// Name with the collection, if the keyword `collections` has found the module.
+    pub full: Option<String>,
     pub arguments: Option<Node>,
     pub free_form: Option<Node>,
     /// Template of more arguments, which those in `arguments` override.
@@ -95,18 +96,42 @@ impl Loader<'_> {
             split_templated(&mut action);
             return Ok(action);
         }
+        action.full = self.listed_module(task, &action, context);
+        if let Some(full) = &action.full {
+            action.module = normalise(full);
+        }
         let module = self.module(key, &action)?;
         action.declaration = module.declaration;
         add_args(task, &mut action)?;
-        let deferred = defers_errors(task, context);
-        split_free_form(&mut action, &module, deferred)?;
+
+        split_free_form(&mut action, &module)?;
         let own = task.get("module_defaults").map(parse_defaults).transpose()?.unwrap_or_default();
         add_defaults(&mut action, context.keywords.module_defaults.iter().chain(&own));
         if let Some(arguments) = &mut action.arguments {
             arguments.keep_written(module.declaration.quirks.keeps_written);
         }
-        self.check_arguments(task, key, &action, &module, deferred)?;
+        self.check_arguments(task, key, &action, &module, context)?;
         Ok(action)
+    }
+
+    /// Returns the full name of a module that one of the task's `collections` has.
+    fn listed_module(&self, task: &Node, action: &Action, context: &Context) -> Option<String> {
+        if action.written.contains('.') || Statement::find(&action.module).is_some() {
+            return None;
+        }
+        let own = task.get("collections").map(parse_collections);
+        let listed = own.as_ref().unwrap_or(&context.keywords.collections);
+        collections::candidates(&action.written, listed).find_map(|name| {
+            match self.module_of_collection(name) {
+                Module::Found(full) => Some(full),
+                Module::Missing | Module::CollectionMissing => None,
+            }
+        })
+    }
+
+    fn module_of_collection(&self, name: String) -> Module {
+        let mut known = self.modules.borrow_mut();
+        known.entry(name).or_insert_with_key(|name| collections::module(name, self.names)).clone()
     }
 
     /// Returns the only key of a task that is not a keyword, and its value.
@@ -167,14 +192,12 @@ impl Loader<'_> {
                 .with_help("the file in PLUGIN_FILTERS_CFG rejects it"));
         }
         let external = Spec { free_form: Some("_raw_params"), ..Spec::EXTERNAL };
-        let directory = key.span.path().parent().unwrap_or(Path::new(""));
-        let full_name = full_name(action);
-        let is_in_ansible =
-            match full_name.as_deref().and_then(|name| collections::has_module(name, directory)) {
-                Some(true) => return Ok(external),
-                Some(false) => false,
-                None => full_name.is_some_and(|name| is_of_ansible(&name)),
-            };
+        let full_name = action.full.clone().or_else(|| full_name(action)).unwrap_or_default();
+        let is_in_ansible = match self.module_of_collection(full_name.clone()) {
+            Module::Found(_) => return Ok(external),
+            Module::Missing => false,
+            Module::CollectionMissing => is_of_ansible(&full_name),
+        };
         let error = match is_in_ansible {
             true => unsupported_module(key, action),
             false => self.unknown_module(key, action),
@@ -234,6 +257,7 @@ fn named(key: &str, module: &str, value: &Node) -> Action {
         module: if module.contains("{{") { module.to_owned() } else { normalise(module) },
         declaration: Declaration::EXTERNAL,
         written: module.to_owned(),
+        full: None,
         arguments,
         free_form,
         variable_arguments: None,
@@ -391,7 +415,7 @@ fn split_templated(action: &mut Action) {
 }
 
 /// Splits arguments on one line, as in `copy: src=a dest=b`.
-fn split_free_form(action: &mut Action, module: &Spec, deferred: bool) -> Result<(), Error> {
+fn split_free_form(action: &mut Action, module: &Spec) -> Result<(), Error> {
     let Some(node) = action.free_form.take() else {
         return Ok(());
     };
@@ -414,12 +438,7 @@ fn split_free_form(action: &mut Action, module: &Spec, deferred: bool) -> Result
         Some(_) => key_value::split_free_form(text, module.declaration.is_command()),
         None => key_value::split(text).map_err(|error| node.span.error(error))?,
     };
-    if module.free_form.is_none() && !split.rest.is_empty() && !deferred {
-        return Err(node.span.error(format!(
-            "this task '{}' has extra params, which is only allowed in modules with a free form: {}",
-            action.written, split.rest
-        )));
-    }
+
     let string = |text: String| part_of(&node, text);
     if !split.pairs.is_empty() {
         let has_booleans = module.declaration.quirks.boolean_words;

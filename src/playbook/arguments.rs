@@ -2,13 +2,13 @@
 
 use serde_json::{Map, Value as Json};
 
-use super::action::Action;
+use super::action::{Action, defers_errors};
 use super::keyword_values::has_template;
 use super::keywords::list_of;
-use super::load::Loader;
+use super::load::{Context, Loader};
 use super::statement::Statement;
 use crate::source::{Error, Node, suggest};
-use kup_host::module_utils::{Declaration, Spec};
+use kup_host::module_utils::Spec;
 
 impl Loader<'_> {
     pub(crate) fn check_arguments(
@@ -17,7 +17,7 @@ impl Loader<'_> {
         key: &Node,
         action: &Action,
         module: &Spec,
-        deferred: bool,
+        context: &Context,
     ) -> Result<(), Error> {
         let arguments = action.arguments.as_ref();
         let pairs = arguments.and_then(Node::as_map).unwrap_or_default();
@@ -28,11 +28,24 @@ impl Loader<'_> {
             return Err(task.span.error(format!("No file specified for {}", action.written)));
         }
         pairs.iter().try_for_each(|(name, _)| not_reserved(name, action))?;
-        if deferred {
+        if defers_errors(task, context) {
             return Ok(());
         }
-        let checked = self.check_values(key, action, module);
-        checked.or_else(|error| self.names.task_error(error))
+        let extra = action.free_form.as_ref().filter(|_| module.free_form.is_none());
+        // Ansible reads the options of imports and includes, and words without templates, when it loads the task.
+        if let Some(node) = extra.filter(|node| !has_template(node)) {
+            return Err(extra_words(node, action));
+        }
+        let statement = Statement::find(&action.module);
+        if statement.is_some_and(|it| !matches!(it, Statement::GatherFacts | Statement::Meta)) {
+            pairs.iter().try_for_each(|(name, value)| known_option(name, value, action, module))?;
+        }
+        let checked = match extra {
+            Some(node) => Err(extra_words(node, action)),
+            None => self.check_values(key, action, module),
+        };
+        let Err(error) = checked else { return Ok(()) };
+        self.names.argument_error(error, &context.keywords.inherit(task, "Task")?)
     }
 
     /// Checks what Ansible checks when the task runs.
@@ -57,19 +70,35 @@ impl Loader<'_> {
     }
 
     fn check_argument(&self, module: &Spec, name: &Node, value: &Node) -> Result<(), Error> {
-        let Declaration { name: module, quirks, .. } = module.declaration;
+        let quirks = module.declaration.quirks;
         let name = name.as_str().unwrap_or_default();
-        let is_role = Statement::find(module).is_some_and(Statement::is_role);
-        if is_role && name.ends_with("_from") && value.as_str().is_none() {
-            return Err(value
-                .span
-                .error(format!("Expected a string for {name} but got {} instead", value.kind())));
-        }
+
         if [quirks.conditions, quirks.expression].contains(&Some(name)) {
             return list_of(value).iter().try_for_each(|node| self.names.check_condition(node));
         }
         self.names.check_template(value)
     }
+}
+
+fn extra_words(node: &Node, action: &Action) -> Error {
+    node.span.error(format!(
+        "this task '{}' has extra params, which is only allowed in modules with a free form: {}",
+        action.written,
+        node.as_str().unwrap_or_default()
+    ))
+}
+
+/// Checks an option of an import or an include.
+fn known_option(name: &Node, value: &Node, action: &Action, module: &Spec) -> Result<(), Error> {
+    known_argument(name, action, module)?;
+    let name = name.as_str().unwrap_or_default();
+    if name.ends_with("_from") && value.as_str().is_none() {
+        let kind = value.kind();
+        return Err(value
+            .span
+            .error(format!("Expected a string for {name} but got {kind} instead")));
+    }
+    Ok(())
 }
 
 fn not_reserved(name: &Node, action: &Action) -> Result<(), Error> {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::collections::installed;
+use super::Names;
 
 /// Extensions of playbooks that a collection's name can omit.
 const ENDINGS: [&str; 4] = ["", ".yml", ".yaml", ".json"];
@@ -11,14 +11,15 @@ const ENDINGS: [&str; 4] = ["", ".yml", ".yaml", ".json"];
 const MAX_REDIRECTS: usize = 5;
 
 /// Finds a role named `namespace.collection.role`. Directories can precede the role's name.
-pub(super) fn role(name: &str, directory: &Path) -> Option<PathBuf> {
+pub(super) fn role(name: &str, names: &dyn Names) -> Option<PathBuf> {
     let mut parts = name.split('.');
     let (namespace, collection) = (parts.next()?, parts.next()?);
     let below: PathBuf = parts.collect();
     if below.as_os_str().is_empty() || name.contains('/') {
         return None;
     }
-    installed(namespace, collection, directory)
+    names
+        .collection(namespace, collection)
         .iter()
         .map(|collection| collection.join("roles").join(&below))
         .find(|path| path.is_dir())
@@ -45,7 +46,7 @@ pub(super) fn role_name(name: &str, path: &Path) -> String {
 
 /// Finds a playbook named `namespace.collection.playbook`, with or without its extension.
 /// Directories can precede the playbook's name: `namespace.collection.directory.playbook`.
-pub(super) fn playbook(name: &str, directory: &Path) -> Option<PathBuf> {
+pub(super) fn playbook(name: &str, names: &dyn Names) -> Option<PathBuf> {
     let ending = ENDINGS.iter().rev().find(|ending| name.ends_with(**ending)).copied()?;
     let mut parts = name.strip_suffix(ending)?.split('.');
     let (namespace, collection) = (parts.next()?, parts.next()?);
@@ -54,33 +55,51 @@ pub(super) fn playbook(name: &str, directory: &Path) -> Option<PathBuf> {
         return None;
     }
     let endings = if ending.is_empty() { &ENDINGS[..] } else { &[ending] };
-    installed(namespace, collection, directory).iter().find_map(|collection| {
+    names.collection(namespace, collection).iter().find_map(|collection| {
         let base = collection.join("playbooks").join(&below).display().to_string();
         endings.iter().map(|ending| PathBuf::from(format!("{base}{ending}"))).find(|f| f.is_file())
     })
 }
 
-/// Returns whether an installed collection has a module named `namespace.collection.module`, or an action of that
-/// name; None if the collection is not installed.
-pub(super) fn has_module(name: &str, directory: &Path) -> Option<bool> {
+/// Result of the search for a module in its collection.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Module {
+    /// Full name of the module, which differs if another one has replaced it.
+    Found(String),
+    Missing,
+    CollectionMissing,
+}
+
+/// Returns the full names that a short one can stand for with the keyword `collections`. Ansible's own collection ends the list.
+pub(super) fn candidates<'a>(
+    name: &'a str,
+    listed: &'a [String],
+) -> impl Iterator<Item = String> + 'a {
+    let is_other =
+        |listed: &&String| !matches!(listed.as_str(), "ansible.builtin" | "ansible.legacy");
+    listed.iter().take_while(is_other).map(move |collection| format!("{collection}.{name}"))
+}
+
+/// Finds a module named `namespace.collection.module`, or an action of that name.
+pub(super) fn module(name: &str, names: &dyn Names) -> Module {
     let mut name = name.to_owned();
     for _ in 0..MAX_REDIRECTS {
         let [namespace, collection, module] = name.split('.').collect::<Vec<_>>()[..] else {
-            return None;
+            return Module::CollectionMissing;
         };
-        let collections = installed(namespace, collection, directory);
+        let collections = names.collection(namespace, collection);
         if collections.is_empty() {
-            return None;
+            return Module::CollectionMissing;
         }
         if collections.iter().any(|collection| has_file(collection, module)) {
-            return Some(true);
+            return Module::Found(name);
         }
         match collections.iter().find_map(|collection| redirect(collection, module)) {
             Some(target) => name = target,
-            None => return Some(false),
+            None => return Module::Missing,
         }
     }
-    Some(false)
+    Module::Missing
 }
 
 fn has_file(collection: &Path, module: &str) -> bool {
@@ -91,7 +110,8 @@ fn has_file(collection: &Path, module: &str) -> bool {
 
 /// Returns the full name of the module that replaces another one, according to `meta/runtime.yml`.
 fn redirect(collection: &Path, module: &str) -> Option<String> {
-    let text = std::fs::read_to_string(collection.join("meta/runtime.yml")).ok()?;
+    let text = std::fs::read_to_string(collection.join("meta/runtime.yml")).ok();
+    let text = text.filter(|text| text.contains(module))?;
     let runtime: serde_yaml::Value = serde_yaml::from_str(&text).ok()?;
     let routing = runtime.get("plugin_routing")?;
     ["action", "modules"].iter().find_map(|kind| {

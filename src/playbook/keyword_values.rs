@@ -30,7 +30,7 @@ pub(super) fn check(keyword: &str, node: &Node) -> Result<(), Error> {
     match keyword {
         "become" | "any_errors_fatal" | "ignore_errors" | "ignore_unreachable" | "no_log"
         | "run_once" | "check_mode" | "diff" | "delegate_facts" | "gather_facts"
-        | "force_handlers" => convert(keyword, node, "bool", is_bool(node)),
+        | "force_handlers" => convert(keyword, node, "bool", literal_boolean(node).is_some()),
         "port" | "throttle" | "timeout" | "retries" | "async" | "poll" | "gather_timeout" => {
             convert(keyword, node, "int", is_number(node, false))
         }
@@ -106,11 +106,13 @@ fn convert(keyword: &str, node: &Node, kind: &str, right: bool) -> Result<(), Er
     )))
 }
 
-fn is_bool(node: &Node) -> bool {
+/// Returns the boolean that a value stands for.
+pub(super) fn literal_boolean(node: &Node) -> Option<bool> {
     match &node.value {
-        Yaml::Bool(_) | Yaml::Int(0 | 1) => true,
-        Yaml::Str(text) => boolean::parse(text).is_some(),
-        _ => false,
+        Yaml::Bool(value) => Some(*value),
+        Yaml::Int(number @ (0 | 1)) => Some(*number == 1),
+        Yaml::Str(text) => boolean::parse(text),
+        _ => None,
     }
 }
 

@@ -22,6 +22,8 @@ pub struct Keywords {
     pub environment: Vec<Node>,
     /// Arguments by module, outermost first. The loader has already added them to the tasks.
     pub module_defaults: Vec<Node>,
+    /// Collections in which short names of modules and roles are searched first.
+    pub collections: Vec<String>,
     pub become_: Option<Node>,
     pub become_user: Option<Node>,
     pub become_method: Option<Node>,
@@ -98,6 +100,7 @@ impl Keywords {
                 }
                 Some("environment") => inner.environment.extend(list_of(value)),
                 Some("module_defaults") => inner.module_defaults.extend(parse_defaults(value)?),
+                Some("collections") => inner.collections = parse_collections(value),
                 Some("user") if object == "Play" => inner.remote_user = Some(value.clone()),
                 Some(name) => {
                     if let Some(field) = inner.field(name) {
@@ -168,6 +171,13 @@ pub fn list_of(node: &Node) -> Vec<Node> {
         Yaml::Null => Vec::new(),
         _ => vec![node.clone()],
     }
+}
+
+/// Returns the names under `collections`. In a file of a collection, that collection is the first.
+pub(super) fn parse_collections(node: &Node) -> Vec<String> {
+    let listed = list_of(node);
+    let listed = listed.iter().filter_map(Node::as_str).map(str::to_owned);
+    crate::collections::containing(node.span.path()).into_iter().chain(listed).collect()
 }
 
 /// Returns tags, either from a list or from a string with commas.

@@ -24,6 +24,8 @@ pub struct Loader<'a> {
     pub(crate) found: RefCell<RoleParts>,
     /// Variables of roles by their file: many plays and roles can depend on the same role.
     pub(crate) role_variables: RefCell<HashMap<PathBuf, Layer>>,
+    /// Modules of collections by their full names.
+    pub(super) modules: RefCell<HashMap<String, collections::Module>>,
 }
 
 /// Parts of roles that belong to the surrounding play.
@@ -65,7 +67,12 @@ pub(crate) struct Context {
 
 impl<'a> Loader<'a> {
     pub fn new(names: &'a dyn Names) -> Self {
-        Self { names, found: RefCell::default(), role_variables: RefCell::default() }
+        Self {
+            names,
+            found: RefCell::default(),
+            role_variables: RefCell::default(),
+            modules: RefCell::default(),
+        }
     }
 }
 
@@ -155,7 +162,7 @@ impl Loader<'_> {
         }
         // The variables of an outer import take precedence over those of an inner one.
         let mut inner = ImportContext {
-            keywords: imported.keywords.inherit(entry, "Play")?,
+            keywords: imported.keywords.inherit(&self.import_keywords(entry), "Play")?,
             vars: entry
                 .get("vars")
                 .map(|v| parse_vars(v, "PlaybookInclude"))
@@ -165,8 +172,7 @@ impl Loader<'_> {
         inner.vars.extend(imported.vars.clone());
         let file = &self.imported_file(file);
         let name = self.names.file_name(file, &[Arc::new(inner.vars.clone())])?;
-        let directory = entry.span.path().parent().unwrap_or(Path::new(""));
-        let path = collections::playbook(&name, directory).unwrap_or_else(|| beside(entry, &name));
+        let path = collections::playbook(&name, self.names).unwrap_or_else(|| beside(entry, &name));
         if !path.exists() {
             return Err(file
                 .span
@@ -178,6 +184,15 @@ impl Loader<'_> {
                 .error("cannot import the playbook: imports are nested too deeply"));
         }
         self.plays(&path, &inner, plays, depth + 1)
+    }
+
+    /// Returns the keywords of an import that apply to its plays. Ansible passes on only conditions and tags.
+    fn import_keywords(&self, entry: &Node) -> Node {
+        let mut keywords = entry.as_map().unwrap_or_default().to_vec();
+        if self.names.is_lenient() {
+            keywords.retain(|(key, _)| matches!(key.as_str(), Some("when" | "tags")));
+        }
+        Node::new(Yaml::Map(keywords), entry.span.clone())
     }
 
     /// Returns the file of an import without the parameters after it, which Ansible ignores.

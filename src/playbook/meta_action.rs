@@ -95,6 +95,12 @@ impl MetaAction {
         })
     }
 
+    /// Returns whether a task of the module `meta` names an action that exists.
+    pub(super) fn is_known(action: &Action) -> bool {
+        let name = action.free_form.as_ref().and_then(Node::as_str);
+        Self::ALL.into_iter().any(|known| Some(known.name()) == name)
+    }
+
     /// Returns the reason why the action is not allowed in this context.
     fn misplaced(self, context: &Context) -> Option<&'static str> {
         match self {

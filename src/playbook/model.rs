@@ -130,6 +130,8 @@ pub struct Task {
     pub meta: Option<MetaAction>,
     /// Name as written in the playbook, for the output of tasks without a name.
     pub written_module: String,
+    /// Name with the collection, if the keyword `collections` has found the module.
+    pub full_module: Option<String>,
     /// Named arguments, as a mapping.
     pub arguments: Option<Node>,
     /// Text after the name of a module with a free form, such as `command`.
@@ -223,6 +225,7 @@ impl Task {
             declaration,
             meta: None,
             written_module: module.to_owned(),
+            full_module: None,
             arguments: None,
             free_form: None,
             variable_arguments: None,

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::Keywords;
 use super::keyword_values::is_template;
 use crate::source::{Error, Node};
 use crate::template::Layer;
@@ -24,6 +25,16 @@ pub trait Names: Sync {
     /// Adds the modules and plugins next to a playbook or in a role.
     fn add_plugins(&self, _place: &Path) {}
 
+    /// Returns the directories of an installed collection, in the order in which they are searched.
+    fn collection(&self, _namespace: &str, _name: &str) -> Vec<PathBuf> {
+        Vec::new()
+    }
+
+    /// Returns whether mistakes that Ansible overlooks are overlooked.
+    fn is_lenient(&self) -> bool {
+        false
+    }
+
     /// Returns whether tasks of included files are checked like those of the playbook.
     fn is_strict(&self) -> bool {
         false
@@ -38,6 +49,11 @@ pub trait Names: Sync {
     /// Handles an error that Ansible finds only when the task runs. If it returns `Ok`, the playbook is loaded.
     fn task_error(&self, error: Error) -> Result<(), Error> {
         Err(error)
+    }
+
+    /// Handles an error in the arguments of a task with these keywords, like [`Names::task_error`].
+    fn argument_error(&self, error: Error, _keywords: &Keywords) -> Result<(), Error> {
+        self.task_error(error)
     }
 
     /// Checks the syntax of the templates in a value.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::keywords::{COMMON, list_of, parse_vars, unknown};
 use super::load::{Context, ImportContext, Loader, RoleParts};
 use super::prompt::prompts;
-use super::{Item, Play, keyword_values, notifications};
+use super::{Item, Keywords, Play, keyword_values, notifications};
 use crate::source::{Error, Node, Yaml};
 use crate::template::Layer;
 
@@ -46,8 +46,10 @@ impl Loader<'_> {
         }
         let hosts = hosts(node)?;
         let vars = Arc::new(variables(node, &imported.vars)?);
+        let collections = crate::collections::containing(node.span.path()).into_iter().collect();
+        let outer = Keywords { collections, ..imported.keywords.clone() };
         let context = Context {
-            keywords: Arc::new(imported.keywords.inherit(node, "Play")?),
+            keywords: Arc::new(outer.inherit(node, "Play")?),
             play_vars: vars.clone(),
             handler: false,
             role: None,
@@ -107,6 +109,12 @@ impl Loader<'_> {
         let name = key.as_str().unwrap_or_default();
         match name {
             "tasks" | "pre_tasks" | "post_tasks" | "handlers" | "roles" => Ok(()),
+            "validate_argspec" => {
+                let text =
+                    "validate_argspec has no effect: only the arguments of roles are validated";
+                self.names.warn(key.span.error(text));
+                Ok(())
+            }
             name if COMMON.contains(&name) || PLAY.contains(&name) => {
                 keyword_values::check(name, value)?;
                 self.check(name, value)

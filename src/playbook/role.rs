@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use serde_json::json;
 
-use super::keyword_values::{is_template, is_variable_name};
-use super::keywords::{COMMON, list_of, parse_tags, parse_vars};
+use super::keyword_values::{is_template, is_variable_name, literal_boolean};
+use super::keywords::{COMMON, list_of, parse_collections, parse_tags, parse_vars};
 use super::load::{Context, Loader, MAX_IMPORTS};
 use super::role_files as files;
 use super::{Item, Keywords, collections};
@@ -212,9 +212,9 @@ impl Loader<'_> {
         if context.depth >= MAX_IMPORTS {
             return Err(node.span.error("A recursion loop was detected with the roles specified."));
         }
-        let path = self.role_path(node, &request.name, context)?;
+        let (name, path) = self.find_role(node, &request, context)?;
         let body = Arc::new(RoleBody {
-            name: collections::role_name(&request.name, &path),
+            name,
             defaults: Arc::new(self.variables(&path, "defaults", &request.files.defaults, node)?),
             vars: Arc::new(self.variables(&path, "vars", &request.files.vars, node)?),
             given: Arc::new(request.given),
@@ -222,9 +222,16 @@ impl Loader<'_> {
             path: path.clone(),
         });
         let meta = self.meta(&path)?;
-        let mut items = self.dependencies(&meta, &body, &request.keywords, context)?;
+        // A role does not inherit `collections`, and its dependencies are searched only in its own collection.
+        let listed = meta.get("collections").cloned().unwrap_or_else(|| files::empty(&path));
+        let keywords =
+            Keywords { collections: parse_collections(&listed), ..(*request.keywords).clone() };
+        let keywords = Arc::new(keywords);
+        let own = crate::collections::containing(&path).into_iter().collect();
+        let of_dependencies = Arc::new(Keywords { collections: own, ..(*keywords).clone() });
+        let mut items = self.dependencies(&meta, &body, &of_dependencies, context)?;
         self.names.add_plugins(&path);
-        let duplicates = meta.get("allow_duplicates").map(|node| node.value == Yaml::Bool(true));
+        let duplicates = meta.get("allow_duplicates").and_then(literal_boolean);
         let role = Arc::new(Role {
             parents: context.parents.clone(),
             dependencies: items.iter().filter_map(Item::role).cloned().collect(),
@@ -238,7 +245,7 @@ impl Loader<'_> {
             self.found.borrow_mut().roles.push(role.clone());
         }
         let inner = Context {
-            keywords: request.keywords,
+            keywords,
             parents: role.chain(),
             role: Some(role.clone()),
             depth: context.depth + 1,
@@ -332,22 +339,30 @@ impl Loader<'_> {
         Ok(layer)
     }
 
-    /// Finds the directory of a role, with Ansible's search order.
-    fn role_path(&self, node: &Node, name: &str, context: &Context) -> Result<PathBuf, Error> {
+    /// Returns the name and directory of a role, with Ansible's search order.
+    fn find_role(
+        &self,
+        node: &Node,
+        request: &RoleRequest,
+        context: &Context,
+    ) -> Result<(String, PathBuf), Error> {
+        let name = &request.name;
         let mut searched = vec![context.directory.join("roles")];
-        searched.extend(
-            context
-                .parents
-                .iter()
-                .rev()
-                .filter_map(|parent| parent.path.parent())
-                .map(PathBuf::from),
-        );
         searched.extend(self.names.roles_path());
+        let parents = context.parents.iter().rev().filter_map(|parent| parent.path.parent());
+        searched.extend(parents.map(PathBuf::from));
         searched.push(context.directory.clone());
-        let mut found = searched.iter().filter_map(|directory| files::below(directory, name));
-        let collection = || collections::role(name, &context.directory);
-        let path = found.next().or_else(collection).ok_or_else(|| {
+        let listed = collections::candidates(name, &request.keywords.collections);
+        let in_collection = std::iter::once(name.clone()).chain(listed).find_map(|full| {
+            let path = collections::role(&full, self.names)?;
+            Some((collections::role_name(&full, &path), path))
+        });
+        let in_directory = || {
+            let path = searched.iter().find_map(|directory| files::below(directory, name))?;
+            Some((name.clone(), path))
+        };
+        let found = in_collection.or_else(in_directory).or_else(|| files::at_path(name));
+        let (name, path) = found.ok_or_else(|| {
             let shown: Vec<_> = searched.iter().map(|path| path.display().to_string()).collect();
             let error =
                 node.span.error(format!("the role '{name}' was not found in {}", shown.join(":")));
@@ -362,7 +377,7 @@ impl Loader<'_> {
             let error = node.span.error(message).with_help("a role has at least tasks/main.yml");
             self.names.task_error(error)?;
         }
-        Ok(path)
+        Ok((name, path))
     }
 
     /// Returns the task that validates the arguments of a role, if the role specifies them.

@@ -148,6 +148,13 @@ pub(super) fn below(directory: &Path, name: &str) -> Option<PathBuf> {
     path.is_dir().then_some(path)
 }
 
+/// Takes the name of a role for a path from the current or the home directory. Returns its last part and the directory.
+pub(super) fn at_path(name: &str) -> Option<(String, PathBuf)> {
+    let path = kup_host::paths::expand_home(name);
+    let short = path.file_name()?.to_str()?.to_owned();
+    Some((short, below(&std::env::current_dir().ok()?, path.to_str()?)?))
+}
+
 /// Returns the role with the most similar name.
 pub(super) fn nearest(name: &str, directories: &[PathBuf]) -> Option<String> {
     let names: Vec<String> = directories

@@ -81,6 +81,7 @@ impl Loader<'_> {
     pub(crate) fn include_context(&self, task: &Task, directory: &Path) -> Result<Context, Error> {
         self.found.take();
         let mut keywords = (*task.outer).clone();
+        keywords.collections.clone_from(&task.keywords.collections);
         if let Some(apply) = task.arguments.as_ref().and_then(|arguments| arguments.get("apply")) {
             keywords = keywords.inherit(apply, "Block")?;
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::Statement;
 use super::action::{Action, defers_errors};
-use super::keyword_values::{is_template, variable_name};
+use super::keyword_values::{is_template, literal_boolean, variable_name};
 use super::keywords::{COMMON, DELEGATION, list_of, unknown};
 use super::load::{Context, Loader};
 use super::meta_action::MetaAction;
@@ -59,7 +59,17 @@ impl Loader<'_> {
         action: Action,
         context: &Context,
     ) -> Result<Task, Error> {
-        let meta = MetaAction::parse(&action, node, context)?;
+        let meta = match MetaAction::parse(&action, node, context) {
+            // The task then fails like one with any other module that cannot run.
+            Err(_)
+                if self.names.is_lenient()
+                    && action.free_form.is_some()
+                    && !MetaAction::is_known(&action) =>
+            {
+                None
+            }
+            meta => meta?,
+        };
         let read_loop = self.task_keywords(node, &action, context)?;
         let outer = context.keywords.clone();
         let mut keywords = outer.inherit(node, "Task")?;
@@ -72,6 +82,7 @@ impl Loader<'_> {
             name: node.get("name").filter(|name| !is_empty(name)).cloned(),
             meta,
             written_module: action.written,
+            full_module: action.full,
             arguments: action.arguments,
             free_form: action.free_form,
             variable_arguments: action.variable_arguments,
@@ -127,6 +138,9 @@ impl Loader<'_> {
             }
             if name == "listen" && !context.handler {
                 return Err(unknown(key, "Task", []).with_help("use 'listen' only in handlers"));
+            }
+            if name == "loop" && value.value == Yaml::Null && self.names.is_lenient() {
+                continue;
             }
             if name == "loop" || lookup.is_some() {
                 if !deferred {
@@ -191,8 +205,16 @@ impl Loader<'_> {
             }
             self.check(name, value)?;
         }
-        let on = |name: &str, default: bool| match node.get(name).map(|node| &node.value) {
-            Some(Yaml::Bool(value)) => *value,
+        let on = |name: &str, default: bool| match node.get(name) {
+            Some(value) if value.value != Yaml::Null => {
+                literal_boolean(value).unwrap_or_else(|| {
+                    let text = format!(
+                        "'{name}' has no effect: it must be true or false, without a template"
+                    );
+                    self.names.warn(value.span.error(text));
+                    default
+                })
+            }
             _ => default,
         };
         // Unlike other variable names, these can be templates.

@@ -14,6 +14,14 @@ pub(super) static ENTRIES: &[Entry] = &[
         "False",
     ),
     entry(
+        "ANSIBLE_HOME",
+        "Directory with the default directories of roles, collections, modules and plugins.",
+        &["ANSIBLE_HOME"],
+        &[("defaults", "home")],
+        Kind::Path,
+        "~/.ansible",
+    ),
+    entry(
         "ANSIBLE_NOCOLOR",
         "Turns colored output off. `ANSIBLE_FORCE_COLOR` takes precedence.",
         &["ANSIBLE_NOCOLOR", "NO_COLOR"],
@@ -46,6 +54,14 @@ pub(super) static ENTRIES: &[Entry] = &[
         &[("defaults", "any_errors_fatal")],
         Kind::Bool,
         "False",
+    ),
+    entry(
+        "ASYNC_DIR",
+        "Directory on the hosts for the results of asynchronous tasks. Unset, `~/.ansible_async`.",
+        &["ANSIBLE_ASYNC_DIR"],
+        &[("defaults", "async_dir")],
+        Kind::Text,
+        "",
     ),
     entry(
         "BECOME_ALLOW_SAME_USER",
@@ -138,8 +154,7 @@ pub(super) static ENTRIES: &[Entry] = &[
     ),
     entry(
         "COLLECTIONS_PATHS",
-        "Directories that contain Ansible collections. Only the environment variable \
-         `ANSIBLE_COLLECTIONS_PATH` has an effect.",
+        "Directories that contain Ansible collections, in addition to `collections/` next to the playbook.",
         &["ANSIBLE_COLLECTIONS_PATHS", "ANSIBLE_COLLECTIONS_PATH"],
         &[("defaults", "collections_paths"), ("defaults", "collections_path")],
         Kind::Paths,
@@ -224,7 +239,7 @@ pub(super) static ENTRIES: &[Entry] = &[
     ),
     entry(
         "COMPAT",
-        "Version of ansible-core whose values templates have: `2.18`, `2.19`, or `auto` for the one that the playbook asserts.",
+        "Version of ansible-core whose values templates have: `2.18`, `2.19`, or `auto`: 2.18 under Ansible's names and for playbooks that assert it.",
         &["KUP_PLAY_ANSIBLE_COMPAT"],
         &[("kup_play", "ansible_compat")],
         Kind::Text,
@@ -302,6 +317,14 @@ pub(super) static ENTRIES: &[Entry] = &[
         &[("privilege_escalation", "become_user")],
         Kind::Text,
         "root",
+    ),
+    entry(
+        "DEFAULT_EXECUTABLE",
+        "Shell of the module `shell`.",
+        &["ANSIBLE_EXECUTABLE"],
+        &[("defaults", "executable")],
+        Kind::Text,
+        "/bin/sh",
     ),
     entry(
         "DEFAULT_FILTER_PLUGIN_PATH",
@@ -405,11 +428,27 @@ pub(super) static ENTRIES: &[Entry] = &[
     ),
     entry(
         "DEFAULT_MANAGED_STR",
-        "Accepted for compatibility. Has no effect: set the variable `ansible_managed` instead.",
+        "Value of `ansible_managed` in templates, with `{file}`, `{host}`, `{uid}` and the codes of strftime.",
         &[],
         &[("defaults", "ansible_managed")],
         Kind::Text,
         "Ansible managed",
+    ),
+    entry(
+        "DEFAULT_MODULE_ARGS",
+        "Arguments of an ad hoc command without `-a`.",
+        &["ANSIBLE_MODULE_ARGS"],
+        &[("defaults", "module_args")],
+        Kind::Text,
+        "",
+    ),
+    entry(
+        "DEFAULT_MODULE_NAME",
+        "Module of an ad hoc command without `-m`.",
+        &[],
+        &[("defaults", "module_name")],
+        Kind::Text,
+        "command",
     ),
     entry(
         "DEFAULT_MODULE_PATH",
@@ -709,6 +748,14 @@ pub(super) static ENTRIES: &[Entry] = &[
         &[("defaults", "inject_facts_as_vars")],
         Kind::Bool,
         "True",
+    ),
+    entry(
+        "INTERPRETER_PYTHON",
+        "Python on the hosts, for modules that are written in it.",
+        &["ANSIBLE_PYTHON_INTERPRETER"],
+        &[("defaults", "interpreter_python")],
+        Kind::Text,
+        "auto",
     ),
     entry(
         "INVENTORY_ANY_UNPARSED_IS_FAILED",

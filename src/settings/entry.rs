@@ -15,6 +15,14 @@ pub struct Entry {
     pub default: &'static str,
 }
 
+impl Entry {
+    /// Returns whether this environment variable, or this `section.key` of `ansible.cfg`, sets it.
+    pub fn has_name(&self, name: &str) -> bool {
+        self.environment.contains(&name)
+            || name.split_once('.').is_some_and(|place| self.ini.contains(&place))
+    }
+}
+
 /// Type of a setting's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {

@@ -4,6 +4,7 @@
 mod entries;
 mod entry;
 mod ini;
+pub mod unused;
 
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
@@ -16,8 +17,8 @@ use crate::source::{self, Error};
 use ini::{IniValue, Sections};
 use kup_host::boolean;
 
-/// Name of the setting for the precedence of group variables.
-const PRECEDENCE: &str = "VARIABLE_PRECEDENCE";
+/// Start of the default paths that the setting `ANSIBLE_HOME` moves.
+const HOME: &str = "~/.ansible/";
 
 /// The settings of a run and their origins.
 #[derive(Clone, Debug, Default)]
@@ -57,12 +58,7 @@ impl Config {
             None => config.check_all()?,
             Some(path) => config = Self { warnings: config.warnings, ..Self::from_file(&path)? },
         }
-        // Variables may get other values than the user expects, so it needs a warning.
-        if config.list(PRECEDENCE) != words(Self::entry(PRECEDENCE).map_or("", |it| it.default)) {
-            config.warnings.push(format!(
-                "{PRECEDENCE} has no effect: variables of groups keep their usual precedence"
-            ));
-        }
+        config.warnings.extend(config.ignored());
         if let Some(directory) = config.path("DEFAULT_LOCAL_TMP") {
             // Only a command that needs the directory fails without it.
             let _ = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory);
@@ -79,6 +75,31 @@ impl Config {
         let config = Self { file: Some(path.to_owned()), sections, warnings: Vec::new() };
         config.check_all()?;
         Ok(config)
+    }
+
+    /// Returns warnings about the settings that would change what a run does in Ansible, and have no effect here.
+    fn ignored(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for ignored in unused::IGNORED {
+            for name in ignored.names() {
+                let (shown, text) = match name.split_once('.') {
+                    Some((section, key)) => {
+                        let written = self.sections.get(section).and_then(|keys| keys.get(key));
+                        let Some(written) = written else { continue };
+                        (format!("{key} in {}", written.span), written.unquoted().to_owned())
+                    }
+                    None if name.starts_with("ansible_") => continue,
+                    None => (name.to_owned(), std::env::var(name).unwrap_or_default()),
+                };
+                let items = words(&text);
+                let is_default =
+                    |entry: &Entry| entry.has_name(name) && words(entry.default) == items;
+                if !ignored.is_usual(&items) && !ENTRIES.iter().any(is_default) {
+                    warnings.push(format!("{shown} has no effect: {}", ignored.instead));
+                }
+            }
+        }
+        warnings
     }
 
     fn check_all(&self) -> Result<(), Error> {
@@ -227,6 +248,12 @@ impl Config {
             return Vec::new();
         };
         let (text, origin) = self.text_of(entry);
+        let home = (origin == Origin::Default && text.starts_with(HOME))
+            .then(|| self.path("ANSIBLE_HOME"));
+        let text = match home.flatten() {
+            Some(home) => text.replacen(HOME, &format!("{}/", home.display()), 1),
+            None => text,
+        };
         let base = match origin {
             Origin::File(path) => path.parent().map(PathBuf::from).unwrap_or_default(),
             _ => std::env::current_dir().unwrap_or_default(),

@@ -46,8 +46,8 @@ impl Link {
         match self {
             Self::Local(directory) => {
                 let mut shell = Command::new("/bin/sh");
-                shell.arg("-c").arg(command).current_dir(directory);
-                local(shell)
+                shell.arg("-c").arg(command);
+                local(shell, directory)
             }
             Self::Ssh(master) => over_ssh(master, command).await,
         }
@@ -60,8 +60,8 @@ impl Link {
         argument: &str,
     ) -> Result<Channel, ConnectionError> {
         let mut command = Command::new(program);
-        command.arg(argument).current_dir(directory);
-        local(command)
+        command.arg(argument);
+        local(command, directory)
     }
 
     /// Returns the reason why a channel of this link ended unexpectedly, if it is known.
@@ -75,9 +75,21 @@ impl Link {
 
 /// Starts a command in its own process group, so that Ctrl-C on the terminal reaches only the
 /// controller.
-fn local(mut command: Command) -> Result<Channel, ConnectionError> {
+fn local(mut command: Command, directory: &Path) -> Result<Channel, ConnectionError> {
+    command.current_dir(directory);
+    if let Ok(directory) = directory.canonicalize()
+        && !std::env::current_dir().is_ok_and(|here| here == directory)
+    {
+        // As a shell does, for the fact `ansible_env`.
+        command.env("PWD", directory);
+    }
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0);
-    let not_started = |error| ConnectionError::Agent(format!("cannot start a process: {error}"));
+    let not_started = |error| {
+        ConnectionError::Agent(format!(
+            "cannot start a process in {}: {error}",
+            directory.display()
+        ))
+    };
     let mut child = command.spawn().map_err(not_started)?;
     match (child.stdin.take(), child.stdout.take(), child.stderr.take()) {
         (Some(stdin), Some(stdout), Some(stderr)) => Ok(Channel {

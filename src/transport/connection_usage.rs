@@ -77,6 +77,7 @@ mod tests {
             timeout: Duration::from_secs(10),
             retries: 0,
             host_key_checking: true,
+            directory: None,
         }
     }
 

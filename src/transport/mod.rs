@@ -58,6 +58,8 @@ pub struct Endpoint {
     /// Number of retries after a failed connection attempt.
     pub retries: u32,
     pub host_key_checking: bool,
+    /// Working directory of a local connection; None for that of this program.
+    pub directory: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -35,9 +35,7 @@ pub struct Settings {
     /// program. Executables for other architectures are next to it, named `kup-play-ARCH` (as
     /// printed by `uname -m`).
     pub executable: Option<PathBuf>,
-    /// Working directory of local connections; defaults to the current directory. Ansible uses the
-    /// directory of the playbook.
-    pub local_folder: Option<PathBuf>,
+
     /// Cache directory for the compressed agent; defaults to the user's cache directory.
     pub cache: Option<PathBuf>,
     /// Line about the run for the log of each host.
@@ -178,8 +176,13 @@ impl Pool {
     pub async fn stop_agents(&self, endpoint: &Endpoint, user: &str) {
         let is_theirs =
             |target: &Option<Become>| target.as_ref().is_some_and(|target| target.user == user);
+        // This machine has agents for each working directory.
+        let is_same_host = |other: &Endpoint| {
+            other == endpoint
+                || [other, endpoint].iter().all(|it| it.connection == ConnectionKind::Local)
+        };
         let agents =
-            self.agents.take(|(other, target)| other == endpoint && is_theirs(target)).await;
+            self.agents.take(|(other, target)| is_same_host(other) && is_theirs(target)).await;
         futures::future::join_all(agents.iter().map(|agent| agent.close())).await;
     }
 
@@ -281,7 +284,7 @@ impl Pool {
             return Err(ConnectionError::Missing(msg));
         }
         if endpoint.connection == ConnectionKind::Local {
-            let directory = match &self.settings.local_folder {
+            let directory = match &endpoint.directory {
                 Some(directory) => directory.clone(),
                 None => std::env::current_dir().unwrap_or_else(|_| PathBuf::from("/")),
             };
@@ -508,6 +511,7 @@ mod tests {
             timeout: std::time::Duration::from_secs(10),
             retries: 0,
             host_key_checking: true,
+            directory: None,
         };
         movable(pool.agent(&endpoint, None));
         movable(pool.raw(&endpoint, None, "true", b""));

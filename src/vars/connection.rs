@@ -20,6 +20,8 @@ pub struct ConnectionVars {
     pub private_key: Option<String>,
     /// Login password, from a prompt or a file.
     pub password: Option<Secret>,
+    /// Shell of the module `shell`.
+    pub shell: Option<String>,
 }
 
 /// Pairs of variables with the same meaning. If one is set, tasks see both.
@@ -94,7 +96,7 @@ pub(super) fn lookup(scope: &TaskScope, keywords: &Arc<Keywords>, name: &str) ->
         }
         "ansible_password" | "ansible_ssh_pass" => Value::from(run.password.as_ref()?.expose()),
         "ansible_pipelining" | "ansible_ssh_pipelining" => Value::from(false),
-        "ansible_shell_executable" => Value::from("/bin/sh"),
+        "ansible_shell_executable" => Value::from(run.shell.as_deref().unwrap_or("/bin/sh")),
         _ => return None,
     };
     Some(Variable::Data(value))

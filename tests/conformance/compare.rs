@@ -89,6 +89,9 @@ const OWN: &[&str] = &[
     "CouldnotsortJSONoutput",
 ];
 
+/// Beginning of the warnings about a difference between the versions of Ansible, without blanks.
+const ABOUT_VERSIONS: &str = "ansible-core2.18";
+
 /// Length of the compared part of a warning. Places and help follow it.
 const BEGINNING: usize = 40;
 
@@ -96,9 +99,11 @@ const BEGINNING: usize = 40;
 /// prints.
 fn unlike(ours: &str, old: &str, new: Option<&str>) -> String {
     let (mine, old) = (warnings(ours), warnings(old));
+    let versions_differ = new.is_some();
     let new = new.map_or_else(|| old.clone(), warnings);
     let missing = old.iter().filter(|text| new.contains(*text) && !mine.contains(*text));
     let surplus = mine.iter().filter(|text| !new.contains(*text) && !old.contains(*text));
+    let surplus = surplus.filter(|text| !(versions_differ && text.starts_with(ABOUT_VERSIONS)));
     let missing = missing.map(|text| format!("missing warning: {text}\n"));
     missing.chain(surplus.map(|text| format!("unexpected warning: {text}\n"))).collect()
 }

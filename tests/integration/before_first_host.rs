@@ -93,8 +93,8 @@ fn ansible_playbook_lists_tasks_with_errors() {
         assert!(list.stderr.contains(&format!("[WARNING]: {warning}")), "{list}");
     }
     assert_eq!(ansible.args("--syntax-check").run().stdout, "\nplaybook: site.yml\n");
-    // The run does not begin, and neither does a list of kup-play itself.
-    ansible.code(4).run();
+    // The run fails at the first of these tasks, and kup-play itself lists nothing.
+    ansible.args("-c local").code(2).run();
     test.args("site.yml -i localhost, --list-tasks").code(4).run();
 }
 

@@ -19,6 +19,16 @@ impl Test {
         self.env("PATH", format!("{}:/usr/bin:/bin", programs().display())).env("LC_ALL", "C.UTF-8")
     }
 
+    /// Calls kup-play by the name of one of Ansible's programs.
+    pub(crate) fn named(&self, name: &str) -> Self {
+        let link = self.home().join(name);
+        if !link.exists() {
+            std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kup-play"), &link)
+                .expect("cannot link the program");
+        }
+        self.program(link)
+    }
+
     /// Runs kup-play and ansible-playbook with these arguments, and compares what they print. Returns that.
     pub(crate) fn compare_with_ansible(&self, arguments: &str) -> String {
         let test = self.with_ansible();

@@ -24,14 +24,14 @@ pub(super) struct Options {
     #[arg(value_name = "PATTERN", add = ArgValueCompleter::new(completers::hosts))]
     pub pattern: String,
 
-    /// Module to run
-    #[arg(short, long, value_name = "MODULE", default_value = "command",
+    /// Module to run [default: command]
+    #[arg(short, long, value_name = "MODULE",
           add = ArgValueCompleter::new(completers::module_names))]
-    pub module_name: String,
+    pub module_name: Option<String>,
 
     /// Arguments of the module: key=value, JSON, or a command line
-    #[arg(short, long, value_name = "ARGS", default_value = "")]
-    pub args: String,
+    #[arg(short, long, value_name = "ARGS")]
+    pub args: Option<String>,
 
     /// Print one line per host
     #[arg(short, long)]
@@ -58,29 +58,41 @@ pub(super) struct Options {
     pub common: Common,
 }
 
+impl Options {
+    /// Returns the module and its arguments, from the command line or the settings.
+    fn task(&self, config: &Config) -> (String, String) {
+        let or = |typed: &Option<String>, name| {
+            typed.clone().or_else(|| config.text(name)).unwrap_or_default()
+        };
+        (or(&self.module_name, "DEFAULT_MODULE_NAME"), or(&self.args, "DEFAULT_MODULE_ARGS"))
+    }
+}
+
+fn failed(error: &LoadError) -> u8 {
+    eprintln!("ERROR! {error}");
+    error.exit_code()
+}
+
 /// Runs the task; returns the exit code.
 pub(super) fn run(options: Options) -> u8 {
-    let name = options.module_name.trim_start_matches("ansible.builtin.");
+    let config = match Config::load().map_err(LoadError::from_settings) {
+        Ok(config) => config,
+        Err(error) => return failed(&error),
+    };
+    let (module, arguments) = options.task(&config);
+    let name = module.trim_start_matches("ansible.builtin.");
     let listing = options.common.list_hosts;
-    if options.args.is_empty() && !listing && crate::upgrade::MODULES.declaration(name).is_command()
-    {
+    if arguments.is_empty() && !listing && crate::upgrade::MODULES.declaration(name).is_command() {
         let hint = match options.pattern.ends_with(".yml") {
             true => " (to run a playbook, omit 'run')",
             false => "",
         };
-        eprintln!("ERROR! No argument passed to {} module{hint}", options.module_name);
+        eprintln!("ERROR! No argument passed to {module} module{hint}");
         return exit_code::OPTIONS;
     }
-    let loaded = Config::load().map_err(LoadError::from_settings).and_then(|config| {
-        let prepared = prepare(&options, &config)?;
-        Ok((config, prepared))
-    });
-    let (config, prepared) = match loaded {
-        Ok(loaded) => loaded,
-        Err(error) => {
-            eprintln!("ERROR! {error}");
-            return error.exit_code();
-        }
+    let prepared = match prepare(&options, &config) {
+        Ok(prepared) => prepared,
+        Err(error) => return failed(&error),
     };
     options.common.print_config(&config);
     if let Some(code) = list::print_hosts(&prepared, &options.common) {
@@ -129,18 +141,18 @@ fn prepare(options: &Options, config: &Config) -> Result<Prepared, LoadError> {
     let extra = extra_vars::parse(&options.common.extra_vars)?;
     let directory = options.playbook_dir.clone().or_else(|| config.path("PLAYBOOK_DIR"));
     let directory = directory.unwrap_or_else(|| PathBuf::from("."));
-    Prepared::load_ad_hoc(&playbook(options).to_string(), &directory, settings, extra)
+    Prepared::load_ad_hoc(&playbook(options, config).to_string(), &directory, settings, extra)
 }
 
 /// Returns the play with the task, as JSON, which is valid YAML.
-fn playbook(options: &Options) -> Json {
-    let module = &options.module_name;
-    let action = match serde_json::from_str::<Map<String, Json>>(&options.args) {
+fn playbook(options: &Options, config: &Config) -> Json {
+    let (module, text) = options.task(config);
+    let action = match serde_json::from_str::<Map<String, Json>>(&text) {
         Ok(mut arguments) => {
             arguments.insert("module".to_owned(), json!(module));
             Json::Object(arguments)
         }
-        Err(_) => json!(format!("{module} {}", options.args)),
+        Err(_) => json!(format!("{module} {text}")),
     };
     let mut task = Map::from_iter([("action".to_owned(), action)]);
     if let Some(seconds) = options.background {

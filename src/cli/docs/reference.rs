@@ -4,7 +4,7 @@ use indexmap::IndexMap;
 
 use super::module_docs::{self, ModuleDoc};
 use super::module_lists;
-use crate::settings::{Config, Kind};
+use crate::settings::{Config, Kind, unused};
 use crate::upgrade::MODULES;
 use crate::vars::{Argument, Declarations, Kind as VariableKind};
 use pages::update;
@@ -176,6 +176,21 @@ fn settings_page_matches_the_table() {
             default,
         ];
         text += &format!("| {} |\n", cells.join(" | "));
+    }
+    let names = |names: &str| {
+        let name = |name: &str| match name.split_once('.') {
+            Some((section, key)) => format!("`[{section}] {key}`"),
+            None => format!("`{name}`"),
+        };
+        names.split(' ').map(name).collect::<Vec<_>>().join(", ")
+    };
+    text += "\n## Settings that cause a warning\n\n| Names | Instead |\n|---|---|\n";
+    for ignored in unused::IGNORED {
+        text += &format!("| {} | {} |\n", names(ignored.names), ignored.instead);
+    }
+    text += "\n## Settings that cannot change a run\n\n| Reason | Names |\n|---|---|\n";
+    for harmless in unused::HARMLESS {
+        text += &format!("| {} | {} |\n", harmless.reason, names(harmless.names));
     }
     update_generated("reference/settings.md", &text);
 }

@@ -220,6 +220,7 @@ impl Common {
             config_file: config.file().map(PathBuf::from),
             repeated_options: crate::journal::repeated_options(&serde_json::json!(self)),
             config: Arc::new(config.clone()),
+            is_ansible: super::is_ansible(),
             ..Settings::default()
         })
     }

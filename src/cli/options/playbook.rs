@@ -65,6 +65,11 @@ pub(crate) struct Options {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub of_command: bool,
 
+    /// The program was called by Ansible's name. A resumed run keeps the rules of that name.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_ansible: bool,
+
     /// Name of the run in reports, if the command is that of a procedure.
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -91,6 +96,7 @@ impl Options {
     pub(crate) fn new(playbook: PathBuf, common: Common, lock: LockOptions) -> Self {
         Self {
             of_command: true,
+            is_ansible: false,
             noun: None,
             words: None,
             to: None,

@@ -1,5 +1,6 @@
 //! `kup-play PLAYBOOK…`: loads playbooks, and runs or lists them.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
@@ -42,6 +43,7 @@ fn check_each(options: &Options) -> u8 {
 
 /// Runs the playbooks; returns the exit code.
 pub(crate) fn run(mut options: Options) -> u8 {
+    options.is_ansible = is_ansible();
     match find_built_in(&mut options) {
         Ok(texts) => texts.iter().for_each(|text| eprintln!("{text}")),
         Err(error) => return error::failed(&error.into()),
@@ -94,6 +96,12 @@ pub(crate) fn run_with_journal(
         let extra = extra_vars::parse(&options.common.extra_vars)?;
         let mut prepared = engine::Prepared::load(&options.playbooks, settings, extra)?;
         upgrade::settings::check(&mut prepared)?;
+        if prepared.settings.used_settings.is_some() {
+            let mut files: BTreeSet<_> =
+                prepared.plays().map(|play| play.span.path().to_owned()).collect();
+            files.retain(|path| !builtin::contains(path) && copies::is_unrelated(path));
+            prepared.settings.unrelated_playbooks = files;
+        }
         Ok((config, prepared))
     });
     let (config, mut prepared) = match loaded {
@@ -191,6 +199,7 @@ fn settings(
         // For Ansible, a playbook is valid with modules that are missing.
         lists_problems: options.common.syntax_check && !is_ansible(),
         lists_like_ansible: options.is_listing() && is_ansible(),
+        is_ansible: options.is_ansible,
         used_settings: copies::used_settings(&options.playbooks),
         playbook_is_built_in: options.playbooks.first().is_some_and(|path| builtin::contains(path)),
         tags,

@@ -9,7 +9,7 @@ use super::play::scope_without_files;
 use crate::playbook::{Play, Tasks};
 use crate::settings::Origin;
 use crate::source::{Error, Node, Yaml};
-use crate::template::{Variable, from_json, python_text};
+use crate::template::{Dialect, Variable, Version, from_json, python_text};
 
 /// A condition such as `ansible_version.string is version(maximum, "<")`.
 static UPPER_BOUND: LazyLock<Regex> = LazyLock::new(|| {
@@ -22,9 +22,9 @@ static UPPER_BOUND: LazyLock<Regex> = LazyLock::new(|| {
 /// Name of the variable that chooses the version.
 const VARIABLE: &str = "ansible_compat";
 
-/// Returns whether the run follows ansible-core 2.18. The variable decides, then the setting, then the playbook's own
-/// check of the version.
-pub(super) fn is_before_2_19(prepared: &Prepared) -> Result<bool, Error> {
+/// Returns the rules for the values of the run. The variable decides, then the setting, then the program's name, then the
+/// playbook's own check of the version.
+pub(super) fn dialect(prepared: &Prepared) -> Result<Dialect, Error> {
     let config = &prepared.settings.config;
     let mut chosen = choice(&config.text("COMPAT").unwrap_or_default()).map_err(|message| {
         let origin = config.origin("COMPAT").map(|origin| origin.to_string()).unwrap_or_default();
@@ -42,18 +42,23 @@ pub(super) fn is_before_2_19(prepared: &Prepared) -> Result<bool, Error> {
     let native = "DEFAULT_JINJA2_NATIVE";
     let is_native = config.flag(native) && !matches!(config.origin(native), Some(Origin::Default));
     // The playbooks of the upgrade need their types, whatever ansible.cfg says for the others.
-    if is_native || prepared.settings.used_settings.is_some() {
-        return Ok(false);
-    }
-    Ok(chosen.unwrap_or_else(|| asserts_before_2_19(prepared.plays())))
+    let version = match chosen {
+        _ if prepared.settings.used_settings.is_some() => Version::V2_19,
+        Some(version) => version,
+        None if prepared.settings.is_ansible || asserts_before_2_19(prepared.plays()) => {
+            Version::V2_18
+        }
+        None => Version::Unchosen,
+    };
+    Ok(Dialect { version, is_native })
 }
 
-/// Returns whether a version is before 2.19; `None` for `auto`.
-fn choice(text: &str) -> Result<Option<bool>, String> {
+/// Parses a version; `None` for `auto`.
+fn choice(text: &str) -> Result<Option<Version>, String> {
     match text.trim().trim_matches(['"', '\'']) {
         "auto" | "" => Ok(None),
-        "2.18" => Ok(Some(true)),
-        "2.19" => Ok(Some(false)),
+        "2.18" => Ok(Some(Version::V2_18)),
+        "2.19" => Ok(Some(Version::V2_19)),
         _ => Err(format!("invalid {VARIABLE} '{text}': expected 2.18, 2.19 or auto")),
     }
 }

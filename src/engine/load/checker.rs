@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::reachable::Problems;
+use super::tags::Selection;
 use crate::engine::catalogue::{Catalogue, is_action};
 use crate::engine::settings::Settings;
-use crate::playbook::Names;
+use crate::playbook::{Keywords, Names};
 use crate::source::{self, Node};
 use crate::template::{self, Layers, Scope, Templar, Variable};
 use crate::vars::Layer;
@@ -87,13 +88,25 @@ impl Names for Checker<'_> {
         self.catalogue.add(&place.join("action_plugins"));
         self.catalogue.add(&place.join("library"));
         self.templar.settings().plugins.add(place);
-        let callbacks = place.join("callback_plugins");
-        if callbacks.is_dir() {
-            self.warn(source::Error::new(format!(
-                "the plugins in {} have no effect: kup-play runs no callbacks in Python",
-                callbacks.display()
-            )));
+        for (name, kind) in
+            [("callback_plugins", "callbacks"), ("vars_plugins", "sources of variables")]
+        {
+            let directory = place.join(name);
+            if directory.is_dir() {
+                self.warn(source::Error::new(format!(
+                    "the plugins in {} have no effect: kup-play runs no {kind} in Python",
+                    directory.display()
+                )));
+            }
         }
+    }
+
+    fn collection(&self, namespace: &str, name: &str) -> Vec<PathBuf> {
+        self.templar.settings().plugins.collection(namespace, name)
+    }
+
+    fn is_lenient(&self) -> bool {
+        self.settings.is_lenient()
     }
 
     fn is_strict(&self) -> bool {
@@ -115,10 +128,28 @@ impl Names for Checker<'_> {
     }
 
     fn task_error(&self, error: source::Error) -> Result<(), source::Error> {
-        if !self.settings.lists_like_ansible {
+        if self.settings.lists_like_ansible {
+            self.warn(error);
+        } else if !self.settings.is_lenient() {
             return Err(error);
         }
-        self.warn(error);
+        Ok(())
+    }
+
+    fn argument_error(
+        &self,
+        error: source::Error,
+        keywords: &Keywords,
+    ) -> Result<(), source::Error> {
+        let Settings { tags, skip_tags, used_settings, lists_problems, .. } = self.settings;
+        let may_be_skipped = !keywords.when.is_empty()
+            || keywords.tags.iter().any(|tag| self.templar.is_template(tag))
+            || !Selection::new(tags, skip_tags).selects(&keywords.tags);
+        if !may_be_skipped || used_settings.is_some() || *lists_problems || self.is_lenient() {
+            return self.task_error(error);
+        }
+        let message = format!("this task fails if it is reached: {}", error.message);
+        self.warn(source::Error { message, ..error });
         Ok(())
     }
 

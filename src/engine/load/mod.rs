@@ -13,8 +13,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, OnceLock, PoisonError};
 use std::time::Duration;
 
 use super::catalogue::Catalogue;
@@ -197,7 +196,7 @@ impl Prepared {
             settings.prefers_python,
         ));
         let shared: SharedInventory = Arc::default();
-        let before_2_19 = Arc::new(AtomicBool::default());
+        let dialect = Arc::new(OnceLock::new());
         let templar = Templar::new(template::Settings {
             playbook_dir: directory.clone().unwrap_or_default(),
             hosts: Some(host_pattern(shared.clone())),
@@ -210,7 +209,8 @@ impl Prepared {
             })),
             plugins: Arc::new(plugins(&settings, directory.as_deref())),
             no_lookups: false,
-            before_2_19: before_2_19.clone(),
+            has_one_directory: settings.used_settings.is_some(),
+            dialect: dialect.clone(),
         });
         let extra = Arc::new(extra);
         let reading = reading(&settings, directory.as_deref(), &templar, &extra)?;
@@ -236,6 +236,7 @@ impl Prepared {
                 timeout: settings.timeout,
                 private_key: settings.private_key.as_ref().map(|path| path.display().to_string()),
                 password: settings.password.clone(),
+                shell: settings.config.text("DEFAULT_EXECUTABLE"),
             },
             own_directory: (settings.playbook_is_built_in)
                 .then(|| absolute(Path::new(".")).display().to_string()),
@@ -271,7 +272,8 @@ impl Prepared {
             catalogue,
         };
         locked_files::check(&prepared)?;
-        before_2_19.store(ansible_version::is_before_2_19(&prepared)?, Ordering::Relaxed);
+        let chosen = ansible_version::dialect(&prepared)?;
+        dialect.get_or_init(|| chosen);
         Ok(prepared)
     }
 }
@@ -384,6 +386,7 @@ fn plugins(settings: &Settings, directory: Option<&Path>) -> Plugins {
         tests: paths("DEFAULT_TEST_PLUGIN_PATH"),
         lookups: paths("DEFAULT_LOOKUP_PLUGIN_PATH"),
         module_utils: paths("DEFAULT_MODULE_UTILS_PATH"),
+        collections: paths("COLLECTIONS_PATHS"),
     });
     directory.into_iter().for_each(|directory| plugins.add(directory));
     plugins

@@ -112,10 +112,7 @@ impl<'a> Batch<'a> {
             step_skipped: false,
             repeating: HashSet::new(),
         };
-        for host in batch.batch_hosts.clone() {
-            let layers = batch.play_layers(&host)?;
-            batch.layers.insert(host, layers);
-        }
+        batch.read_vars_files(batch.batch_hosts.clone(), false)?;
         Ok(batch)
     }
 
@@ -473,6 +470,7 @@ impl<'a> Batch<'a> {
                     .as_ref()
                     .map(|_| (vars.clone(), self.task_layers(host, task, position))),
                 search: search.clone(),
+                directory: self.run.services.settings.local_directory(self.play),
                 independent: self.independent,
                 throttle: limit.clone(),
                 keyword_error: wrong.clone(),

@@ -4,14 +4,24 @@ use std::sync::Arc;
 
 use super::batch::{Batch, Position};
 use super::run::Stop;
+use super::vars_files;
 use crate::engine::settings::Gathering;
 use crate::engine::task::fact_modules::GATHERED;
 use crate::engine::task::keywords::render_boolean;
 use crate::playbook::{Keywords, Play, Statement, Task, normalise};
 use crate::source::{Node, Yaml};
 
-/// Runs `gather_facts` on the batch, unless the play disables it.
+/// Gathers facts, and reads the files of variables whose names need them.
 pub(super) async fn gather(batch: &mut Batch<'_>) -> Result<(), Stop> {
+    run_module(batch).await?;
+    if batch.play.vars_files.iter().any(vars_files::may_need_facts) {
+        batch.read_vars_files(batch.hosts.active(), true)?;
+    }
+    Ok(())
+}
+
+/// Runs `gather_facts` on the batch, unless the play disables it.
+async fn run_module(batch: &mut Batch<'_>) -> Result<(), Stop> {
     let (services, play) = (&batch.run.services, batch.play);
     let hosts = batch.hosts.active();
     let task = gather_task(play);

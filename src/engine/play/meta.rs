@@ -117,6 +117,7 @@ async fn reset_connections(
     hosts: &[String],
     position: &Position,
 ) -> Result<(), Stop> {
+    let directory = batch.run.services.settings.local_directory(batch.play);
     for host in hosts {
         let scope: Arc<dyn Scope> = Arc::new(batch.scope(host, task, position));
         let resolver = Resolver {
@@ -125,6 +126,7 @@ async fn reset_connections(
             scope: &scope,
             task_scope: &scope,
             keywords: Some(&task.keywords),
+            directory: directory.as_deref(),
         };
         let pool = &batch.run.services.session.pool;
         let remote = resolver.remote(host, pool).map_err(Stop::from_failure)?;

@@ -25,6 +25,7 @@ use crate::exit_code;
 use crate::inventory::Inventory;
 use crate::journal;
 use crate::playbook::{Play, Task, Tasks, reserved};
+use crate::settings::unused;
 use crate::source::{self, Node};
 use crate::transport::{Pool, Settings as PoolSettings};
 
@@ -285,9 +286,10 @@ impl Run {
         }
     }
 
-    /// Warns about variables that have the names of keywords.
+    /// Warns about variables that have the names of keywords, or that only Ansible obeys.
     pub(super) fn warn_about_names<T: AsRef<str>>(&self, names: &[T]) {
-        for text in reserved::warnings(names.iter().map(T::as_ref)) {
+        let ignored = names.iter().filter_map(|name| unused::variable_warning(name.as_ref()));
+        for text in reserved::warnings(names.iter().map(T::as_ref)).into_iter().chain(ignored) {
             self.services.warn(text);
         }
     }

@@ -73,16 +73,33 @@ impl Batch<'_> {
         })
     }
 
+    /// Reads the variables of the play for these hosts. Before facts have been gathered, it leaves out files whose
+    /// names need them.
+    pub(super) fn read_vars_files(
+        &mut self,
+        hosts: Vec<String>,
+        has_facts: bool,
+    ) -> Result<(), Stop> {
+        for host in hosts {
+            let layers = self.play_layers(&host, has_facts)?;
+            self.layers.insert(host, layers);
+        }
+        Ok(())
+    }
+
     /// Returns the variables of the play for a host. Names in `vars_files` may be templates that
     /// use the host's variables.
-    pub(super) fn play_layers(&self, host: &str) -> Result<Vec<Arc<Layer>>, Stop> {
+    fn play_layers(&self, host: &str, has_facts: bool) -> Result<Vec<Arc<Layer>>, Stop> {
         let mut layers = vec![self.active_play.answers.clone(), self.play.vars.clone()];
         for node in &self.play.vars_files {
             let known = TaskLayers { play: layers.clone(), ..TaskLayers::default() };
             let scope = self.run.services.manager.task_scope(host, &self.vars(), &known);
             let scope: Arc<dyn Scope> = Arc::new(scope);
-            let templar = self.run.services.templar();
-            if let Some(layer) = vars_files::read(templar, node, &self.play.directory(), &scope)? {
+            let is_early = !has_facts && vars_files::may_need_facts(node);
+            let directory = self.play.directory();
+            if let Some(layer) =
+                vars_files::read(&self.run.services, node, &directory, &scope, is_early)?
+            {
                 layers.insert(0, layer);
             }
         }

@@ -18,7 +18,7 @@ pub(in crate::engine) fn recorded_effects(done: &Done) -> Vec<Effect> {
     variables.into_iter().chain(facts).chain(done.chosen.clone().map(Effect::Chosen)).collect()
 }
 
-/// Returns true if JSON can represent all variables. It has no mappings with numbers as keys.
+/// Returns true if JSON can represent all variables. It has no templates, and no mappings with numbers as keys.
 pub(super) fn is_json(effects: &[Effect]) -> bool {
     let variables = effects.iter().flat_map(|effect| match effect {
         Effect::Variables(variables) => variables.as_slice(),
@@ -28,7 +28,7 @@ pub(super) fn is_json(effects: &[Effect]) -> bool {
         Variable::Data(value) => {
             template::to_json(value).is_ok_and(|json| template::from_json(&json) == *value)
         }
-        Variable::Source(_) => true,
+        Variable::Source(_) => false,
     })
 }
 

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Map, Value as Json, json};
 
 use super::HostTask;
-use super::connection::text_variable;
+use super::connection::variable_or_setting;
 use super::invocation::{self, Invocation};
 use super::keywords::render_number;
 use crate::actions::{Context, Error, Failure};
@@ -41,7 +41,12 @@ impl HostTask<'_> {
             Some(node) => render_number(templar, node, &context.scope, "poll")?,
             None => self.services.settings.poll_interval,
         };
-        let directory = text_variable(templar, &context.scope, &["ansible_async_dir"])?;
+        let directory = variable_or_setting(
+            &self.services.settings,
+            templar,
+            &context.scope,
+            "ansible_async_dir",
+        )?;
         Ok(Some(AsyncOptions { limit: limit as u64, poll: poll.max(0.0), directory }))
     }
 

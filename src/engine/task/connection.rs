@@ -1,7 +1,7 @@
 //! Connection settings of a host, from its `ansible_*` variables, the keywords of the task and the
 //! options of the command line.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +21,10 @@ use kup_host::paths::expand_home;
 /// Supported become methods.
 const METHODS: &[&str] = &["sudo", "su"];
 
+/// Variables that modules need, with the settings that they override.
+const SETTINGS: [(&str, &str); 2] =
+    [("ansible_async_dir", "ASYNC_DIR"), ("ansible_python_interpreter", "INTERPRETER_PYTHON")];
+
 /// Reads the connection settings of a host.
 pub(in crate::engine) struct Resolver<'a> {
     pub settings: &'a Settings,
@@ -31,6 +35,8 @@ pub(in crate::engine) struct Resolver<'a> {
     pub task_scope: &'a Arc<dyn Scope>,
     /// Keywords of the task; None if the host is used outside of a task.
     pub keywords: Option<&'a Keywords>,
+    /// Working directory on this machine; None for the current one.
+    pub directory: Option<&'a Path>,
 }
 
 impl Resolver<'_> {
@@ -119,6 +125,10 @@ impl Resolver<'_> {
             timeout: Duration::from_secs(timeout),
             retries: u32::try_from(retries).unwrap_or(u32::MAX),
             host_key_checking: self.host_key_checking()?,
+            directory: self
+                .directory
+                .filter(|_| connection == ConnectionKind::Local)
+                .map(PathBuf::from),
         })
     }
 
@@ -221,6 +231,17 @@ impl Resolver<'_> {
     fn defined(&self, names: &[&str]) -> Result<Option<Value>, Failure> {
         defined_variable(self.templar, self.scope, names)
     }
+}
+
+/// Returns a variable as a string, or else the setting with the same meaning.
+pub(super) fn variable_or_setting(
+    settings: &Settings,
+    templar: &Templar,
+    scope: &Arc<dyn Scope>,
+    name: &str,
+) -> Result<Option<String>, Failure> {
+    let setting = SETTINGS.iter().find(|(variable, _)| *variable == name);
+    Ok(text_variable(templar, scope, &[name])?.or_else(|| settings.config.text(setting?.1)))
 }
 
 /// Returns the last of these variables that is set, as a string.

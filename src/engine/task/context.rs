@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use super::connection::{Resolver, text_variable};
 use super::keywords::{CHECK_MODE, DIFF, render_number, render_value};
-use super::{HostTask, ItemOutcome};
+use super::{HostTask, ItemOutcome, versions};
 use crate::actions::{Context, Failure, Flags, Remote};
 use crate::source::Node;
 use crate::template::{self, Scope, TemplateError};
@@ -38,15 +38,16 @@ impl HostTask<'_> {
         let settings = &self.services.settings;
         let keywords = Some(&*self.task.keywords);
         let pool = &self.services.session.pool;
+        let directory = self.directory.as_deref();
         let Some(target) = outcome.delegated_to.clone() else {
-            return Resolver { settings, templar, scope, task_scope: scope, keywords }
+            return Resolver { settings, templar, scope, task_scope: scope, keywords, directory }
                 .remote(self.scope.host(), pool);
         };
         let other: Arc<dyn Scope> = Arc::new(self.host_scope(&target));
         // The output shows the address from the inventory.
         let own: Arc<dyn Scope> = Arc::new(self.services.host_scope(&target));
         outcome.address = text_variable(templar, &own, &["ansible_host"])?;
-        Resolver { settings, templar, scope: &other, task_scope: scope, keywords }
+        Resolver { settings, templar, scope: &other, task_scope: scope, keywords, directory }
             .remote(&target, pool)
     }
 
@@ -71,7 +72,9 @@ impl HostTask<'_> {
     fn environment(&self, scope: &Arc<dyn Scope>) -> Result<BTreeMap<String, String>, Failure> {
         let mut environment = BTreeMap::new();
         for node in &self.task.keywords.environment {
-            let value = match self.services.templar().render(node, scope) {
+            let templar = self.services.templar();
+            let rendered = templar.render(node, scope);
+            let value = match rendered.and_then(|value| templar.render_nested(node, value, scope)) {
                 Ok(value) => value,
                 // The environment may use facts that this task gathers.
                 Err(TemplateError { undefined_name: Some(name), .. })
@@ -98,6 +101,9 @@ impl HostTask<'_> {
                     let error = node.span.error("'environment' must be a mapping of variables");
                     return Err(Failure::new(error.to_string()));
                 };
+                for (name, _) in variables.iter().filter(|(_, value)| value.is_null()) {
+                    versions::warn_about_null(templar, node, name, scope);
+                }
                 environment.extend(variables.into_iter().map(|(name, value)| match value {
                     Json::String(text) => (name, text),
                     other => (name, template::from_json(&other).to_string()),

@@ -29,7 +29,7 @@ impl Hosts for InventoryHosts {
             .ok_or_else(|| Failure::new(format!("host '{host}' is not in the inventory")))?;
         let templar = self.manager.templar();
         let (settings, task_scope) = (&self.settings, &scope);
-        Resolver { settings, templar, scope: &scope, task_scope, keywords: None }
+        Resolver { settings, templar, scope: &scope, task_scope, keywords: None, directory: None }
             .remote(host, &self.pool)
     }
 

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use serde_json::{Map, Value as Json, json};
 
 use super::action_plugin::ActionPlugin;
-use super::connection::text_variable;
+use super::connection::{text_variable, variable_or_setting};
 use super::fact_modules::FactModules;
-use super::skipped_result;
+use super::{skipped_result, versions};
 use crate::actions::{self, Context, Failure, OnController, Runner};
 use crate::binary;
 use crate::engine::catalogue;
@@ -104,6 +104,9 @@ impl Invocation {
         }
         let spec = found.run_by(());
         let (mut arguments, rendered) = render_arguments(task, &spec, templar, scope)?;
+        if services.settings.is_ansible && spec.declaration.quirks.ignores_unknown_arguments {
+            arguments.retain(|name, _| (spec.arguments)().contains(&name.as_str()));
+        }
         check_arguments(task, &spec, &arguments)?;
         check_no_binary(&spec.declaration, &arguments)?;
         Ok(match found.run {
@@ -147,12 +150,7 @@ impl Invocation {
                 if !spec.null_is_meant {
                     arguments.retain(|_, value| !value.is_null());
                 }
-                if let Some((argument, variable)) = spec.declaration.quirks.argument_from_variable
-                    && arguments.get(argument).is_none_or(|given| given == "auto")
-                    && let Some(value) = text_variable(templar, target_scope, &[variable])?
-                {
-                    arguments.insert(argument.to_owned(), json!(value));
-                }
+                add_from_variables(services, &spec.declaration, &mut arguments, target_scope)?;
                 Self::Module { spec, arguments }
             }
             Runner::External(path) if catalogue::is_action(&path) => {
@@ -220,12 +218,38 @@ impl Invocation {
         {
             services.warn(note);
         }
-        let name_of = "{{ ansible_python_interpreter | default('') }}";
-        let python = templar.render_text(name_of, None, target_scope).ok();
-        let python = python.map(|value| template::python_text(&value));
-        let python = python.filter(|name| !name.is_empty() && !name.starts_with("auto"));
+        let python = variable_or_setting(
+            &services.settings,
+            templar,
+            target_scope,
+            "ansible_python_interpreter",
+        );
+        let python = python.ok().flatten().filter(|name| !name.starts_with("auto"));
         Ok(Self::External { name: name.to_owned(), path, packed, python, arguments })
     }
+}
+
+/// Adds the arguments that the variables of a host, or the settings, have for a module.
+fn add_from_variables(
+    services: &Services,
+    module: &Declaration,
+    arguments: &mut Map<String, Json>,
+    scope: &Arc<dyn Scope>,
+) -> Result<(), Failure> {
+    let templar = services.templar();
+    if let Some((argument, variable)) = module.quirks.argument_from_variable
+        && arguments.get(argument).is_none_or(|given| given == "auto")
+        && let Some(value) = variable_or_setting(&services.settings, templar, scope, variable)?
+    {
+        arguments.insert(argument.to_owned(), json!(value));
+    }
+    if module.quirks.command_arguments == Some(true)
+        && let Some(shell) = text_variable(templar, scope, &["ansible_shell_executable"])?
+        && shell != "/bin/sh"
+    {
+        arguments.entry("executable").or_insert(json!(shell));
+    }
+    Ok(())
 }
 
 /// Returns an action or a module in Python of an installed collection, or of Ansible itself.
@@ -259,7 +283,11 @@ fn module_of_collection(
 
 /// Returns the name of the task's module with its collection, unless it is a template.
 fn written_name<'a>(task: &'a Task, name: &'a str, templar: &Templar) -> &'a str {
-    if templar.is_template(&task.written_module) { name } else { &task.written_module }
+    match &task.full_module {
+        Some(full) => full,
+        None if templar.is_template(&task.written_module) => name,
+        None => &task.written_module,
+    }
 }
 
 /// Returns the name of the task's module, which may be a template (`action: "{{ ansible_pkg_mgr }}
@@ -359,7 +387,13 @@ fn render_arguments(
         None => Cow::Borrowed(given),
     });
     for node in task.variable_arguments.iter().chain(given.as_deref()) {
-        let value = templar.render_arguments(node, scope).map_err(explained)?;
+        let value = if spec.declaration.quirks.sets_variables {
+            templar.render_variables(node, scope).map_err(explained)?
+        } else {
+            let value = templar.render_arguments(node, scope).map_err(explained)?;
+            versions::warn_about_modes(templar, node, &value, scope);
+            value
+        };
         rendered = value.clone();
         match template::to_json(&value).map_err(failure)? {
             Json::Object(map) => {

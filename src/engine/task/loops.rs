@@ -49,7 +49,10 @@ pub(in crate::engine) fn items(
         Some("loop" | "items" | "dict" | "list") if is_template => template::collection_in(&value),
         _ => None,
     };
-    let value = written.unwrap_or(value);
+    let mut value = written.unwrap_or(value);
+    if looping.kind == "loop" {
+        value = templar.render_nested(&looping.node, value, scope)?;
+    }
     let list = |value: &Value| -> Option<Vec<Value>> {
         if value.is_undefined() || value.as_str().is_some() {
             return None;
@@ -188,7 +191,9 @@ impl HostTask<'_> {
         let Some(looping) = &self.task.loop_ else {
             return Ok(None);
         };
-        match items(self.services.templar(), looping, &self.task.module, scope) {
+        let templar = self.services.templar();
+        let render = || items(templar, looping, &self.task.module, scope);
+        match templar.compared_items(variable(&self.task.loop_control), render) {
             Ok(items) => Ok(Some(items)),
             Err(_) if matches!(self.false_condition(scope), Ok(Some(_))) => Ok(None),
             Err(failure) => Err(failure),

@@ -15,6 +15,7 @@ mod notification;
 mod pipeline;
 mod recording;
 mod skipped_result;
+mod versions;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -49,6 +50,8 @@ pub(super) struct HostTask<'a> {
     pub delegation: Option<(Arc<BatchVars>, TaskLayers)>,
     /// Directories to search for the task's files.
     pub search: Vec<std::path::PathBuf>,
+    /// Working directory of the task on this machine; None for the current one.
+    pub directory: Option<std::path::PathBuf>,
     /// True if the host runs the play independently of others.
     pub independent: bool,
     /// Limit shared by all hosts of a task with `throttle`.
@@ -362,7 +365,7 @@ impl HostTask<'_> {
         self.set_delegate(dynamic, outcome)?;
         outcome.notifications = self.notifications(dynamic)?;
         let target_scope = self.target_scope(dynamic, outcome);
-        let invocation =
+        let mut invocation =
             Invocation::new(self.services, self.task, templar, dynamic, &target_scope)?;
         if let Invocation::Include(target) = &invocation {
             let is_item = item.is_some();
@@ -376,13 +379,18 @@ impl HostTask<'_> {
             return Ok(());
         }
         let mut context = self.context(dynamic, outcome)?;
-        if let Invocation::Action { rendered, .. } = &invocation {
+        if let Invocation::Action { rendered, arguments, .. } = &mut invocation {
             context.rendered = rendered.clone();
+            context.span = Some(self.task.span.clone());
+            if let Some(directory) = &context.remote.endpoint.directory {
+                actions::cluster::resolve_kubeconfig(arguments, directory);
+            }
         }
         self.lock_cluster(&invocation, &context).await?;
         self.record_begin(key, &invocation, no_log).await?;
         outcome.result = self.run_attempts(&invocation, &context, scope, outcome).await?;
         outcome.effects = context.take_effects();
+        versions::keep_templates(templar, self.task, &mut outcome.effects, dynamic);
         outcome.milestones = context.take_milestones();
         Ok(())
     }

@@ -137,6 +137,8 @@ pub struct Quirks {
     pub gathers_facts: bool,
     /// Arguments whose numbers are passed as they are written: YAML reads both `15:00` and `900` as 900.
     pub keeps_written: &'static [&'static str],
+    /// Under Ansible's names, an argument that the module does not have is not an error.
+    pub ignores_unknown_arguments: bool,
     /// Returns a list of diffs even if there is only one. The diff of a file's attributes alone has no
     /// header and is not in a list.
     pub lists_diffs: bool,
@@ -163,6 +165,7 @@ impl Quirks {
         expression: None,
         gathers_facts: false,
         keeps_written: &[],
+        ignores_unknown_arguments: false,
         lists_diffs: false,
         reads_file: None,
         reads_job: false,

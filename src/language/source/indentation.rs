@@ -48,7 +48,10 @@ pub(super) fn relax(text: &str) -> Option<Relaxed> {
             break;
         };
         let lines = match error.info() {
-            "invalid indentation" | "invalid indentation in flow construct" => {
+            "invalid indentation"
+            | "invalid indentation in flow construct"
+            // Only reported inside of quotes.
+            | "tab cannot be used as indentation" => {
                 vec![error.marker().line()]
             }
             "invalid indentation in quoted scalar" => quoted_lines(&relaxed.text, &error),

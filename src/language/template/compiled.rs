@@ -17,6 +17,8 @@ const MAX_LENGTH: usize = 4096;
 /// A text that has been rewritten and compiled.
 pub(super) struct Compiled {
     pub rewritten: Rewritten,
+    /// Whether filters and lookups may need the text as it is written.
+    pub needs_origins: bool,
     mode: Mode,
     program: OnceLock<Option<Program>>,
 }
@@ -29,8 +31,8 @@ pub enum Program {
 }
 
 impl Compiled {
-    pub(super) fn new(rewritten: Rewritten, mode: Mode) -> Self {
-        Self { rewritten, mode, program: OnceLock::new() }
+    pub(super) fn new(rewritten: Rewritten, mode: Mode, needs_origins: bool) -> Self {
+        Self { rewritten, needs_origins, mode, program: OnceLock::new() }
     }
 
     /// Returns the instructions, or `None` if the text is invalid.

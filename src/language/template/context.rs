@@ -9,6 +9,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use minijinja::State;
 use minijinja::value::{Enumerator, Object};
 
+use super::versions::comparison;
+use super::versions::origins::Written;
 use super::{Scope, Templar, TemplateError, Value, Variable, fact_words, from_json};
 use crate::source::Span;
 
@@ -51,6 +53,10 @@ struct Progress {
     rendered: HashMap<String, Result<Value, UndefinedValue>>,
     /// A variable was a word from `set_fact`.
     has_words: bool,
+    /// A variable in `rendered` may have another value in ansible-core 2.18.
+    has_differences: bool,
+    /// Texts whose filters or lookups need them as they are written.
+    written: Vec<Written>,
     /// Undefined values that nothing has handled yet.
     undefined_values: Vec<UndefinedValue>,
 }
@@ -64,6 +70,11 @@ impl fmt::Debug for Context {
 impl Context {
     pub fn new(templar: Templar, scope: Arc<dyn Scope>) -> Arc<Self> {
         Arc::new(Self { templar, scope, words_are_booleans: false, progress: Mutex::default() })
+    }
+
+    /// Returns a context with the same variables, none of which has been rendered.
+    pub fn renewed(&self) -> Arc<Self> {
+        Self::new(self.templar.clone(), self.scope.clone())
     }
 
     /// Returns the context in which words from `set_fact` are booleans, if a template has used such a word.
@@ -92,6 +103,36 @@ impl Context {
         paths
     }
 
+    /// Returns the directory of the current play's file.
+    pub fn play_directory(&self) -> PathBuf {
+        let settings = self.templar.settings();
+        let own = match self.scope.lookup("playbook_dir") {
+            Some(Variable::Data(path)) if !settings.has_one_directory => {
+                path.as_str().filter(|path| !path.is_empty()).map(PathBuf::from)
+            }
+            _ => None,
+        };
+        own.unwrap_or_else(|| settings.playbook_dir.clone())
+    }
+
+    pub(super) fn add_written(&self, written: Written) {
+        self.progress().written.push(written);
+    }
+
+    pub(super) fn written(&self) -> Vec<Written> {
+        self.progress().written.clone()
+    }
+
+    /// Renders a template that is the result of another one.
+    pub(super) fn nested(
+        self: &Arc<Self>,
+        text: &str,
+        span: Option<&Span>,
+    ) -> Result<Value, TemplateError> {
+        let _level = Level::enter(self, text).map_err(|error| error.at(span))?;
+        stacker::maybe_grow(STACK_LEFT, STACK, || self.templar.text_in(text, span, self))
+    }
+
     /// Returns a context with additional variables, which take precedence.
     pub fn with_variables(self: &Arc<Self>, extra: Value) -> Arc<Self> {
         Arc::new(Self {
@@ -115,11 +156,18 @@ impl Context {
     pub fn variable(self: &Arc<Self>, name: &str) -> Option<Value> {
         let rendered = self.progress().rendered.get(name).cloned();
         let found = match rendered {
-            Some(found) => found,
+            Some(found) => {
+                if self.progress().has_differences {
+                    comparison::note_difference();
+                }
+                found
+            }
             None => match self.scope.lookup(name)? {
-                Variable::Data(value) => return Some(self.data(value)),
+                Variable::Data(value) => return Some(self.data(name, value)),
                 Variable::Source(node) => {
-                    let found = match self.rendered(name, &node) {
+                    let (found, differs) = comparison::noting(|| self.rendered(name, &node));
+                    self.progress().has_differences |= differs;
+                    let found = match found {
                         Ok(value) => Ok(value),
                         Err(mut error) if error.undefined => {
                             if let Some(text) =
@@ -142,7 +190,17 @@ impl Context {
         }))
     }
 
-    fn data(&self, value: Value) -> Value {
+    /// Returns the value of a variable that is not rendered.
+    pub(super) fn data(&self, name: &str, value: Value) -> Value {
+        let is_trial = comparison::is_trial();
+        if (is_trial || self.templar.settings().compares_versions())
+            && let Some(old) = self.templar.counterparts().get(name, &value)
+        {
+            if is_trial {
+                return old;
+            }
+            comparison::note_difference();
+        }
         if !fact_words::is_marked(&value) {
             return value;
         }

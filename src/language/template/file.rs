@@ -12,6 +12,7 @@ use super::syntax::line_statements::with_line_statements;
 use super::syntax::rewrite::rewrite_template;
 use super::syntax::scan::{Delimiters, Kind, scan};
 use super::templar::{Mode, Templar};
+use super::versions::origins::{self, Written};
 use super::{Plugins, Scope, TemplateError, Value, file_vars, legacy, python};
 use crate::source::{self, SourceFile, Span};
 
@@ -241,7 +242,15 @@ impl Templar {
             mode: Mode::Template,
             included: Some(&included),
         };
-        let rendered = self.run_piece(&piece, context)?;
+        let render = |context: &Arc<Context>| {
+            if origins::are_needed(body, Mode::Template) {
+                let (text, span) = (body.to_owned(), Some(span.clone()));
+                context.add_written(Written { text, mode: Mode::Template, span });
+            }
+            self.run_piece(&piece, context)
+        };
+        let again = || render(&context.renewed());
+        let rendered = self.compared_template(body, Some(&span), || render(context), again)?;
         let rendered =
             if rendered.as_str().is_some() { rendered } else { python::text(&rendered).into() };
         Ok(legacy::map_text(rendered, |text| {
@@ -273,12 +282,11 @@ fn found_in(directories: &[PathBuf], name: &str) -> Option<PathBuf> {
     directories.iter().map(|directory| directory.join(name)).find(|path| path.is_file())
 }
 
-/// Restores the line feeds at the end of the source, which Jinja2 removes, as Ansible does.
+/// Restores the line feeds at the end of the source, which Jinja2 removes, as Ansible does: it counts only those that no
+/// carriage return separates.
 pub(crate) fn with_trailing_lines(mut rendered: String, source: &str, line_end: &str) -> String {
     let count = |text: &str| text.len() - text.trim_end_matches('\n').len();
-    let normalised = source.replace("\r\n", "\n").replace('\r', "\n");
-    let wanted = count(&normalised);
-    let present = count(&rendered.replace(line_end, "\n"));
+    let (wanted, present) = (count(source), count(&rendered));
     rendered.push_str(&line_end.repeat(wanted.saturating_sub(present)));
     rendered
 }

@@ -3,16 +3,24 @@
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use regex::{Captures, Regex};
 
 use super::context::Context;
-use super::filters::time::Moment;
-use super::{FileOptions, Value};
+use super::filters::time::{self, Moment};
+use super::{FileOptions, TemplateError, Value, Version};
 
-/// Returns the variables as a dictionary. Omits `ansible_managed` if the user has defined it.
+/// A field or a doubled brace in the format of `ansible_managed`.
+static FIELD: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"\{\{|\}\}|\{(file|host|uid)\}").expect("a constant"));
+
+/// Value of `ansible_managed` if it is not configured.
+const MANAGED: &str = "Ansible managed";
+
+/// Returns the variables as a dictionary. Omits `ansible_managed` if the user has defined it, except for ansible-core 2.18.
 pub(super) fn variables(options: &FileOptions, context: &Arc<Context>) -> Value {
     let path = options.path.as_deref().unwrap_or(Path::new(""));
     let full = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
@@ -30,10 +38,37 @@ pub(super) fn variables(options: &FileOptions, context: &Arc<Context>) -> Value 
         ("template_mtime", changed.map_or(Value::from(()), moment)),
         ("template_run_date", moment(Timestamp::now())),
     ];
-    if context.scope.lookup("ansible_managed").is_none() {
-        variables.push(("ansible_managed", Value::from("Ansible managed")));
+    if context.scope.lookup("ansible_managed").is_none()
+        || context.templar.settings().dialect().version == Version::V2_18
+    {
+        let managed = managed(&variables, changed.unwrap_or_else(Timestamp::now), context);
+        variables.extend(managed.ok().map(|managed| ("ansible_managed", managed)));
     }
     Value::from_pairs(variables)
+}
+
+/// Returns the setting `ansible_managed`, with `{file}`, `{host}`, `{uid}` and the time of the template's last change.
+fn managed(
+    variables: &[(&str, Value)],
+    changed: Timestamp,
+    context: &Arc<Context>,
+) -> Result<Value, TemplateError> {
+    let setting = context.templar.settings().config.as_ref();
+    let setting = setting.and_then(|config| config("DEFAULT_MANAGED_STR"));
+    let format = setting.as_ref().map_or(MANAGED, |(text, _)| text.as_str().unwrap_or_default());
+    if !format.contains(['{', '}', '%']) {
+        return Ok(Value::from(format));
+    }
+    let text = FIELD.replace_all(format, |field: &Captures<'_>| match &field[0] {
+        "{{" => "{",
+        "}}" => "}",
+        "{file}" => "{{ template_path }}",
+        "{host}" => "{{ template_host }}",
+        _ => "{{ template_uid }}",
+    });
+    let text = time::written(&text, TimeZone::system().to_datetime(changed))?;
+    let context = context.with_variables(Value::from_pairs(variables.iter().cloned()));
+    context.templar.text_in(&text, None, &context)
 }
 
 fn moment(time: Timestamp) -> Value {

@@ -47,6 +47,7 @@ fn undef(call: &mut Call) -> Result<Value, TemplateError> {
 
 /// The function `now(utc=False, fmt=None)`.
 fn now(call: &mut Call) -> Result<Value, TemplateError> {
+    super::versions::comparison::refuse_trial()?;
     lookups::count_access();
     let zone = if call.truth("utc", false) { TimeZone::UTC } else { TimeZone::system() };
     let now = Timestamp::now().to_zoned_datetime(zone);

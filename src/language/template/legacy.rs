@@ -24,12 +24,18 @@ pub(super) fn converted(value: Value) -> Value {
     }
 }
 
+/// Returns whether [`converted`] may return another value.
+pub(super) fn may_convert(value: &Value) -> bool {
+    matches!(value.kind(), ValueKind::None | ValueKind::Number)
+        || value.as_str().is_some_and(looks_like_data)
+}
+
 /// Returns whether an expression is the name of a number or of null, which is taken without being printed.
 pub(super) fn is_plain_variable(expression: &str, context: &Context) -> bool {
     let name = expression.trim();
     let is_name = name.chars().all(|c| c.is_alphanumeric() || c == '_');
     match is_name.then(|| context.scope.lookup(name)).flatten() {
-        Some(Variable::Data(value)) => value.as_str().is_none(),
+        Some(Variable::Data(value)) => context.data(name, value).as_str().is_none(),
         Some(Variable::Source(node)) => {
             matches!(node.value, Yaml::Null | Yaml::Int(_) | Yaml::Float(_))
         }

@@ -26,6 +26,7 @@ mod rendering;
 mod syntax;
 mod templar;
 mod tests;
+mod versions;
 pub mod yaml;
 
 use std::fmt::Debug;
@@ -52,6 +53,7 @@ pub use python::{
 };
 pub use syntax::scan::Delimiters;
 pub use templar::{Decrypt, HostPattern, Settings, Templar};
+pub use versions::{Dialect, Version};
 
 /// A value in a template. Cheap to clone.
 pub type Value = minijinja::Value;

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError};
 
 use minijinja::{AutoEscape, Environment, UndefinedBehavior};
 use regex::Regex;
@@ -18,6 +18,9 @@ use super::python::{access, methods};
 use super::rendering::Piece;
 use super::syntax::rewrite::{Rewritten, Role, rewrite_expression, rewrite_template};
 use super::syntax::scan::{Delimiters, Kind, Segment, scan};
+use super::versions::comparison::{self, Counterparts};
+use super::versions::origins::{self, Written};
+use super::versions::{Dialect, Version};
 use super::{Plugins, Scope, TemplateError, Value, filters, globals, legacy, lookups, omit, tests};
 use crate::secret::Secret;
 use crate::source::{Node, Span, Yaml};
@@ -35,6 +38,8 @@ pub type Decrypt = Arc<dyn Fn(&str) -> Result<Secret, String> + Send + Sync>;
 pub struct Settings {
     /// Directory of the playbook, which is searched for templates and by lookups.
     pub playbook_dir: PathBuf,
+    /// Lookups use that directory in all plays, not the one of the play's own file.
+    pub has_one_directory: bool,
     /// If `None`, vault values are an error.
     pub decrypt: Option<Decrypt>,
     /// Used by the lookup `inventory_hostnames`.
@@ -45,13 +50,25 @@ pub struct Settings {
     pub plugins: Arc<Plugins>,
     /// Makes lookups an error.
     pub no_lookups: bool,
-    /// Set if the playbook asks for an ansible-core before 2.19.
-    pub before_2_19: Arc<AtomicBool>,
+    /// Set when the playbooks have been loaded, because they can ask for a version.
+    pub dialect: Arc<OnceLock<Dialect>>,
 }
 
 impl Settings {
+    pub(super) fn dialect(&self) -> Dialect {
+        self.dialect.get().copied().unwrap_or_default()
+    }
+
+    /// Returns whether results have the types of ansible-core 2.18.
     pub fn is_before_2_19(&self) -> bool {
-        self.before_2_19.load(Ordering::Relaxed)
+        let Dialect { version, is_native } = self.dialect();
+        version == Version::V2_18 && !is_native || comparison::is_trial()
+    }
+
+    /// Returns whether results are compared with those of ansible-core 2.18.
+    pub(super) fn compares_versions(&self) -> bool {
+        let Dialect { version, is_native } = self.dialect();
+        version == Version::Unchosen && !is_native && !comparison::is_trial()
     }
 }
 
@@ -94,6 +111,9 @@ struct Inner {
     /// Bare expressions.
     expressions: Cache,
     warnings: Mutex<Warnings>,
+    counterparts: Counterparts,
+    /// Set when a template that may have another one in a quoted string has been rendered.
+    has_seen_quoted: AtomicBool,
 }
 
 /// Warnings for the user. Each is printed only once per run.
@@ -125,10 +145,23 @@ impl Templar {
             tags: Cache::default(),
             expressions: Cache::default(),
             warnings: Mutex::default(),
+            counterparts: Counterparts::default(),
+            has_seen_quoted: AtomicBool::default(),
         }))
     }
 
+    pub(super) fn counterparts(&self) -> &Counterparts {
+        &self.0.counterparts
+    }
+
+    pub(super) fn has_seen_quoted(&self) -> bool {
+        self.0.has_seen_quoted.load(Ordering::Relaxed)
+    }
+
     pub fn warn(&self, text: String) {
+        if comparison::is_trial() {
+            return;
+        }
         let mut warnings = self.0.warnings.lock().unwrap_or_else(PoisonError::into_inner);
         if warnings.seen.insert(text.clone()) {
             warnings.new.push(text);
@@ -240,7 +273,7 @@ impl Templar {
     /// Evaluates a condition. All items of a list must be true. A string is an expression, or a
     /// template that renders to one.
     pub fn condition(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<bool, TemplateError> {
-        let context = Context::new(self.clone(), scope.clone());
+        let context = || Context::new(self.clone(), scope.clone());
         match &node.value {
             Yaml::Null => Ok(true),
             Yaml::Bool(value) => Ok(*value),
@@ -253,7 +286,7 @@ impl Templar {
                 Ok(true)
             }
             Yaml::Str(text) if text.is_empty() => Ok(true),
-            Yaml::Str(text) => self.condition_in(text, node, &context).map_err(|error| {
+            Yaml::Str(text) => self.compared_condition(&node.span, || self.condition_in(text, node, &context())).map_err(|error| {
                 let message = format!(
                     "The conditional check '{text}' failed. The error was: error while evaluating conditional ({text}): {}",
                     error.message
@@ -264,7 +297,7 @@ impl Templar {
                 let message = format!("a condition must be an expression, not {}", node.kind());
                 Err(TemplateError::new(message).at(Some(&node.span)))
             }
-            _ => Ok(self.render_in(node, &context)?.is_true()),
+            _ => Ok(self.render_in(node, &context())?.is_true()),
         }
     }
 
@@ -378,6 +411,19 @@ impl Templar {
         if !self.0.delimiters.found_in(text) {
             return Ok(Value::from(text));
         }
+        let render = || self.template_in(text, span, context);
+        self.compared_template(text, span, render, || {
+            self.template_in(text, span, &context.renewed())
+        })
+    }
+
+    /// Renders a text with tags.
+    fn template_in(
+        &self,
+        text: &str,
+        span: Option<&Span>,
+        context: &Arc<Context>,
+    ) -> Result<Value, TemplateError> {
         let is_legacy = self.0.settings.is_before_2_19();
         let segments = scan(text, &self.0.delimiters);
         if let Some(code) = only_expression(text, &segments) {
@@ -408,6 +454,13 @@ impl Templar {
         context: &Arc<Context>,
         mode: Mode,
     ) -> Result<Value, TemplateError> {
+        if compiled.needs_origins {
+            self.0.has_seen_quoted.store(true, Ordering::Relaxed);
+            // An expression may be the only tag of the text.
+            let is_bare = mode == Mode::Expression && !text.trim_start().starts_with("{{");
+            let mode = if is_bare { Mode::Expression } else { Mode::Template };
+            context.add_written(Written { text: text.to_owned(), mode, span: span.cloned() });
+        }
         let piece = Piece {
             environment: &LANGUAGE.environment,
             code: compiled.rewritten.checked().map_err(|error| error.at(span))?,
@@ -439,11 +492,12 @@ impl Templar {
             (Mode::Expression, false) => &self.0.expressions,
         };
         let rewrite = |text: &str| self.rewrite(text, mode, literal);
-        let compiled = cache.get(text, || Compiled::new(rewrite(text), mode));
+        let compile = |rewritten| Compiled::new(rewritten, mode, origins::are_needed(text, mode));
+        let compiled = cache.get(text, || compile(rewrite(text)));
         // Not cached, because a role that is included later may override a filter.
         let plugins = &self.settings().plugins;
         if compiled.rewritten.uses.iter().any(|used| plugins.overrides(used.role, &used.name)) {
-            return Arc::new(Compiled::new(plugins.with_overrides(text, rewrite), mode));
+            return Arc::new(compile(plugins.with_overrides(text, rewrite)));
         }
         compiled
     }

@@ -93,6 +93,11 @@ struct Playbook(Vec<(PathBuf, Cow<'static, str>)>);
 
 impl Playbook {
     fn read(path: &Path, files: &dyn Files) -> Self {
+        Self::read_following(path, files, |_| true)
+    }
+
+    /// Reads a playbook with the files that some of its lines name.
+    fn read_following(path: &Path, files: &dyn Files, follows: fn(&&str) -> bool) -> Self {
         let directory = path.parent().unwrap_or(Path::new(""));
         let (mut found, mut known, mut next) = (Vec::new(), BTreeSet::new(), vec![path.to_owned()]);
         while let Some(path) = next.pop() {
@@ -101,7 +106,7 @@ impl Playbook {
             }
             let Some(text) = files.read(&path) else { continue };
             let own = path.parent().unwrap_or(Path::new(""));
-            for name in text.lines().filter_map(imported) {
+            for name in text.lines().filter(follows).filter_map(imported) {
                 for directory in [own, &own.join("tasks"), directory, &directory.join("tasks")] {
                     match name.split_once("{{") {
                         None => next.push(normal(&directory.join(name))),
@@ -178,6 +183,12 @@ pub(crate) fn used_settings(playbooks: &[PathBuf]) -> Option<UsedSettings> {
         let of_run = ["kube_groups", "notifications", "required_groups"];
         playbooks.iter().flat_map(Playbook::settings).chain(of_run).collect()
     })
+}
+
+/// Returns whether the plays in a file are not from the built-in playbooks, whatever playbooks it imports.
+pub(crate) fn is_unrelated(path: &Path) -> bool {
+    let plays = Playbook::read_following(path, &Disk, |line| !line.contains("import_playbook:"));
+    plays.marks().next().is_none() && !plays.uses_own_modules() && plays.count_names(&NAMES) <= 1
 }
 
 /// Returns the settings that a built-in playbook uses.

@@ -124,6 +124,7 @@ impl Sshd {
             timeout: Duration::from_secs(10),
             retries: 0,
             host_key_checking: true,
+            directory: None,
         }
     }
 
@@ -192,6 +193,7 @@ pub(crate) fn local() -> Endpoint {
         timeout: Duration::from_secs(10),
         retries: 0,
         host_key_checking: true,
+        directory: None,
     }
 }
 

@@ -1,6 +1,7 @@
 //! Filters for missing values, truth and types.
 
 use crate::template::python::call::{Call, Plugin};
+use crate::template::versions::{classes, comparison};
 use crate::template::{TemplateError, Value, python};
 
 pub(super) const FILTERS: &[Plugin] = &[
@@ -8,7 +9,7 @@ pub(super) const FILTERS: &[Plugin] = &[
     Plugin::lenient("d", &["value", "default_value", "boolean"], default),
     Plugin::lenient("mandatory", &["a", "msg"], mandatory),
     Plugin::new("bool", &["a"], bool),
-    Plugin::new("ternary", &["value", "true_val", "false_val", "none_val"], ternary),
+    Plugin::lenient("ternary", &["value", "true_val", "false_val", "none_val"], ternary),
     Plugin::lenient("type_debug", &["obj"], type_debug),
     Plugin::new("string", &["value"], string),
 ];
@@ -55,19 +56,38 @@ fn bool(call: &mut Call) -> Result<Value, TemplateError> {
     Ok(Value::from(truth))
 }
 
+/// The filter `ternary(true_val, false_val, none_val=None)`. The results that are not chosen may be undefined.
 fn ternary(call: &mut Call) -> Result<Value, TemplateError> {
     let value = call.value()?;
+    if value.is_undefined() {
+        return Err(call.undefined());
+    }
     let name = match call.some("none_val") {
         Some(_) if value.is_none() => "none_val",
         _ if value.is_true() => "true_val",
         _ => "false_val",
     };
-    call.need(name).cloned()
+    let chosen = call.need(name)?.clone();
+    if !chosen.is_undefined()
+        && let Ok(context) = call.context()
+    {
+        call.named()
+            .filter(|(_, other)| other.is_undefined())
+            .for_each(|_| context.forget_last_undefined());
+    }
+    Ok(chosen)
 }
 
 fn type_debug(call: &mut Call) -> Result<Value, TemplateError> {
     let value = call.value()?;
-    let name = python::type_name(value);
+    let class = value.as_str().zip(call.context().ok()).and_then(|(text, context)| {
+        let is_old = context.templar.settings().is_before_2_19();
+        if context.templar.settings().compares_versions() {
+            comparison::note_difference();
+        }
+        is_old.then(|| classes::of_string(text, &context))?
+    });
+    let name = class.unwrap_or_else(|| python::type_name(value));
     if value.is_undefined()
         && let Ok(context) = call.context()
     {

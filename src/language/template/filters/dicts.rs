@@ -9,13 +9,13 @@ use crate::template::python::call::{Call, Plugin};
 use crate::template::{TemplateError, Value, python};
 
 pub(crate) const FILTERS: &[Plugin] = &[
-    Plugin::new("items", &["value"], items),
+    Plugin::lenient("items", &["value"], items),
     Plugin::new("dictsort", &["value", "case_sensitive", "by", "reverse"], dictsort),
     Plugin::new("combine", &["value", "*", "**"], combine),
     Plugin::new("dict2items", &["mydict", "key_name", "value_name"], dict2items),
     Plugin::new("items2dict", &["mylist", "key_name", "value_name"], items2dict),
     Plugin::new("rekey_on_member", &["data", "key", "duplicates"], rekey_on_member),
-    Plugin::new("attr", &["obj", "name"], attr),
+    Plugin::lenient("attr", &["obj", "name"], attr),
     Plugin::new("dict", &["sequence"], dict),
 ];
 
@@ -30,6 +30,10 @@ fn value_of(map: Map) -> Value {
 }
 
 fn items(call: &mut Call) -> Result<Value, TemplateError> {
+    if call.value()?.is_undefined() {
+        call.context()?.forget_last_undefined();
+        return Ok(Value::from(Vec::<Value>::new()));
+    }
     let pairs = python::entries(call.value()?)?;
     Ok(pairs.into_iter().map(|(key, item)| python::tuple(vec![key, item])).collect())
 }

@@ -9,7 +9,7 @@ use crate::template::{TemplateError, Value, python};
 
 pub(crate) const FILTERS: &[Plugin] = &[
     Plugin::new("random", &["end", "start", "step", "seed"], random),
-    Plugin::new("shuffle", &["mylist", "seed"], shuffle),
+    Plugin::lenient("shuffle", &["mylist", "seed"], shuffle),
     Plugin::new("random_mac", &["value", "seed"], random_mac),
 ];
 
@@ -53,7 +53,11 @@ fn random(call: &mut Call) -> Result<Value, TemplateError> {
 fn shuffle(call: &mut Call) -> Result<Value, TemplateError> {
     let mut source = Source::from_seed(call.some("seed").filter(|seed| seed.is_true()));
     let value = call.value()?;
-    if value.is_number() || value.is_none() || value.kind() == minijinja::value::ValueKind::Bool {
+    if value.is_undefined()
+        || value.is_number()
+        || value.is_none()
+        || value.kind() == minijinja::value::ValueKind::Bool
+    {
         return Ok(value.clone());
     }
     let mut items = python::items(value)?;

@@ -14,8 +14,8 @@ pub(super) const FILTERS: &[Plugin] = &[
     Plugin::new("from_json", &["string", "**"], parse_json),
     Plugin::new("to_yaml", &["a", "**"], |call| to_yaml(call, Style::default())),
     Plugin::new("to_nice_yaml", &["a", "indent", "**"], nice_yaml),
-    Plugin::new("from_yaml", &["data"], from_yaml),
-    Plugin::new("from_yaml_all", &["data"], from_yaml_all),
+    Plugin::lenient("from_yaml", &["data"], from_yaml),
+    Plugin::lenient("from_yaml_all", &["data"], from_yaml_all),
 ];
 
 fn option<'a>(call: &'a Call, name: &str) -> Option<&'a Value> {

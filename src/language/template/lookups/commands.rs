@@ -26,7 +26,7 @@ pub(super) fn lines(request: &Request<'_>) -> Result<Vec<Value>, TemplateError> 
 fn output(request: &Request<'_>, command: &str, lookup: &str) -> Result<String, TemplateError> {
     let mut shell = Command::new("/bin/sh");
     shell.arg("-c").arg(command).stdin(Stdio::null()).stderr(Stdio::inherit());
-    let directory = &request.context.templar.settings().playbook_dir;
+    let directory = request.context.play_directory();
     if directory.is_dir() {
         shell.current_dir(directory);
     }

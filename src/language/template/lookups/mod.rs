@@ -19,6 +19,7 @@ use minijinja::value::ValueKind;
 use super::context::Context;
 use super::python::call::Call;
 use super::syntax::rewrite::{Role, short_name};
+use super::versions::comparison::refuse_trial;
 use super::{TemplateError, Value, python};
 use crate::source::suggest;
 
@@ -59,6 +60,9 @@ static LOOKUPS: &[(&str, Function)] = &[
     ("varnames", variables::varnames),
     ("vars", variables::vars),
 ];
+
+/// Lookups that have effects, or another result each time.
+const UNREPEATABLE: [&str; 4] = ["lines", "password", "pipe", "random_choice"];
 
 /// Returns whether a lookup exists, for `with_NAME` and `lookup('NAME')`.
 pub(super) fn exists(name: &str) -> bool {
@@ -133,6 +137,9 @@ pub(super) fn run(
             "The lookup `{name}` was found, however lookups were disabled from templating"
         )));
     }
+    if run.is_none() || UNREPEATABLE.contains(&short_name(name)) {
+        refuse_trial()?;
+    }
     count_access();
     let request = Request { context, terms, options };
     match run {
@@ -179,6 +186,12 @@ fn found(call: &mut Call, list: bool) -> Result<Value, TemplateError> {
     let on_error = take("errors").map_or_else(|| "strict".to_owned(), |mode| python::text(&mode));
     let terms = std::mem::take(&mut call.rest);
     let context = call.context()?;
+    let render = |term: Value| context.templar.render_term(term, &context);
+    let terms = terms.into_iter().map(render).collect::<Result<_, _>>()?;
+    // Only this lookup renders its options too.
+    for (_, value) in options.iter_mut().filter(|_| short_name(&name) == "first_found") {
+        *value = render(value.clone())?;
+    }
     let found = match run(&name, &context, terms, options) {
         Ok(found) => found,
         Err(error) if error.undefined || on_error == "strict" => return Err(error),

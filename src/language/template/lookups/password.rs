@@ -141,8 +141,11 @@ impl StoredPassword {
     }
 }
 
+/// Returns the path of a password, from the directory of the play. One that is stored next to the first playbook stays in use.
 fn absolute(request: &Request<'_>, name: &str) -> PathBuf {
-    request.context.templar.settings().playbook_dir.join(expanded(name))
+    let own = request.context.play_directory().join(expanded(name));
+    let first = request.context.templar.settings().playbook_dir.join(expanded(name));
+    if !own.exists() && first.exists() { first } else { own }
 }
 
 fn failed(path: &Path, error: std::io::Error) -> TemplateError {

@@ -102,7 +102,7 @@ def load_action(request, variables):
     from ansible.template import Templar
 
     loader = DataLoader()
-    loader.set_basedir(playbook_directory)
+    loader.set_basedir(request["search"][-1] if request["search"] else playbook_directories[0])
     # For copies of the task too. A process runs one action at a time.
     Task.get_search_path = lambda _: list(request["search"])
     task, context = Task(), PlayContext()

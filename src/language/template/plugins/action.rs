@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 
-use super::process::{Message, Process};
+use super::process::Message;
 use super::{Notes, PACKING, Plugins, names, variable};
 use crate::template::context::Context;
 use crate::template::{Scope, Templar};
@@ -76,8 +76,7 @@ impl ActionCall {
         }
         let idle = || plugins.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let waiting = idle().pop();
-        let mut process =
-            waiting.map_or_else(|| Process::start(&plugins.options.playbook_directory), Ok)?;
+        let mut process = waiting.map_or_else(|| plugins.start(), Ok)?;
         let context = Context::new(templar.clone(), scope);
         let cancelled = || "it was cancelled".to_owned();
         process.send(&serde_json::to_value(self).map_err(|error| error.to_string())?)?;

@@ -19,6 +19,7 @@ use serde_json::{Value as Json, json};
 
 use super::context::Context;
 use super::syntax::rewrite::{PLUGIN, Role};
+use super::versions::comparison::refuse_trial;
 use super::{TemplateError, Value, from_json, lookups, to_json};
 use crate::collections::{ansible_program, installed};
 use crate::template::python::call::{Call, Plugin};
@@ -52,6 +53,7 @@ pub struct PluginOptions {
     pub tests: Vec<PathBuf>,
     pub lookups: Vec<PathBuf>,
     pub module_utils: Vec<PathBuf>,
+    pub collections: Vec<PathBuf>,
 }
 
 /// The plugins in Python that a run can use.
@@ -106,6 +108,20 @@ impl Plugins {
         }
     }
 
+    /// Returns the directories of a collection, in the order in which they are searched.
+    pub fn collection(&self, namespace: &str, name: &str) -> Vec<PathBuf> {
+        let places = self.places.read().unwrap_or_else(PoisonError::into_inner);
+        installed(namespace, name, &places, &self.options.collections)
+    }
+
+    /// Starts Python, which searches collections next to the first playbook and the others that have some.
+    fn start(&self) -> Result<Process, String> {
+        let places = self.places.read().unwrap_or_else(PoisonError::into_inner).clone();
+        let others = places.into_iter().filter(|place| place.join("collections").is_dir());
+        let first = self.options.playbook_directory.clone();
+        Process::start(&std::iter::once(first).chain(others).collect::<Vec<_>>())
+    }
+
     /// Returns the existing directories with this name, and those of the settings.
     fn directories(&self, name: &str, configured: &[PathBuf]) -> Vec<PathBuf> {
         let places = self.places.read().unwrap_or_else(PoisonError::into_inner);
@@ -130,8 +146,8 @@ impl Plugins {
             _ if name.matches('.').count() > 1 => {
                 let mut parts = name.split('.');
                 let (namespace, collection) = (parts.next(), parts.next());
-                let place = &self.options.playbook_directory;
-                !installed(namespace.unwrap_or_default(), collection.unwrap_or_default(), place)
+                !self
+                    .collection(namespace.unwrap_or_default(), collection.unwrap_or_default())
                     .is_empty()
             }
             Role::Filter | Role::Test => !directories.is_empty(),
@@ -169,6 +185,7 @@ impl Plugins {
             "arguments": arguments,
             "options": options.collect::<Result<serde_json::Map<_, _>, TemplateError>>()?,
             "directories": self.directories_of(role),
+            "base": context.play_directory(),
         });
         let mut notes = Notes::default();
         let result = self.request(&request, self.options.timeout, &mut notes, &|name| match name {
@@ -255,7 +272,7 @@ impl Plugins {
         let mut idle = self.process.lock().unwrap_or_else(PoisonError::into_inner);
         let process = match idle.take() {
             Some(process) => process,
-            None => Process::start(&self.options.playbook_directory)?,
+            None => self.start()?,
         };
         let (process, result) = converse(process, request, limit, notes, answer);
         *idle = process;
@@ -326,6 +343,7 @@ fn variable(context: &Arc<Context>, name: &str) -> Json {
 
 /// Applies a filter or test in Python.
 fn run(call: &mut Call, role: Role) -> Result<Value, TemplateError> {
+    refuse_trial()?;
     lookups::count_access();
     let name = call.text(NAME)?;
     let mut arguments = vec![call.value()?.clone()];

@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
@@ -57,7 +57,7 @@ pub(super) struct Process {
 }
 
 impl Process {
-    pub(super) fn start(playbook_directory: &Path) -> Result<Self, String> {
+    pub(super) fn start(playbook_directories: &[PathBuf]) -> Result<Self, String> {
         let python = interpreter();
         let failed = |error: io::Error| format!("cannot run {}: {error}", python.display());
         let errors = tempfile::tempfile().map_err(failed)?;
@@ -81,7 +81,7 @@ impl Process {
             }
         });
         let mut process = Self { child, input, output: receiver, errors };
-        let start = format!("{}\n{PROGRAM}{}\n", PROGRAM.len(), json!(playbook_directory));
+        let start = format!("{}\n{PROGRAM}{}\n", PROGRAM.len(), json!(playbook_directories));
         process.input.write_all(start.as_bytes()).map_err(failed)?;
         Ok(process)
     }

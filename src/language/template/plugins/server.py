@@ -147,7 +147,7 @@ def prepare_ansible():
 
     forward_warnings()
     init_plugin_loader()
-    AnsibleCollectionConfig.playbook_paths = [playbook_directory]
+    AnsibleCollectionConfig.playbook_paths = list(dict.fromkeys(playbook_directories))
 
 
 def find_in_collection(kind, name):
@@ -194,7 +194,7 @@ def lookup(request):
     for directory in request["directories"]:
         lookup_loader.add_directory(directory)
     loader = DataLoader()
-    loader.set_basedir(playbook_directory)
+    loader.set_basedir(request["base"])
     variables = collections.ChainMap({}, Variables())
     templar = Templar(loader=loader, variables=variables)
     plugin = lookup_loader.get(request["name"], loader=loader, templar=templar)
@@ -254,7 +254,7 @@ os.dup2(2, 1)
 os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
 signal.signal(signal.SIGINT, signal.SIG_DFL)
 sys.dont_write_bytecode = True
-playbook_directory = json.loads(source.readline())
+playbook_directories = json.loads(source.readline())
 # `source` is the stream from which this program was read.
 threading.Thread(target=read, args=(source,), daemon=True).start()
 while True:

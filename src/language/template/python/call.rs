@@ -8,11 +8,15 @@ use minijinja::{Environment, State};
 
 use crate::template::context::Context;
 use crate::template::syntax::rewrite::{PLUGIN, REPEATED, Role, short_name};
+use crate::template::versions::comparison::refuse_trial;
 use crate::template::{TemplateError, Value};
 use crate::template::{legacy, python};
 
 /// Implementation of a filter, test or function.
 pub(crate) type Function = fn(&mut Call<'_, '_, '_>) -> Result<Value, TemplateError>;
+
+/// Filters that can have another result each time.
+const RANDOM: [&str; 6] = ["password_hash", "random", "random_mac", "shuffle", "strftime", "vault"];
 
 /// A filter, test or function.
 #[derive(Clone, Copy)]
@@ -54,6 +58,9 @@ impl Plugin {
             let items = || (value.kind() == ValueKind::Seq).then(|| value.len()).flatten();
             let work = value.as_str().map(|text| text.len() / 64).or_else(items);
             state.consume_fuel(work.unwrap_or_default() as u64)?;
+        }
+        if RANDOM.contains(&self.name) {
+            refuse_trial()?;
         }
         let mut call = self.bind(state, arguments)?;
         Ok((self.run)(&mut call)?)

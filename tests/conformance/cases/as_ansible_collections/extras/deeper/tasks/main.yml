@@ -1,0 +1,1 @@
+- debug: msg="current {{ role_name }} {{ ansible_role_name }}"

@@ -1,0 +1,2 @@
+- debug: msg="collection {{ role_name }} {{ ansible_role_name }}"
+- include_role: name=runtime

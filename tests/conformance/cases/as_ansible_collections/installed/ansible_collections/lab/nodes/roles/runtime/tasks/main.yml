@@ -1,0 +1,1 @@
+- debug: msg="collection {{ role_name }} {{ ansible_role_name }}"

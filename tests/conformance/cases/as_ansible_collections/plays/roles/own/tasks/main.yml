@@ -1,0 +1,3 @@
+# A role does not inherit the keyword.
+- import_role: name=base
+- import_role: name=listing

@@ -1,0 +1,1 @@
+- slurp: src=here
