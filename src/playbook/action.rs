@@ -71,6 +71,8 @@ pub(crate) struct Action {
     pub free_form: Option<Node>,
     /// Template of more arguments, which those in `arguments` override.
     pub variable_arguments: Option<Node>,
+    /// Entries of `module_defaults` that only the running task can merge with its arguments, lowest precedence first.
+    pub default_arguments: Vec<Node>,
     /// Set for `local_action`.
     pub local: bool,
 }
@@ -261,6 +263,7 @@ fn named(key: &str, module: &str, value: &Node) -> Action {
         arguments,
         free_form,
         variable_arguments: None,
+        default_arguments: Vec::new(),
         local: key == "local_action",
     }
 }
@@ -352,8 +355,10 @@ fn add_args(task: &Node, action: &mut Action) -> Result<(), Error> {
 fn add_overriding(action: &mut Action, more: &[(Node, Node)], position: &Node) {
     let under = action.arguments.take();
     action.arguments = Some(Node::new(Yaml::Map(more.to_vec()), position.span.clone()));
-    if let Some(under) = under {
-        add_missing(action, under.as_map().unwrap_or_default(), &under);
+    match under {
+        Some(under) if is_template(&under) => action.variable_arguments = Some(under),
+        Some(under) => add_missing(action, under.as_map().unwrap_or_default(), &under),
+        None => {}
     }
 }
 
@@ -374,10 +379,6 @@ fn add_missing(action: &mut Action, more: &[(Node, Node)], position: &Node) {
 /// Adds arguments from `module_defaults`. The innermost defaults of a module replace all others for
 /// it. The defaults of its group have a lower precedence.
 fn add_defaults<'a>(action: &mut Action, defaults: impl Iterator<Item = &'a Node>) {
-    let is_template = |arguments: &Node| arguments.as_map().is_none();
-    if action.arguments.iter().chain(&action.variable_arguments).any(is_template) {
-        return;
-    }
     let declaration = action.declaration;
     let entries: Vec<_> = defaults.flat_map(|node| node.as_map().unwrap_or_default()).collect();
     let last = |is_wanted: &dyn Fn(&str) -> bool| {
@@ -387,7 +388,14 @@ fn add_defaults<'a>(action: &mut Action, defaults: impl Iterator<Item = &'a Node
     let others = declaration.quirks.takes_defaults_of;
     let of_others = last(&|name| others.contains(&&*normalise(name)));
     let of_group = last(&|name| module_groups::contains(name, &declaration));
-    for (_, arguments) in [own, of_others, of_group].into_iter().flatten() {
+    let found: Vec<_> =
+        [own, of_others, of_group].into_iter().flatten().map(|(_, it)| it).collect();
+    let given = action.arguments.iter().chain(&action.variable_arguments);
+    if given.chain(found.iter().copied()).any(is_template) {
+        action.default_arguments = found.into_iter().rev().cloned().collect();
+        return;
+    }
+    for arguments in found {
         add_missing(action, arguments.as_map().unwrap_or_default(), arguments);
     }
 }

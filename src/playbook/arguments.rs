@@ -66,7 +66,11 @@ impl Loader<'_> {
             return self.names.check_template(node);
         }
         let dynamic = action.free_form.iter().chain(arguments).any(has_template);
-        if dynamic { Ok(()) } else { validate(key, action, module) }
+        if dynamic || !action.default_arguments.is_empty() {
+            Ok(())
+        } else {
+            validate(key, action, module)
+        }
     }
 
     fn check_argument(&self, module: &Spec, name: &Node, value: &Node) -> Result<(), Error> {

@@ -38,6 +38,9 @@ impl Loader<'_> {
         };
         let mut items = Vec::new();
         for entry in entries {
+            if entry.value == Yaml::Null && !PARTS.contains(&section) && self.names.is_lenient() {
+                continue;
+            }
             if entry.as_map().is_none() {
                 return Err(entry.span.error(format!(
                     "The tasks list should be a list of dictionaries, but holds {}",

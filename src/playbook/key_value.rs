@@ -23,6 +23,7 @@ pub struct Split {
 
 /// Splits a line that should only consist of pairs.
 pub fn split(text: &str) -> Result<Split, String> {
+    let text = &continued(text);
     let words = words(text).ok_or_else(|| {
         format!(
             "failed at splitting arguments, either an unbalanced jinja2 block or quotes: {text}"
@@ -33,7 +34,8 @@ pub fn split(text: &str) -> Result<Split, String> {
 
 /// Splits the text of a module with a free form. In a command, only the arguments of command
 /// modules count as pairs.
-pub fn split_free_form(text: &str, is_command: bool) -> Split {
+pub fn split_free_form(written: &str, is_command: bool) -> Split {
+    let text = &continued(written);
     match words(text) {
         Some(words) => {
             let mut split =
@@ -46,7 +48,7 @@ pub fn split_free_form(text: &str, is_command: bool) -> Split {
             split
         }
         // The command itself reports unbalanced quotes.
-        None => Split { pairs: Vec::new(), rest: text.trim().to_owned() },
+        None => Split { pairs: Vec::new(), rest: written.trim().to_owned() },
     }
 }
 
@@ -63,6 +65,48 @@ pub fn is_one_template(text: &str) -> bool {
     text.starts_with("{{") && text.ends_with("}}") && text.matches("{{").count() == 1
 }
 
+/// Removes each backslash that stands alone outside of quotes, and joins its line with the next one. It need not be at the
+/// end, because YAML may have folded the lines already.
+fn continued(text: &str) -> String {
+    let mut joined = String::with_capacity(text.len());
+    let (mut quote, mut is_continued) = (None, false);
+    for (index, line) in text.split('\n').enumerate() {
+        if index > 0 && !is_continued {
+            joined.push('\n');
+        }
+        let has_text = !joined.is_empty() && !joined.ends_with('\n');
+        let mut needs_space = is_continued && has_text && quote.is_none() && !line.starts_with(' ');
+        is_continued = false;
+        for word in line.split(' ') {
+            if word == "\\" && quote.is_none() {
+                is_continued = true;
+                continue;
+            }
+            if std::mem::replace(&mut needs_space, true) {
+                joined.push(' ');
+            }
+            joined.push_str(word);
+            quote = open_quote(word, quote);
+        }
+    }
+    joined
+}
+
+/// Returns the quote that is open after a word.
+fn open_quote(word: &str, mut quote: Option<char>) -> Option<char> {
+    let mut previous = ' ';
+    for c in word.chars() {
+        if matches!(c, '"' | '\'') && previous != '\\' {
+            quote = match quote {
+                None => Some(c),
+                Some(open) => (open != c).then_some(open),
+            };
+        }
+        previous = c;
+    }
+    quote
+}
+
 fn cut(text: &str, words: &[Range<usize>], is_argument: impl Fn(&str) -> bool) -> Split {
     let mut split = Split::default();
     let mut end = 0;
@@ -77,12 +121,7 @@ fn cut(text: &str, words: &[Range<usize>], is_argument: impl Fn(&str) -> bool) -
                     split.rest.push('\n');
                 }
             }
-            // A single backslash at the end of a line joins it with the next one.
-            None if word == "\\" && text.get(range.end..).is_some_and(|t| t.starts_with('\n')) => {
-                split.rest.push(' ');
-                end = range.end + 1;
-                continue;
-            }
+
             None => split.rest.push_str(text.get(end..range.end).unwrap_or_default()),
         }
         end = range.end;

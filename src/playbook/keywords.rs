@@ -236,7 +236,7 @@ pub(crate) fn parse_defaults(node: &Node) -> Result<Vec<Node>, Error> {
         };
         for (name, arguments) in entries {
             module_groups::check(name)?;
-            if arguments.as_map().is_none() {
+            if !matches!(arguments.value, Yaml::Map(_) | Yaml::Null) && !is_template(arguments) {
                 return Err(arguments.span.error(format!(
                     "the defaults of a module must be a dictionary of its arguments, not {}",
                     arguments.kind()

@@ -138,6 +138,8 @@ pub struct Task {
     pub free_form: Option<Node>,
     /// Template of more arguments (`args`), which those in `arguments` override.
     pub variable_arguments: Option<Node>,
+    /// Entries of `module_defaults` that only the running task can merge with its arguments, lowest precedence first.
+    pub default_arguments: Vec<Node>,
     /// Keywords of the task and the inherited ones.
     pub keywords: Arc<Keywords>,
     /// Inherited keywords only. The tasks of included files inherit these.
@@ -229,6 +231,7 @@ impl Task {
             arguments: None,
             free_form: None,
             variable_arguments: None,
+            default_arguments: Vec::new(),
             outer: keywords.clone(),
             keywords,
             loop_: None,

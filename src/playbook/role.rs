@@ -176,7 +176,7 @@ impl Loader<'_> {
             if is_keyword(text) {
                 self.check(text, value)?;
             } else if text != "role" {
-                if !is_variable_name(text) {
+                if !is_variable_name(text) && !self.names.is_lenient() {
                     return Err(key.span.error(format!("'{text}' is not a valid variable name")));
                 }
                 self.names.check_template(value)?;

@@ -137,15 +137,12 @@ pub(super) fn is_role(path: &Path) -> bool {
     })
 }
 
-/// Returns the directory that a role's name refers to in a directory of roles. As in Ansible, `..`
-/// also leaves a directory that does not exist.
+/// Returns the directory that a role's name refers to in a directory of roles. As in Ansible, links are
+/// resolved, and `..` also leaves a directory that does not exist.
 pub(super) fn below(directory: &Path, name: &str) -> Option<PathBuf> {
     let path = directory.join(name);
-    let path = match name.split('/').any(|part| part == "..") {
-        true => path.canonicalize().unwrap_or_else(|_| normal_path(&path.to_string_lossy()).into()),
-        false => path,
-    };
-    path.is_dir().then_some(path)
+    let normal = || Path::new(&normal_path(&path.to_string_lossy())).canonicalize();
+    path.canonicalize().or_else(|_| normal()).ok().filter(|path| path.is_dir())
 }
 
 /// Takes the name of a role for a path from the current or the home directory. Returns its last part and the directory.

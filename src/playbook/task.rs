@@ -61,13 +61,7 @@ impl Loader<'_> {
     ) -> Result<Task, Error> {
         let meta = match MetaAction::parse(&action, node, context) {
             // The task then fails like one with any other module that cannot run.
-            Err(_)
-                if self.names.is_lenient()
-                    && action.free_form.is_some()
-                    && !MetaAction::is_known(&action) =>
-            {
-                None
-            }
+            Err(_) if self.names.is_lenient() && !MetaAction::is_known(&action) => None,
             meta => meta?,
         };
         let read_loop = self.task_keywords(node, &action, context)?;
@@ -86,6 +80,7 @@ impl Loader<'_> {
             arguments: action.arguments,
             free_form: action.free_form,
             variable_arguments: action.variable_arguments,
+            default_arguments: action.default_arguments,
             notify: keywords.notify.as_ref().map(list_of).unwrap_or_default(),
             keywords: Arc::new(keywords),
             loop_: read_loop,
@@ -218,7 +213,10 @@ impl Loader<'_> {
             _ => default,
         };
         // Unlike other variable names, these can be templates.
-        let name = |name: &str| match node.get(name).filter(|node| is_template(node)) {
+        let name = |name: &str| match node
+            .get(name)
+            .filter(|node| is_template(node) || self.names.is_lenient())
+        {
             Some(template) => Ok(template.as_str().map(str::to_owned)),
             None => variable_name(name, node.get(name)),
         };

@@ -84,6 +84,11 @@ fn gather_task(play: &Play) -> Task {
     }
     let keywords = Arc::new(keywords);
     Task {
+        default_arguments: own
+            .iter()
+            .map(|(_, node)| node.clone())
+            .filter(|node| node.as_str().is_some())
+            .collect(),
         name: Some(Node::new(Yaml::Str("Gathering Facts".to_owned()), play.span.clone())),
         arguments: Some(Node::new(Yaml::Map(arguments), play.span.clone())),
         ..Task::new(module.name, module, keywords, play.span.clone())

@@ -23,8 +23,9 @@ use crate::template::{self, PackedModule, Scope, Templar, TemplateError, Value};
 use crate::transport::FileSource;
 use kup_host::module_utils::{Declaration, Repeat, Spec};
 
-/// Key in the result of a task whose arguments use an undefined variable.
-pub(super) const UNDEFINED_ARGUMENT: &str = "_ansible_undefined_argument";
+/// Key in the result of an item whose failure ends the loop in ansible-core 2.18: an undefined variable in its arguments,
+/// or an error in its condition.
+pub(super) const ENDS_LOOP: &str = "_ansible_ends_loop";
 
 /// File or role that an include names.
 #[derive(Clone, Debug, PartialEq)]
@@ -366,7 +367,7 @@ pub(crate) fn argument_failure(error: TemplateError) -> Failure {
     if undefined {
         failure.msg =
             format!("The task includes an option with an undefined variable.. {}", failure.msg);
-        failure = failure.with(UNDEFINED_ARGUMENT, true);
+        failure = failure.with(ENDS_LOOP, true);
     }
     failure
 }
@@ -386,7 +387,9 @@ fn render_arguments(
         Some((argument, _)) => Cow::Owned(given.without(argument)),
         None => Cow::Borrowed(given),
     });
-    for node in task.variable_arguments.iter().chain(given.as_deref()) {
+    for node in
+        task.default_arguments.iter().chain(&task.variable_arguments).chain(given.as_deref())
+    {
         let value = if spec.declaration.quirks.sets_variables {
             templar.render_variables(node, scope).map_err(explained)?
         } else {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value as Json, json};
 
 use super::fact_modules::GATHERED;
-use super::invocation::UNDEFINED_ARGUMENT;
+use super::invocation::ENDS_LOOP;
 use super::keywords::{render_number, render_value};
 use super::{HostTask, Item, ItemOutcome, TaskOutcome, source_text, with_host};
 use crate::actions::{Effect, Failure};
@@ -248,9 +248,10 @@ impl HostTask<'_> {
                 None => self.resume_or_run(&scope, Some(item_of), finished.no_log).await,
             };
             // In ansible-core 2.18, this fails the task as a whole.
-            if outcome.result.shift_remove(UNDEFINED_ARGUMENT).is_some()
+            if outcome.result.shift_remove(ENDS_LOOP).is_some()
                 && self.services.templar().settings().is_before_2_19()
             {
+                outcome.result.shift_remove("changed");
                 (finished.result, finished.resumed) = (outcome.result, false);
                 return;
             }

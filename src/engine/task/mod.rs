@@ -245,9 +245,8 @@ impl HostTask<'_> {
         scope: &Arc<dyn Scope>,
     ) -> Result<Option<Json>, Failure> {
         for condition in &self.task.keywords.when {
-            let held =
-                self.services.templar().condition(condition, scope).map_err(Failure::from)?;
-            if !held {
+            let held = self.services.templar().condition(condition, scope);
+            if !held.map_err(|error| Failure::from(error).with(invocation::ENDS_LOOP, true))? {
                 return Ok(Some(condition.to_json()));
             }
         }

@@ -97,7 +97,7 @@ impl HostTask<'_> {
             &keywords.delegate_to,
             &keywords.become_user,
         ];
-        let lists = [&keywords.when, &keywords.environment, &task.notify];
+        let lists = [&keywords.when, &keywords.environment, &task.notify, &task.default_arguments];
         let mut nodes = nodes.into_iter().flatten().chain(lists.into_iter().flatten());
         let of_layer = |layer: &Layer| {
             layer.values().any(|variable| match variable {
@@ -137,8 +137,10 @@ impl HostTask<'_> {
                 break;
             }
             bytes += next.request_.as_ref().map_or(0, ItemRequest::bytes);
+            let ends_loop = next.outcome.result.contains_key(invocation::ENDS_LOOP)
+                && self.services.templar().settings().is_before_2_19();
             prepared.push(next);
-            if !go_on {
+            if !go_on || ends_loop {
                 break;
             }
         }

@@ -11,8 +11,8 @@ use minijinja::value::{Enumerator, Object};
 
 use super::versions::comparison;
 use super::versions::origins::Written;
-use super::{Scope, Templar, TemplateError, Value, Variable, fact_words, from_json};
-use crate::source::Span;
+use super::{Scope, Templar, TemplateError, Value, Variable, Version, fact_words, from_json};
+use crate::source::{Node, Span, Yaml};
 
 /// Name under which filters find the context of a template.
 const HANDLE: &str = "__context";
@@ -208,11 +208,7 @@ impl Context {
         if self.words_are_booleans { fact_words::boolean(value) } else { value }
     }
 
-    fn rendered(
-        self: &Arc<Self>,
-        name: &str,
-        node: &crate::source::Node,
-    ) -> Result<Value, TemplateError> {
+    fn rendered(self: &Arc<Self>, name: &str, node: &Node) -> Result<Value, TemplateError> {
         let _level = Level::enter(self, name).map_err(|error| error.at(Some(&node.span)))?;
         with_enough_stack(|| self.templar.render_in(node, self))
     }
@@ -342,15 +338,35 @@ pub(super) struct LazyMap {
 
 impl LazyMap {
     /// Returns a variable for a template with the context `outer`. If it refers to an undefined
-    /// variable, it is undefined, too.
+    /// variable, it is undefined, too, except for ansible-core 2.18.
     pub(super) fn item(&self, key: &Value, outer: &Context) -> Option<Value> {
         let name = key.as_str().filter(|name| !(self.hides)(name))?;
         let mark = self.context.mark();
         let value = self.context.variable(name)?;
         if let Some(miss) = self.context.take_undefined(mark).filter(|_| value.is_undefined()) {
+            if self.context.templar.settings().dialect().version == Version::V2_18
+                && let Some(Variable::Source(node)) = self.context.scope.lookup(name)
+            {
+                return Some(self.partly_rendered(&node));
+            }
             outer.progress().undefined_values.push(miss);
         }
         Some(value)
+    }
+
+    /// Renders a variable, and keeps the templates that fail as they are written.
+    fn partly_rendered(&self, node: &Node) -> Value {
+        let inner = |node| self.partly_rendered(node);
+        match &node.value {
+            Yaml::Seq(items) => items.iter().map(inner).collect(),
+            Yaml::Map(entries) => Value::from_pairs(
+                entries.iter().map(|(key, value)| (from_json(&key.to_json()), inner(value))),
+            ),
+            _ => {
+                let rendered = self.context.templar.render_in(node, &self.context);
+                rendered.unwrap_or_else(|_| from_json(&node.to_json()))
+            }
+        }
     }
 }
 

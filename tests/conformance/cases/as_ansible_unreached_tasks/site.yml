@@ -23,6 +23,9 @@
     - {name: broken condition without items, ping: , loop: [], when: (a))}
     - {name: unknown meta action, meta: nothing, tags: never}
     - {name: loop over a string, ping: , loop: abc, tags: never}
+    - {name: name of no variable, ping: , loop: [], loop_control: {loop_var: a-b}}
+    - {name: unknown test in an assertion, assert: {that: a is notest}, when: false}
+    -
     - {name: loop without a value, ping: , loop: }
     - block: [ping: ]
       rescue: [{file: {state: gone}}]

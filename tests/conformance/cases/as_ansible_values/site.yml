@@ -42,5 +42,13 @@
           - "{{ missing | items | list }}"
           - "{{ true | ternary('chosen', missing) }}"
           - "{{ false | ternary('other', missing) | default('none') }}"
+    - name: Variables of a host that are not complete
+      debug: msg="{{ [hostvars.w1.partial, hostvars.w1.partial.known] }}"
+    - name: An error in a condition ends the loop
+      file: path={{ item }} state=touch
+      loop: [first, second]
+      when: item == 'second' or missing
+      ignore_errors: true
+    - command: test ! -e second
     - name: Without a default
       debug: msg="{{ missing | from_yaml }}"

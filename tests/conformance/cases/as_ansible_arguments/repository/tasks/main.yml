@@ -1,0 +1,1 @@
+- debug: msg="{{ role_path | basename }} {{ role_name }}"

@@ -1,0 +1,1 @@
+partial: {known: "{{ rack }}", unknown: "{{ missing }}"}
