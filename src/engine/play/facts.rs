@@ -24,7 +24,7 @@ pub(super) async fn gather(batch: &mut Batch<'_>) -> Result<(), Stop> {
 async fn run_module(batch: &mut Batch<'_>) -> Result<(), Stop> {
     let (services, play) = (&batch.run.services, batch.play);
     let hosts = batch.hosts.active();
-    let task = gather_task(play);
+    let task = gather_task(play, services.settings.is_lenient());
     let gathering = match &play.gather_facts {
         Some(_) => None,
         None => Some(services.settings.gathering),
@@ -55,10 +55,12 @@ async fn run_module(batch: &mut Batch<'_>) -> Result<(), Stop> {
     gathered
 }
 
-fn gather_task(play: &Play) -> Task {
+fn gather_task(play: &Play, is_like_ansible: bool) -> Task {
     let mut keywords: Keywords = (*play.keywords).clone();
-    // Every task can use facts, so they are gathered regardless of the selected tags.
-    keywords.tags = vec!["always".to_owned()];
+    // Every task can use facts, so they are gathered regardless of the selected tags. In Ansible, the play's own tags apply.
+    if keywords.tags.is_empty() || !is_like_ansible {
+        keywords.tags = vec!["always".to_owned()];
+    }
     keywords.run_once = None;
     let named = |name: &str, node: &Option<Node>| {
         let key = Node::new(Yaml::Str(name.to_owned()), play.span.clone());

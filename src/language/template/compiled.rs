@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn cache_is_bounded() {
         let cache = Cache::default();
-        let empty = || Compiled::new(Rewritten::default(), Mode::Expression);
+        let empty = || Compiled::new(Rewritten::default(), Mode::Expression, false);
         for number in 0..=MAX_TEXTS {
             cache.get(&number.to_string(), empty);
         }

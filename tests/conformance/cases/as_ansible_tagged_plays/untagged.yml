@@ -1,0 +1,1 @@
+- {name: no tag, hosts: all, gather_subset: min}
