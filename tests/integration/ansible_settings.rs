@@ -42,7 +42,7 @@ fn with_settings<'a>(settings: impl IntoIterator<Item = (&'a str, &'a str)>) -> 
         match name.split_once('.') {
             Some((section, key)) => file += &format!("[{section}]\n{key} = {value}\n"),
             None if name.starts_with("ansible_") => {
-                test = test.arg("-e").arg(format!("{name}={value}"))
+                test = test.arg("-e").arg(format!("{name}={value}"));
             }
             None => test = test.env(name, value),
         }
