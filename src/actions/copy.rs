@@ -79,10 +79,14 @@ impl Placement {
     /// Replaces the mode `preserve` with the mode of the source.
     pub(super) fn with_mode_of(&self, source: &Path) -> Result<Self, Error> {
         let mut placement = self.clone();
-        if placement.mode.as_ref().is_some_and(|mode| mode == "preserve") {
+        if placement.preserves_mode() {
             placement.mode = Some(json!(mode_of(source)?));
         }
         Ok(placement)
+    }
+
+    fn preserves_mode(&self) -> bool {
+        self.mode.as_ref().is_some_and(|mode| mode == "preserve")
     }
 }
 
@@ -102,7 +106,8 @@ pub(super) struct Copy {
     remote_src: kup_host::module_utils::args::Flag,
     /// Decrypt vault-encrypted sources. Default: true.
     decrypt: Option<kup_host::module_utils::args::Flag>,
-    /// Copy the targets of symbolic links in a directory instead of the links. Default: true.
+    /// Copy the targets of symbolic links in a directory instead of the links. Default: true, and
+    /// false with `remote_src`.
     local_follow: Option<kup_host::module_utils::args::Flag>,
     /// Expected SHA-1 checksum of the file; the task fails if it differs. Default: not checked.
     checksum: Option<String>,
@@ -148,12 +153,9 @@ enum Work {
 
 impl Copy {
     fn work(&self, context: &Context) -> Result<Work, Error> {
-        match (&self.src, &self.content) {
+        match (self.src.as_ref().filter(|src| !src.is_empty()), &self.content) {
             (Some(_), Some(_)) => Err(Error::failed("src and content are mutually exclusive")),
             (None, None) => Err(Error::failed("src (or content) is required")),
-            (Some(src), None) if src.is_empty() => {
-                Err(Error::failed("src (or content) is required"))
-            }
             (Some(src), None) if self.remote_src.0 => {
                 let mut arguments = arguments_of(&self.placement);
                 arguments.insert("src".to_owned(), json!(src));
@@ -168,7 +170,12 @@ impl Copy {
                 let source = binary::to_bytes(text_of(content)?).into();
                 let mut extra = Map::new();
                 self.add_common(&mut extra);
-                let put = Put { placement: self.placement.clone(), source, extra };
+                let mut placement = self.placement.clone();
+                if placement.preserves_mode() {
+                    // Ansible's source is a private temporary file.
+                    placement.mode = Some(json!("0600"));
+                }
+                let put = Put { placement, source, extra };
                 Ok(Work::Put(Box::new(put)))
             }
             (Some(src), None) => {
@@ -230,9 +237,17 @@ impl Copy {
         let follow = self.local_follow.is_none_or(|flag| flag.0);
         let entries =
             dir_entries::entries(directory, follow).map_err(|e| unreadable(directory, &e))?;
-        let (directories, others): (Vec<_>, Vec<_>) =
-            entries.iter().enumerate().partition(|(_, entry)| entry.kind == Kind::Directory);
         let mut outcomes = Vec::with_capacity(entries.len());
+        // The directory itself gets owner and mode only if it is created for one of its entries.
+        let within = entries.iter().enumerate().skip(1);
+        let (directories, others): (Vec<_>, Vec<_>) =
+            within.partition(|(_, entry)| entry.kind == Kind::Directory);
+        let are_links = others.iter().all(|(_, entry)| matches!(entry.kind, Kind::Link(_)));
+        if directories.is_empty() && !others.is_empty() && are_links {
+            let arguments = json!({"path": base, "state": "directory"});
+            let arguments = arguments.as_object().cloned().unwrap_or_default();
+            outcomes.push((0, context.module("file", arguments, Vec::new()).await?));
+        }
         // Create directories first, because their contents depend on them.
         for (index, entry) in directories {
             outcomes.push((index, self.copy_entry(context, entry, &base).await?));
@@ -246,14 +261,18 @@ impl Copy {
         outcomes.extend(others.await?);
         // Report the results in the order of the source directory.
         outcomes.sort_by_key(|(index, _)| *index);
+        if let ([_, Entry { kind: Kind::File(_), .. }], [(_, only)]) = (&*entries, &*outcomes) {
+            return Ok(only.clone());
+        }
         let mut whole = Outcome::default();
         for (_, outcome) in outcomes {
             whole.changed |= outcome.changed;
             whole.diff.extend(outcome.diff);
         }
+        let src = if contents_only { directory.join("") } else { directory.to_owned() };
         Ok(whole
-            .with("src", directory.display().to_string())
-            .with("dest", self.placement.dest.clone()))
+            .with("src", src.display().to_string())
+            .with("dest", Path::new(&self.placement.dest).join("").display().to_string()))
     }
 
     /// Copies one entry of a directory to the corresponding path below `base`.
@@ -280,7 +299,12 @@ impl Copy {
                 arguments.insert("follow".to_owned(), json!(false));
                 context.module("file", arguments, Vec::new()).await
             }
-            Kind::File(path) => self.put_file(path, &placement)?.place(context).await,
+            Kind::File(path) => {
+                // With a final slash, the host creates the directory.
+                let parent = Path::new(&placement.dest).with_file_name("").join("");
+                let placement = Placement { dest: parent.display().to_string(), ..placement };
+                self.put_file(path, &placement)?.place(context).await
+            }
         }
     }
 }

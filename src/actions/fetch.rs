@@ -2,6 +2,7 @@
 
 use kup_host::paths;
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
 
 use schemars::JsonSchema;
@@ -13,9 +14,11 @@ use super::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Part, Quirks,
     Repeat,
 };
-use crate::transport::DownloadError;
+use crate::transport::{ConnectionKind, DownloadError};
 use kup_host::module_utils::args::Flag;
-use kup_host::module_utils::files::{checksum, digest_of};
+use kup_host::module_utils::files::{checksum, digest_of, umask};
+
+const PRIVATE: u32 = 0o600;
 
 /// Copies a file from the host to this machine.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -48,8 +51,8 @@ impl Action for Fetch {
             let msg = "check mode not (yet) supported for this module";
             return Ok(Outcome::default().with("skipped", true).with("msg", msg));
         }
-        let (src, remote_checksum) = match self.remote_file(context).await? {
-            Remote::File { path, checksum } => (path, checksum),
+        let (src, remote_checksum, mode) = match self.remote_file(context).await? {
+            Remote::File { path, checksum, mode } => (path, checksum, mode),
             Remote::Missing => return self.missing(),
             Remote::Unfit(why) => return self.unfit(why),
         };
@@ -66,7 +69,7 @@ impl Action for Fetch {
         if checksum(&dest).is_ok_and(|local| local == remote_checksum) {
             return Ok(fetched(false, remote_checksum).with("file", self.src));
         }
-        let download = replace(context, Path::new(&self.src), &dest);
+        let download = replace(context, Path::new(&self.src), &dest, new_mode(context, mode));
         let got = context.in_time("fetch", download).await??;
         if self.validate_checksum.0 && got != remote_checksum {
             return Err(Failure::new("checksum mismatch")
@@ -83,10 +86,11 @@ impl Action for Fetch {
 
 /// State of the path on the host.
 enum Remote {
-    /// Its path on the host (with `~` expanded for the user of the task) and its checksum.
+    /// Its path on the host (with `~` expanded for the user of the task), its checksum and mode.
     File {
         path: String,
         checksum: String,
+        mode: u32,
     },
     Missing,
     /// Reason why the path cannot be fetched.
@@ -125,8 +129,10 @@ impl Fetch {
             return Ok(Remote::Missing);
         }
         let path = field("path").and_then(Json::as_str).unwrap_or(&self.src).to_owned();
+        let mode = field("mode").and_then(|mode| u32::from_str_radix(mode.as_str()?, 8).ok());
+        let mode = mode.unwrap_or(PRIVATE);
         Ok(match field("checksum").and_then(Json::as_str) {
-            Some(checksum) => Remote::File { path, checksum: checksum.to_owned() },
+            Some(checksum) => Remote::File { path, checksum: checksum.to_owned(), mode },
             None if field("isdir").and_then(Json::as_bool) == Some(true) => {
                 Remote::Unfit("remote file is a directory, fetch cannot work on directories")
             }
@@ -164,16 +170,26 @@ fn relative_path(path: &str) -> PathBuf {
     kept
 }
 
-/// Downloads a file to `dest`, or to the target of a symbolic link there, and keeps the mode of an
-/// existing file. A new file is readable only by the user, because it may be a private key of a
-/// host.
-async fn replace(context: &Context, src: &Path, dest: &Path) -> Result<String, Error> {
-    let dest = fs::canonicalize(dest).unwrap_or_else(|_| dest.to_owned());
-    let old = fs::metadata(&dest);
-    let checksum = download(context, src, &dest).await?;
-    if let Ok(old) = old {
-        fs::set_permissions(&dest, old.permissions()).map_err(|error| unwritable(&dest, &error))?;
+/// Returns the mode of a new file: private, because it may be a key of a host, unless the run follows
+/// ansible-core 2.18. There, the umask decides, and sftp also passes on the mode of the source.
+fn new_mode(context: &Context, source: u32) -> u32 {
+    if !context.templar.settings().is_before_2_19() {
+        return PRIVATE;
     }
+    let remote = &context.remote;
+    let by_sftp = remote.become_.is_none() && remote.endpoint.connection == ConnectionKind::Ssh;
+    let mode = if by_sftp { source & 0o777 | 0o200 } else { 0o666 };
+    mode & !umask()
+}
+
+/// Downloads a file to `dest`, or to the target of a symbolic link there. An existing file keeps
+/// its mode.
+async fn replace(context: &Context, src: &Path, dest: &Path, mode: u32) -> Result<String, Error> {
+    let dest = fs::canonicalize(dest).unwrap_or_else(|_| dest.to_owned());
+    let mode = fs::metadata(&dest).map_or(mode, |old| old.permissions().mode());
+    let checksum = download(context, src, &dest).await?;
+    fs::set_permissions(&dest, fs::Permissions::from_mode(mode))
+        .map_err(|error| unwritable(&dest, &error))?;
     Ok(checksum)
 }
 

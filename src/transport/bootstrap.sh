@@ -25,6 +25,10 @@ if [ "$kup_here" != "$kup_arch" ]; then
   exit 0
 fi
 kup_uid=$(id -u)
+# Hosts may share a home directory, so temporary names tell whose process ID they end with.
+kup_space=$(readlink /proc/self/ns/pid 2>/dev/null)
+kup_space=${kup_space#*\[}
+kup_host=$kup_boot-${kup_space%\]}
 
 if command -v sha256sum >/dev/null 2>&1; then kup_tool='sha256sum'
 elif command -v openssl >/dev/null 2>&1; then kup_tool='openssl dgst -sha256 -r'
@@ -48,8 +52,9 @@ kup_ours() {
 # the probe to a new file first, because a file that is open for writing cannot be executed.
 kup_runs() {
   if [ ! -f "$1/probe" ]; then
-    printf '#!/bin/sh\nexit 0\n' >"$1/probe.$$" && chmod 700 "$1/probe.$$" &&
-      mv -f "$1/probe.$$" "$1/probe" || { rm -f "$1/probe.$$"; return 1; }
+    kup_probe=$1/probe.$kup_host.$$
+    printf '#!/bin/sh\nexit 0\n' >"$kup_probe" && chmod 700 "$kup_probe" &&
+      mv -f "$kup_probe" "$1/probe" || { rm -f "$kup_probe"; return 1; }
   fi
   "$1/probe"
 } 2>/dev/null
@@ -77,7 +82,8 @@ kup_tidy() {
   for kup_old in "$1"/agent-* "$1"/proved-* "$1"/.new.*; do
     case $kup_old in
       */agent-"$kup_hash" | *.gz) ;;
-      */.new.*) kill -0 "${kup_old##*.}" 2>/dev/null || rm -f "$kup_old" ;;
+      */.new."$kup_host".*) kill -0 "${kup_old##*.}" 2>/dev/null || rm -f "$kup_old" ;;
+      */.new.*) [ -z "$(find "$kup_old" -mmin +60 2>/dev/null)" ] || rm -f "$kup_old" ;;
       *) rm -f "$kup_old" ;;
     esac
   done
@@ -107,7 +113,7 @@ if [ -z "$kup_found" ]; then
 fi
 
 kup_file=$kup_dir/agent-$kup_hash
-kup_new=$kup_dir/.new.$$
+kup_new=$kup_dir/.new.$kup_host.$$
 trap 'rm -f "$kup_new"' EXIT
 trap 'exit 1' HUP INT PIPE TERM
 if command -v gzip >/dev/null 2>&1; then

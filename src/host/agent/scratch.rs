@@ -6,10 +6,13 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsE
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use tempfile::TempDir;
 
 const PREFIX: &str = "scratch.";
+/// Age at which a directory of another host or of an earlier boot counts as abandoned.
+const FOREIGN_AGE: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// A private directory (mode 0700), removed with its contents when dropped.
 pub(super) struct Scratch(TempDir);
@@ -19,8 +22,9 @@ impl Scratch {
     /// system's temporary directory.
     pub(super) fn create(base: Option<&Path>) -> io::Result<Self> {
         let base = base.map_or_else(default_base, Path::to_owned);
-        remove_abandoned(&base);
-        let prefix = format!("{PREFIX}{}.", std::process::id());
+        let host = host_prefix();
+        remove_abandoned(&base, &host);
+        let prefix = format!("{host}{}.", std::process::id());
         let private = fs::Permissions::from_mode(0o700);
         tempfile::Builder::new().prefix(&prefix).permissions(private).tempdir_in(base).map(Self)
     }
@@ -92,16 +96,28 @@ fn default_base() -> PathBuf {
     std::env::temp_dir()
 }
 
-/// Removes directories of killed agents: the process in their name no longer exists.
-fn remove_abandoned(base: &Path) {
+/// Returns the beginning of the names of directories whose process IDs are those of this host.
+/// Hosts may share a home directory, and containers their kernel.
+fn host_prefix() -> String {
+    let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
+    let namespace = fs::metadata("/proc/self/ns/pid").map_or(0, |metadata| metadata.ino());
+    format!("{PREFIX}{}-{namespace}.", boot.trim())
+}
+
+/// Removes directories of killed agents: the process in their name no longer exists, or they are
+/// old and their process cannot be looked up.
+fn remove_abandoned(base: &Path, host: &str) {
     let own = rustix::process::geteuid().as_raw();
     for entry in fs::read_dir(base).into_iter().flatten().flatten() {
-        let name = entry.file_name();
-        let pid =
-            name.to_str().and_then(|n| n.strip_prefix(PREFIX)).and_then(|n| n.split('.').next());
-        let Some(pid) = pid.and_then(|pid| pid.parse::<u32>().ok()) else { continue };
-        let ours = entry.metadata().is_ok_and(|m| m.is_dir() && m.uid() == own);
-        if ours && !Path::new("/proc").join(pid.to_string()).exists() {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let metadata = name.starts_with(PREFIX).then(|| entry.metadata().ok()).flatten();
+        let Some(metadata) = metadata.filter(|m| m.is_dir() && m.uid() == own) else { continue };
+        let age = metadata.modified().ok().and_then(|time| time.elapsed().ok());
+        let is_abandoned = match name.strip_prefix(host).and_then(|rest| rest.split_once('.')) {
+            Some((pid, _)) => !Path::new("/proc").join(pid).exists(),
+            None => age.is_some_and(|age| age > FOREIGN_AGE),
+        };
+        if is_abandoned {
             // Another agent may be removing it at the same time.
             let _ = fs::remove_dir_all(entry.path());
         }
@@ -111,6 +127,22 @@ fn remove_abandoned(base: &Path) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn directory_of_another_host_stays_until_it_is_old() {
+        let base = tempfile::tempdir().unwrap();
+        let killed = format!("{}999999999.a", host_prefix());
+        let names = [killed.as_str(), "scratch.other-1.999999999.a", "scratch.other-1.999999999.b"];
+        let [killed, foreign, old] = names.map(|name| base.path().join(name));
+        for directory in [&killed, &foreign, &old] {
+            fs::create_dir(directory).unwrap();
+        }
+        fs::File::open(&old).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+        let running = Scratch::create(Some(base.path())).unwrap();
+        let _next = Scratch::create(Some(base.path())).unwrap();
+        assert!(running.path().exists() && foreign.exists());
+        assert!(!killed.exists() && !old.exists());
+    }
 
     #[test]
     fn directory_is_reused_only_when_it_holds_no_subdirectory() {

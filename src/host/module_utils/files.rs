@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use rustix::fs::OFlags;
 use rustix::io::Errno;
@@ -79,10 +80,13 @@ impl Attributes {
             if new != old {
                 changed = true;
                 changes.note("mode", format!("0{old:03o}"), format!("0{new:03o}"));
-                if !check {
-                    fs::set_permissions(path, fs::Permissions::from_mode(new))
-                        .map_err(|error| failed("chmod failed", path, &error))?;
-                }
+            }
+            if changed && !check {
+                // A new owner has cleared the setuid and setgid bits.
+                let now = fs::metadata(path).map_or(old, |now| now.mode() & 0o7777);
+                let new = mode.apply(now, metadata.is_dir()).unwrap_or(now);
+                fs::set_permissions(path, fs::Permissions::from_mode(new))
+                    .map_err(|error| failed("chmod failed", path, &error))?;
             }
         }
         Ok(changed)
@@ -117,19 +121,26 @@ pub fn write_private(path: &Path, contents: &mut dyn Read) -> Result<(), Failure
 pub const TEMPORARY: &str = ".kup-play.";
 
 /// Options for writing a file.
+#[derive(Default)]
 pub struct Writing<'a> {
     pub validate: Option<&'a Validate<'a>>,
     pub in_place: bool,
     /// Mode that the file has from the moment it is created.
     pub mode: Option<&'a Mode>,
-    /// When replacing a symbolic link: keeps the owner and mode of its target.
-    pub follow: bool,
+    pub inherit: Inherit,
+    /// Time of the last modification. Default: now.
+    pub modified: Option<SystemTime>,
 }
 
-impl Default for Writing<'_> {
-    fn default() -> Self {
-        Self { validate: None, in_place: false, mode: None, follow: true }
-    }
+/// The file whose owner, mode and extended attributes a new file gets.
+#[derive(Clone, Copy, Debug, Default)]
+pub enum Inherit {
+    /// The replaced file, or the target of a replaced symbolic link.
+    #[default]
+    Target,
+    /// The replaced file, unless it is a symbolic link.
+    File,
+    Nothing,
 }
 
 /// Writes a file as [`write()`] does, with options.
@@ -148,9 +159,16 @@ pub fn write_with(
     .map_err(error)?;
     io::copy(contents, file.as_file_mut()).map_err(error)?;
     file.flush().map_err(error)?;
-    let old = if writing.follow { fs::metadata(path) } else { fs::symlink_metadata(path) };
+    if let Some(time) = writing.modified {
+        file.as_file().set_modified(time).map_err(error)?;
+    }
+    let old = match writing.inherit {
+        Inherit::Target => fs::metadata(path).ok(),
+        Inherit::File => fs::symlink_metadata(path).ok(),
+        Inherit::Nothing => None,
+    };
     let mode = match old {
-        Ok(old) if !old.is_symlink() => {
+        Some(old) if !old.is_symlink() => {
             // Uses the open file: the owner of the directory could replace the path.
             let given = fchown(file.as_file(), Some(old.uid()), Some(old.gid()));
             copy_xattrs(path, file.as_file());
@@ -269,6 +287,7 @@ pub fn back_up(path: &Path) -> Result<PathBuf, Failure> {
         io::copy(&mut from, &mut to)?;
         // Keeping the owner is optional.
         let _ = fchown(&to, Some(old.uid()), Some(old.gid()));
+        to.set_modified(old.modified()?)?;
         to.set_permissions(fs::Permissions::from_mode(old.mode() & 0o777))
     });
     copied.map_err(|error| cannot("back up", path, &error))?;

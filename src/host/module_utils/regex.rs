@@ -16,7 +16,16 @@ pub fn compile(pattern: &str, multi_line: bool) -> Result<Regex, Failure> {
 
 /// Searches `text`; fails if matching takes too long.
 pub fn search<'t>(regex: &Regex, text: &'t str) -> Result<Option<Captures<'t>>, Failure> {
-    regex.captures(text).map_err(|error| {
+    search_from(regex, text, 0)
+}
+
+/// Searches `text` from a byte offset on; anchors and assertions see the whole text.
+pub fn search_from<'t>(
+    regex: &Regex,
+    text: &'t str,
+    offset: usize,
+) -> Result<Option<Captures<'t>>, Failure> {
+    regex.captures_from_pos(text, offset).map_err(|error| {
         Failure::new(format!("cannot match regular expression '{}': {error}", regex.as_str()))
     })
 }

@@ -23,3 +23,11 @@ pub fn addresses(host: &str, context: &Context) -> Vec<IpAddr> {
     }
     found
 }
+
+/// Returns the names of an address, the canonical one first.
+pub fn names(address: IpAddr, context: &Context) -> Vec<String> {
+    let lookup = Process::new("getent").arg("hosts").arg(address.to_string());
+    let output = lookup.in_context(context).run().unwrap_or_default();
+    let line = output.stdout.lines().next().unwrap_or_default();
+    line.split_whitespace().skip(1).map(str::to_owned).collect()
+}

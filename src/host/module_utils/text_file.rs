@@ -8,6 +8,7 @@ use super::args::Text;
 use super::changes::Changes;
 use super::files::{self, Attributes};
 use super::{Context, Diff, Failure, Outcome, validation};
+use crate::paths::real_path;
 
 /// A file with its original text.
 pub struct TextFile {
@@ -32,7 +33,11 @@ pub struct Writing<'a> {
 impl TextFile {
     /// Reads the target of the path, following links; a missing file is empty.
     pub fn read(given: &Path) -> Result<Self, Failure> {
-        let path = fs::canonicalize(given).unwrap_or_else(|_| given.to_owned());
+        let path = match fs::canonicalize(given) {
+            Ok(path) => path,
+            Err(_) if given.is_symlink() => real_path(given),
+            Err(_) => given.to_owned(),
+        };
         if path.is_dir() {
             let msg = format!("Path {} is a directory !", path.display());
             return Err(Failure::new(msg).with("rc", 256));

@@ -174,18 +174,17 @@ impl BlockInFile {
                 lines.drain(begin..=end);
                 begin
             }
-            None if block.is_empty() => return Ok(()),
             None => self.insertion(lines)?,
         };
-        if block.is_empty() {
-            return Ok(());
-        }
         if let Some(previous) = at.checked_sub(1).and_then(|previous| lines.get_mut(previous))
             && !previous.ends_with('\n')
         {
             previous.push('\n');
         }
-        let empty = |line: Option<&String>| line.is_some_and(|line| line.trim().is_empty());
+        if self.state == State::Absent {
+            return Ok(());
+        }
+        let empty = |line: Option<&String>| line.is_some_and(|line| line == "\n");
         let mut new = block.to_vec();
         if self.prepend_newline.0 && at > 0 && !empty(lines.get(at - 1)) {
             new.insert(0, "\n".to_owned());

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::ZonedDateTime;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value as Json, json};
 
 use crate::module_utils::coerce;
@@ -28,6 +28,7 @@ pub(super) struct Command {
     /// Command line, for a task written as a mapping.
     cmd: Option<String>,
     /// Command as a list of words, which are passed unchanged.
+    #[serde(default, deserialize_with = "words")]
     argv: Option<Vec<Json>>,
     /// Directory to change to before running the command.
     chdir: Option<String>,
@@ -48,6 +49,19 @@ pub(super) struct Command {
     /// Expand `$NAME` and a leading `~` in the words. Default: `true`.
     #[serde(default = "yes", deserialize_with = "coerce::boolean")]
     expand_argument_vars: bool,
+}
+
+/// Reads a list, or a string with commas between its words.
+fn words<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<Json>>, D::Error> {
+    match Json::deserialize(deserializer)? {
+        Json::String(text) => Ok(Some(text.split(',').map(Json::from).collect())),
+        other => Option::deserialize(other).map_err(serde::de::Error::custom),
+    }
+}
+
+/// Returns an argument unless it is empty, which Ansible takes as not given.
+fn given(text: Option<&String>) -> Option<&str> {
+    text.map(String::as_str).filter(|text| !text.is_empty())
 }
 
 pub(crate) fn yes() -> bool {
@@ -146,7 +160,7 @@ impl Invocation {
         if let Some(dir) = dir {
             process = process.cwd(dir);
         }
-        if let Some(mut text) = self.stdin.clone() {
+        if let Some(mut text) = given(self.stdin.as_ref()).map(str::to_owned) {
             if self.stdin_add_newline {
                 text.push('\n');
             }
@@ -229,7 +243,7 @@ impl Invocation {
     }
 
     fn dir(&self, context: &Context) -> Result<Option<PathBuf>, Failure> {
-        let Some(dir) = &self.chdir else { return Ok(None) };
+        let Some(dir) = given(self.chdir.as_ref()) else { return Ok(None) };
         let dir = PathBuf::from(path(dir, context));
         let entered = fs::metadata(&dir).and_then(|metadata| {
             if metadata.is_dir() { Ok(()) } else { Err(rustix::io::Errno::NOTDIR.into()) }
@@ -259,13 +273,13 @@ impl Invocation {
             !files_matching(&pattern).is_empty()
         };
         let verb = if context.check { "Would" } else { "Did" };
-        if let Some(file) = self.creates.as_deref().filter(|file| exists(file)) {
+        if let Some(file) = given(self.creates.as_ref()).filter(|file| exists(file)) {
             return Some((
                 format!("skipped, since {file} exists"),
                 format!("{verb} not run command since '{file}' exists"),
             ));
         }
-        let file = self.removes.as_deref().filter(|file| !exists(file))?;
+        let file = given(self.removes.as_ref()).filter(|file| !exists(file))?;
         Some((
             format!("skipped, since {file} does not exist"),
             format!("{verb} not run command since '{file}' does not exist"),

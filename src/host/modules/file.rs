@@ -90,6 +90,13 @@ impl Module for File {
     const WRITES_FILES: bool = true;
 
     fn run(mut self, context: &Context) -> Result<Outcome, Failure> {
+        self.src = self.src.filter(|src| !src.as_os_str().is_empty());
+        if self.state == Some(State::Hard)
+            && self.path.is_dir()
+            && let Some(name) = self.src.as_ref().and_then(|src| src.file_name())
+        {
+            self.path.0.push(name);
+        }
         if self.follow.0 && matches!(self.state, Some(State::File | State::Directory)) {
             self.path.0 = resolve_links(self.path.0);
         }
@@ -150,7 +157,8 @@ impl File {
     fn ensure(self, context: &Context) -> Result<Outcome, Failure> {
         let path = self.path.0.clone();
         let missing = if self.recurse.0 { State::Directory } else { State::File };
-        let state = self.state.or_else(|| current(&path)).unwrap_or(missing);
+        let hard = (kind(&path) == word(Some(State::Hard))).then_some(State::Hard);
+        let state = self.state.or(hard).or_else(|| current(&path)).unwrap_or(missing);
         if self.recurse.0 && state != State::Directory {
             return Err(Failure::new("recurse option requires state to be 'directory'"));
         }
@@ -174,7 +182,8 @@ impl File {
         };
         let changed = match state {
             State::Absent | State::Touch => changed,
-            _ => self.times(context, Time::Preserve, &mut changes)? | changed,
+            State::Link if self.follow.0 && !path.exists() => changed,
+            _ => self.times(&path, context, Time::Preserve, &mut changes)? | changed,
         };
         let mut outcome = Outcome::changed(changed);
         let key = if matches!(state, State::Absent | State::Directory | State::File) {
@@ -193,9 +202,8 @@ impl File {
         }
         if state == State::Absent {
             outcome = outcome.with("state", "absent");
-        } else {
-            outcome = files::describe_existing(outcome, &path);
         }
+        outcome = files::describe_existing(outcome, &path);
         if state == State::Absent && !changed {
             return Ok(outcome);
         }
@@ -351,6 +359,7 @@ impl File {
         for entry in entries {
             let path = entry.map_err(|error| cannot("read", dir, &error))?.path();
             changed |= self.attributes().apply(&path, false, context.check)?;
+            changed |= self.times(&path, context, Time::Preserve, &mut Changes::default())?;
             let is_link = path.is_symlink();
             if path.is_dir() && (self.follow.0 || !is_link) {
                 changed |= self.apply_in(&path, context, seen)?;
@@ -420,6 +429,9 @@ impl File {
     }
 
     fn hard_link(&self, context: &Context, changes: &mut Changes) -> Result<bool, Failure> {
+        if self.src.is_none() && kind(&self.path) == word(Some(State::Hard)) {
+            return self.attributes().apply_and_record(&self.path, true, context.check, changes);
+        }
         let src = self.source("hardlinks")?;
         let source = fs::metadata(src).map_err(|_| {
             Failure::new("src does not exist")
@@ -433,7 +445,8 @@ impl File {
         }
         self.make_room(context, "hard link")?;
         if !context.check {
-            self.replace_atomically(|path| fs::hard_link(src, path))?;
+            let src = if self.follow.0 { resolve_links(src.to_owned()) } else { src.to_owned() };
+            self.replace_atomically(|path| fs::hard_link(&src, path))?;
             self.attributes().apply_and_record(&self.path, true, false, changes)?;
         }
         Ok(true)
@@ -444,16 +457,16 @@ impl File {
         match current(&self.path) {
             None | Some(State::Link) => Ok(()),
             Some(State::Directory) if self.force.0 => {
+                if fs::read_dir(&self.path).is_ok_and(|mut entries| entries.next().is_some()) {
+                    return Err(Failure::new(format!(
+                        "the directory {} is not empty, refusing to convert it",
+                        self.path.display()
+                    )));
+                }
                 if context.check {
                     return Ok(());
                 }
-                fs::remove_dir(&self.path).map_err(|error| match error.kind() {
-                    io::ErrorKind::DirectoryNotEmpty => Failure::new(format!(
-                        "the directory {} is not empty, refusing to convert it",
-                        self.path.display()
-                    )),
-                    _ => cannot("replace", &self.path, &error),
-                })
+                fs::remove_dir(&self.path).map_err(|error| cannot("replace", &self.path, &error))
             }
             Some(_) if self.force.0 => Ok(()),
             Some(state) => Err(Failure::new(format!(
@@ -490,7 +503,7 @@ impl File {
                 .map_err(|error| cannot("touch", &self.path, &error))?;
         }
         let mut set = || {
-            let times = self.times(context, Time::Now, changes)?;
+            let times = self.times(&self.path, context, Time::Now, changes)?;
             let follow = self.follow.0;
             let owned =
                 self.attributes().apply_and_record(&self.path, follow, context.check, changes)?;
@@ -507,6 +520,7 @@ impl File {
     /// Sets the timestamps; `default` applies to those that are not given.
     fn times(
         &self,
+        path: &Path,
         context: &Context,
         default: Time,
         changes: &mut Changes,
@@ -517,9 +531,9 @@ impl File {
         };
         let access = wanted(&self.access_time, &self.access_time_format)?;
         let modification = wanted(&self.modification_time, &self.modification_time_format)?;
-        let follow = self.follow.0 && self.path.exists();
-        times::apply(&self.path, follow, access, modification, context.check, changes)
-            .map_err(|error| cannot("set the times of", &self.path, &error))
+        let follow = self.follow.0 && path.exists();
+        times::apply(path, follow, access, modification, context.check, changes)
+            .map_err(|error| cannot("set the times of", path, &error))
     }
 
     fn check_existing(&self, context: &Context, changes: &mut Changes) -> Result<bool, Failure> {

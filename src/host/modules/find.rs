@@ -2,12 +2,12 @@
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
 use fancy_regex::Regex;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value as Json, json};
 
 use super::stat::{self, Algorithm};
@@ -26,10 +26,10 @@ pub(super) struct Find {
     paths: TextList,
     /// Patterns of file names: shell-style patterns, or regular expressions with `use_regex`.
     /// Default: all files.
-    #[serde(default, alias = "pattern")]
+    #[serde(default, alias = "pattern", deserialize_with = "patterns")]
     patterns: TextList,
     /// Patterns of file names to exclude.
-    #[serde(default, alias = "exclude")]
+    #[serde(default, alias = "exclude", deserialize_with = "patterns")]
     excludes: TextList,
     /// Interpret `patterns` and `excludes` as regular expressions. Default: `false`.
     #[serde(default)]
@@ -45,7 +45,7 @@ pub(super) struct Find {
     /// Include files whose names begin with a dot. Default: `false`.
     #[serde(default)]
     hidden: Flag,
-    /// Follow symbolic links. Default: `false`.
+    /// Search the directories that symbolic links lead to. Default: `false`.
     #[serde(default)]
     follow: Flag,
     /// Minimum age, in seconds or with a unit (`s`, `m`, `h`, `d`, `w`). A negative value is a
@@ -100,6 +100,14 @@ enum Stamp {
     Mtime,
 }
 
+/// Reads patterns as they are written: an empty one matches nothing, and spaces count.
+fn patterns<'de, D: Deserializer<'de>>(deserializer: D) -> Result<TextList, D::Error> {
+    match Json::deserialize(deserializer)? {
+        Json::String(text) => Ok(TextList(text.split(',').map(str::to_owned).collect())),
+        value => TextList::deserialize(value).map_err(serde::de::Error::custom),
+    }
+}
+
 impl Module for Find {
     const DECLARATION: Declaration =
         Declaration::new("find", Repeat::Reads, Locking::None, ClusterEffect::None);
@@ -113,12 +121,13 @@ impl Module for Find {
                 search.skipped.insert(path.display().to_string(), json!(why));
                 continue;
             }
-            search.walk(&path, 1)?;
+            search.walk(path.components().as_path(), 1)?;
             if let Some(why) = search.undecodable.take() {
                 search.skipped.insert(path.display().to_string(), json!(why));
             }
         }
         let msg = match search.skipped.is_empty() {
+            true if search.files.len() >= search.limit => "Limit of matches reached",
             true => "All paths examined",
             false => "Not all paths examined, check warnings for details",
         };
@@ -183,33 +192,40 @@ impl<'a> Search<'a> {
             }
         };
         let mut paths: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
-        paths.sort();
+        // Ansible lists the files of a directory, then its directories, and then their contents.
+        paths.sort_by_cached_key(|path| (path.is_dir(), path.clone()));
         // Ansible also counts entries below the maximum depth.
         self.examined += paths.len();
-        if self.find.depth.is_some_and(|limit| depth > limit.0) {
+        if self.find.depth.is_some_and(|limit| limit.0 != 0 && depth > limit.0) {
             return Ok(());
         }
-        for path in paths {
-            if self.files.len() >= self.limit || self.undecodable.is_some() {
+        for path in &paths {
+            if self.is_finished() {
                 return Ok(());
             }
             let name = path.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
             if name.starts_with('.') && !self.find.hidden.0 {
                 continue;
             }
-            let follow = self.find.follow.0;
-            let metadata = if follow { fs::metadata(&path) } else { fs::symlink_metadata(&path) };
-            let Ok(metadata) = metadata else {
+            let Ok(metadata) = fs::symlink_metadata(path) else {
                 continue;
             };
-            if self.is_named(&name)? && self.is_match(&path, &metadata)? {
-                self.files.push(self.describe(&path, &metadata));
+            if self.is_named(&name)? && self.is_match(path, &metadata)? {
+                self.files.push(self.describe(path, &metadata));
             }
-            if metadata.is_dir() && self.find.recurse.0 {
-                self.walk(&path, depth + 1)?;
+        }
+        // Hidden directories are searched even if they are not listed.
+        let recurse = self.find.recurse.0;
+        for path in paths.iter().filter(|path| recurse && path.is_dir()) {
+            if !self.is_finished() && (self.find.follow.0 || !path.is_symlink()) {
+                self.walk(path, depth + 1)?;
             }
         }
         Ok(())
+    }
+
+    fn is_finished(&self) -> bool {
+        self.files.len() >= self.limit || self.undecodable.is_some()
     }
 
     fn is_named(&self, name: &str) -> Result<bool, Failure> {
@@ -244,7 +260,8 @@ impl<'a> Search<'a> {
         if !(right_type && right_mode && sized && reaches(now.saturating_sub(stamp), self.age)) {
             return Ok(false);
         }
-        let Some(regex) = self.contains.clone().filter(|_| metadata.is_file()) else {
+        let Some(regex) = self.contains.clone().filter(|_| self.find.file_type == FileType::File)
+        else {
             return Ok(true);
         };
         match self.read_text(path) {
@@ -291,7 +308,8 @@ impl<'a> Search<'a> {
         for only_of_stat in STAT_ONLY {
             found.shift_remove(*only_of_stat);
         }
-        found.insert("path".to_owned(), json!(path.display().to_string()));
+        let normal: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
+        found.insert("path".to_owned(), json!(normal.display().to_string()));
         if self.find.get_checksum.0
             && metadata.is_file()
             && let Ok(checksum) = self.find.checksum_algorithm.checksum(path)
@@ -339,10 +357,7 @@ enum Names<'a> {
 
 impl<'a> Names<'a> {
     fn new(patterns: &'a TextList, use_regex: bool) -> Result<Self, Failure> {
-        let compile = |pattern| {
-            Regex::new(&format!("^(?:{pattern})"))
-                .map_err(|error| Failure::new(format!("'{pattern}': {error}")))
-        };
+        let compile = |pattern: &String| regex::compile(pattern, false);
         match use_regex {
             true => patterns.0.iter().map(compile).collect::<Result<_, _>>().map(Self::Regexes),
             false => Ok(Self::Globs(&patterns.0)),
@@ -352,7 +367,9 @@ impl<'a> Names<'a> {
     fn contains(&self, name: &str) -> bool {
         match self {
             Self::Globs(globs) => globs.iter().any(|pattern| glob::matches(pattern, name)),
-            Self::Regexes(all) => all.iter().any(|regex| regex.is_match(name).unwrap_or(false)),
+            Self::Regexes(all) => all.iter().any(|regex| {
+                regex.find(name).is_ok_and(|found| found.is_some_and(|found| found.start() == 0))
+            }),
         }
     }
 }

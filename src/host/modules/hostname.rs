@@ -51,12 +51,12 @@ impl Module for Hostname {
             });
         }
         let short = name.split('.').next().unwrap_or_default();
-        let domain = name.split_once('.').map_or("", |(_, domain)| domain);
+        let (fqdn, domain) = super::setup::fqdn::with_domain(context);
         Ok(outcome.with("name", name.clone()).with(
             "ansible_facts",
             json!({
                 "ansible_hostname": short, "ansible_nodename": name,
-                "ansible_fqdn": name, "ansible_domain": domain,
+                "ansible_fqdn": fqdn, "ansible_domain": domain,
             }),
         ))
     }

@@ -131,6 +131,9 @@ impl Module for LineInFile {
                 (format!("{removed} line(s) removed"), Some(removed))
             }
         };
+        if !file.existed && lines.is_empty() {
+            return Ok(Outcome::default().with("msg", "").with("backup", ""));
+        }
         let writing = Writing {
             backup: self.backup.0,
             validate: self.validate.as_ref(),
@@ -189,7 +192,9 @@ impl LineInFile {
     }
 
     fn place(&self) -> Result<Position, Failure> {
-        let text = |text: &Option<Text>| text.as_ref().map(|text| text.0.clone());
+        let text = |text: &Option<Text>| {
+            text.as_ref().map(|text| text.0.clone()).filter(|text| !text.is_empty())
+        };
         Ok(match (text(&self.insertafter).as_deref(), text(&self.insertbefore).as_deref()) {
             (Some("BOF"), _) | (None, Some("BOF")) => Position::Start,
             (None | Some("EOF"), None) | (Some("EOF"), _) => Position::End,
@@ -207,17 +212,19 @@ impl LineInFile {
             }
             return Ok("line replaced");
         }
-        if let Some(old) = lines.iter_mut().rfind(|old| bare(old) == line) {
+        let (at, anchor) = self.insertion(lines)?;
+        // With `firstmatch`, Ansible looks for the line only up to the first anchor.
+        let searched = anchor.filter(|_| self.firstmatch.0).map_or(lines.len(), |at| at + 1);
+        if let Some(old) = lines.iter_mut().take(searched).rfind(|old| bare(old) == line) {
             // The line exists, but its line end may be missing or different.
             let whole = with_line_end(line.to_owned());
             let same = *old == whole;
             *old = whole;
             return Ok(if same { "" } else { "line replaced" });
         }
-        if self.backrefs.0 {
+        if self.backrefs.0 || lines.get(at).is_some_and(|next| bare(next) == line) {
             return Ok("");
         }
-        let at = self.insertion(lines)?;
         if at > 0
             && at == lines.len()
             && let Some(last) = lines.last_mut()
@@ -225,7 +232,8 @@ impl LineInFile {
         {
             last.push('\n');
         }
-        lines.insert(at, with_line_end(line.to_owned()));
+        // A line that has a line end gets another one, as in Ansible.
+        lines.insert(at, format!("{line}\n"));
         Ok("line added")
     }
 
@@ -255,23 +263,25 @@ impl LineInFile {
         Ok(found)
     }
 
-    fn insertion(&self, lines: &[String]) -> Result<usize, Failure> {
+    /// Returns the index for a new line, and that of the line that `insertafter` or `insertbefore`
+    /// matches.
+    fn insertion(&self, lines: &[String]) -> Result<(usize, Option<usize>), Failure> {
         let (regex, behind) = match self.place()? {
-            Position::Start => return Ok(0),
-            Position::End => return Ok(lines.len()),
+            Position::Start => return Ok((0, None)),
+            Position::End => return Ok((lines.len(), None)),
             Position::Before(regex) => (regex, 0),
             Position::After(regex) => (regex, 1),
         };
-        let mut at = lines.len();
+        let mut anchor = None;
         for (number, line) in lines.iter().enumerate() {
             if regex::search(&regex, line)?.is_some() {
-                at = number + behind;
+                anchor = Some(number);
                 if self.firstmatch.0 {
                     break;
                 }
             }
         }
-        Ok(at)
+        Ok((anchor.map_or(lines.len(), |anchor| anchor + behind), anchor))
     }
 
     /// Removes all matching lines; returns their number.

@@ -95,7 +95,8 @@ impl Module for Replace {
 impl Replace {
     /// Returns the pattern for the part of the file to change, or `None` for the whole file.
     fn section_pattern(&self) -> Option<String> {
-        match (&self.after, &self.before) {
+        let is_given = |text: &&Text| !text.0.is_empty();
+        match (self.after.as_ref().filter(is_given), self.before.as_ref().filter(is_given)) {
             (Some(after), Some(before)) => {
                 Some(format!("{}(?P<subsection>.*?){}", after.0, before.0))
             }
@@ -122,15 +123,16 @@ impl Replace {
             Failure::new(format!("Unable to process replace due to error: {error}"))
         })?;
         let mut new = String::with_capacity(text.len());
-        let (mut done, mut count) = (0, 0);
-        for captures in regex.captures_iter(text) {
-            let captures = captures.map_err(|error| {
-                Failure::new(format!(
-                    "cannot match regular expression '{}': {error}",
-                    self.regexp.0
-                ))
-            })?;
-            let Some(whole) = captures.get(0) else { continue };
+        let (mut done, mut from, mut count) = (0, 0, 0);
+        // Unlike the iterator of matches, Python accepts an empty match right after another one.
+        while from <= text.len() {
+            let Some(captures) = regex::search_from(&regex, text, from)? else { break };
+            let Some(whole) = captures.get(0) else { break };
+            from = whole.end();
+            if whole.start() == from {
+                let next = text.get(from..).and_then(|rest| rest.chars().next());
+                from += next.map_or(1, char::len_utf8);
+            }
             new.push_str(text.get(done..whole.start()).unwrap_or_default());
             replacement.write(&captures, &mut new);
             done = whole.end();

@@ -218,11 +218,11 @@ impl Systemd {
             .is_some_and(|state| matches!(state.as_str(), "active" | "activating" | "reloading"));
         let is_ending = status.get("ActiveState").is_some_and(|state| state == "deactivating");
         let verb = match (state, active) {
-            (State::Started | State::Reloaded, false) => "start",
+            (State::Started | State::Reloaded | State::Restarted, false) => "start",
             (State::Stopped, true) => "stop",
             // `stop` waits until the unit has stopped.
             (State::Stopped, false) if is_ending => "stop",
-            (State::Restarted, _) => "restart",
+            (State::Restarted, true) => "restart",
             (State::Reloaded, true) => "reload",
             (State::Started, true) | (State::Stopped, false) => return Ok(false),
         };

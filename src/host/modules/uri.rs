@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rand::Rng;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value as Json, json};
 use sha1::Sha1;
 
@@ -54,7 +54,7 @@ pub struct Uri {
     status_code: TextList,
     /// Redirects to follow: `safe` for those of GET and HEAD requests, `all`, `none`, or `urllib2`.
     /// Default: `safe`.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "redirects")]
     follow_redirects: Redirects,
     /// Time limit of the request in seconds. Default: `30`.
     #[serde(default = "half_a_minute")]
@@ -152,6 +152,14 @@ enum Redirects {
     Safe,
     Urllib2,
     Yes,
+}
+
+/// Reads `follow_redirects`, whose `yes` and `no` are booleans in YAML.
+fn redirects<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Redirects, D::Error> {
+    match Json::deserialize(deserializer)? {
+        Json::Bool(follows) => Ok(if follows { Redirects::Yes } else { Redirects::No }),
+        value => Redirects::deserialize(value).map_err(serde::de::Error::custom),
+    }
 }
 
 impl Module for Uri {

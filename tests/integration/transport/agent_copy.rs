@@ -58,12 +58,16 @@ async fn old_and_incomplete_agents_are_removed() {
     let sshd = Sshd::start();
     fs::create_dir_all(sshd.agents()).unwrap();
     fs::write(sshd.agents().join("agent-0123"), "old").unwrap();
-    fs::write(sshd.agents().join(".new.999999999"), "half").unwrap();
+    let abandoned = fs::File::create(sshd.agents().join(".new.999999999")).unwrap();
+    abandoned.set_modified(std::time::UNIX_EPOCH).unwrap();
+    // Another host with the same home directory is receiving its agent.
+    fs::write(sshd.agents().join(".new.other-1.999999999"), "half").unwrap();
     // A directory that others can read becomes private.
     fs::set_permissions(sshd.agents(), fs::Permissions::from_mode(0o755)).unwrap();
     run_task(&sshd).await;
     assert_eq!(agents(&sshd).len(), 1);
     assert!(!sshd.agents().join(".new.999999999").exists());
+    assert!(sshd.agents().join(".new.other-1.999999999").exists());
     assert_eq!(mode(&sshd.agents()), 0o700);
 }
 

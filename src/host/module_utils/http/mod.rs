@@ -9,13 +9,13 @@ pub mod url;
 
 use std::fs::File;
 use std::io::{self, Read};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use flate2::read::MultiGzDecoder;
 use ureq::http;
 
-use super::Context;
+use super::{Context, Failure};
 use crate::limits::MAX_DATA;
 use cookies::Cookies;
 
@@ -150,6 +150,20 @@ impl Answer {
 }
 
 const MAX_REDIRECTS: usize = 10;
+
+/// Writes the body of a successful response to a new file.
+pub fn download(request: &Request, path: &Path, context: &Context) -> Result<(), Failure> {
+    let failed = |why: &str| Failure::new(format!("Failure downloading {}, {why}", request.url));
+    let mut answer = fetch(request, context);
+    if !answer.is_good() {
+        return Err(failed(&answer.msg));
+    }
+    let mut file = File::create(path).map_err(|error| failed(&error.to_string()))?;
+    if let Some(body) = &mut answer.body {
+        io::copy(body, &mut file).map_err(|error| failed(&error.to_string()))?;
+    }
+    Ok(())
+}
 
 /// Sends a request, follows redirects and authenticates if the server asks for it.
 pub fn fetch(request: &Request, context: &Context) -> Answer {

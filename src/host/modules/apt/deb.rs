@@ -1,21 +1,29 @@
-//! Local package files.
+//! Package files.
 
+use super::specs::is_older;
+use crate::module_utils::args::HostPath;
+use crate::module_utils::http::{self, Request};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, dpkg};
 
-/// Returns whether the package in the file is installed in this version, or in a newer one unless
-/// downgrades are allowed.
+/// Returns the paths in the argument `deb`, or downloads its URL.
+pub(super) fn paths(context: &Context, sources: &str) -> Result<Vec<String>, Failure> {
+    if sources.contains("://") {
+        // apt recognizes a file by its suffix.
+        let path = context.scratch.join("package.deb");
+        http::download(&Request::get(sources), &path, context)?;
+        return Ok(vec![path.display().to_string()]);
+    }
+    Ok(sources.split(',').map(|path| HostPath::expanded(path).display().to_string()).collect())
+}
+
+/// Returns whether the package in the file is installed in this version. Fails for a newer one,
+/// unless downgrades are allowed.
 pub(super) fn is_installed(
     context: &Context,
     path: &str,
     downgrade: bool,
 ) -> Result<bool, Failure> {
-    if path.contains("://") {
-        return Err(Failure::new(format!(
-            "cannot install {path}: URLs are not supported\n\
-             hint: download the file first, with get_url"
-        )));
-    }
     if !std::path::Path::new(path).exists() {
         return Err(Failure::new(format!("Unable to install package: {path} does not exist")));
     }
@@ -38,12 +46,10 @@ pub(super) fn is_installed(
     if *current == version {
         return Ok(true);
     }
-    let newer = Process::new("dpkg")
-        .in_context(context)
-        .args(["--compare-versions", current, "gt", &version])
-        .run()?
-        .success();
-    Ok(newer && !downgrade)
+    if !downgrade && is_older(context, &version, current)? {
+        return Err(Failure::new("A later version is already installed"));
+    }
+    Ok(false)
 }
 
 /// Returns the path with a slash, which makes apt treat it as a file.

@@ -2,6 +2,7 @@
 
 pub(crate) mod cache;
 mod deb;
+mod flags;
 mod manual;
 mod service_policy;
 mod specs;
@@ -9,7 +10,8 @@ mod specs;
 use std::path::Path;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
+use serde_json::{Value as Json, json};
 
 use crate::module_utils::args::{Flag, Number, Text, TextList};
 use crate::module_utils::dpkg;
@@ -17,6 +19,7 @@ use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
 };
+use flags::Verb;
 use service_policy::ServicePolicy;
 use specs::Spec;
 
@@ -24,18 +27,19 @@ use specs::Spec;
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Apt {
-    /// Package names, optionally with a version (`kubeadm=1.31.2-1.1`, `kubeadm=1.31.*`). A pattern (`kube*`) stands
-    /// for all available packages that match it; only `*` stands for all installed ones, with the state `latest`.
-    #[serde(alias = "package", alias = "pkg")]
+    /// Package names, optionally with a version (`kubeadm=1.31.2-1.1`), or with a pattern for the newest version that
+    /// matches (`kubeadm=1.31.*`). A pattern as name (`kube*`) stands for all available packages that match it; only
+    /// `*` stands for all installed ones, with the state `latest`.
+    #[serde(alias = "package", alias = "pkg", deserialize_with = "names")]
     name: TextList,
     /// Desired state: `present` installs packages, `latest` also upgrades them, `absent` removes
     /// them, `build-dep` installs their build dependencies, and `fixed` repairs broken
     /// dependencies. Default: `present`.
     state: State,
-    /// Path of a .deb file on the managed host to install.
+    /// Path or URL of a .deb file to install; several paths are separated by commas.
     deb: Option<Text>,
-    /// Update the package lists first (`apt-get update`). Default: `true` if `cache_valid_time` is
-    /// set.
+    /// Update the package lists first (`apt-get update`). Default: `false`; `cache_valid_time`
+    /// implies it.
     #[serde(alias = "update-cache")]
     update_cache: Option<Flag>,
     /// Age in seconds up to which the package lists are considered up to date and are not updated.
@@ -90,6 +94,14 @@ pub(super) struct Apt {
     _auto_install_module_deps: Flag,
 }
 
+/// Reads the names. An empty string is a wrong name, not an empty list.
+fn names<'de, D: Deserializer<'de>>(deserializer: D) -> Result<TextList, D::Error> {
+    match Json::deserialize(deserializer)? {
+        value if value == "" => Ok(TextList(vec![String::new()])),
+        value => TextList::deserialize(value).map_err(serde::de::Error::custom),
+    }
+}
+
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
@@ -137,26 +149,35 @@ impl Module for Apt {
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         self.validate()?;
-        if self.clean.0 && !context.check {
-            self.must(context, &["clean".to_owned()])?;
+        let has_packages =
+            !self.name.0.is_empty() || self.deb.is_some() || self.upgrade != Upgrade::No;
+        if self.clean.0 {
+            let output = match context.check {
+                true => Output::default(),
+                false => self.must(context, &["clean".to_owned()])?,
+            };
+            if !has_packages {
+                let outcome = Outcome::changed(true).with("msg", output.stdout.clone());
+                return Ok(self.without_others("clean", with_output(outcome, output)));
+            }
         }
         let updated = self.update_lists(context)?;
         let outcome = match (&self.deb, self.upgrade()) {
-            (Some(deb), _) => self.install_deb(&deb.0, context)?,
-            (None, Upgrade::Safe) => {
-                self.change(context, vec!["upgrade".to_owned(), "--with-new-pkgs".to_owned()])?
+            _ if self.updates() && !has_packages => {
+                self.without_others("update_cache", Outcome::changed(updated))
             }
-            (None, Upgrade::Full) => self.change(context, vec!["dist-upgrade".to_owned()])?,
+            (Some(deb), _) => self.install_debs(&deb.0, context)?,
             (None, Upgrade::No) => self.packages(context)?,
+            (None, upgrade) => self.upgrade_all(upgrade, context)?,
         };
-        // Updating the package lists counts as a change only if nothing else was requested.
-        let alone = self.name.0.is_empty() && self.deb.is_none() && self.upgrade == Upgrade::No;
-        let mut outcome = outcome;
-        outcome.changed |= updated && alone;
         Ok(outcome
             .with("cache_updated", updated)
             .with("cache_update_time", cache::time().unwrap_or(0)))
     }
+}
+
+fn with_output(outcome: Outcome, output: Output) -> Outcome {
+    outcome.with("stdout", output.stdout).with("stderr", output.stderr)
 }
 
 impl Apt {
@@ -170,19 +191,26 @@ impl Apt {
                 "unable to install additional packages when upgrading all installed packages",
             ));
         }
-        let something = given.contains(&true)
-            || self.update_cache.is_some_and(|flag| flag.0)
-            || self.cache_valid_time.0 > 0
-            || self.autoremove.0
-            || self.autoclean.0
-            || self.clean.0
-            || self.state == State::Fixed;
-        if something {
-            return Ok(());
+        if self.deb.is_some() && self.state != State::Present {
+            return Err(Failure::new("deb only supports state=present"));
         }
-        Err(Failure::new(
-            "one of the following is required: autoremove, deb, package, update_cache, upgrade",
-        ))
+        Ok(())
+    }
+
+    /// Warns about the operations that are left out: without packages, Ansible runs only the first of these.
+    fn without_others(&self, done: &str, outcome: Outcome) -> Outcome {
+        let operations = [
+            ("clean", self.clean.0),
+            ("update_cache", self.updates()),
+            ("autoclean", self.autoclean.0),
+            ("autoremove", self.autoremove.0),
+        ];
+        let others = operations.iter().filter(|(name, wanted)| *wanted && *name != done);
+        let warning = |(name, _): &(&str, bool)| {
+            format!("{name} of apt has no effect together with {done}: use a task of its own")
+        };
+        let warnings: Vec<_> = others.map(warning).collect();
+        if warnings.is_empty() { outcome } else { outcome.with("warnings", json!(warnings)) }
     }
 
     /// Returns whether the names stand for all installed packages.
@@ -198,134 +226,109 @@ impl Apt {
         self.lock_timeout.map_or(60, |seconds| u64::try_from(seconds.0).unwrap_or(0))
     }
 
+    fn updates(&self) -> bool {
+        self.update_cache.is_some_and(|flag| flag.0) || self.cache_valid_time.0 > 0
+    }
+
+    /// Updates the package lists if they are too old; returns whether they have changed.
     fn update_lists(&self, context: &Context) -> Result<bool, Failure> {
-        let asked = self.update_cache.map_or(self.cache_valid_time.0 > 0, |flag| flag.0);
-        if !asked || cache::is_fresh(self.cache_valid_time.0) {
+        if !self.updates() || cache::is_fresh(self.cache_valid_time.0) {
             return Ok(false);
         }
         if context.check {
             return Ok(true);
         }
+        let before = cache::time();
         let retries = self.update_cache_retries.map_or(5, |retries| retries.0);
         cache::update(context, self.lock_seconds(), retries)?;
-        Ok(true)
+        Ok(cache::time() != before)
+    }
+
+    fn upgrade_all(&self, upgrade: Upgrade, context: &Context) -> Result<Outcome, Failure> {
+        let verb = if upgrade == Upgrade::Full { Verb::FullUpgrade } else { Verb::Upgrade };
+        let outcome = self.change(context, verb, Vec::new())?;
+        let stdout = outcome.result.get("stdout").cloned();
+        Ok(outcome.with("msg", stdout))
     }
 
     fn packages(&self, context: &Context) -> Result<Outcome, Failure> {
-        let words = |verb: &str, packages: Vec<String>| [vec![verb.to_owned()], packages].concat();
-        if self.state == State::Fixed {
-            return self.change(context, words("--fix-broken", vec!["install".to_owned()]));
-        }
-        let specs = specs::parse(&self.name.0)?;
+        let is_named = |name: &&String| !name.is_empty() || self.state != State::Absent;
+        let specs = specs::parse(self.name.0.iter().filter(is_named))?;
         if specs.is_empty() {
-            return self.clean_up(context);
+            return self.without_names(context);
         }
         if let [Spec { name, .. }] = specs.as_slice()
             && name.ends_with(".deb")
+            && self.state != State::Absent
         {
-            return self.install_deb(name, context);
+            return self.install_debs(name, context);
         }
-        match self.state {
-            State::BuildDep => {
-                let specs = specs::expanded(context, specs)?;
-                self.change(
-                    context,
-                    words("build-dep", specs.into_iter().map(|s| s.name).collect()),
-                )
-            }
-            State::Absent => {
-                let present = specs::present(context, &specs, self.purge.0)?;
-                if present.is_empty() && !self.autoremove.0 {
-                    return Ok(Outcome::default());
-                }
-                self.change(context, words("remove", present))
-            }
-            _ => {
-                let specs = specs::expanded(context, specs)?;
-                let latest = self.state == State::Latest;
-                let missing = specs::missing(context, &specs, latest, self.only_upgrade.0)?;
-                if !context.check && !self.only_upgrade.0 {
+        let specs = specs::expanded(context, specs)?;
+        let (verb, packages) = match self.state {
+            State::BuildDep => (Verb::BuildDep, specs.into_iter().map(|spec| spec.name).collect()),
+            State::Absent => (Verb::Remove, specs::present(context, &specs, self.purge.0)?),
+            State::Present | State::Latest | State::Fixed => {
+                let missing = specs::missing(context, &specs, self)?;
+                if !context.check {
                     manual::mark(context, &specs)?;
                 }
-                if missing.is_empty() {
-                    return self.clean_up(context);
-                }
-                self.change(context, words("install", missing))
+                (Verb::Install, missing)
             }
-        }
-    }
-
-    /// Runs autoremove and autoclean.
-    fn clean_up(&self, context: &Context) -> Result<Outcome, Failure> {
-        let mut outcome = Outcome::default();
-        if self.autoremove.0 {
-            outcome = self.change(context, vec!["autoremove".to_owned()])?;
-        }
-        if self.autoclean.0 {
-            let flags: &[&str] = if context.check { &["-s", "autoclean"] } else { &["autoclean"] };
-            let flags: Vec<_> = flags.iter().map(|flag| (*flag).to_owned()).collect();
-            let output = self.must(context, &flags)?;
-            let removed = output.stdout.lines().any(|line| line.starts_with("Del "));
-            outcome.changed |= removed;
-            outcome = outcome.with("stdout", output.stdout).with("stderr", output.stderr);
-        }
-        Ok(outcome)
-    }
-
-    fn install_deb(&self, path: &str, context: &Context) -> Result<Outcome, Failure> {
-        if deb::is_installed(context, path, self.allow_downgrade.0)? {
+        };
+        if packages.is_empty() {
             return Ok(Outcome::default());
         }
-        self.change(context, vec!["install".to_owned(), deb::for_apt(path)])
+        self.change(context, verb, packages)
+    }
+
+    /// Runs autoclean or autoremove, or repairs dependencies.
+    fn without_names(&self, context: &Context) -> Result<Outcome, Failure> {
+        if self.autoclean.0 {
+            let simulate = context.check.then(|| "-s".to_owned());
+            let words: Vec<_> = simulate.into_iter().chain(["autoclean".to_owned()]).collect();
+            let output = self.must(context, &words)?;
+            let removed = output.stdout.lines().any(|line| line.starts_with("Del "));
+            Ok(self.without_others("autoclean", with_output(Outcome::changed(removed), output)))
+        } else if self.state == State::Fixed {
+            self.change(context, Verb::Install, Vec::new())
+        } else if self.autoremove.0 {
+            self.change(context, Verb::Autoremove, Vec::new())
+        } else {
+            Ok(Outcome::default())
+        }
+    }
+
+    fn install_debs(&self, sources: &str, context: &Context) -> Result<Outcome, Failure> {
+        let mut missing = Vec::new();
+        for path in deb::paths(context, sources)? {
+            if !deb::is_installed(context, &path, self.allow_downgrade.0 || self.force.0)? {
+                missing.push(deb::for_apt(&path));
+            }
+        }
+        if missing.is_empty() {
+            return Ok(with_output(Outcome::default(), Output::default()));
+        }
+        self.change(context, Verb::InstallFiles, missing)
     }
 
     /// Runs apt-get, or its simulation in check mode; changes are taken from the simulation.
-    fn change(&self, context: &Context, words: Vec<String>) -> Result<Outcome, Failure> {
-        let simulated = [vec!["-s".to_owned()], self.flags(), words.clone()].concat();
-        let simulation = self.must(context, &simulated)?;
+    fn change(
+        &self,
+        context: &Context,
+        verb: Verb,
+        packages: Vec<String>,
+    ) -> Result<Outcome, Failure> {
+        let words = [self.command(verb), packages].concat();
+        let simulation = self.must(context, &[vec!["-s".to_owned()], words.clone()].concat())?;
         let planned_changes = dpkg::planned_changes(&simulation.stdout);
         // Packages of an interrupted installation still have to be configured.
         let unfinished = dpkg::has_unfinished(&simulation.stdout);
         let changes = !planned_changes.is_empty() || unfinished;
-        let mut outcome = Outcome::changed(changes);
-        if context.diff && outcome.changed {
-            outcome = outcome.with_diff(dpkg::diff(&planned_changes));
-        }
-        let output = if context.check || !changes {
-            simulation
-        } else {
-            self.must(context, &[self.flags(), words].concat())?
-        };
-        Ok(outcome.with("stdout", output.stdout).with("stderr", output.stderr))
-    }
-
-    fn flags(&self) -> Vec<String> {
-        let mut flags = Vec::new();
-        let mut add = |wanted: bool, flag: &str| {
-            if wanted {
-                flags.push(flag.to_owned());
-            }
-        };
-        add(self.purge.0, "--purge");
-        add(self.autoremove.0, "--auto-remove");
-        add(self.only_upgrade.0, "--only-upgrade");
-        add(self.fail_on_autoremove.0, "--no-remove");
-        add(self.allow_downgrade.0, "--allow-downgrades");
-        add(self.allow_change_held_packages.0 || self.force.0, "--allow-change-held-packages");
-        add(self.allow_unauthenticated.0, "--allow-unauthenticated");
-        add(self.install_recommends.is_some_and(|flag| flag.0), "--install-recommends");
-        add(self.install_recommends.is_some_and(|flag| !flag.0), "--no-install-recommends");
-        if self.force.0 {
-            for flag in
-                ["--allow-downgrades", "--allow-remove-essential", "--allow-unauthenticated"]
-            {
-                flags.push(flag.to_owned());
-            }
-        }
-        if let Some(release) = &self.default_release {
-            flags.extend(["-t".to_owned(), release.0.clone()]);
-        }
-        flags
+        let outcome =
+            Outcome::changed(changes).with_shown_diff(context, || dpkg::diff(&planned_changes));
+        let output =
+            if context.check || !changes { simulation } else { self.must(context, &words)? };
+        Ok(with_output(outcome, output))
     }
 
     fn must(&self, context: &Context, words: &[String]) -> Result<Output, Failure> {
@@ -369,7 +372,6 @@ impl Apt {
 mod tests {
     use super::*;
     use crate::module_utils::testing::FakeHost;
-    use serde_json::json;
 
     fn apt(arguments: serde_json::Value) -> Result<Apt, serde_json::Error> {
         serde_json::from_value(arguments)
@@ -383,7 +385,8 @@ mod tests {
         }))
         .expect("arguments");
         assert_eq!(apt.name.0, ["kubeadm=1.21.2-00", "kubelet"]);
-        assert_eq!(apt.flags(), ["--allow-downgrades", "--no-install-recommends"]);
+        let command = ["--allow-downgrades", "--no-install-recommends", "install"];
+        assert_eq!(apt.command(Verb::Install), command);
     }
 
     #[test]
@@ -395,14 +398,48 @@ mod tests {
     }
 
     #[test]
-    fn validate_fails_when_nothing_is_requested() {
-        let failure = apt(json!({})).expect("arguments").run(&Context::default());
-        assert!(
-            failure
-                .expect_err("must be rejected")
-                .msg
-                .starts_with("one of the following is required")
-        );
+    fn empty_list_does_nothing_and_empty_name_fails() {
+        let host = FakeHost::new();
+        for arguments in [json!({}), json!({"name": []}), json!({"name": "", "state": "absent"})] {
+            assert!(!run(&host, arguments).0.expect("nothing to do").changed);
+        }
+        assert!(run(&host, json!({"name": ""})).0.is_err());
+    }
+
+    #[test]
+    fn version_pattern_stands_for_newest_match() {
+        let host = |installed: &str, is_older: bool| {
+            let offered = "kubeadm | 1.32.0 | a\nkubeadm | 1.31.4 | a\nkubeadm | 1.31.3 | a";
+            FakeHost::new()
+                .program("apt-get", "")
+                .program("apt-mark", "")
+                .program("apt-cache", &format!("echo '{offered}'"))
+                .program("dpkg", &is_older.to_string())
+                .program("dpkg-query", &format!("echo kubeadm ii {installed}"))
+        };
+        let commands = |host: FakeHost| run(&host, json!({"name": "kubeadm=1.31.*"})).1;
+        assert_eq!(commands(host("1.31.3", true)), ["install kubeadm=1.31.4"]);
+        assert!(commands(host("1.31.4", false)).is_empty());
+        assert!(commands(host("1.31.9", false)).is_empty());
+    }
+
+    #[test]
+    fn autoremove_runs_only_with_a_change_or_alone() {
+        let commands = |arguments| {
+            let host = FakeHost::new().program("apt-get", "").program("apt-mark", "");
+            run(&host.program("dpkg-query", "echo curl ii 7"), arguments).1
+        };
+        assert_eq!(commands(json!({"autoremove": true})), ["autoremove"]);
+        assert!(commands(json!({"autoremove": true, "name": "curl"})).is_empty());
+        assert_eq!(commands(json!({"autoremove": true, "update_cache": true})), ["update"]);
+    }
+
+    #[test]
+    fn clean_changes_and_upgrade_has_message() {
+        let host = FakeHost::new().program("apt-get", "echo 0 upgraded");
+        assert!(run(&host, json!({"clean": true})).0.expect("clean").changed);
+        let upgraded = run(&host, json!({"upgrade": "dist"})).0.expect("upgrade");
+        assert_eq!(upgraded.result["msg"], "0 upgraded\n");
     }
 
     /// Returns the outcome, and the commands of apt that are run, without their options.
@@ -447,10 +484,12 @@ mod tests {
             .program("dpkg-query", "echo kubelet ii 1.34.9-1.1");
         let (outcome, commands) = run(&host, json!({"name": ["kube*"]}));
         assert!(outcome.is_ok() && commands == ["install kubeadm"], "{commands:?}");
-        let (outcome, _) = run(&host, json!({"name": ["nosuch*"]}));
-        assert_eq!(
-            outcome.expect_err("no match").msg,
-            "No package(s) matching 'nosuch*' available"
-        );
+        for state in ["present", "absent"] {
+            let (outcome, _) = run(&host, json!({"name": ["nosuch*"], "state": state}));
+            assert_eq!(
+                outcome.expect_err("no match").msg,
+                "No package(s) matching 'nosuch*' available"
+            );
+        }
     }
 }

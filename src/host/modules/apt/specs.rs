@@ -1,5 +1,6 @@
 //! Package specifications of a task, and their state on the host.
 
+use super::{Apt, State};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, dpkg, glob};
 
@@ -15,8 +16,8 @@ pub(super) struct Spec {
     pub at_least: bool,
 }
 
-pub(super) fn parse(names: &[String]) -> Result<Vec<Spec>, Failure> {
-    names.iter().filter(|name| *name != ALL).map(|name| parse_one(name)).collect()
+pub(super) fn parse<'a>(names: impl Iterator<Item = &'a String>) -> Result<Vec<Spec>, Failure> {
+    names.filter(|name| *name != ALL).map(|name| parse_one(name)).collect()
 }
 
 fn parse_one(text: &str) -> Result<Spec, Failure> {
@@ -27,8 +28,11 @@ fn parse_one(text: &str) -> Result<Spec, Failure> {
     };
     let (name, version) = (name.trim(), version.map(|version| version.trim().to_owned()));
     // apt would parse it as an option.
-    if name.is_empty() || name.starts_with('-') {
+    if name.starts_with('-') {
         return Err(Failure::new(format!("invalid package name '{text}'")));
+    }
+    if name.is_empty() {
+        return Err(Failure::new("No package matching '' is available"));
     }
     Ok(Spec { name: name.to_owned(), version, at_least })
 }
@@ -103,63 +107,82 @@ fn parse_installed(list: &str, spec: &Spec, purge: bool) -> Vec<String> {
 pub(super) fn missing(
     context: &Context,
     specs: &[Spec],
-    latest: bool,
-    only_upgrade: bool,
+    task: &Apt,
 ) -> Result<Vec<String>, Failure> {
     let names: Vec<_> = specs.iter().map(|spec| spec.name.clone()).collect();
     let installed = dpkg::installed(context, &names)?;
     let mut missing = Vec::new();
     for spec in specs {
         let current = installed.get(spec.name.split(':').next().unwrap_or_default());
-        if current.is_none() && only_upgrade {
+        if current.is_none() && task.only_upgrade.0 {
             continue;
         }
-        match &spec.version {
-            Some(version) => missing.extend(versioned(context, spec, version, current)?),
-            // apt determines the latest version.
-            None if latest || current.is_none() => missing.push(spec.name.clone()),
-            None => {}
+        let is_enough = match (&spec.version, current) {
+            (Some(wanted), _) if !spec.at_least => {
+                missing.extend(matching(context, &spec.name, wanted, current)?);
+                continue;
+            }
+            (Some(least), Some(current)) if is_older(context, current, least)? => {
+                let candidate = candidate(context, &spec.name, task.release())?;
+                if is_older(context, candidate.as_ref().unwrap_or(current), least)? {
+                    return Err(no_candidate(&format!("{}>={least}", spec.name), &[]));
+                }
+                false
+            }
+            (_, current) => current.is_some(),
+        };
+        // apt determines the latest version.
+        if !is_enough || task.state == State::Latest {
+            missing.push(spec.name.clone());
         }
     }
     Ok(missing)
 }
 
-fn versioned(
+/// Returns the package with the newest version that matches, unless that is installed.
+fn matching(
     context: &Context,
-    spec: &Spec,
+    name: &str,
     wanted: &str,
     current: Option<&String>,
 ) -> Result<Option<String>, Failure> {
-    if spec.at_least {
-        let enough = match current {
-            Some(current) => Process::new("dpkg")
-                .in_context(context)
-                .args(["--compare-versions", current, "ge", wanted])
-                .run()?
-                .success(),
-            None => false,
-        };
-        return Ok((!enough).then(|| spec.name.clone()));
-    }
-    if current.is_some_and(|current| glob::matches(wanted, current)) {
-        return Ok(None);
-    }
+    let current = current.filter(|current| glob::matches(wanted, current));
     if !wanted.contains(['*', '?', '[']) {
-        return Ok(Some(format!("{}={wanted}", spec.name)));
+        return Ok(current.is_none().then(|| format!("{name}={wanted}")));
     }
-    let available = dpkg::available(context, &spec.name)?;
-    match available.iter().find(|version| glob::matches(wanted, version)) {
-        Some(version) => Ok(Some(format!("{}={version}", spec.name))),
-        None => Err(Failure::new(format!(
-            "no available installation candidate for {}={wanted}{}",
-            spec.name,
-            if available.is_empty() {
-                String::new()
-            } else {
-                format!("; available versions: {}", available.join(", "))
-            }
-        ))),
+    let available = dpkg::available(context, name)?;
+    match (available.iter().find(|version| glob::matches(wanted, version)), current) {
+        (Some(newest), Some(current)) if !is_older(context, current, newest)? => Ok(None),
+        (Some(newest), _) => Ok(Some(format!("{name}={newest}"))),
+        (None, Some(_)) => Ok(None),
+        (None, None) => Err(no_candidate(&format!("{name}={wanted}"), &available)),
     }
+}
+
+fn no_candidate(spec: &str, available: &[String]) -> Failure {
+    let others = match available {
+        [] => String::new(),
+        _ => format!("; available versions: {}", available.join(", ")),
+    };
+    Failure::new(format!("no available installation candidate for {spec}{others}"))
+}
+
+/// Returns the version that apt would install.
+fn candidate(
+    context: &Context,
+    name: &str,
+    release: Option<&str>,
+) -> Result<Option<String>, Failure> {
+    let policy = Process::new("apt-cache").in_context(context).env("LC_ALL", "C");
+    let policy = policy.args(release.into_iter().flat_map(|release| ["-t", release]));
+    let output = dpkg::must(policy.args(["policy", name]), "apt-cache policy failed")?;
+    let version = output.stdout.lines().find_map(|line| line.trim().strip_prefix("Candidate: "));
+    Ok(version.filter(|version| *version != "(none)").map(str::to_owned))
+}
+
+pub(super) fn is_older(context: &Context, version: &str, other: &str) -> Result<bool, Failure> {
+    let compare = Process::new("dpkg").in_context(context);
+    Ok(compare.args(["--compare-versions", version, "lt", other]).run()?.success())
 }
 
 #[cfg(test)]

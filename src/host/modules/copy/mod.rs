@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 
 use crate::module_utils::args::{Flag, HostPath, Text};
 use crate::module_utils::changes::Changes;
-use crate::module_utils::files::{self, Attributes};
+use crate::module_utils::files::{self, Attributes, Inherit};
 use crate::module_utils::mode::Mode;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Quirks, Repeat,
@@ -60,8 +60,8 @@ pub struct Copy {
     #[serde(default)]
     remote_src: Flag,
     /// Copy the targets of symbolic links in a source directory on the host, not the links.
-    /// Default: `true`.
-    #[serde(default = "Flag::yes")]
+    /// Default: `false`.
+    #[serde(default)]
     local_follow: Flag,
     /// SHA-1 that the source must have.
     checksum: Option<String>,
@@ -112,6 +112,9 @@ impl Copy {
     fn copy_file(&self, context: &Context) -> Result<Outcome, Failure> {
         let dest = self.destination();
         let compared = dest.as_deref().unwrap_or(&self.dest);
+        if let Some(kept) = dest.as_deref().ok().and_then(|dest| self.kept(dest)) {
+            return Ok(kept);
+        }
         let (wanted, is_same) = match (&self.source_checksum, &self.src) {
             (Some(checksum), _) => {
                 (checksum.clone(), files::checksum(compared).ok().map(|old| old == *checksum))
@@ -142,8 +145,7 @@ impl Copy {
             return Err(Failure::new(format!("{} is a directory", dest.display())));
         }
         // A link that is not followed is replaced by a file, whatever its target contains.
-        let differs = is_same != Some(true) || dest.is_symlink();
-        let replace = differs && (self.force.0 || dest.symlink_metadata().is_err());
+        let replace = is_same != Some(true) || dest.is_symlink();
         let mut outcome = Outcome::changed(replace);
         let mut md5 = None;
         if replace {
@@ -167,7 +169,7 @@ impl Copy {
         }
         let mut changes = Changes::default();
         changes.note("path", dest.display().to_string(), dest.display().to_string());
-        let attributes = self.attributes(replace)?;
+        let attributes = self.attributes()?;
         if attributes.apply_and_record(&dest, false, context.check, &mut changes)? {
             outcome.changed = true;
             if context.diff && !replace && !self.remote_src.0 {
@@ -177,7 +179,11 @@ impl Copy {
         outcome = outcome.with("dest", dest.display().to_string()).with("checksum", wanted);
         if !replace {
             outcome = outcome.with("path", dest.display().to_string());
-        } else if let Some(digest) = md5 {
+        }
+        if let Some(src) = self.src.as_ref().filter(|_| self.remote_src.0 && md5.is_none()) {
+            md5 = files::digest_of::<md5::Md5>(src).ok();
+        }
+        if let Some(digest) = md5 {
             outcome = outcome.with("md5sum", digest);
             outcome = outcome.with("src", self.src.as_ref().map(|src| src.display().to_string()));
         }
@@ -186,12 +192,30 @@ impl Copy {
 }
 
 impl Copy {
-    /// Returns the attributes to apply. A source on the host keeps its mode unless the task sets
-    /// one.
-    fn attributes(&self, is_put: bool) -> Result<Attributes, Failure> {
+    /// Returns the result for a file that `force: false` protects, with its owner and mode.
+    fn kept(&self, dest: &Path) -> Option<Outcome> {
+        let source = self.src.as_ref().filter(|_| self.remote_src.0);
+        let exists = match source {
+            Some(source) => source.exists() && dest.exists(),
+            None => dest.exists() || (dest.is_symlink() && !self.follow.0),
+        };
+        if self.force.0 || !exists {
+            return None;
+        }
+        let outcome = Outcome::default().with("dest", dest.display().to_string());
+        let outcome = match source {
+            Some(source) => {
+                outcome.with("msg", "file already exists").with("src", source.display().to_string())
+            }
+            None => outcome,
+        };
+        Some(files::describe(outcome, dest))
+    }
+
+    fn attributes(&self) -> Result<Attributes, Failure> {
         let mode = match (&self.mode, &self.src) {
             (Some(CopyMode::Explicit(mode)), _) => Some(mode.clone()),
-            (preserve, Some(src)) if self.remote_src.0 && (is_put || preserve.is_some()) => {
+            (Some(CopyMode::Preserve), Some(src)) if self.remote_src.0 => {
                 let metadata =
                     fs::metadata(src).map_err(|error| files::cannot("read", src, &error))?;
                 Some(Mode::from_bits(metadata.permissions().mode()))
@@ -210,6 +234,8 @@ impl Copy {
     fn destination(&self) -> Result<PathBuf, Failure> {
         let mut dest = self.dest.0.clone();
         if self.follow.0
+            && dest.is_symlink()
+            && !dest.is_dir()
             && let Ok(target) = fs::canonicalize(&dest)
         {
             dest = target;
@@ -217,6 +243,9 @@ impl Copy {
         if self.is_dir() || dest.is_dir() {
             let name = match (&self.original_basename, &self.src) {
                 (Some(name), _) => Path::new(name).file_name(),
+                (None, Some(src)) if self.remote_src.0 && tree::is_contents(src) => {
+                    Some("".as_ref())
+                }
                 (None, Some(src)) if self.remote_src.0 => src.file_name(),
                 _ => None,
             };
@@ -239,28 +268,43 @@ impl Copy {
         existed: bool,
         context: &Context,
     ) -> Result<Outcome, Failure> {
+        // In check mode, a file of the controller may go to a directory that an earlier task would have created.
+        if !context.check || self.remote_src.0 {
+            self.create_dir(dest, context)?;
+        }
         if context.check {
             return Ok(outcome);
         }
-        self.create_dir(dest)?;
         if self.backup.0 && existed {
             outcome = outcome.with("backup_file", files::back_up(dest)?.display().to_string());
         }
         let mut file = fs::File::open(src).map_err(|error| files::cannot("read", src, &error))?;
         let validate = |path: &Path| self.validated(path, context);
-        let mode = self.attributes(true)?.mode;
-        let writing = files::Writing {
+        let mut mode = self.attributes()?.mode;
+        let mut writing = files::Writing {
             validate: Some(&validate),
             in_place: context.unsafe_writes,
-            mode: mode.as_ref(),
-            follow: false,
+            inherit: Inherit::File,
+            ..files::Writing::default()
         };
+        if self.remote_src.0 {
+            // As in Ansible, only a file that replaces another one gets the mode of its source.
+            let source = file.metadata().map_err(|error| files::cannot("read", src, &error))?;
+            if dest.symlink_metadata().is_ok() {
+                let bits = source.permissions().mode();
+                let bits = mode.and_then(|mode| mode.apply(bits, false)).unwrap_or(bits);
+                mode = Some(Mode::from_bits(bits));
+            }
+            writing.inherit = Inherit::Nothing;
+            writing.modified = source.modified().ok();
+        }
+        writing.mode = mode.as_ref();
         files::write_with(dest, &mut file, &writing)?;
         Ok(outcome)
     }
 
     /// Creates the directories of `dest: /a/b/`. The directory of a file must already exist.
-    fn create_dir(&self, dest: &Path) -> Result<(), Failure> {
+    fn create_dir(&self, dest: &Path, context: &Context) -> Result<(), Failure> {
         let above = dest.parent().filter(|dir| !dir.as_os_str().is_empty());
         let Some(dir) = above.filter(|dir| !dir.exists()) else {
             return Ok(());
@@ -271,9 +315,16 @@ impl Copy {
                 dir.display()
             )));
         }
+        if context.check { Ok(()) } else { self.create_with_parents(dir) }
+    }
+
+    /// Creates the missing directories of a path, each with the owner and `directory_mode`.
+    fn create_with_parents(&self, dir: &Path) -> Result<(), Failure> {
+        let is_missing = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.exists();
+        let missing: Vec<_> = dir.ancestors().take_while(is_missing).collect();
         fs::create_dir_all(dir).map_err(|error| files::cannot("create", dir, &error))?;
-        let attributes = Attributes { mode: self.directory_mode.clone(), ..self.attributes(true)? };
-        attributes.apply(dir, true, false).map(drop)
+        let attributes = Attributes { mode: self.directory_mode.clone(), ..self.attributes()? };
+        missing.into_iter().try_for_each(|dir| attributes.apply(dir, true, false).map(drop))
     }
 
     fn validated(&self, path: &Path, context: &Context) -> Result<(), Failure> {
@@ -358,6 +409,21 @@ mod tests {
         let metadata = fs::metadata(dest.join("sub/f")).expect("must exist");
         assert_eq!(metadata.permissions().mode() & 0o7777, 0o604);
         assert!(!copy(arguments, &context).expect("copy").changed);
+    }
+
+    #[test]
+    fn remote_source_gives_its_mode_only_to_replacements() {
+        let dir = tempfile::tempdir().expect("create temporary directory");
+        let (src, dest) = (dir.path().join("src"), dir.path().join("dest"));
+        let mode_after = |text: &str| {
+            fs::write(&src, text).expect("write file");
+            fs::set_permissions(&src, fs::Permissions::from_mode(0o701)).expect("mode");
+            let arguments = json!({"src": src, "dest": dest, "remote_src": true});
+            copy(arguments, &Context::default()).expect("copy");
+            fs::metadata(&dest).expect("must exist").permissions().mode() & 0o7777
+        };
+        assert_eq!(mode_after("first"), 0o666 & !files::umask());
+        assert_eq!(mode_after("second"), 0o701);
     }
 
     #[test]

@@ -1,6 +1,9 @@
 //! `setup`: facts about the host with Ansible's names, read from files where possible.
 
 mod chroot;
+mod distribution;
+mod dns;
+pub(super) mod fqdn;
 mod local;
 mod lvm;
 mod machine;
@@ -8,6 +11,7 @@ mod network;
 mod platform;
 mod python;
 mod resources;
+mod routes;
 mod storage_names;
 mod subset;
 mod systemd;
@@ -71,6 +75,9 @@ impl Module for Setup {
         std::thread::scope(|scope| {
             // These wait for other programs in parallel.
             let python = minimum.then(|| scope.spawn(|| gathered(python::gather)));
+            let fqdn = subset
+                .wants_fact("fqdn")
+                .then(|| scope.spawn(|| gathered(|facts| fqdn::gather(facts, context))));
             let network =
                 subset.wants("network").then(|| scope.spawn(|| gathered(network::gather)));
             let systemd =
@@ -90,6 +97,7 @@ impl Module for Setup {
                 })
             });
             facts.extend(take(python));
+            facts.extend(take(fqdn));
             subset.reduce(&mut facts);
             facts.extend(of_virtual.unwrap_or_default());
             facts.extend(take(network));

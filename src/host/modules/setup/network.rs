@@ -2,37 +2,49 @@
 
 use serde_json::{Map, Value as Json, json};
 
-use super::text;
+use super::{routes, text};
 use crate::module_utils::process::Process;
 
 pub(super) fn gather(facts: &mut Map<String, Json>) {
     // Run in parallel, as each takes a few milliseconds.
-    let route6 = std::thread::spawn(|| ip(&["-6", "route", "show", "default"]));
-    let route4 = std::thread::spawn(|| ip(&["route", "show", "default"]));
+    let route6 = std::thread::spawn(|| ip(&["-6", "route", "get", routes::PUBLIC_IPV6]));
+    let route4 = std::thread::spawn(|| ip(&["-4", "route", "get", routes::PUBLIC_IPV4]));
     let local6 = std::thread::spawn(|| ip(&["-6", "route", "show", "table", "local"]));
     let local4 = std::thread::spawn(|| ip(&["-4", "route", "show", "table", "local"]));
     let links = ip(&["addr"]);
-    let mut names = Vec::new();
+    let mut interfaces = Map::new();
     let (mut all4, mut all6) = (Vec::new(), Vec::new());
     for link in links.as_array().into_iter().flatten() {
         let Some(name) = link.get("ifname").and_then(Json::as_str) else {
             continue;
         };
-        let interface = interface(link, name, &mut all4, &mut all6);
-        facts.insert(name.replace(['-', ':', '.'], "_"), interface);
-        names.push(name.to_owned());
+        interfaces.insert(name.to_owned(), interface(link, name));
+        for address in link["addr_info"].as_array().into_iter().flatten() {
+            let local = address["local"].as_str().unwrap_or_default();
+            match address["family"].as_str() {
+                Some("inet") if !local.starts_with("127.") => all4.push(local),
+                Some("inet6") if local != "::1" => all6.push(local),
+                _ => {}
+            }
+            add_address(&mut interfaces, name, address);
+        }
+    }
+    let names: Vec<_> = interfaces.keys().map(|name| name.replace(':', "_")).collect();
+    for (name, interface) in names.iter().zip(interfaces.values()) {
+        // Ansible keeps the dot of a VLAN, which the name of a variable cannot have.
+        facts.insert(name.replace('-', "_"), interface.clone());
+        facts.insert(name.replace(['-', '.'], "_"), interface.clone());
     }
     facts.insert("interfaces".to_owned(), json!(names));
     facts.insert("all_ipv4_addresses".to_owned(), json!(all4));
     facts.insert("all_ipv6_addresses".to_owned(), json!(all6));
-    let routes = |joined: std::thread::Result<Json>| joined.unwrap_or_default();
-    facts.insert("default_ipv4".to_owned(), default_ipv4(&links, &routes(route4.join())));
-    facts.insert("default_ipv6".to_owned(), default_ipv6(&links, &routes(route6.join())));
+    let found = |joined: std::thread::Result<Json>| joined.unwrap_or_default();
+    facts.insert("default_ipv4".to_owned(), routes::describe(&found(route4.join()), &interfaces));
+    facts.insert("default_ipv6".to_owned(), routes::describe(&found(route6.join()), &interfaces));
     facts.insert(
         "locally_reachable_ips".to_owned(),
-        json!({"ipv4": local(&routes(local4.join())), "ipv6": local(&routes(local6.join()))}),
+        json!({"ipv4": local(&found(local4.join())), "ipv6": local(&found(local6.join()))}),
     );
-    facts.insert("dns".to_owned(), dns());
 }
 
 /// Returns the destinations of the routes that end on this host, each once.
@@ -55,7 +67,7 @@ fn ip(words: &[&str]) -> Json {
     serde_json::from_str(&text).unwrap_or_else(|_| json!([]))
 }
 
-fn interface(link: &Json, name: &str, all4: &mut Vec<String>, all6: &mut Vec<String>) -> Json {
+fn interface(link: &Json, name: &str) -> Json {
     let mut interface = json!({
         "device": name,
         "active": link.get("operstate").and_then(Json::as_str) != Some("DOWN"),
@@ -64,46 +76,57 @@ fn interface(link: &Json, name: &str, all4: &mut Vec<String>, all6: &mut Vec<Str
         "type": kind(name, link),
         "promisc": promiscuous(name),
     });
-    if let Ok(speed) = text(&format!("/sys/class/net/{name}/speed")).parse::<i64>()
-        && speed > 0
-    {
+    let property = |file: &str| text(&format!("/sys/class/net/{name}/{file}"));
+    if let Ok(speed) = property("speed").parse::<i64>() {
         interface["speed"] = json!(speed);
     }
-    let members = members(name);
-    if !members.is_empty() {
-        interface["interfaces"] = json!(members);
+    if interface["type"] == "bridge" {
+        interface["interfaces"] = json!(members(name));
+        interface["id"] = json!(property("bridge/bridge_id"));
+        interface["stp"] = json!(property("bridge/stp_state") == "1");
     }
-    let mut ipv6 = Vec::new();
-    for address in link.get("addr_info").and_then(Json::as_array).into_iter().flatten() {
-        let local = address.get("local").and_then(Json::as_str).unwrap_or_default();
-        let prefix = address.get("prefixlen").and_then(Json::as_u64).unwrap_or(0);
-        match address.get("family").and_then(Json::as_str) {
-            Some("inet") => {
-                let address = ipv4(local, prefix, address);
-                if interface.get("ipv4").is_none() {
-                    interface["ipv4"] = address;
-                } else if let Some(more) = interface["ipv4_secondaries"].as_array_mut() {
-                    more.push(address);
-                } else {
-                    interface["ipv4_secondaries"] = json!([address]);
-                }
-                if !local.starts_with("127.") {
-                    all4.push(local.to_owned());
-                }
-            }
-            Some("inet6") => {
-                ipv6.push(json!({"address": local, "prefix": prefix.to_string(), "scope": address.get("scope")}));
-                if local != "::1" {
-                    all6.push(local.to_owned());
-                }
-            }
-            _ => {}
+    if interface["type"] == "bonding" {
+        interface["slaves"] = property("bonding/slaves").split_whitespace().collect();
+        for key in ["mode", "miimon", "lacp_rate"] {
+            interface[key] = json!(property(&format!("bonding/{key}")).split_whitespace().next());
         }
     }
-    if !ipv6.is_empty() {
-        interface["ipv6"] = json!(ipv6);
+    for (key, link) in [("pciid", "device"), ("module", "device/driver/module")] {
+        let target = std::fs::read_link(format!("/sys/class/net/{name}/{link}")).ok();
+        if let Some(last) = target.as_deref().and_then(std::path::Path::file_name) {
+            interface[key] = json!(last.to_string_lossy());
+        }
     }
     interface
+}
+
+/// Adds an address to its device, or to its alias such as `eth0:1`.
+fn add_address(interfaces: &mut Map<String, Json>, device: &str, address: &Json) {
+    let local = address["local"].as_str().unwrap_or_default();
+    let prefix = address["prefixlen"].as_u64().unwrap_or(0);
+    let label = address["label"].as_str().unwrap_or(device);
+    let is_first = interfaces.get(label).is_none_or(|interface| interface.get("ipv4").is_none());
+    let mut append = |name: &str, key: &str, value: Json| match &mut interfaces
+        .entry(name)
+        .or_insert_with(|| json!({}))[key]
+    {
+        Json::Array(values) => values.push(value),
+        missing => *missing = json!([value]),
+    };
+    if address["family"] == "inet6" {
+        let value =
+            json!({"address": local, "prefix": prefix.to_string(), "scope": address["scope"]});
+        append(device, "ipv6", value);
+    } else if address["secondary"] == true {
+        append(device, "ipv4_secondaries", ipv4(local, prefix, address));
+        if label != device {
+            append(label, "ipv4_secondaries", ipv4(local, prefix, address));
+        }
+    } else if is_first {
+        interfaces.entry(label).or_insert_with(|| json!({}))["ipv4"] = ipv4(local, prefix, address);
+    } else {
+        append(label, "ipv4_secondaries", ipv4(local, prefix, address));
+    }
 }
 
 fn kind(name: &str, link: &Json) -> &'static str {
@@ -118,6 +141,8 @@ fn kind(name: &str, link: &Json) -> &'static str {
         Some("loopback") => "loopback",
         Some("infiniband") => "infiniband",
         Some("ether") => "ether",
+        Some("ppp") => "ppp",
+        Some("none") => "tunnel",
         _ => "unknown",
     }
 }
@@ -143,77 +168,7 @@ fn ipv4(local: &str, prefix: u64, address: &Json) -> Json {
         .map(|ip| std::net::Ipv4Addr::from(u32::from(ip) & bits).to_string())
         .unwrap_or_default();
     json!({
-        "address": local, "prefix": prefix.to_string(), "netmask": netmask.to_string(),
-        "network": network, "broadcast": address.get("broadcast").and_then(Json::as_str).unwrap_or_default(),
+        "address": local, "broadcast": address["broadcast"].as_str().unwrap_or_default(),
+        "netmask": netmask.to_string(), "network": network, "prefix": prefix.to_string(),
     })
-}
-
-fn default_ipv6(links: &Json, routes: &Json) -> Json {
-    let Some(route) = routes.get(0) else {
-        return json!({});
-    };
-    let device = route.get("dev").and_then(Json::as_str).unwrap_or_default();
-    let mut default = json!({"interface": device, "gateway": route.get("gateway")});
-    let found = links.as_array().into_iter().flatten();
-    let link =
-        found.into_iter().find(|link| link.get("ifname").and_then(Json::as_str) == Some(device));
-    if let Some(link) = link {
-        let interface = interface(link, device, &mut Vec::new(), &mut Vec::new());
-        for key in ["mtu", "macaddress", "type"] {
-            default[key] = interface[key].clone();
-        }
-        let addresses = interface.get("ipv6").and_then(Json::as_array).into_iter().flatten();
-        let global = addresses.into_iter().find(|address| address["scope"] == "global");
-        for (key, value) in global.and_then(Json::as_object).into_iter().flatten() {
-            default[key] = value.clone();
-        }
-    }
-    default
-}
-
-fn default_ipv4(links: &Json, routes: &Json) -> Json {
-    let Some(route) = routes.get(0) else {
-        return json!({});
-    };
-    let device = route.get("dev").and_then(Json::as_str).unwrap_or_default();
-    let link = links
-        .as_array()
-        .into_iter()
-        .flatten()
-        .find(|link| link.get("ifname").and_then(Json::as_str) == Some(device));
-    let mut default = json!({"interface": device, "gateway": route.get("gateway")});
-    if let Some(link) = link {
-        let interface = interface(link, device, &mut Vec::new(), &mut Vec::new());
-        default["alias"] = json!(device);
-        default["mtu"] = interface["mtu"].clone();
-        default["macaddress"] = interface["macaddress"].clone();
-        default["type"] = interface["type"].clone();
-        for key in ["address", "prefix", "netmask", "network", "broadcast"] {
-            default[key] =
-                interface.pointer(&format!("/ipv4/{key}")).cloned().unwrap_or(Json::Null);
-        }
-    }
-    default
-}
-
-fn dns() -> Json {
-    let mut dns = Map::new();
-    for line in text("/etc/resolv.conf").lines() {
-        let mut words = line.split_whitespace();
-        let (key, plural) = match words.next() {
-            Some("nameserver") => ("nameservers", true),
-            Some("search") => ("search", true),
-            Some("domain") => ("domain", false),
-            _ => continue,
-        };
-        if plural {
-            let list = dns.entry(key).or_insert_with(|| json!([]));
-            if let Json::Array(list) = list {
-                list.extend(words.map(Json::from));
-            }
-        } else {
-            dns.insert(key.to_owned(), json!(words.next()));
-        }
-    }
-    Json::Object(dns)
 }

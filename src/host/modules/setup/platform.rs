@@ -5,7 +5,8 @@ use std::path::Path;
 
 use serde_json::{Map, Value as Json, json};
 
-use super::{local, text, user};
+use super::distribution::Distribution;
+use super::{dns, local, text, user};
 use crate::module_utils::os_release::os_release;
 use crate::module_utils::packages::{self, PackageManager};
 use crate::module_utils::process::Process;
@@ -17,7 +18,6 @@ pub(super) fn gather(facts: &mut Map<String, Json>, fact_path: &str, context: &C
     let part = |part: &std::ffi::CStr| part.to_string_lossy().into_owned();
     let machine = part(system.machine());
     let node = part(system.nodename());
-    let fqdn = fqdn(&node);
     add("system", json!(part(system.sysname())));
     add("kernel", json!(part(system.release())));
     add("kernel_version", json!(part(system.version())));
@@ -26,13 +26,14 @@ pub(super) fn gather(facts: &mut Map<String, Json>, fact_path: &str, context: &C
     add("userspace_bits", json!(if machine.ends_with("64") { "64" } else { "32" }));
     add("nodename", json!(node));
     add("hostname", json!(node.split('.').next()));
-    add("domain", json!(fqdn.split_once('.').map_or("", |(_, domain)| domain)));
-    add("fqdn", json!(fqdn));
-    add("machine_id", json!(text("/etc/machine-id")));
-    add("cmdline", cmdline());
-    add("proc_cmdline", cmdline());
+    let machine_id = Some(text("/var/lib/dbus/machine-id")).filter(|id| !id.is_empty());
+    add("machine_id", json!(machine_id.unwrap_or_else(|| text("/etc/machine-id"))));
+    add("cmdline", cmdline(false));
+    add("proc_cmdline", cmdline(true));
+    add("dns", dns::parse(&text("/etc/resolv.conf")));
     add("userspace_architecture", json!(machine));
-    for (name, value) in distribution() {
+    let distribution = Distribution::new(&os_release(), &text("/etc/debian_version"));
+    for (name, value) in distribution.facts() {
         add(name, value);
     }
     add("pkg_mgr", json!(package_manager(context)));
@@ -52,7 +53,7 @@ pub(super) fn gather(facts: &mut Map<String, Json>, fact_path: &str, context: &C
     add("env", json!(env));
     add("date_time", date_time());
     add("local", local::gather(fact_path));
-    add("lsb", lsb());
+    add("lsb", lsb(&distribution.name));
     add("fips", json!(text("/proc/sys/crypto/fips_enabled") == "1"));
     add("loadavg", loadavg());
     user::gather(facts);
@@ -80,79 +81,18 @@ fn service_manager() -> String {
     }
 }
 
-/// Returns the fully qualified name from `/etc/hosts`, as a lookup would.
-fn fqdn(node: &str) -> String {
-    if node.contains('.') {
-        return node.to_owned();
-    }
-    let hosts = text("/etc/hosts");
-    let named = hosts
-        .lines()
-        .filter_map(|line| line.split('#').next())
-        .map(|line| line.split_whitespace().skip(1).collect::<Vec<_>>())
-        .filter(|names| names.contains(&node))
-        .find_map(|names| {
-            names.into_iter().find(|name| name.starts_with(&format!("{node}."))).map(str::to_owned)
-        });
-    named.unwrap_or_else(|| node.to_owned())
-}
-
-fn cmdline() -> Json {
-    text("/proc/cmdline")
-        .split_whitespace()
-        .map(|word| match word.split_once('=') {
-            Some((key, value)) => (key.to_owned(), json!(value)),
-            None => (word.to_owned(), json!(true)),
-        })
-        .collect::<Map<_, _>>()
-        .into()
-}
-
-/// Returns the distribution's name, family and versions as Ansible reports them.
-fn distribution() -> Vec<(&'static str, Json)> {
-    let release = os_release();
-    let get = |key: &str| release.get(key).cloned().unwrap_or_default();
-    let (name, family) = match get("ID").as_str() {
-        "debian" => ("Debian", "Debian"),
-        "ubuntu" => ("Ubuntu", "Debian"),
-        "linuxmint" => ("Linux Mint", "Debian"),
-        "rhel" => ("RedHat", "RedHat"),
-        "centos" => ("CentOS", "RedHat"),
-        "rocky" => ("Rocky", "RedHat"),
-        "almalinux" => ("AlmaLinux", "RedHat"),
-        "ol" => ("OracleLinux", "RedHat"),
-        "amzn" => ("Amazon", "RedHat"),
-        "fedora" => ("Fedora", "RedHat"),
-        "opensuse-leap" => ("openSUSE Leap", "Suse"),
-        "sles" => ("SLES", "Suse"),
-        "alpine" => ("Alpine", "Alpine"),
-        "arch" => ("Archlinux", "Archlinux"),
-        "flatcar" => ("Flatcar", "Flatcar"),
-        _ => ("", ""),
-    };
-    let name = if name.is_empty() { get("NAME") } else { name.to_owned() };
-    let family = if family.is_empty() { name.clone() } else { family.to_owned() };
-    let mut version = get("VERSION_ID");
-    if name == "Debian" {
-        let precise = text("/etc/debian_version");
-        if precise.starts_with(|c: char| c.is_ascii_digit()) {
-            version = precise;
+/// Returns the kernel's parameters. A repeated one has its last value, or a list with `lists`.
+fn cmdline(lists: bool) -> Json {
+    let mut parameters = Map::new();
+    for word in text("/proc/cmdline").split_whitespace() {
+        let (key, value) = word.split_once('=').map_or((word, json!(true)), |(k, v)| (k, json!(v)));
+        match parameters.get_mut(key).filter(|_| lists && value.is_string()) {
+            Some(Json::Array(values)) => values.push(value),
+            Some(first) => *first = json!([first.take(), value]),
+            None => drop(parameters.insert(key.to_owned(), value)),
         }
     }
-    let mut parts = version.split('.');
-    let major = parts.next().unwrap_or_default().to_owned();
-    let minor = parts.next().map(str::to_owned);
-    vec![
-        ("distribution", json!(name)),
-        ("distribution_version", json!(version)),
-        ("distribution_major_version", json!(major)),
-        ("distribution_minor_version", json!(minor)),
-        ("distribution_file_parsed", json!(true)),
-        ("distribution_file_path", json!("/etc/os-release")),
-        ("distribution_file_variety", json!(family)),
-        ("distribution_release", json!(get("VERSION_CODENAME"))),
-        ("os_family", json!(family)),
-    ]
+    parameters.into()
 }
 
 fn selinux() -> Json {
@@ -175,13 +115,9 @@ fn selinux() -> Json {
 }
 
 /// Returns the facts that `lsb_release` would report, from `os-release`.
-fn lsb() -> Json {
+fn lsb(name: &str) -> Json {
     let release = os_release();
     let get = |key: &str| release.get(key).cloned().unwrap_or_default();
-    let name = match distribution().into_iter().find(|(name, _)| *name == "distribution") {
-        Some((_, name)) => name,
-        None => Json::Null,
-    };
     let version = get("VERSION_ID");
     json!({
         "id": name, "description": get("PRETTY_NAME"), "release": version,

@@ -148,6 +148,11 @@ impl<'a> Subset<'a> {
         MINIMUM.iter().any(|part| self.wants_part(part))
     }
 
+    /// Returns whether one of the minimal facts is requested.
+    pub(super) fn wants_fact(&self, name: &str) -> bool {
+        MINIMUM.iter().any(|part| part.gives(name) && self.wants_part(part))
+    }
+
     fn wants_part(&self, part: &Part) -> bool {
         let named =
             |part: &Part| self.has_word(part.name) || self.words.iter().any(|w| part.gives(w));

@@ -148,18 +148,10 @@ impl Unarchive {
     }
 
     fn download(&self, context: &Context) -> Result<PathBuf, Failure> {
-        let failed = |why: &str| Failure::new(format!("Failure downloading {}, {why}", self.src.0));
         let request =
             Request { validate_certs: self.validate_certs.0, ..Request::get(&self.src.0) };
-        let mut answer = http::fetch(&request, context);
-        if !answer.is_good() {
-            return Err(failed(&answer.msg));
-        }
         let path = context.scratch.join(url::file_name(&self.src.0));
-        let mut file = fs::File::create(&path).map_err(|error| failed(&error.to_string()))?;
-        if let Some(body) = &mut answer.body {
-            std::io::copy(body, &mut file).map_err(|error| failed(&error.to_string()))?;
-        }
+        http::download(&request, &path, context)?;
         Ok(path)
     }
 
