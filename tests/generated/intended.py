@@ -1,0 +1,32 @@
+"""The differences that docs/reference/compatibility.md lists as intended."""
+
+import re
+
+from tasks import Case
+
+# Patterns for the module, for the task, and for `KIND RUN SUBJECT: ANSIBLE / KUP-PLAY`; then the reason.
+RULES: list[tuple[str, str, str, str]] = [
+    (".*", "", r"failed \w+ msg: .fails: (MODULE FAILURE|\[Errno 32\])", "Ansible's module crashes"),
+    (".*", "", r"result \w+ rc: 1 / ('\(missing\)'|256)", "Ansible's module crashes"),
+    ("copy|template", "^(?!.*remote_src)", r"result \w+ src:", "`src` is a temporary file"),
+    ("copy|template", "validate", r"files .*: '-\S+ 0:0 links=1 new ' / 'untouched'", "a link survives a failed validation"),
+    ("copy|template", '"/srv/dirlink"', r"(result|changed) |files first /srv/dir/|failed .*content with a dir", "a link to a directory is that directory"),
+    ("copy", "validate", r"files \w+ \S+: ('untouched' / 'd|.* / 'untouched')", "validation changes no source; directories come first"),
+    ("copy", '"src": "/srv/link", "dest": "/srv/link"', "files", "Ansible empties a link that it copies onto itself"),
+    ("copy", r'"src": "/srv/dir\S*", "remote_src"', r"files", "a directory on the host is copied with all times and links"),
+    ("copy|template", "", r"result check msg: 'dest directory|result \w+ dest: '/srv/(\w+/|file)'", "`dest` is the file"),
+    ("copy", "checksum", "failed check", "--check finds the wrong checksum"),
+    ("apt", r"kubea\?m=", "", "Ansible drops the version of a name with a pattern"),
+    ("apt", r'/backports"|"name": "\S+\.deb"|"upgrade": "no"|>=.*absent', r"failed .*/ 'ok'", "accepted in addition"),
+    ("apt", '=1.31.4-1.1", "state": "absent".*purge', "", "`purge` removes only the named version"),
+    ("apt", '"deb"', r"files \w+ /var/lib/apt/extended_states", "dependencies of a file count as automatically installed"),
+    ("user", '"docker, adm"', r"result \w+ groups", "`groups` has no spaces"),
+]
+
+
+def reason(module: str, case: Case, difference: str) -> str:
+    """Returns why a difference is intended, or nothing."""
+    for modules, task, pattern, why in RULES:
+        if re.fullmatch(modules, module.rpartition(".")[2]) and re.search(task, str(case)) and re.match(pattern, difference):
+            return why
+    return ""

@@ -1,0 +1,6 @@
+"""The tasks of each module."""
+
+from . import commands, downloads, facts, files, packages, system, text
+
+GROUPS = (files, text, commands, downloads, packages, system, facts)
+SUITES = {suite.module.rpartition(".")[2]: suite for group in GROUPS for suite in group.SUITES}
