@@ -1,5 +1,6 @@
 """Finds the differences between the observations of a task."""
 
+import collections
 import dataclasses
 import os
 import re
@@ -14,7 +15,7 @@ from tasks import Case, Suite
 # `skipped`; a key of Ansible's result.
 KINDS = ("files", "failed", "changed", "result")
 RUNS = ("check", "first", "second")
-# Keys that are no data of the task, or only repeat other keys.
+# Keys that describe the call, or only repeat other keys.
 IGNORED_KEYS = {"invocation", "diff", "warnings", "deprecations", "exception", "stdout_lines", "stderr_lines"}
 # Keys whose values differ between any two runs.
 VOLATILE_KEYS = {*"start end delta elapsed atime ctime mtime inode dev version cache_update_time".split()}
@@ -106,7 +107,11 @@ def masked(text: str) -> str:
 
 def files(run: dict[str, Any]) -> dict[str, str]:
     """Returns the files that are compared, without what depends on the day."""
-    found = {masked(path): text for path, text in run["files"].items() if not IGNORED_FILES.match(path)}
+    found: dict[str, str] = collections.defaultdict(str)
+    # Several backups of a file have the same masked name.
+    for path, text in sorted(run["files"].items(), key=lambda item: str(item[1])):
+        if not IGNORED_FILES.match(path):
+            found[masked(path)] += text
     if "/etc/shadow" in found:
         found["/etc/shadow"] = re.sub(r"(?m)^([^:]*:[^:]*):\d+", r"\1:DAY", found["/etc/shadow"])
     return found

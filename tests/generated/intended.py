@@ -20,6 +20,8 @@ RULES: list[tuple[str, str, str, str]] = [
     ("apt", r'/backports"|"name": "\S+\.deb"|"upgrade": "no"|>=.*absent', r"failed .*/ 'ok'", "accepted in addition"),
     ("apt", '=1.31.4-1.1", "state": "absent".*purge', "", "`purge` removes only the named version"),
     ("apt", '"deb"', r"files \w+ /var/lib/apt/extended_states", "dependencies of a file count as automatically installed"),
+    ("lineinfile|blockinfile|replace|get_url", 'link".*"mode"', r"(result|changed) check", "a link has no mode to change"),
+    (".*", ": null", r"failed .*(NoneType|got: None)", "null counts as not given"),
     ("user", '"docker, adm"', r"result \w+ groups", "`groups` has no spaces"),
 ]
 

@@ -3,6 +3,7 @@
 import base64
 import http.server
 import json
+import sys
 from typing import Any
 
 URL = "http://127.0.0.1:8080"
@@ -49,5 +50,12 @@ class Handler(http.server.SimpleHTTPRequestHandler):
         pass
 
 
-def listen() -> http.server.HTTPServer:
-    return http.server.ThreadingHTTPServer(("127.0.0.1", 8080), Handler)
+class Server(http.server.ThreadingHTTPServer):
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """Ignores clients that leave without reading the response."""
+        if not isinstance(sys.exception(), ConnectionError):
+            super().handle_error(request, client_address)
+
+
+def listen() -> Server:
+    return Server(("127.0.0.1", 8080), Handler)

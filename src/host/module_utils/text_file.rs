@@ -68,7 +68,7 @@ impl TextFile {
         if changed && !context.check {
             self.create_dir()?;
             if writing.backup && self.existed {
-                let backup = files::back_up(&self.path)?.display().to_string();
+                let backup = files::back_up(&self.given)?.display().to_string();
                 outcome = outcome.with("backup", backup.clone()).with("backup_file", backup);
             }
             let validate = |path: &Path| validation::check(writing.validate, path, context);

@@ -64,8 +64,15 @@ impl Module for Hostname {
 
 fn set(context: &Context, name: &str) -> Result<(), Failure> {
     if std::path::Path::new("/run/systemd/system").exists() {
-        let set = Process::new("hostnamectl").in_context(context).args(["set-hostname", name]);
-        return dpkg::must(set, "hostnamectl failed").map(drop);
+        let run = |words: &[&str]| {
+            let process = Process::new("hostnamectl").in_context(context).args(words);
+            dpkg::must(process, "hostnamectl failed")
+        };
+        run(&["--pretty", "--static", "set-hostname", name])?;
+        if run(&["--transient", "status"])?.stdout.trim() != name {
+            run(&["--transient", "set-hostname", name])?;
+        }
+        return Ok(());
     }
     files::write(FILE.as_ref(), &mut format!("{name}\n").as_bytes(), None, false)?;
     dpkg::must(Process::new("hostname").in_context(context).arg(name), "hostname failed").map(drop)

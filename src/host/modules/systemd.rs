@@ -241,11 +241,9 @@ impl Systemd {
     }
 
     fn change(&self, context: &Context, verb: &str, name: &str) -> Result<(), Failure> {
-        let mut words = vec![verb];
-        if self.no_block.0 {
-            words.push("--no-block");
-        }
-        words.push(name);
+        let flags = [(self.no_block.0, "--no-block"), (self.force.0, "--force")];
+        let flags = flags.into_iter().filter_map(|(wanted, flag)| wanted.then_some(flag));
+        let words: Vec<_> = flags.chain([verb, name]).collect();
         self.must(context, &words, &format!("Unable to {verb} service {name}")).map(drop)
     }
 }

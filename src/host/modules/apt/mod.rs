@@ -252,11 +252,11 @@ impl Apt {
     }
 
     fn packages(&self, context: &Context) -> Result<Outcome, Failure> {
-        let is_named = |name: &&String| !name.is_empty() || self.state != State::Absent;
-        let specs = specs::parse(self.name.0.iter().filter(is_named))?;
-        if specs.is_empty() {
+        if self.name.0.iter().all(|name| name == specs::ALL) {
             return self.without_names(context);
         }
+        let is_named = |name: &&String| !name.is_empty() || self.state != State::Absent;
+        let specs = specs::parse(self.name.0.iter().filter(is_named))?;
         if let [Spec { name, .. }] = specs.as_slice()
             && name.ends_with(".deb")
             && self.state != State::Absent
