@@ -22,6 +22,8 @@ RULES: list[tuple[str, str, str, str]] = [
     ("apt", '"deb"', r"files \w+ /var/lib/apt/extended_states", "dependencies of a file count as automatically installed"),
     ("lineinfile|blockinfile|replace|get_url", 'link".*"mode"', r"(result|changed) check", "a link has no mode to change"),
     (".*", ": null", r"failed .*(NoneType|got: None)", "null counts as not given"),
+    ("systemd|service", '"static"', r"changed|files \w+ /var/lib/scripted/log: .*disable static", "a static unit is not disabled"),
+    ("uri", "", r"failed .*An unknown error occurred", "a mapping as raw body is sent as JSON"),
     ("user", '"docker, adm"', r"result \w+ groups", "`groups` has no spaces"),
 ]
 

@@ -18,12 +18,14 @@ RELEASES = [
     'NAME="openSUSE Leap"\\nID="opensuse-leap"\\nID_LIKE="suse opensuse"\\nVERSION_ID="15.6"\\nVERSION="15.6"',
     'NAME="Amazon Linux"\\nID="amzn"\\nID_LIKE="fedora"\\nVERSION_ID="2023"\\nVERSION="2023"',
 ]
+# Ansible reads the name of Rocky Linux from another file.
+OTHER_RELEASE = "rm /etc/os-release /etc/debian_version; printf '{}\\n' >/etc/os-release; ! grep -q Rocky /etc/os-release || echo Rocky Linux release 9.4 >/etc/redhat-release"
 LOCAL = r"mkdir -p /etc/ansible/facts.d; cd /etc/ansible/facts.d; printf '[a]\nB = 1\n' >ini.fact; echo '[1]' >json.fact"
 DISTRIBUTION = ["ansible_distribution", "ansible_distribution_*version", "ansible_distribution_release", "ansible_os_family"]
 
 SETUP = [
     Family(8, {BEFORE: [f"printf '{text}\\n' >/etc/hosts" for text in HOSTS], "gather_subset": ["!all,!min,platform"]}),
-    Family(4, {BEFORE: [f"rm /etc/os-release /etc/debian_version; printf '{text}\\n' >/etc/os-release" for text in RELEASES], "filter": [DISTRIBUTION], "gather_subset": ["!all,!min,distribution"]}),
+    Family(4, {BEFORE: [OTHER_RELEASE.format(text) for text in RELEASES], "filter": [DISTRIBUTION], "gather_subset": ["!all,!min,distribution"]}),
     Family(6, {"gather_subset": ["all", "min", "network", ["!all", "!min"], "!all,!min,virtual", "nosuch"]}),
     Family(6, {"filter": ["ansible_host*", "hostname", ["*_mgr", "fqdn"], "ansible_local", "nosuch", "ansible_dns,ansible_user_id"], "gather_subset": ["!all"], BEFORE: [LOCAL]}),
 ]

@@ -72,7 +72,8 @@ SYSTEMD = [
     Family(60, {"name": UNITS, "state": STATES}, {"enabled": [True, "no"], "masked": BOOLEAN, "daemon_reload": BOOLEAN, "no_block": [True]}),
     *each({}, {"daemon_reload": True}, {"daemon-reexec": True}, {"state": "started"}, {"name": "run*", "state": "stopped"}, {"name": "", "state": "started"}, {"name": ["idle"], "state": "started"}),
 ]
-SERVICE = Family(30, {"name": UNITS, "state": STATES}, {"enabled": [True, "no"], "sleep": [0], "daemon_reload": [True], "pattern": ["x"]})
+# The first process of the root is not systemd.
+SERVICE = Family(30, {"name": UNITS, "state": STATES, "use": ["systemd"]}, {"enabled": [True, "no"], "sleep": [0], "daemon_reload": [True], "pattern": ["x"]})
 
 SUITES = [
     Suite("user", USER, ["accounts"]),
