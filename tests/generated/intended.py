@@ -24,6 +24,8 @@ RULES: list[tuple[str, str, str, str]] = [
     (".*", ": null", r"failed .*(NoneType|got: None)", "null counts as not given"),
     ("systemd|service", '"static"', r"changed|files \w+ /var/lib/scripted/log: .*disable static", "a static unit is not disabled"),
     ("uri", "", r"failed .*An unknown error occurred", "a mapping as raw body is sent as JSON"),
+    ("mount", '"none".*"absent', r"changed|files \w+ /etc/fstab", "a line without the last two fields is removed"),
+    ("modprobe", '"persistent": "absent"', "files", "no empty lines are added"),
     ("user", '"docker, adm"', r"result \w+ groups", "`groups` has no spaces"),
 ]
 
