@@ -1,6 +1,8 @@
-//! Lists the files of the playbooks, and compiles the agent into release builds, such as those of `cargo install`. It is static, so it runs on
-//! hosts with any libc, whatever the program itself was linked with. `make build` attaches the agent
-//! afterwards instead (KUP_PLAY_AGENT=attached), because that compiles the common crates only once.
+//! Lists the files of the playbooks, and compiles the agent into release builds, such as those of `cargo install`. It is
+//! static, so it runs on hosts with any libc, whatever the program itself was linked with.
+//!
+//! KUP_PLAY_AGENT changes that. With `attached`, `make build` attaches the agent afterwards, which compiles the common
+//! crates only once. Another value is the path of a file to which `make dist` has attached the agents.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,8 +15,17 @@ fn main() -> io::Result<()> {
     println!("cargo:rerun-if-env-changed=KUP_PLAY_AGENT");
     println!("cargo:rerun-if-changed=src/host");
     let is_release = env::var("PROFILE").is_ok_and(|profile| profile == "release");
-    if !is_release || env::var("KUP_PLAY_AGENT").is_ok_and(|agent| agent == "attached") {
-        return Ok(());
+    match env::var("KUP_PLAY_AGENT").as_deref() {
+        _ if !is_release => return Ok(()),
+        Ok("attached") => return Ok(()),
+        Ok(agents) => {
+            println!("cargo:rerun-if-changed={agents}");
+            let out = PathBuf::from(env::var_os("OUT_DIR").unwrap_or_default());
+            fs::copy(agents, out.join("agent"))?;
+            println!("cargo:rustc-cfg=compiled_agent");
+            return Ok(());
+        }
+        Err(_) => {}
     }
     match compile() {
         Ok(()) => println!("cargo:rustc-cfg=compiled_agent"),
@@ -64,6 +75,9 @@ fn collect(directory: &Path, paths: &mut Vec<PathBuf>) -> io::Result<()> {
 fn compile() -> Result<(), String> {
     let variable = |name: &str| env::var(name).map_err(|error| format!("{name}: {error}"));
     let (out, target) = (PathBuf::from(variable("OUT_DIR")?), variable("TARGET")?);
+    if variable("CARGO_CFG_TARGET_OS")? != "linux" {
+        return Err("it cannot manage Linux hosts; install a package of a release".to_owned());
+    }
     let project = PathBuf::from(variable("CARGO_MANIFEST_DIR")?);
     // Next to this package if both come from a registry.
     let registry = project.with_file_name(format!("kup-host-{}", variable("CARGO_PKG_VERSION")?));

@@ -77,13 +77,13 @@ pub(crate) async fn persistent_api(
         return Ok(api.clone());
     }
     let group = named.as_deref().and_then(|named| named.strip_prefix(GROUP));
-    let api = match &named {
-        Some(_) if let Some(group) = group => Tunnels::open(members(context, &[group])?).await?,
-        Some(path) => {
+    let api = match (group, &named) {
+        (Some(group), _) => Tunnels::open(members(context, &[group])?).await?,
+        (None, Some(path)) => {
             let context = kube_context.map(str::to_owned);
             connect(&Source::File { path: paths::expand_home(path), context }).await?
         }
-        None => Tunnels::open(control_planes(context)?).await?,
+        (None, None) => Tunnels::open(control_planes(context)?).await?,
     };
     clusters.insert(key, api.clone());
     Ok(api)

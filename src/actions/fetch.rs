@@ -16,7 +16,8 @@ use super::{
 };
 use crate::transport::{ConnectionKind, DownloadError};
 use kup_host::module_utils::args::Flag;
-use kup_host::module_utils::files::{checksum, digest_of, umask};
+use kup_host::module_utils::files::{checksum, digest_of};
+use kup_host::system::umask;
 
 const PRIVATE: u32 = 0o600;
 
@@ -170,10 +171,10 @@ fn relative_path(path: &str) -> PathBuf {
     kept
 }
 
-/// Returns the mode of a new file: private, because it may be a key of a host, unless the run follows
-/// ansible-core 2.18. There, the umask decides, and sftp also passes on the mode of the source.
+/// Returns the mode of a new file: private, because it may be a key of a host, except under Ansible's
+/// name. There, the umask decides, and sftp also passes on the mode of the source.
 fn new_mode(context: &Context, source: u32) -> u32 {
-    if !context.templar.settings().is_before_2_19() {
+    if !context.session.is_ansible {
         return PRIVATE;
     }
     let remote = &context.remote;

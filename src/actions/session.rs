@@ -29,6 +29,8 @@ pub(crate) struct Session {
     pub turns: Arc<Turns>,
     /// Maximum size in bytes of files that are shown in diffs.
     pub diff_limit: u64,
+    /// True if the user's own playbooks run under Ansible's name.
+    pub is_ansible: bool,
 }
 
 /// Access to the other hosts of the inventory.
@@ -48,12 +50,23 @@ impl Session {
         hosts: Arc<dyn Hosts>,
         run: lock::GuardedRun,
         diff_limit: u64,
+        is_ansible: bool,
     ) -> Self {
         if let Err(error) = decrypted_copy::delete_abandoned() {
             let text = format!("cannot delete the decrypted backup of an earlier run: {error}");
             events.emit(Event::Warning { text });
         }
         let (guard, undo, clusters) = (Guard::new(run), Undo::default(), Mutex::default());
-        Self { pool, events, hosts, undo, guard, clusters, turns: Arc::default(), diff_limit }
+        Self {
+            pool,
+            events,
+            hosts,
+            undo,
+            guard,
+            clusters,
+            turns: Arc::default(),
+            diff_limit,
+            is_ansible,
+        }
     }
 }

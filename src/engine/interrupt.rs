@@ -74,7 +74,7 @@ impl Interrupt {
 /// Listens for SIGHUP, which arrives when the terminal or the login session closes. Returns `None`
 /// if it is ignored (`nohup`).
 fn hangups() -> std::io::Result<Option<Signal>> {
-    match is_ignored(SIGHUP) {
+    match kup_host::system::ignores_hangups() {
         true => Ok(None),
         false => signal(SignalKind::hangup()).map(Some),
     }
@@ -85,14 +85,4 @@ async fn hung_up(hangups: &mut Option<Signal>) {
         Some(hangups) => drop(hangups.recv().await),
         None => std::future::pending().await,
     }
-}
-
-const SIGHUP: u32 = 1;
-
-/// Returns whether the kernel reports the signal as ignored; false if that is unknown.
-fn is_ignored(number: u32) -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
-    mask.is_some_and(|mask| mask & (1 << (number - 1)) != 0)
 }

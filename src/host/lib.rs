@@ -14,5 +14,6 @@ pub mod paths;
 pub mod python_regex;
 pub mod python_text;
 pub mod quantity;
+pub mod system;
 pub mod version;
 pub mod yaml;

@@ -4,7 +4,6 @@
 //! an environment variable or a file.
 
 use std::ffi::OsString;
-use std::fs;
 use std::io::{self, Read, Write};
 use std::net::Shutdown;
 use std::os::unix::fs::symlink;
@@ -107,8 +106,7 @@ async fn read_prompt(mut caller: Caller) -> io::Result<(Caller, String)> {
 /// Returns the parent process of the helper at the other end of the socket.
 fn caller_parent(caller: &Caller) -> Option<u32> {
     let helper = caller.peer_cred().ok()?.pid()?;
-    let status = fs::read_to_string(format!("/proc/{helper}/status")).ok()?;
-    status.lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()
+    kup_host::system::parent(helper.try_into().ok()?)
 }
 
 /// Runs the helper if this program was started by ssh to ask for a password.

@@ -1,7 +1,8 @@
-//! The agent's executable as it is sent to hosts. `make build` attaches it to the end of the program, one
-//! agent for each architecture, and `cargo install` compiles it in. Other builds have none: the program
-//! itself is the agent.
+//! The agent's executable as it is sent to hosts. `make build` attaches it to the end of the program.
+//! `cargo install` compiles it in, and so does `make dist`, with one agent for each architecture. Other
+//! builds have none: the program itself is the agent.
 
+use std::env::consts::{ARCH, OS};
 use std::fs::{self, File};
 use std::io::{self, Cursor, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::DirBuilderExt;
@@ -54,12 +55,38 @@ struct Attachment {
     is_compiled: bool,
 }
 
-impl Payload {
-    /// Returns whether the file has an agent for another architecture; blocks.
-    pub(super) fn contains(path: &Path, arch: &str) -> bool {
-        find(path, arch).is_ok_and(|found| found.is_some())
+/// Returns the architecture for which this program is itself an agent, as `uname -m` prints it. An ARM
+/// Mac prints another name than Linux does, so its program is never sent to a Linux host.
+fn own_architecture() -> Option<&'static str> {
+    match (OS, ARCH) {
+        ("linux", arch) => Some(arch),
+        ("macos", "aarch64") => Some("arm64"),
+        _ => None,
     }
+}
 
+/// Returns the architecture to assume until a host has reported its own.
+pub(super) fn first_guess(is_local: bool) -> &'static str {
+    own_architecture().filter(|_| is_local || OS == "linux").unwrap_or("x86_64")
+}
+
+/// Returns the file with the agent for an architecture: this program, or one next to it; blocks.
+pub(super) fn program_for(own: PathBuf, arch: &str) -> Result<PathBuf, String> {
+    if own_architecture() == Some(arch) || find(&own, arch).is_ok_and(|found| found.is_some()) {
+        return Ok(own);
+    }
+    let other = fs::canonicalize(&own).unwrap_or(own).with_file_name(format!("kup-play-{arch}"));
+    match other.is_file() {
+        true => Ok(other),
+        false => Err(format!(
+            "No agent for architecture {arch} (this machine is {ARCH}): put a kup-play built for {arch} \
+             at {}. The packages of a release have agents for Linux on x86_64 and aarch64",
+            other.display()
+        )),
+    }
+}
+
+impl Payload {
     /// Reads and hashes the file; blocks. The compressed agent is cached in `cache`, or in the
     /// user's cache directory.
     pub(super) fn load(path: &Path, arch: &str, cache: Option<PathBuf>) -> io::Result<Self> {
@@ -280,6 +307,7 @@ mod tests {
             let plain = Payload::load(&program, arch, None).unwrap().plain().unwrap();
             assert!(plain.ends_with(arch.as_bytes()));
         }
-        assert!(!Payload::contains(&program, "riscv64"));
+        assert_eq!(program_for(program.clone(), "aarch64"), Ok(program.clone()));
+        assert!(program_for(program, "riscv64").unwrap_err().contains("/kup-play-riscv64"));
     }
 }

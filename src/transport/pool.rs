@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use kup_host::system;
 use tempfile::TempDir;
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
@@ -17,7 +18,7 @@ use super::agent::Agent;
 use super::bootstrap::{self, Started, cannot_read};
 use super::channel::Link;
 use super::connection_usage::ConnectionUsage;
-use super::payload::Payload;
+use super::payload::{self, Payload};
 use super::raw::{self, RawOutput};
 use super::ssh::{Master, unreachable};
 use super::{Become, ConnectionError, ConnectionKind, Endpoint};
@@ -263,7 +264,7 @@ impl Pool {
             let channel = Link::program(directory, &self.executable(), "agent")?;
             return Ok(Agent::new(bootstrap::greet(&link, channel).await?, link));
         }
-        let payload = self.payload(std::env::consts::ARCH).await?;
+        let payload = self.payload(payload::first_guess(matches!(link, Link::Local(_)))).await?;
         match bootstrap::start(&link, target, &payload).await? {
             Started::Agent(greeted) => Ok(Agent::new(*greeted, link)),
             Started::OtherArch(arch) => {
@@ -305,7 +306,8 @@ impl Pool {
     async fn payload(&self, arch: &str) -> Result<Payload, ConnectionError> {
         let cell = Arc::clone(lock(&self.payloads).entry(arch.to_owned()).or_default());
         let load = || async {
-            let path = self.executable_for(arch)?;
+            let path =
+                payload::program_for(self.executable(), arch).map_err(ConnectionError::Agent)?;
             let (file, arch) = (path.clone(), arch.to_owned());
             let cache = self.settings.cache.clone();
             let loading = tokio::task::spawn_blocking(move || Payload::load(&file, &arch, cache));
@@ -316,36 +318,12 @@ impl Pool {
     }
 
     fn executable(&self) -> PathBuf {
-        // Use /proc/self/exe, because the file at the program's path may have been replaced.
-        self.settings.executable.clone().unwrap_or_else(|| PathBuf::from("/proc/self/exe"))
+        self.settings.executable.clone().unwrap_or_else(system::own_program)
     }
 
-    /// Returns a path of this program that ssh can execute. `/proc/self` would refer to the ssh
-    /// process.
+    /// Returns a path of this program that ssh can execute.
     fn askpass(&self) -> PathBuf {
-        let own = || PathBuf::from(format!("/proc/{}/exe", std::process::id()));
-        self.settings.executable.clone().unwrap_or_else(own)
-    }
-
-    fn executable_for(&self, arch: &str) -> Result<PathBuf, ConnectionError> {
-        let own = self.executable();
-        if arch == std::env::consts::ARCH {
-            return Ok(own);
-        }
-        if Payload::contains(&own, arch) {
-            return Ok(own);
-        }
-        let resolved = fs::canonicalize(&own).unwrap_or(own);
-        let other = resolved.with_file_name(format!("kup-play-{arch}"));
-        if other.is_file() {
-            return Ok(other);
-        }
-        Err(ConnectionError::Agent(format!(
-            "No agent for architecture {arch} (this machine is {}): put a kup-play built for {arch} \
-             at {}",
-            std::env::consts::ARCH,
-            other.display()
-        )))
+        self.settings.executable.clone().unwrap_or_else(system::own_program_for_others)
     }
 
     /// Returns the private runtime directory of this process, which has a short path.
@@ -377,7 +355,7 @@ fn remove_abandoned(base: &Path) {
         let pid = pid.and_then(|rest| rest.split_once('-')).and_then(|(pid, _)| pid.parse().ok());
         let Some(pid): Option<u32> = pid else { continue };
         let ours = entry.metadata().is_ok_and(|m| m.is_dir() && m.uid() == own);
-        if ours && !Path::new("/proc").join(pid.to_string()).exists() {
+        if ours && !system::is_running(pid) {
             let _ = fs::remove_dir_all(entry.path());
         }
     }

@@ -27,6 +27,7 @@ mod earlier_releases;
 mod edited_playbooks;
 mod encodings;
 mod export;
+mod fetched_files;
 mod helm;
 mod host_selection;
 mod hostile;

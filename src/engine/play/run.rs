@@ -170,6 +170,7 @@ impl Run {
             Arc::new(hosts),
             guard_run,
             settings.diff_limit,
+            settings.is_lenient(),
         ));
         let start_at = StartAt::new(&settings);
         let stepping = Stepping::new(settings.step);

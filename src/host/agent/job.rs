@@ -53,7 +53,7 @@ fn launch(mut request: Request, scratch: &Path, jobs: &Path, id: &str) -> io::Re
     private_file(&dir.join("request"))?.write_all(&serde_json::to_vec(&request)?)?;
     let begun = json!({"started": 1, "finished": 0, "ansible_job_id": id});
     private_file(&jobs.join(id))?.write_all(&serde_json::to_vec(&begun)?)?;
-    let mut child = Command::new("/proc/self/exe")
+    let mut child = Command::new(crate::system::own_program())
         .arg(COMMAND)
         .arg(&dir)
         .stdin(Stdio::null())

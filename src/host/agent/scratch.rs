@@ -114,7 +114,7 @@ fn remove_abandoned(base: &Path, host: &str) {
         let Some(metadata) = metadata.filter(|m| m.is_dir() && m.uid() == own) else { continue };
         let age = metadata.modified().ok().and_then(|time| time.elapsed().ok());
         let is_abandoned = match name.strip_prefix(host).and_then(|rest| rest.split_once('.')) {
-            Some((pid, _)) => !Path::new("/proc").join(pid).exists(),
+            Some((pid, _)) => !pid.parse().is_ok_and(crate::system::is_running),
             None => age.is_some_and(|age| age > FOREIGN_AGE),
         };
         if is_abandoned {

@@ -181,7 +181,7 @@ pub fn write_with(
                 Err(other) => return Err(error(other)),
             }
         }
-        _ => 0o666 & !umask(),
+        _ => 0o666 & !crate::system::umask(),
     };
     // Set after the owner, since changing the owner clears some bits.
     let mode = match writing.mode.and_then(|wanted| wanted.apply(mode, false)) {
@@ -242,14 +242,6 @@ fn is_refusal(error: &io::Error) -> bool {
         error.kind(),
         PermissionDenied | CrossesDevices | ResourceBusy | ExecutableFileBusy | ReadOnlyFilesystem
     )
-}
-
-/// Returns the process's umask. It is read from /proc, because the system call can only set it, for
-/// all threads.
-pub fn umask() -> u32 {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("Umask:"));
-    mask.and_then(|mask| u32::from_str_radix(mask.trim(), 8).ok()).unwrap_or(0o022)
 }
 
 /// Copies the extended attributes (SELinux label, ACL) of the old file to the new one, if the file

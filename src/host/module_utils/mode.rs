@@ -5,7 +5,7 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value as Json;
 
-use super::files;
+use crate::system;
 
 /// A file mode as written in the task.
 #[derive(Clone, Debug, PartialEq, Eq, JsonSchema)]
@@ -66,7 +66,7 @@ fn apply_clause(mode: u32, clause: &str, is_directory: bool) -> Option<u32> {
     let (who, rest) = clause.split_at(clause.find(is_operator).unwrap_or(clause.len()));
     let (classes, umask) = match who {
         // Applies to all classes, except for the bits in the umask.
-        "" => ("ugo", files::umask()),
+        "" => ("ugo", system::umask()),
         // `a` stands for all classes and cannot be combined with others.
         "a" => ("ugo", 0),
         who => (who, 0),

@@ -14,9 +14,7 @@ use std::time::{Duration, Instant};
 use std::{cell::Cell, thread};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{
-    Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, test_kill_process_group,
-};
+use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
 
 use super::bounded_output::Bounded;
 use super::search_path::{directories, find_elsewhere, find_in};
@@ -279,14 +277,13 @@ fn watch(child: &mut Child, deadline: Option<Instant>) -> io::Result<Output> {
     Ok(Output { rc, stdout: out.into_text(), stderr: err.into_text(), timed_out })
 }
 
-/// Detects the exit of a command: through a pidfd, or, where the kernel has none (before Linux
-/// 5.3), by polling at increasing intervals.
+/// Detects the exit of a command: through a descriptor, or, where the system has none, by polling
+/// at increasing intervals.
 struct Exit(Result<OwnedFd, Duration>);
 
 impl Exit {
     fn watch(child: &Child) -> Self {
-        let descriptor = pidfd_open(Pid::from_child(child), PidfdFlags::empty());
-        Self(descriptor.map_err(|_| Duration::from_millis(1)))
+        Self(crate::system::exit_descriptor(child).ok_or(Duration::from_millis(1)))
     }
 
     /// Returns how long to wait for output before checking again.

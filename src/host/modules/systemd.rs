@@ -157,8 +157,7 @@ impl Systemd {
         if ignored(&output.stdout) || ignored(&output.stderr) {
             return Ok(None);
         }
-        let entries = output.stdout.lines().filter_map(|line| line.split_once('='));
-        Ok(Some(entries.map(|(key, value)| (key.to_owned(), value.to_owned())).collect()))
+        Ok(Some(properties(&output.stdout)))
     }
 
     /// Returns whether there is a unit file, which works even if systemd is not running.
@@ -279,5 +278,34 @@ impl Module for SystemdService {
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         self.0.run(context)
+    }
+}
+
+/// Parses the output of `systemctl show`. A command in braces can have several lines.
+fn properties(text: &str) -> BTreeMap<String, String> {
+    let (mut lines, mut found) = (text.lines(), BTreeMap::new());
+    while let Some(line) = lines.next() {
+        let Some((key, value)) = line.split_once('=') else { continue };
+        let mut value = value.trim_start().to_owned();
+        while key.starts_with("Exec") && value.starts_with('{') && !value.trim_end().ends_with('}')
+        {
+            let Some(next) = lines.next() else { break };
+            value = format!("{value}\n{next}");
+        }
+        found.insert(key.to_owned(), value.trim_end().to_owned());
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_of_a_unit_can_have_several_lines() {
+        let found =
+            properties("Description={a\nExecStart={ argv[]=sh -c x\nA=b ; }\nId=a.service\n");
+        assert_eq!(found.keys().collect::<Vec<_>>(), ["Description", "ExecStart", "Id"]);
+        assert_eq!(found["ExecStart"], "{ argv[]=sh -c x\nA=b ; }");
     }
 }

@@ -136,9 +136,9 @@ pub(super) fn lines(
     let minutes: usize = steps.iter().map(|step| step.minutes).sum();
     let some =
         |count: usize, word: &str| format!("{count} {word}{}", if count == 1 { "" } else { "s" });
-    let mut lines = vec![match nodes {
-        0 => format!("from {from} to v{target}: no node is drained"),
-        _ if let Some((remark, occasion)) = later => {
+    let mut lines = vec![match (nodes, later) {
+        (0, _) => format!("from {from} to v{target}: no node is drained"),
+        (_, Some((remark, occasion))) => {
             let planes = steps.iter().filter(|step| step.is_control_plane).count();
             format!(
                 "from {from} to v{target}: only the control plane{remark}, about {}; with {occasion}, {} {} drained:",

@@ -422,7 +422,7 @@ mod tests {
             copy(arguments, &Context::default()).expect("copy");
             fs::metadata(&dest).expect("must exist").permissions().mode() & 0o7777
         };
-        assert_eq!(mode_after("first"), 0o666 & !files::umask());
+        assert_eq!(mode_after("first"), 0o666 & !crate::system::umask());
         assert_eq!(mode_after("second"), 0o701);
     }
 

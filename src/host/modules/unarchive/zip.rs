@@ -12,10 +12,10 @@ use jiff::tz::TimeZone;
 
 use super::tar::process;
 use super::{Difference, Job, text};
-use crate::module_utils::files::umask;
 use crate::module_utils::process::Output;
 use crate::module_utils::users::{Database, lookup_id};
 use crate::module_utils::{Failure, commands, glob};
+use crate::system::umask;
 
 pub(super) struct Zip {
     unzip: String,

@@ -139,18 +139,14 @@ impl fmt::Display for Edit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = self.name();
         let Some(value) = &self.value else { return write!(f, "no {name}") };
-        let text = match self.flag() {
-            Some(_) => {
+        let mounted = value.get("mountPath").and(value["name"].as_str());
+        let text = match (self.flag(), value["hostPath"]["path"].as_str().or(mounted)) {
+            (Some(_), _) => {
                 let words = flags::values(value).map(|value| format!("{name}={value}"));
                 words.collect::<Vec<_>>().join(" ")
             }
-            None if let Some(path) = value["hostPath"]["path"].as_str() => {
-                format!("{name}: {path}")
-            }
-            None if let Some(volume) = value.get("mountPath").and(value["name"].as_str()) => {
-                format!("{name}: {volume}")
-            }
-            None => {
+            (None, Some(volume)) => format!("{name}: {volume}"),
+            (None, None) => {
                 let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
                 let is_private = |key: &str| matches!(key, "env" | "data" | "staticPodURLHeader");
                 let is_hidden = self.keys().into_iter().any(is_private) || text.contains("\"env\"");

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use rustix::mount::mount_bind;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -71,7 +70,7 @@ pub(super) fn program(
 /// Makes the program visible at `path`, from the first of the directories that has it.
 fn bind(roots: &[PathBuf], name: &str, path: &Path) -> io::Result<bool> {
     let Some(file) = find(roots, name) else { return Ok(false) };
-    mount_bind(&file, path)?;
+    crate::system::bind(&file, path.as_ref())?;
     Ok(true)
 }
 
@@ -126,7 +125,7 @@ impl Drop for View<'_> {
     /// Removes the mount and the snapshot. The bound program stays readable.
     fn drop(&mut self) {
         let directory = self.directory.display().to_string();
-        let _ = rustix::mount::unmount(&self.directory, rustix::mount::UnmountFlags::DETACH);
+        let _ = crate::system::detach(&self.directory);
         let _ = self.run(&["snapshots"], &["rm", &directory]);
         let lease = Process::new("ctr").args(["-n", "k8s.io", "leases", "rm", &directory]);
         let _ = lease.in_context(self.context).timeout(TIMEOUT).run();

@@ -6,10 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread;
 
-use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_change};
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
-
 use crate::module_utils::Failure;
+use crate::system::{enter_network, make_mounts_private, mount};
 
 /// Directory of the trial's files, in memory.
 pub(super) const FILES: &str = "/tmp";
@@ -28,15 +26,13 @@ pub(super) fn enter() -> Result<(), Failure> {
     if namespace("1").is_ok_and(|host| host == own) {
         return Err(Failure::new("cannot isolate the trial: it has the mounts of the host"));
     }
-    let private = MountPropagationFlags::PRIVATE | MountPropagationFlags::REC;
-    mount_change("/", private).map_err(io::Error::from).map_err(failed("mounts"))?;
+    make_mounts_private().map_err(failed("mounts"))?;
     empty(Path::new(FILES))
 }
 
 /// Creates the trial's network, in its own namespace of processes.
 pub(super) fn create_network() -> Result<(), Failure> {
-    mount("trial", "/proc", "proc", MountFlags::empty(), None)
-        .map_err(|error| failed("processes")(error.into()))?;
+    mount("proc", Path::new("/proc"), None).map_err(failed("processes"))?;
     File::create(NETWORK).map_err(failed("network"))?;
     let network = format!("--net={NETWORK}");
     let made = Command::new("unshare").args([&network, "ip", "link", "set", "lo", "up"]).output();
@@ -52,8 +48,8 @@ pub(super) fn create_network() -> Result<(), Failure> {
 
 /// Hides the contents of a directory behind an empty one in memory.
 fn empty(directory: &Path) -> Result<(), Failure> {
-    mount("trial", directory, "tmpfs", MountFlags::NOSUID, Some(c"mode=0700,size=80%"))
-        .map_err(|error| failed(&directory.display().to_string())(error.into()))
+    mount("tmpfs", directory, Some(c"mode=0700,size=80%"))
+        .map_err(failed(&directory.display().to_string()))
 }
 
 /// Lets changes to a directory only happen in memory.
@@ -75,8 +71,7 @@ pub(super) fn copy_on_write(directory: &Path) -> Result<(), Failure> {
         work.display()
     );
     let options = std::ffi::CString::new(options).map_err(|error| failed(error.into()))?;
-    mount("trial", directory, "overlay", MountFlags::empty(), Some(options.as_c_str()))
-        .map_err(|error| failed(error.into()))
+    mount("overlay", directory, Some(&options)).map_err(failed)
 }
 
 /// Returns a command that runs a program in the trial's network.
@@ -89,11 +84,7 @@ pub(super) fn command(program: &str) -> Command {
 /// Runs a function whose connections are made in the trial's network.
 pub(super) fn in_network<T: Send>(run: impl FnOnce() -> T + Send) -> io::Result<T> {
     let enter = || {
-        let network = File::open(NETWORK)?;
-        move_into_link_name_space(
-            std::os::fd::AsFd::as_fd(&network),
-            Some(LinkNameSpaceType::Network),
-        )?;
+        enter_network(&File::open(NETWORK)?)?;
         Ok(run())
     };
     thread::scope(|scope| {

@@ -5,8 +5,6 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rustix::mount::mount_bind;
-
 use super::Refusal;
 use super::isolation::FILES;
 use super::manifest::{Component, Flags};
@@ -40,7 +38,7 @@ pub(super) fn arguments() -> Vec<String> {
 /// Hides the kubelet's configuration behind another one, for the processes of the trial.
 pub(super) fn replace_configuration(text: &str) -> Result<(), Failure> {
     let (copy, own) = (Path::new(FILES).join("kubelet.yaml"), file(KUBELET));
-    let bound = fs::write(&copy, text).and_then(|()| Ok(mount_bind(&copy, &own)?));
+    let bound = fs::write(&copy, text).and_then(|()| crate::system::bind(&copy, own.as_ref()));
     bound.map_err(|error| cannot("hide", Path::new(&own), &error))
 }
 

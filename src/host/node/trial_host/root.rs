@@ -5,8 +5,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use rustix::mount::{MountFlags, mount_bind, mount_remount};
-
 use super::isolation::{self, FILES};
 use super::manifest::{Component, Flags};
 use crate::module_utils::Failure;
@@ -57,8 +55,7 @@ impl Root {
             }
             File::create(&to)?;
         }
-        mount_bind(from, &to)?;
-        Ok(mount_remount(&to, MountFlags::BIND | MountFlags::RDONLY, c"")?)
+        crate::system::bind_read_only(from, &to)
     }
 
     /// Returns the path of a file of the component as the trial sees it.
