@@ -1,5 +1,6 @@
 # make build         builds the program, with the agent inside
 # make dist          builds the packages of a release in target/dist: docs/releasing.md
+# make test-dist     also installs them, and uses them on a cluster and on an emulated arm64 host
 # make demo          creates a cluster of three hosts on this machine and upgrades it to the newest Kubernetes
 # make test          runs all tests except the long ones
 # make chaos         runs the long tests: killed upgrades, lost hosts, power failures, Kubernetes 1.20
@@ -19,15 +20,15 @@ build:
 	KUP_PLAY_AGENT=attached $(CARGO) build --locked --release --package kup-play --package kup-host
 	sh src/transport/attach-agent.sh $(TARGET)/release/kup-play-agent $(TARGET)/release/kup-play
 
-# SIGN_KEY signs the checksums with an ssh key. AGENTS adds agents of other architectures.
-.PHONY: dist
+# SIGN_KEY signs the checksums with an ssh key.
+.PHONY: dist test-dist
 dist: export SIGN_KEY := $(SIGN_KEY)
 dist:
-	KUP_PLAY_AGENT=attached $(CARGO) build --locked --release --package kup-play
-	$(CARGO) build --locked --profile dist --package kup-host
-	@for tool in rpmbuild:rpm zopfli:zopfli umoci:umoci busybox:busybox-static; do command -v $${tool%:*} >/dev/null || apt-get install -y -qq $${tool#*:}; done
-	@$(CARGO) cyclonedx --version >/dev/null 2>&1 || $(CARGO) install --locked cargo-cyclonedx
-	packaging/build $(TARGET)/release/kup-play $(TARGET)/dist/kup-play-agent $(AGENTS)
+	packaging/compile target/programs
+	packaging/build target/programs target/dist
+
+test-dist: deps dist
+	tests/run --profile chaos --run-ignored only -E 'binary(lab) & test(/^packages::/)'
 
 # make bench SHAPES="tasks20 hosts100" measures these shapes; bench/run -l lists them.
 bench: build
@@ -45,7 +46,7 @@ chaos: RUN = tests/run --profile chaos $(if $(PART),--partition count:$(PART) --
 chaos: NEWEST = ^(edits|databases|later_changes|repairs|two_steps)::|nobody_notices
 chaos: export KUP_CHAOS_KILLS ?= 40
 chaos: deps
-	KUP_LAB_KUBERNETES= $(RUN) --run-ignored all -E '(binary(lab) & !test(/$(NEWEST)/)) | binary(conformance)'
+	KUP_LAB_KUBERNETES= $(RUN) --run-ignored all -E '(binary(lab) & !test(/$(NEWEST)|^packages::/)) | binary(conformance)'
 	KUP_LAB_KUBERNETES=$$(tests/lab/lab download --minors 3) $(RUN) --run-ignored all -E 'binary(lab) & test(/^edits::.*furnished.*keep/)'
 	$(RUN) --run-ignored only -E 'binary(lab) & test(/$(NEWEST)/) & !test(/furnished.*keep/)'
 	KUP_LAB_KUBERNETES= KUP_LAB_TO=1.22.2 $(RUN) --run-ignored only -E 'binary(lab) & test(nodes_are_drained)'

@@ -93,7 +93,7 @@ argument_specs:
         type: bool
         default: true
         description: >-
-          Start without a question. If false, the upgrade shows its plan and asks once; `kup-play upgrade` does that.
+          Start without a prompt. If false, the upgrade shows its plan and asks once; `kup-play upgrade` does that.
       maintenance_window:
         type: dict
         default: {}
@@ -546,7 +546,7 @@ argument_specs:
       rollback_confirm:
         type: bool
         default: false
-        description: Roll back without a question.
+        description: Roll back without a prompt.
       rollback_keep_changes:
         type: bool
         default: true
@@ -632,7 +632,7 @@ argument_specs:
       restore_confirm:
         type: bool
         default: false
-        description: Restore without a question.
+        description: Restore without a prompt.
       restore_far:
         type: bool
         default: false

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     let arguments: Vec<_> = std::env::args_os().collect();
     kup_host::agent::main(&arguments).unwrap_or_else(|| {
-        eprintln!("kup-play-agent: this program is started by kup-play on managed hosts");
+        eprintln!("kup-play-agent: this binary is started by kup-play on managed hosts");
         ExitCode::from(2)
     })
 }

@@ -75,7 +75,7 @@ impl Amounts {
             self.others.iter().map(|(resource, amount)| format!("{resource} {}", amount / 1000)),
         );
         if all.is_empty() {
-            vec!["nothing but a place among the node's pods".to_owned()]
+            vec!["nothing but one of the node's pod slots".to_owned()]
         } else {
             all
         }

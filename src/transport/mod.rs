@@ -28,7 +28,7 @@ pub(crate) const AGENT_WARNING: Option<&str> = if cfg!(any(
     None
 } else {
     Some(
-        "this program was built without its agent, and fails on hosts with an older C library than this \
+        "kup-play was built without its agent, and fails on hosts with an older C library than this \
              machine's: build it with 'make build' or 'cargo install'",
     )
 };

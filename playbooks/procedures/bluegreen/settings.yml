@@ -62,4 +62,4 @@ argument_specs:
       bluegreen_confirm:
         type: bool
         default: false
-        description: Switch without a question.
+        description: Switch without a prompt.

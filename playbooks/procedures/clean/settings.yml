@@ -9,4 +9,4 @@ argument_specs:
       clean_confirm:
         type: bool
         default: false
-        description: Delete them without a question.
+        description: Delete them without a prompt.

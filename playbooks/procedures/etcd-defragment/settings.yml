@@ -5,4 +5,4 @@ argument_specs:
       etcd_defragment_confirm:
         type: bool
         default: false
-        description: Defragment without a question.
+        description: Defragment without a prompt.

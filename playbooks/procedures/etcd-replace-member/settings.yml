@@ -9,4 +9,4 @@ argument_specs:
       etcd_replace_confirm:
         type: bool
         default: false
-        description: Replace the member without a question.
+        description: Replace the member without a prompt.

@@ -13,4 +13,4 @@ argument_specs:
       reconfigure_confirm:
         type: bool
         default: false
-        description: Change the settings without a question.
+        description: Change the settings without a prompt.

@@ -17,7 +17,7 @@ argument_specs:
       rehearse_confirm:
         type: bool
         default: false
-        description: Rehearse without a question.
+        description: Rehearse without a prompt.
       rehearse_replaces_original:
         type: bool
         default: false

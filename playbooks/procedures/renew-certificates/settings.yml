@@ -9,4 +9,4 @@ argument_specs:
       renew_confirm:
         type: bool
         default: false
-        description: Renew the certificates without a question.
+        description: Renew the certificates without a prompt.

@@ -259,7 +259,7 @@ async fn cordon(api: &Api, name: &str, cluster: &str, context: &Context) -> Resu
 /// Stops the run, as Ctrl-C does, before it drains the node on which it runs itself.
 async fn leave_node(node: &str, context: &Context) -> Result<Outcome, Error> {
     context.urgent(format!(
-        "this program runs on node {node}, which is to be drained: resume the run on another node"
+        "kup-play runs on node {node}, which is to be drained: resume the run on another node"
     ));
     kill_process(getpid(), Signal::TERM)
         .map_err(|error| Error::failed(format!("cannot stop the run: {error}")))?;

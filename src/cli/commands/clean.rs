@@ -25,7 +25,7 @@ pub(super) struct Options {
     #[arg(long)]
     pub backups: bool,
 
-    /// Delete saved states and snapshots without a question
+    /// Delete saved states and snapshots without a prompt
     #[arg(short, long, requires = "backups")]
     pub yes: bool,
 

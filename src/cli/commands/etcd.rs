@@ -56,7 +56,7 @@ enum Command {
 
 #[derive(Debug, Args)]
 struct Repair {
-    /// Start without a question
+    /// Start without a prompt
     #[arg(short, long)]
     yes: bool,
 

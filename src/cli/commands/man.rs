@@ -18,7 +18,7 @@ const FILES: [(&str, &str); 6] = [
     ("group_vars/all.yml", "settings of the upgrade, next to the inventory"),
     ("hooks/", "your own tasks before and after an upgrade and each node, next to the inventory"),
     ("backups/", "backups, next to the inventory"),
-    ("ansible.cfg", "settings of the program, as for Ansible"),
+    ("ansible.cfg", "settings of kup-play, as for Ansible"),
     ("~/.local/state/kup-play/", "journals of runs; KUP_PLAY_STATE_DIR names another directory"),
     ("/usr/share/doc/kup-play/", "guides and reference, if kup-play was installed as a package"),
 ];

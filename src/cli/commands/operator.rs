@@ -30,7 +30,7 @@ pub(super) struct Options {
     #[arg(long, env = "KUP_PLAY_NAMESPACE", default_value = "kup-play")]
     namespace: String,
 
-    /// Image of this program for the Jobs
+    /// Image of kup-play for the Jobs
     #[arg(long, env = "KUP_PLAY_IMAGE", default_value = IMAGE)]
     image: String,
 }
@@ -42,7 +42,7 @@ enum Task {
         /// Namespace to install it in
         #[arg(long, default_value = "kup-play")]
         namespace: String,
-        /// Image of this program
+        /// Image of kup-play
         #[arg(long, default_value = IMAGE)]
         image: String,
     },
@@ -116,7 +116,7 @@ fn start(mut arguments: Vec<OsString>) -> Result<()> {
     }
     // The lock of a pod that was killed expires.
     arguments.push("--break-lock".into());
-    let program = std::env::current_exe().context("cannot find this program")?;
+    let program = std::env::current_exe().context("cannot find kup-play's own binary")?;
     Err(Command::new(program).args(arguments).exec()).context("cannot start the run")
 }
 

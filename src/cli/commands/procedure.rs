@@ -15,7 +15,7 @@ pub(super) fn definition(procedure: &Procedure) -> clap::Command {
     let to =
         procedure.target.map(|(_, help)| Arg::new(TO).long(TO).value_name("VERSION").help(help));
     let yes = procedure.confirmation.map(|_| {
-        let help = if procedure.prompts { "Start without a question" } else { "Start at once" };
+        let help = if procedure.prompts { "Start without a prompt" } else { "Start at once" };
         Arg::new(YES).short('y').long(YES).action(ArgAction::SetTrue).help(help)
     });
     let command = clap::Command::new(format!("kup-play {}", procedure.name));

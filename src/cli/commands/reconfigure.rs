@@ -37,7 +37,7 @@ pub(super) struct Options {
     #[arg(long, conflicts_with_all = ["yes", "check"])]
     pub export: bool,
 
-    /// Start without a question
+    /// Start without a prompt
     #[arg(short, long)]
     pub yes: bool,
 

@@ -28,7 +28,7 @@ pub(super) struct Options {
     #[arg(short, long, value_name = "INVENTORY", conflicts_with = "run", value_hint = ValueHint::AnyPath)]
     pub inventory: Vec<String>,
 
-    /// Continue the latest unfinished run without a question
+    /// Continue the latest unfinished run without a prompt
     #[arg(short, long)]
     pub yes: bool,
 

@@ -35,7 +35,7 @@ pub(super) struct Options {
     #[arg(long, value_name = "VERSION")]
     pub to: Option<String>,
 
-    /// Start without a question
+    /// Start without a prompt
     #[arg(short, long)]
     pub yes: bool,
 

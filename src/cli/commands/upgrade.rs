@@ -17,7 +17,7 @@ pub(super) struct Options {
     #[command(flatten)]
     pub target: TargetOptions,
 
-    /// Start without a question; required with --clusters
+    /// Start without a prompt; required with --clusters
     #[arg(short, long)]
     pub yes: bool,
 

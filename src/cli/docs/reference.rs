@@ -149,7 +149,7 @@ fn variable_kind(kind: VariableKind) -> &'static str {
 #[test]
 fn settings_page_matches_the_table() {
     let mut text =
-        "| Setting | ansible.cfg | Environment | Type | Default |\n|---|---|---|---|---|\n"
+        "| Setting | ansible.cfg | Environment | Type | Default | Description |\n|---|---|---|---|---|---|\n"
             .to_owned();
     for entry in Config::entries() {
         let keys = entry.ini.iter().map(|(section, key)| format!("`[{section}] {key}`"));
@@ -174,6 +174,7 @@ fn settings_page_matches_the_table() {
             variables.collect::<Vec<_>>().join(", "),
             kind.to_owned(),
             default,
+            entry.description.replace('|', "\\|"),
         ];
         text += &format!("| {} |\n", cells.join(" | "));
     }

@@ -90,7 +90,7 @@ impl Module for Systemd {
             if self.state.is_some() || self.enabled.is_some() || self.masked.is_some() {
                 return Err(Failure::new("'name' is required with state, enabled and masked"));
             }
-            return Ok(Outcome::default());
+            return Ok(Outcome::default().with("name", json!(null)).with("status", json!({})));
         };
         let shown = self.show(context, name)?;
         let offline = shown.is_none();

@@ -43,7 +43,7 @@ use state::State;
 pub use status::PodStatus;
 use tracker::Tracker;
 
-/// Environment variable with the name of the node on which this program runs, if it runs in a pod of the
+/// Environment variable with the name of the node on which kup-play runs, if it runs in a pod of the
 /// cluster.
 pub const OWN_NODE: &str = "KUP_PLAY_NODE";
 /// Delay before the first status update; an eviction that nothing blocks has been granted by then.

@@ -128,10 +128,10 @@ impl<'a> Transfer<'a> {
                 (!is_shared).then_some("only one cluster can use it at a time")
             }
             "Service" if self.without_program.contains(&full_name(object)) => {
-                Some("its program is left out")
+                Some("its workload is left out")
             }
             "APIService" | "MutatingWebhookConfiguration" | "ValidatingWebhookConfiguration" => {
-                self.calls_nothing(object).then_some("its program is left out")
+                self.calls_nothing(object).then_some("its workload is left out")
             }
             _ if !has_placeholders && Program::new(object) == Some(Program::Infrastructure) => {
                 Some("it manages servers, addresses or DNS records outside of the cluster")

@@ -31,7 +31,7 @@ const NODES: usize = 10;
 /// Number of lines for what one node waits for.
 const LINES_PER_NODE: usize = 3;
 /// Last line of a run that was not confirmed. All commands with a question have the option.
-const DECLINED: &str = "Nothing was changed: not confirmed; --yes starts without a question";
+const DECLINED: &str = "Nothing was changed: not confirmed; --yes starts without a prompt";
 
 pub(super) struct OverviewReporter(Arc<Mutex<Overview>>);
 

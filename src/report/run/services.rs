@@ -14,7 +14,7 @@ const NAMED_HOSTS: usize = 3;
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Services {
     pub outages: Vec<Outage>,
-    /// Times in which the API was away, so that the state of the Services is unknown.
+    /// Times in which the API was unavailable, so that the state of the Services is unknown.
     pub unknown: Vec<Span>,
     /// Start of the current time without the API.
     #[serde(skip)]
@@ -111,7 +111,7 @@ impl Services {
         let unknown: f64 = self.unknown.iter().map(|span| span.seconds()).sum();
         if !self.unknown.is_empty() {
             lines.push(format!(
-                "unknown for {} in which the API was away",
+                "unknown for {} in which the API was unavailable",
                 duration(unknown.max(1.0))
             ));
         }

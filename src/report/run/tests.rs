@@ -127,7 +127,7 @@ fn summary_names_services_without_a_pod_and_the_unknown_time() {
     let lines = "  Services  shop/blog had no ready pod for 7 s, during w1
             shop/db had no ready pod for 2 s, during w1
             shop/web had no ready pod for 1 s, during w1, and still had none
-            unknown for 18 s in which the API was away
+            unknown for 18 s in which the API was unavailable
 ";
     assert!(report.summary().contains(lines), "{}", report.summary());
     let services = &json!(report)["services"];
@@ -154,7 +154,7 @@ fn summary_has_the_longest_outage_of_an_api_server() {
     };
     assert_eq!(line(&records).as_deref(), Some("away for 12 s"));
     records.extend([outage(30, "cp2", 14.0), outage(40, "cp1", 5.0)]);
-    assert_eq!(line(&records).as_deref(), Some("2 servers, each away for 17 s at most"));
+    assert_eq!(line(&records).as_deref(), Some("2 servers, each unavailable for 17 s at most"));
     assert_eq!(line(&upgrade()), None);
 }
 

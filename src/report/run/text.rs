@@ -147,7 +147,7 @@ impl RunReport {
         Some(match self.api_outages.len() {
             1 => format!("away for {}", duration(longest)),
             servers => {
-                format!("{servers} servers, each away for {} at most", duration(longest))
+                format!("{servers} servers, each unavailable for {} at most", duration(longest))
             }
         })
     }

@@ -103,7 +103,7 @@ fn missing_members(world: &World) -> Vec<Finding> {
         "no control plane node has an etcd member, or etcdctl for an external one: health, quorum and \
          size are not checked, and backup.yml takes no snapshot; v{target} needs etcd {oldest} or later"
     );
-    let fix = "install etcdctl on the control planes, or check and back up the external etcd with its \
+    let fix = "install etcdctl on the control plane nodes, or check and back up the external etcd with its \
                own tools";
     vec![Finding::warning(Id::EtcdExternal, "etcd", evidence).fix(fix)]
 }

@@ -146,7 +146,7 @@ impl RestoreCheck {
         (writing.len() < self.snapshots.len()).then(|| {
             let hosts: Vec<_> = self.snapshots.keys().map(String::as_str).collect();
             format!(
-                "etcdutl or etcdctl supports --bump-revision on only some control planes: install the same version on {}",
+                "etcdutl or etcdctl supports --bump-revision on only some control plane nodes: install the same version on {}",
                 hosts.join(", ")
             )
         })

@@ -60,7 +60,7 @@ pub(super) fn list(world: &World, plan: &Plan) -> Vec<String> {
     steps.push(format!("verify that every node is Ready with {}", plan.kubelet_version));
     if !plan.then.is_empty() {
         let then = plan.then.join(", then ");
-        steps.push(format!("roll back the control planes to {then}, in the same way"));
+        steps.push(format!("roll back the control plane nodes to {then}, in the same way"));
     }
     steps
 }

@@ -9,6 +9,7 @@ mod faults;
 mod later_changes;
 mod nodes;
 mod operator;
+mod packages;
 mod playbooks;
 mod precheck;
 mod procedures;

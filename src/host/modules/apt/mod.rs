@@ -275,10 +275,26 @@ impl Apt {
                 (Verb::Install, missing)
             }
         };
-        if packages.is_empty() {
+        if packages.is_empty() || self.would_only_autoremove(context, verb, &packages)? {
             return Ok(Outcome::default());
         }
         self.change(context, verb, packages)
+    }
+
+    /// Returns whether packages are already the latest. `autoremove` then removes nothing, as in Ansible.
+    fn would_only_autoremove(
+        &self,
+        context: &Context,
+        verb: Verb,
+        packages: &[String],
+    ) -> Result<bool, Failure> {
+        if self.state != State::Latest || !self.autoremove.0 {
+            return Ok(false);
+        }
+        let mut words = [&["-s".to_owned()], &*self.command(verb), packages].concat();
+        words.retain(|word| word != "--auto-remove");
+        let simulation = self.must(context, &words)?.stdout;
+        Ok(dpkg::planned_changes(&simulation).is_empty() && !dpkg::has_unfinished(&simulation))
     }
 
     /// Runs autoclean or autoremove, or repairs dependencies.
@@ -432,6 +448,15 @@ mod tests {
         assert_eq!(commands(json!({"autoremove": true})), ["autoremove"]);
         assert!(commands(json!({"autoremove": true, "name": "curl"})).is_empty());
         assert_eq!(commands(json!({"autoremove": true, "update_cache": true})), ["update"]);
+    }
+
+    #[test]
+    fn latest_package_does_not_start_autoremove() {
+        let apt = "case \"$*\" in *--auto-remove*) echo 'Remv orphan [1]' ;; esac";
+        let host = FakeHost::new().program("apt-get", apt).program("apt-mark", "");
+        let arguments = json!({"autoremove": true, "name": "curl", "state": "latest"});
+        let (outcome, _) = run(&host.program("dpkg-query", "echo curl ii 7"), arguments);
+        assert!(!outcome.expect("apt").changed);
     }
 
     #[test]

@@ -91,6 +91,8 @@ impl Module for AuthorizedKey {
             if !context.check {
                 place.prepare(self.manage_dir.0, &target)?;
                 files::write(&target, &mut after.as_bytes(), None, false)?;
+                // A link has been replaced with a new file.
+                place.prepare(false, &target)?;
             }
             if context.diff {
                 outcome = outcome.with_diff(Diff {

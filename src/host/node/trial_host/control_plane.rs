@@ -146,7 +146,7 @@ fn external_etcd(context: &Context, preparation: &Preparation) -> Result<Root, F
         Some(program) => Some(program),
         None => images::program(context, &image, ETCD)?,
     };
-    let program = program.ok_or_else(|| Failure::new("cannot find a program of etcd"))?;
+    let program = program.ok_or_else(|| Failure::new("cannot find the etcd binary"))?;
     let component = Component {
         name: ETCD.to_owned(),
         image,

@@ -1,0 +1,159 @@
+//! The files of `make dist`, installed and used outside the checkout: `make test-dist`.
+
+use std::fs;
+use std::net::TcpListener;
+use std::path::Path;
+use std::process::Command;
+
+use crate::support::lab::Lab;
+use crate::support::test::Test;
+use crate::support::versions::{new, number, old};
+
+const PROJECT: &str = env!("CARGO_MANIFEST_DIR");
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// Runs a script in a directory, and returns its output.
+#[track_caller]
+fn shell(directory: &Path, script: &str) -> String {
+    let mut command = Command::new("bash");
+    command.args(["-euo", "pipefail", "-c", script]).current_dir(directory);
+    command.env("PROJECT", PROJECT).env("DIST", format!("{PROJECT}/target/dist"));
+    let output = command.env("VERSION", VERSION).output().expect("cannot run bash");
+    assert!(output.status.success(), "{script}: {output:?}");
+    String::from_utf8_lossy(&output.stdout).trim().to_owned()
+}
+
+/// Installs `bin/kup-play` with a script, next to the inventory of a cluster.
+fn install(script: &str) -> (Test, Lab) {
+    let user = Test::new();
+    shell(&user.directory(), script);
+    let user = user.program(user.path("bin/kup-play"));
+    user.args("--version").stdout_contains(VERSION).run();
+    let lab = Lab::new("single", 1, 1);
+    fs::copy(lab.inventory(), user.path("inventory.yml")).expect("cannot copy the inventory");
+    (user, lab)
+}
+
+fn upgrade_after(installation: &str) {
+    let (user, lab) = install(installation);
+    user.args("upgrade --yes -i inventory.yml --to").arg(number(new())).run();
+    assert_eq!(lab.versions(), [new(), new()]);
+}
+
+#[test]
+#[ignore = "needs the packages: make test-dist"]
+fn deb_runs_the_commands_of_the_readme() {
+    let (user, lab) = install(
+        "mkdir -p root/var/lib/dpkg; ln -s root/usr/bin bin
+        dpkg --root=root --force-depends --install $DIST/kup-play_${VERSION}_amd64.deb",
+    );
+    let readme = fs::read_to_string(format!("{PROJECT}/README.md")).expect("the README");
+    let blocks = readme.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
+    let commands = blocks.flat_map(str::lines).filter_map(|line| line.strip_prefix("kup-play "));
+    let mut versions = Vec::new();
+    for command in commands.filter_map(|line| line.split(" #").next()) {
+        let run = user.args(&command.replace("1.36", number(new())));
+        match command.split(' ').next() {
+            Some("upgrade" | "rollback") => {
+                run.arg("--yes").run();
+                versions.extend(lab.versions());
+            }
+            // Nothing was interrupted.
+            Some("resume") => drop(run.code(1).stderr_contains("no matching run").run()),
+            _ => drop(run.run()),
+        }
+    }
+    assert_eq!(versions, [new(), new(), old(), old()]);
+}
+
+#[test]
+#[ignore = "needs the packages: make test-dist"]
+fn wheel_upgrades_a_cluster() {
+    upgrade_after(
+        "python3 -m venv python; python/bin/pip install --quiet uv
+        UV_TOOL_DIR=tools UV_TOOL_BIN_DIR=bin python/bin/uv tool install --no-index --find-links $DIST kup-play",
+    );
+}
+
+#[test]
+#[ignore = "needs the packages: make test-dist"]
+fn cargo_install_upgrades_a_cluster() {
+    upgrade_after("cargo install --quiet --locked --root . --git file://$PROJECT kup-play");
+}
+
+#[test]
+#[ignore = "needs the packages: make test-dist"]
+fn packages_do_not_depend_on_the_umask() {
+    let test = Test::new();
+    let script = "umask 077; ssh-keygen -q -t ed25519 -N '' -f key; echo \"kup-play $(cat key.pub)\" >signers
+        SIGN_KEY=$PWD/key $PROJECT/packaging/build $PROJECT/target/programs . >&2
+        ssh-keygen -Y verify -f signers -I kup-play -n kup-play -s SHA256SUMS.sig <SHA256SUMS >&2
+        cat SHA256SUMS";
+    let first = shell(&test.directory(), "cat $DIST/SHA256SUMS");
+    assert_eq!(shell(&test.directory(), script), first);
+    assert_eq!(first.lines().count(), 12, "{first}");
+}
+
+#[test]
+#[ignore = "needs the packages: make test-dist"]
+fn image_has_both_architectures_and_runs_without_root() {
+    for (architecture, emulator) in [("amd64", ""), ("arm64", "/qemu")] {
+        let script = format!(
+            "apt-get install -y -qq --no-install-recommends skopeo qemu-user-static >&2
+            skopeo --override-arch {architecture} copy -q oci-archive:$DIST/kup-play-$VERSION.oci.tar oci:image:one
+            umoci unpack --image image:one bundle >&2
+            cp /usr/bin/qemu-aarch64-static bundle/rootfs/qemu; mknod -m 666 bundle/rootfs/null c 1 3
+            mkdir -p bundle/rootfs/dev; mv bundle/rootfs/null bundle/rootfs/dev/
+            inside() {{ chroot --userspec 65532:65532 bundle/rootfs {emulator} \"$@\" 2>&1; }}
+            inside /usr/bin/kup-play --version; inside /bin/busybox uname -m
+            chroot bundle/rootfs {emulator} /usr/bin/ssh -V 2>&1"
+        );
+        let output = shell(&Test::new().directory(), &script);
+        let machine = if emulator.is_empty() { "x86_64" } else { "aarch64" };
+        assert!([VERSION, machine, "OpenSSH"].iter().all(|text| output.contains(text)), "{output}");
+    }
+}
+
+const PLAYBOOK: &str = "
+- hosts: all
+  tasks:
+    - copy: {content: '{{ ansible_architecture }}', dest: /root/architecture}
+    - {command: uname -m, register: machine, changed_when: false, async: 60, poll: 1}
+    - assert: {that: machine.stdout == ansible_architecture}
+    - kube_packages:
+        packages: [kubelet]
+        version: 1.34.9
+        programs: {url: 'http://127.0.0.1:{{ port }}/{arch}/{program}'}
+";
+
+#[test]
+#[ignore = "needs the packages: make test-dist"]
+fn each_host_gets_the_agent_and_the_programs_of_its_architecture() {
+    let test = Test::new().file("site.yml", PLAYBOOK);
+    let script = "for each in amd64 arm64; do
+            echo $each $($PROJECT/tests/lab/small-host $each $each) >>hosts
+            mkdir -p mirror/$each
+            printf '#!/bin/sh\\n# %s\\necho Kubernetes v1.34.9\\n' $each >mirror/$each/kubelet
+            sha256sum <mirror/$each/kubelet >mirror/$each/kubelet.sha256
+        done
+        $PROJECT/packaging/try $DIST/kup-play-$VERSION-x86_64-linux.tar.gz
+        tar -xf $DIST/kup-play-$VERSION-x86_64-linux.tar.gz --strip-components 1";
+    shell(&test.directory(), script);
+    let listener = TcpListener::bind("127.0.0.1:0").expect("cannot find a free port");
+    let address = listener.local_addr().expect("an address");
+    drop(listener);
+    let mut mirror = Command::new("busybox");
+    mirror.args(["httpd", "-f", "-p", &address.to_string(), "-h"]).arg(test.path("mirror"));
+    let mut mirror = mirror.spawn().expect("cannot start the mirror");
+
+    let run = test.program(test.path("bin/kup-play")).args("site.yml -i hosts");
+    let run = run.arg(format!("-e port={}", address.port()));
+    let [first, second] = [(); 2].map(|()| run.start().end());
+    mirror.kill().and_then(|()| mirror.wait()).expect("cannot stop the mirror");
+    assert!(first.is_success(), "{first}");
+    assert_eq!(second.stdout.matches("changed=0").count(), 2, "{second}");
+    for (host, machine) in [("amd64", "x86_64"), ("arm64", "aarch64")] {
+        assert_eq!(test.read(&format!("{host}/root/root/architecture")), machine);
+        assert!(test.read(&format!("{host}/root/usr/local/bin/kubelet")).contains(host));
+    }
+}
