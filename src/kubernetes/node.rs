@@ -75,10 +75,19 @@ fn annotations(before: Option<bool>) -> Json {
     })
 }
 
-/// Removes the marks of all nodes that wait for their upgrade.
+/// Removes the marks of all nodes that have the label of those that wait for their upgrade.
+pub async fn unmark_labelled(api: &Api) -> Result<(), ApiError> {
+    unmark(api, &api.list(&NODES, &Query::default().with_labels(AWAITS_UPGRADE)).await?).await
+}
+
+/// Removes all marks, also a taint without its label, which a controller can write from an outdated copy of the node.
 pub async fn unmark_all(api: &Api) -> Result<(), ApiError> {
-    let marked = api.list(&NODES, &Query::default().with_labels(AWAITS_UPGRADE)).await?;
-    let names = marked.iter().filter_map(|node| node.pointer("/metadata/name")?.as_str());
+    unmark(api, &all(api).await?).await
+}
+
+async fn unmark(api: &Api, nodes: &[Json]) -> Result<(), ApiError> {
+    let marked = nodes.iter().filter(|node| awaits_upgrade_patch(node, false).is_some());
+    let names = marked.filter_map(|node| node.pointer("/metadata/name")?.as_str());
     set_all_await_upgrade(api, &names.map(str::to_owned).collect::<Vec<_>>(), false).await
 }
 
@@ -209,6 +218,7 @@ mod tests {
             (&patch["spec"]["taints"], &patch["metadata"]["labels"]),
             (&json!([other]), &json!({AWAITS_UPGRADE: null}))
         );
+        assert!(awaits_upgrade_patch(&node(&[&mark], json!({})), false).is_some());
         assert_eq!(awaits_upgrade_patch(&json!({"metadata": {}}), false), None);
     }
 }

@@ -269,9 +269,14 @@ async fn leave_node(node: &str, context: &Context) -> Result<Outcome, Error> {
 
 /// Restores the scheduling state of a node.
 async fn uncordon(api: &Api, name: &str, cluster: &str, context: &Context) -> Result<bool, Error> {
+    // An uncordon lets the node controller write the taints, and old versions then restore a mark that was just removed.
+    let unmarked = match context.check {
+        true => Ok(false),
+        false => node::set_awaits_upgrade(api, name, false).await,
+    };
     let changed = node::uncordon(api, name, context.check).await?;
+    unmarked?;
     if !context.check {
-        node::set_awaits_upgrade(api, name, false).await?;
         context.session.undo.done(&lock::undo_name(name));
         context.session.guard.record_uncordon(cluster, name);
     }

@@ -297,7 +297,7 @@ pub(crate) async fn enter(
         stale_cordons::restore_nodes(guard, &api, uid, context).await;
         // Only the holder of the lock marks nodes. This run does it again before its next drain.
         // A user without access to nodes has not marked any.
-        if let Err(error) = node::unmark_all(&api).await
+        if let Err(error) = node::unmark_labelled(&api).await
             && error.code() != Some(403)
         {
             let text = format!("cannot remove the marks of an interrupted upgrade: {error}");
