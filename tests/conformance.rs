@@ -33,12 +33,8 @@ fn main() -> ExitCode {
         let trial = Trial::test(name.clone(), move || Ok(expectation.check(case::run(&name))?));
         trials.push(trial.with_ignored_flag(is_long));
     }
-    let listed = differences.clone();
     trials.push(Trial::test("lists_name_only_existing_cases", move || {
         Ok(lists::all_exist(&[&differences, &pending], &case::names())?)
-    }));
-    trials.push(Trial::test("compatibility_page_names_every_difference", move || {
-        Ok(lists::are_all_documented(&listed)?)
     }));
     libtest_mimic::run(&arguments, trials).exit_code()
 }

@@ -1,4 +1,4 @@
-# Cases that differ on purpose, with the reason. docs/reference/compatibility.md has the same list.
+# Cases that differ on purpose, with the reason.
 import_tasks_missing: "error at load, with its location (exit code 4)"
 meta_unknown: "error at load, with its location (exit code 4)"
 playbook_import_missing: "error at load, with its location (exit code 4)"

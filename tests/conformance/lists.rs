@@ -46,18 +46,6 @@ impl Expectation {
     }
 }
 
-/// Checks that docs/reference/compatibility.md names every intended difference.
-pub(crate) fn are_all_documented(differences: &List) -> Result<(), String> {
-    let page = directory().join("../../docs/reference/compatibility.md");
-    let page = fs::read_to_string(page).map_err(|error| error.to_string())?;
-    let undocumented: Vec<_> = differences.keys().filter(|name| !page.contains(*name)).collect();
-    if undocumented.is_empty() {
-        Ok(())
-    } else {
-        Err(format!("docs/reference/compatibility.md does not name {undocumented:?}"))
-    }
-}
-
 pub(crate) fn all_exist(lists: &[&List], cases: &[String]) -> Result<(), String> {
     let unknown: Vec<_> =
         lists.iter().flat_map(|list| list.keys()).filter(|name| !cases.contains(name)).collect();

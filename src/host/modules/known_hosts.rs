@@ -29,6 +29,7 @@ pub(super) struct KnownHosts {
     key: Option<Text>,
     /// Path of the `known_hosts` file. Default: `~/.ssh/known_hosts`.
     #[serde(default = "path")]
+    #[schemars(extend("default" = DEFAULT_PATH))]
     path: HostPath,
     /// Hash the host name in the file. Default: `false`.
     #[serde(default)]
@@ -38,8 +39,10 @@ pub(super) struct KnownHosts {
     state: State,
 }
 
+const DEFAULT_PATH: &str = "~/.ssh/known_hosts";
+
 fn path() -> HostPath {
-    serde_json::from_value(json!("~/.ssh/known_hosts")).unwrap_or_default()
+    serde_json::from_value(json!(DEFAULT_PATH)).unwrap_or_default()
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]

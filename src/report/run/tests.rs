@@ -152,7 +152,7 @@ fn summary_has_the_longest_outage_of_an_api_server() {
         let line = summary.lines().find_map(|line| line.strip_prefix("  API "));
         line.map(|line| line.trim().to_owned())
     };
-    assert_eq!(line(&records).as_deref(), Some("away for 12 s"));
+    assert_eq!(line(&records).as_deref(), Some("unavailable for 12 s"));
     records.extend([outage(30, "cp2", 14.0), outage(40, "cp1", 5.0)]);
     assert_eq!(line(&records).as_deref(), Some("2 servers, each unavailable for 17 s at most"));
     assert_eq!(line(&upgrade()), None);

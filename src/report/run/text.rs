@@ -145,7 +145,7 @@ impl RunReport {
     pub(super) fn api_outage(&self) -> Option<String> {
         let longest = self.api_outages.values().copied().reduce(f64::max)?;
         Some(match self.api_outages.len() {
-            1 => format!("away for {}", duration(longest)),
+            1 => format!("unavailable for {}", duration(longest)),
             servers => {
                 format!("{servers} servers, each unavailable for {} at most", duration(longest))
             }

@@ -206,6 +206,6 @@ mod tests {
         assert_eq!(problem([false, false], 1_000_010, false), "");
         assert!(problem([false, false], 1_000_011, false).contains("1000001 revisions behind"));
         assert_eq!(problem([false, false], 9_000_000, true), "");
-        assert!(problem([true, false], 11, false).contains("only some control planes"));
+        assert!(problem([true, false], 11, false).contains("only some control plane nodes"));
     }
 }
