@@ -287,10 +287,14 @@ impl<'a> Renderer<'a> {
     ) -> Result<String, Failure> {
         let Configuration { mut cluster, kubelet } = configuration.clone();
         if self.node.endpoint.is_none() {
-            // The kubeadm of a worker may not know the format of the cluster's configuration yet.
+            // The kubeadm of a worker may not know the format of the cluster's configuration yet, unless that is the oldest.
+            let format = match has_patches_flag(&cluster) {
+                true => cluster["apiVersion"].clone(),
+                false => json!(api_version(self.kubeadm)),
+            };
             let networking = cluster.get("networking").cloned().unwrap_or_else(|| json!({}));
             cluster = json!({
-                "apiVersion": api_version(self.kubeadm),
+                "apiVersion": format,
                 "kind": "ClusterConfiguration",
                 "networking": networking,
             });

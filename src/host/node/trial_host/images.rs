@@ -70,7 +70,7 @@ pub(super) fn program(
 /// Makes the program visible at `path`, from the first of the directories that has it.
 fn bind(roots: &[PathBuf], name: &str, path: &Path) -> io::Result<bool> {
     let Some(file) = find(roots, name) else { return Ok(false) };
-    crate::system::bind(&file, path.as_ref())?;
+    crate::system::bind(&file, path)?;
     Ok(true)
 }
 
