@@ -122,8 +122,8 @@ const PLAYBOOK: &str = "
     - assert: {that: machine.stdout == ansible_architecture}
     - kube_packages:
         packages: [kubelet]
-        version: 1.34.9
-        programs: {url: 'http://127.0.0.1:{{ port }}/{arch}/{program}'}
+        version: 1.34.9-*
+        programs: {url: 'http://127.0.0.1:{{ mirror_port }}/{arch}/{program}'}
 ";
 
 #[test]
@@ -147,7 +147,7 @@ fn each_host_gets_the_agent_and_the_programs_of_its_architecture() {
     let mut mirror = mirror.spawn().expect("cannot start the mirror");
 
     let run = test.program(test.path("bin/kup-play")).args("site.yml -i hosts");
-    let run = run.arg(format!("-e port={}", address.port()));
+    let run = run.arg(format!("-e mirror_port={}", address.port()));
     let [first, second] = [(); 2].map(|()| run.start().end());
     mirror.kill().and_then(|()| mirror.wait()).expect("cannot stop the mirror");
     assert!(first.is_success(), "{first}");
