@@ -134,7 +134,7 @@ fn each_host_gets_the_agent_and_the_programs_of_its_architecture() {
             echo $each $($PROJECT/tests/lab/small-host $each $each) >>hosts
             mkdir -p mirror/$each
             printf '#!/bin/sh\\n# %s\\necho Kubernetes v1.34.9\\n' $each >mirror/$each/kubelet
-            sha256sum <mirror/$each/kubelet >mirror/$each/kubelet.sha256
+            sha256sum <mirror/$each/kubelet | tee mirror/$each/{kubeadm,kubelet}.sha256
         done
         $PROJECT/packaging/try $DIST/kup-play-$VERSION-x86_64-linux.tar.gz
         tar -xf $DIST/kup-play-$VERSION-x86_64-linux.tar.gz --strip-components 1";
