@@ -16,7 +16,7 @@ RULES: list[tuple[str, str, str, str]] = [
     ("copy", r'"src": "/srv/dir\S*", "remote_src"', r"files", "a directory on the host is copied with all times and links"),
     ("copy|template", "", r"result check msg: 'dest directory|result \w+ dest: '/srv/(\w+/|file)'", "`dest` is the file"),
     ("copy", "checksum", "failed check", "--check finds the wrong checksum"),
-    ("copy", "remote_src", r"failed check .*Destination directory", "--check passes where the real run does"),
+    ("copy", "remote_src", r"failed .*Destination directory", "the missing parents of a directory are created"),
     ("service", '"sleep"', r"files \w+ /var/lib/scripted/log", "`sleep` also applies with systemd"),
     ("apt", r"kubea\?m=", "", "Ansible drops the version of a name with a pattern"),
     ("apt", r'/backports"|"name": "\S+\.deb"|"upgrade": "no"|>=.*absent', r"failed .*/ 'ok'", "accepted in addition"),
