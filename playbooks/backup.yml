@@ -59,7 +59,7 @@
       when: upgrade_needed | default(true)
       block:
         # With an external etcd, this needs etcdctl on the host.
-        - name: Check whether this control plane runs an etcd member
+        - name: Check whether this node runs an etcd member
           etcd_status:
           register: backup_etcd
 

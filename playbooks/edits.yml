@@ -1,7 +1,7 @@
 # kup-play: edits.yml
 # kubeadm writes manifests, the kubelet's configuration and add-ons anew. This keeps what was edited by hand: in the
 # cluster's configuration if all nodes have it, otherwise in patches on the hosts. Nothing restarts.
-# It runs again before the workers, for edits that were made while the control planes were upgraded.
+# It runs again before the workers, for edits that were made while the control plane nodes were upgraded.
 - name: Keep the edits
   hosts: kube_control_plane:kube_node
   become: true

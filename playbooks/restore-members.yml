@@ -2,7 +2,7 @@
 # Restores an etcd snapshot on one or more members. restore-etcd.yml and rollback.yml ask for
 # confirmation first. Every member gets the same snapshot, and no apiserver runs until all members
 # agree.
-- name: Copy the snapshot to every control plane
+- name: Copy the snapshot to every control plane node
   hosts: kube_control_plane
   become: true
   gather_facts: false

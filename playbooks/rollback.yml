@@ -2,12 +2,12 @@
 # Rolls back a complete or interrupted upgrade to the state that backup.yml saved, and keeps what was changed since. There
 # are three cases:
 #   A  no control plane is upgraded yet: restores packages
-#   B  control planes are upgraded, and the previous version can read the stored data: restores
+#   B  control plane nodes are upgraded, and the previous version can read the stored data: restores
 #      packages, static pods, certificates, and the configuration of kubelets and cluster
 #   C  etcd has to be restored too: restores the snapshot on every member
 # The case is determined automatically; --check prints the steps. See docs/guides/rollback.md.
 # If an upgrade over several minor versions has upgraded the kubelets once, they are rolled back first, and the playbook
-# then repeats for each version of the control planes.
+# then repeats for each version of the control plane nodes.
 - name: Plan the rollback
   hosts: kube_control_plane:kube_node
   become: true
@@ -199,7 +199,7 @@
           vars: {moment: on_failure}
       rescued_when: false
 
-- name: Roll back the control planes' packages
+- name: Roll back the control plane's packages
   hosts: kube_control_plane
   order: reverse_inventory
   serial: 1
@@ -239,7 +239,7 @@
       block:
         # Skipped if the API was not healthy when the plan was made: the upgrade that is being
         # rolled back may be the cause.
-        - name: Wait until this control plane can be taken down
+        - name: Wait until this control plane node can be taken down
           upgrade_guard:
             timeout: "{{ guard_timeout }}"
           when: rollback.api

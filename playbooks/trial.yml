@@ -1,6 +1,6 @@
 # kup-play: trial.yml
 # Starts the new version on a copy of the cluster, and stops the upgrade if it does not work there. The copy is isolated
-# on the first control plane, and leaves nothing behind.
+# on the first control plane node, and leaves nothing behind.
 - name: Try the new version
   hosts: kube_control_plane[0]
   become: true

@@ -16,7 +16,7 @@
 # server, and none of them must be older than the kubelet (kubernetes/kubernetes#127316).
 # If a whole batch fails, the run ends before any worker is changed. any_errors_fatal is not set: as in Ansible, it counts
 # an unreachable host twice, which does not equal the size of the batch, and the run would continue.
-- name: Upgrade the control planes
+- name: Upgrade the control plane nodes
   hosts: kube_control_plane
   serial: 1
   become: true
@@ -35,7 +35,7 @@
           args: "{{ maintenance_window }}"
           when: maintenance_window | length > 0
 
-        - name: Wait until this control plane can be taken down
+        - name: Wait until this control plane node can be taken down
           upgrade_guard:
           args: "{{ guard_arguments }}"
 
@@ -76,7 +76,7 @@
         - import_tasks: tasks/failure.yml
       rescued_when: rollback_automatically
 
-- name: Upgrade the control planes' kubelets
+- name: Upgrade the control plane's kubelets
   hosts: kube_control_plane
   serial: 1
   become: true

@@ -38,7 +38,7 @@ argument_specs:
         type: dict
         default: {}
         description: >-
-          Source of kubeadm, kubelet and kubectl on hosts that have them as plain programs instead of packages.
+          Source of kubeadm, kubelet and kubectl on hosts that have them as plain binaries instead of packages.
         options:
           url:
             type: str
@@ -79,7 +79,7 @@ argument_specs:
           control_plane:
             type: list
             elements: str
-            description: One or several groups with the control planes.
+            description: One or several groups with the control plane nodes.
           workers:
             type: list
             elements: str
@@ -260,7 +260,7 @@ argument_specs:
       verify_version:
         type: str
         default: "{{ kube_version }}"
-        description: "Version that `verify.yml` expects. Empty: that of the first control plane."
+        description: "Version that `verify.yml` expects. Empty: that of the first control plane node."
       verify_image:
         type: str
         default: ""
@@ -371,8 +371,8 @@ argument_specs:
         default: ""
         no_log: true
         description: >-
-          Address of Prometheus, as the control planes use it. No node is taken down while `prometheus_query` has a result.
-          Empty: alerts are not checked.
+          Address of Prometheus, as the control plane nodes use it. No node is taken down while `prometheus_query` has a
+          result. Empty: alerts are not checked.
       prometheus_query:
         type: str
         default: 'ALERTS{alertstate="firing", severity="critical"}'
@@ -522,7 +522,7 @@ argument_specs:
       backup_keep:
         type: int
         default: 5
-        description: Number of etcd snapshots to keep on the first control plane.
+        description: Number of etcd snapshots to keep on the first control plane node.
       host_backup_dir:
         type: path
         default: /var/lib/kup-play/backup
@@ -646,7 +646,7 @@ argument_specs:
       restore_folder:
         type: path
         default: /var/backups/kup-play
-        description: Directory on the control planes that holds the snapshot during the restore.
+        description: Directory on the control plane nodes that holds the snapshot during the restore.
       etcd_image:
         type: str
         default: ""

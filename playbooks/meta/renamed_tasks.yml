@@ -32,7 +32,8 @@ Show where the backup is:
   - Say where the backup is
 Restore the node's scheduling state:
   - Put the node back to what it was
-Wait until this control plane can be taken down:
+Wait until this control plane node can be taken down:
+  - Wait until this control plane can be taken down
   - Wait until etcd and every apiserver stand the loss of this control plane
 Plan the upgrade:
   - Plan
@@ -95,7 +96,8 @@ Check whether the cluster runs kube-proxy:
   - Look whether the nodes run kube-proxy
 Wait until every node runs the restored kube-proxy:
   - Wait until kube-proxy is what it was on every node
-Copy the snapshot to every control plane:
+Copy the snapshot to every control plane node:
+  - Copy the snapshot to every control plane
   - Bring the snapshot to every control plane
 Read the etcd members:
   - Look at the members
@@ -224,10 +226,12 @@ Let evicted pods prefer restored nodes:
   - Roll the host back
 Run the hook {{ moment }}:
   - Run the hook
-Upgrade the control planes:
+Upgrade the control plane nodes:
+  - Upgrade the control planes
   - Upgrade the control planes unless one fails
   - Upgrade the control planes or note that one failed
-Upgrade the control planes' kubelets:
+Upgrade the control plane's kubelets:
+  - Upgrade the control planes' kubelets
   - Upgrade the control planes' kubelets unless one fails
   - Upgrade the control planes' kubelets or note that one failed
 Verify the cluster:
@@ -241,3 +245,13 @@ Wait until these nodes can be taken down:
   - Check that nothing has stopped working
 Update the packages:
   - Work on the drained node
+Check whether this node runs an etcd member:
+  - Check whether this control plane runs an etcd member
+Maintain the control plane nodes:
+  - Maintain the control planes
+Create the first control plane node:
+  - Create the first control plane
+Share the certificates with the other control plane nodes:
+  - Share the certificates with the other control planes
+Roll back the control plane's packages:
+  - Roll back the control planes' packages

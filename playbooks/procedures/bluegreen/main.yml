@@ -3,7 +3,7 @@
 # there, and switches the traffic. Blue keeps running and is not changed. See docs/guides/blue-green.md.
 #   kup-play bluegreen.yml -i inventory.yml
 #   kup-play bluegreen.yml -i inventory.yml --tags switch-back
-# The inventory has the control planes of the clusters in the groups `blue` and `green`.
+# The inventory has the control plane nodes of the clusters in the groups `blue` and `green`.
 - name: Copy the applications
   hosts: "{{ bluegreen_from }}[0]"
   become: true

@@ -5,11 +5,11 @@ argument_specs:
       bluegreen_from:
         type: str
         default: blue
-        description: Inventory group with the control planes of the old cluster.
+        description: Inventory group with the control plane nodes of the old cluster.
       bluegreen_to:
         type: str
         default: green
-        description: Inventory group with the control planes of the new cluster.
+        description: Inventory group with the control plane nodes of the new cluster.
       bluegreen_dir:
         type: path
         default: "{{ inventory_dir | default(kup_play_dir) }}/bluegreen"

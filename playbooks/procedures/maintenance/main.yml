@@ -59,7 +59,7 @@
         confirmed: "{{ maintenance_confirm or planned | length == 0 }}"
         countdown: 10
 
-- name: Maintain the control planes
+- name: Maintain the control plane nodes
   hosts: kube_control_plane
   serial: 1
   become: true

@@ -10,7 +10,7 @@ argument_specs:
         type: str
         choices: [required, always, never]
         default: required
-        description: "Reboot hosts if updates require it, always, or never."
+        description: "Reboot hosts if updates require it (`/var/run/reboot-required`, or `needs-restarting`), always, or never."
       maintenance_confirm:
         type: bool
         default: false

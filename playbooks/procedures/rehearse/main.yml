@@ -90,7 +90,7 @@
         dest: /root/kup-play-rehearsal.yaml
         mode: "0600"
 
-    - name: Create the first control plane
+    - name: Create the first control plane node
       command: "kubeadm init --config /root/kup-play-rehearsal.yaml --skip-token-print {{ patches | default('') }} {{ rehearse_options }} {{ rehearse_init_options }}"
 
     - name: Create the credentials for the other nodes
@@ -98,7 +98,7 @@
       register: join_command
       no_log: true
 
-    - name: Share the certificates with the other control planes
+    - name: Share the certificates with the other control plane nodes
       command: kubeadm init phase upload-certs --upload-certs
       register: certificate_key
       no_log: true

@@ -27,7 +27,7 @@ argument_specs:
         elements: str
         default: []
         description: >-
-          Patterns of programs that run with their real images, next to known parts of the pod network. Those in
+          Patterns of workloads that run with their real images, next to known parts of the pod network. Those in
           `kube-system`, and those that act outside of the cluster, have to be named: a pattern for their namespace is not
           enough. All others get `rehearse_image`.
       rehearse_image:
@@ -55,4 +55,4 @@ argument_specs:
           - _cluster/flowschemas*
           - _cluster/prioritylevelconfigurations*
         description: >-
-          Patterns of objects that belong to the original cluster, or would call programs that are only placeholders here.
+          Patterns of objects that belong to the original cluster, or would call workloads that are only placeholders here.

@@ -53,7 +53,7 @@
       lock_cluster: {restored: true}
       when: not renewal.api and renewal.expired | length > 0
 
-- name: Renew the control planes' certificates
+- name: Renew the control plane's certificates
   hosts: kube_control_plane
   serial: 1
   become: true

@@ -38,7 +38,7 @@
       register: pulled
       failed_when: pulled.refused | default({}) | length > 0
 
-    - name: Wait until this control plane can be taken down
+    - name: Wait until this control plane node can be taken down
       upgrade_guard:
         timeout: "{{ guard_timeout }}"
       when: etcd_before.member.image != etcd_image
