@@ -121,7 +121,7 @@ impl<'a> Renderer<'a> {
         }
         let mut texts = self.once(&phases, version, configuration, patches, |root| {
             for phase in &phases {
-                let has_flag = has_patches_flag(&configuration.cluster)
+                let has_flag = is_v1beta2(&configuration.cluster)
                     && self.node.endpoint.is_some()
                     && *phase != "kubelet-start";
                 let patches =
@@ -288,7 +288,7 @@ impl<'a> Renderer<'a> {
         let Configuration { mut cluster, kubelet } = configuration.clone();
         if self.node.endpoint.is_none() {
             // The kubeadm of a worker may not know the format of the cluster's configuration yet, unless that is the oldest.
-            let format = match has_patches_flag(&cluster) {
+            let format = match is_v1beta2(&cluster) {
                 true => cluster["apiVersion"].clone(),
                 false => json!(api_version(self.kubeadm)),
             };
@@ -315,7 +315,7 @@ impl<'a> Renderer<'a> {
             "localAPIEndpoint": {"advertiseAddress": address, "bindPort": port},
             "nodeRegistration": {"name": self.node.name, "criSocket": runtime},
         });
-        if has_patches && !has_patches_flag(&cluster) {
+        if has_patches && !is_v1beta2(&cluster) {
             init["patches"] = json!({"directory": "/patches"});
         }
         let documents = [init, cluster, kubelet].into_iter().filter(|it| it["kind"].is_string());
@@ -371,8 +371,8 @@ pub fn api_version(kubeadm: Version) -> String {
     format!("kubeadm.k8s.io/{api}")
 }
 
-/// Returns whether the configuration is too old to name patches.
-fn has_patches_flag(cluster: &Json) -> bool {
+/// Returns whether the configuration has the oldest format, which has no field for patches: kubeadm takes them as a flag.
+fn is_v1beta2(cluster: &Json) -> bool {
     cluster["apiVersion"] == "kubeadm.k8s.io/v1beta2"
 }
 
