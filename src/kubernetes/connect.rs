@@ -49,9 +49,20 @@ pub async fn server_url(source: &Source) -> Result<String, ApiError> {
 
 /// Reads a kubeconfig, unless the file is too large to be one.
 pub fn read_kubeconfig(path: &std::path::Path) -> Result<Kubeconfig, KubeconfigError> {
-    kup_host::limits::check_file(path)
-        .map_err(|error| KubeconfigError::ReadConfig(error, path.into()))?;
+    check_size(path)?;
     Kubeconfig::read_from(path)
+}
+
+/// Reads and merges the files in `$KUBECONFIG`, or reads the default one.
+fn read_environment() -> Result<Kubeconfig, KubeconfigError> {
+    let paths = std::env::var_os("KUBECONFIG").unwrap_or_default();
+    std::env::split_paths(&paths).try_for_each(|path| check_size(&path))?;
+    Kubeconfig::read()
+}
+
+fn check_size(path: &std::path::Path) -> Result<(), KubeconfigError> {
+    kup_host::limits::check_file(path)
+        .map_err(|error| KubeconfigError::ReadConfig(error, path.into()))
 }
 
 async fn config(source: &Source) -> Result<Config, ApiError> {
@@ -63,7 +74,7 @@ async fn config(source: &Source) -> Result<Config, ApiError> {
                 context.clone(),
             )
         }
-        Source::Environment { context } => match (Kubeconfig::read(), Config::incluster()) {
+        Source::Environment { context } => match (read_environment(), Config::incluster()) {
             (Ok(kubeconfig), _) => (kubeconfig, context.clone()),
             (Err(_), Ok(config)) if context.is_none() => return Ok(config),
             (Err(error), _) => return Err(kubeconfig_error(&error, "$KUBECONFIG")),

@@ -356,6 +356,7 @@ fn endless_files_and_programs_are_rejected() {
         assert_rejected(&test, arguments, limit);
     }
     let (endless, large) = (test.path("endless"), test.path("large"));
+    assert_rejected(&test.env("KUBECONFIG", &large), "inventory -i cluster: --list", limit);
     for (lookup, path) in
         [("pipe", &endless), ("lines", &endless), ("file", &large), ("template", &large)]
     {
