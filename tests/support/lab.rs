@@ -410,6 +410,16 @@ impl Lab {
     }
 }
 
+impl Drop for Lab {
+    /// Frees the cores of a cluster that the next test has to reset anyway. After a failure, it keeps running.
+    fn drop(&mut self) {
+        if !std::thread::panicking() && !self.clean_mark().exists() {
+            drop(self.users.lock().expect("not poisoned").take());
+            self.run("off", &[]);
+        }
+    }
+}
+
 /// Numbers of ready pods over time.
 pub(crate) struct Watch {
     child: Child,

@@ -15,6 +15,7 @@ usage: lab COMMAND [--name NAME] …
                      --kubernetes uses the programs in DIR instead: see README.md
   down               remove the cluster
   reset              restore the cluster's first state
+  off                power all hosts off, until the next reset
   build              build everything that `up` needs
   furnish TRAIT…     give the cluster more traits, until the next reset
   download [--minors N]  get the newest minor versions, two by default, and
@@ -64,7 +65,7 @@ main() {
         esac
     done
     case $command in
-    up | build | download | list | down | reset | status | versions | watch)
+    up | build | download | list | down | reset | off | status | versions | watch)
         ((${#words[@]} == 0)) || die "'$command' has no argument '${words[0]}'; see lab help"
         ;;
     ssh | cut | heal | kill | start | stop)
@@ -110,6 +111,7 @@ on_lab() {
     case $command in
     down) alone; down ;;
     reset) alone; reset ;;
+    off) alone; rm -f "$LAB/clean"; kill_all ;;
     furnish) alone; furnish_later "$@" ;;
     status) status ;;
     path) path "$host" ;;

@@ -162,11 +162,12 @@ NET
     done
 }
 
+# Tests poll through this. The default key exchange would take nine times the CPU, 0.15 s for each call.
 host_ssh() {
     local host=$1
     shift
     ssh -F none -i "$LAB/id_ed25519" -o "UserKnownHostsFile=$LAB/known_hosts" -o ConnectTimeout=5 \
-        -o BatchMode=yes "root@$(host_address "$host")" "$@"
+        -o BatchMode=yes -o KexAlgorithms=curve25519-sha256 "root@$(host_address "$host")" "$@"
 }
 
 # Shuts the host down, or stops it like a power failure.
