@@ -236,7 +236,9 @@ fn write(lab: &Lab, hosts: &[String], documents: &Documents) {
     for host in hosts {
         let commands = components(host).into_iter().map(|component| {
             let command = match ADDONS.contains(&component) {
-                true => format!("{KUBECTL} replace -f -"),
+                // With the target's kubeadm installed, as here, only add-ons with a field of another manager are
+                // compared. A removal leaves none, but this annotation does.
+                true => format!("{KUBECTL} replace --save-config -f -"),
                 false => format!("cat >{}", file(component)),
             };
             format!("{command} <<'END'\n{}\nEND\n", documents[&(host.clone(), component)])
