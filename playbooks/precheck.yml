@@ -1,5 +1,5 @@
 # kup-play: precheck.yml
-# Checks whether the cluster can be upgraded, before anything is changed. docs/reference/precheck.md lists
+# Checks whether the cluster can be upgraded, before anything is changed. docs/reference/findings.md lists
 # the checks and how to fix each finding.
 - name: Check the hosts
   hosts: kube_control_plane:kube_node

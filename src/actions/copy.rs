@@ -90,7 +90,10 @@ impl Placement {
     }
 }
 
-/// Copies a file, a directory or text to the host.
+/// Copies a file, a directory or text to the host. Unlike in Ansible, `src` of a result is a temporary file, or
+/// missing, and `dest` is always the file. A link to a directory as `dest` is that directory. A failed `validate`
+/// changes neither a link at `dest` nor the source. A directory on the host is copied with all its times and links,
+/// and its missing parents are created. `--check` finds a wrong `checksum`. `--diff` shows every file of a directory.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub(super) struct Copy {
     /// File or directory on this machine, or on the host with `remote_src`. A trailing `/` copies

@@ -21,7 +21,8 @@ use kup_host::system::umask;
 
 const PRIVATE: u32 = 0o600;
 
-/// Copies a file from the host to this machine.
+/// Copies a file from the host to this machine. Except under Ansible's names, only their owner can read new files
+/// (0600), because they may be secret.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Fetch {

@@ -15,7 +15,7 @@ use crate::template::{Charset, Delimiters, FileOptions};
 use crate::{binary, source};
 use kup_host::module_utils::args::Flag;
 
-/// Renders a template and writes the result to the host.
+/// Renders a template and writes the result to the host. It differs from Ansible's as `copy` does.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub(super) struct Template {
     /// Template on this machine. A relative path is searched in `templates/` and next to the

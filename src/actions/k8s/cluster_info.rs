@@ -10,7 +10,8 @@ use crate::actions::{
 use crate::kubernetes::{ApiPath, discovery};
 use kup_host::module_utils::args::Flag;
 
-/// Returns the version of the API server and the kinds in each API version.
+/// Returns the version of the API server and the kinds in each API version. Unlike in kubernetes.core, `connection`
+/// is missing, and `version.client` is kup-play's.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sClusterInfo {

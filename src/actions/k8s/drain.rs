@@ -13,7 +13,9 @@ use crate::actions::{
 use crate::kubernetes::node;
 use kup_host::module_utils::args::{Flag, Number};
 
-/// Cordons, drains or uncordons a node.
+/// Cordons, drains or uncordons a node. It waits for budgets and for the end of the pods like `kubectl_drain`, also
+/// without `wait_timeout`, and fails if it exceeds its time. If the run is interrupted, the node's scheduling state
+/// is restored.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sDrain {

@@ -12,7 +12,8 @@ use crate::kubernetes::wait::Selection;
 use crate::kubernetes::{Api, ApiError, Resource};
 use kup_host::module_utils::args::{Flag, Number, TextList};
 
-/// Reads one or several objects, and optionally waits until they are ready.
+/// Reads one or several objects, and optionally waits until they are ready. Unlike in kubernetes.core, a `wait` for
+/// objects that do not appear fails.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sInfo {

@@ -13,7 +13,8 @@ use crate::kubernetes::wait::Selection;
 use crate::kubernetes::{Api, ApiError, Query, Resource};
 use kup_host::module_utils::args::{Flag, Number, Text};
 
-/// Reads the log of a pod, or of the first pod of a workload or label selector.
+/// Reads the log of a pod, or of the first pod of a workload or label selector. Pod is the only kind whose own log it
+/// reads.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sLog {

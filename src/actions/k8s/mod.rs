@@ -50,7 +50,8 @@ const DELETE: &str = "delete";
 /// type for this kind, or the merged object is invalid, such as a Service with its old and its new ports.
 const REFUSED: [u16; 3] = [400, 415, 422];
 
-/// Creates, changes or deletes objects.
+/// Creates, changes or deletes objects. Unlike in kubernetes.core, `apply` is server-side, and `append_hash`,
+/// `generate_name`, `validate`, `delete_all` and `label_selectors` are missing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct K8s {

@@ -13,7 +13,8 @@ use crate::actions::{
 use crate::kubernetes::Resource;
 use crate::kubernetes::wait::Selection;
 
-/// Rolls back Deployments or DaemonSets to their previous revision, like `kubectl rollout undo`.
+/// Rolls back Deployments or DaemonSets to their previous revision, like `kubectl rollout undo`. The previous
+/// revision is the second highest that still exists, and annotations stay.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sRollback {

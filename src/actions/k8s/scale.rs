@@ -11,7 +11,8 @@ use crate::actions::{
 };
 use kup_host::module_utils::args::{Flag, Number, Text};
 
-/// Sets the replicas of a workload, or the parallelism of a Job.
+/// Sets the replicas of a workload, or the parallelism of a Job. kubernetes.core's `src` and `resource_definition`
+/// are missing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sScale {

@@ -10,7 +10,8 @@ use crate::actions::{
 };
 use kup_host::module_utils::args::{Flag, Text};
 
-/// Adds taints to a node or removes them.
+/// Adds taints to a node or removes them. `result` has the API's own names (`apiVersion`), also after a removal and
+/// with `--check`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sTaint {

@@ -6,6 +6,7 @@ use super::module_docs::{self, ModuleDoc};
 use super::module_lists;
 use crate::settings::{Config, Kind, unused};
 use crate::upgrade::MODULES;
+use crate::upgrade::precheck::Id;
 use crate::vars::{Argument, Declarations, Kind as VariableKind};
 use pages::update;
 
@@ -74,6 +75,23 @@ fn lists_of_modules_match_the_declarations() {
     );
     update_lists("reference/guard.md", &[("locks", module_lists::locking(&modules))]);
     update_lists("reference/compatibility.md", &[("groups", module_lists::groups(&modules))]);
+}
+
+#[test]
+fn findings_page_matches_the_ids() {
+    let schema = schemars::schema_for!(Id);
+    let ids = schema.get("oneOf").and_then(serde_json::Value::as_array).expect("described ids");
+    let mut text = "| Id | Severity | What is checked | Fix |\n|---|---|---|---|\n".to_owned();
+    for id in ids {
+        let comment = id["description"].as_str().unwrap_or_else(|| panic!("{id} has no comment"));
+        let comment = comment.replace('\n', " ");
+        let (checked, rest) = comment.split_once(" Severity: ").expect("a severity");
+        let (severity, fix) = rest.split_once(" Fix: ").unwrap_or((rest, ""));
+        let name = format!("`{}`", id["const"].as_str().expect("a name"));
+        let cells = [&name, severity, checked, fix].map(|cell| cell.trim_end_matches('.'));
+        text += &format!("| {} |\n", cells.join(" | "));
+    }
+    update_generated("reference/findings.md", &text);
 }
 
 #[test]

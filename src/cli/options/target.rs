@@ -85,7 +85,9 @@ impl TypedValueParser for IgnoreParser {
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        Some(Box::new(Id::value_variants().iter().filter_map(ValueEnum::to_possible_value)))
+        // Their descriptions are too long for completion.
+        let ids = Id::value_variants().iter().filter_map(ValueEnum::to_possible_value);
+        Some(Box::new(ids.map(|id| id.help(None::<&str>))))
     }
 }
 

@@ -9,7 +9,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
-/// Sets, removes or reads entries in the access control list of a file.
+/// Sets, removes or reads entries in the access control list of a file. NFSv4 lists (`use_nfsv4_acls`) are not
+/// supported. `recursive` also sets the entry if some files have it already; Ansible then changes none.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Acl {

@@ -11,7 +11,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
-/// Adds or removes a trusted key of apt.
+/// Adds or removes a trusted key of apt. Needs no Python on the host.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct AptKey {

@@ -16,7 +16,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands, glob,
 };
 
-/// Packs files and directories into an archive, or compresses a single file.
+/// Packs files and directories into an archive, or compresses a single file. Uses the host's GNU tar and zip.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Archive {

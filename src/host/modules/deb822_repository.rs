@@ -16,7 +16,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 
-/// Manages an apt repository in a deb822 file, `/etc/apt/sources.list.d/NAME.sources`.
+/// Manages an apt repository in a deb822 file, `/etc/apt/sources.list.d/NAME.sources`. Needs no Python on the host.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Deb822Repository {

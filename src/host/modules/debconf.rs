@@ -9,7 +9,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
-/// Sets the answer to a debconf question of a package, or returns all its answers.
+/// Sets the answer to a debconf question of a package, or returns all its answers. Needs no Python on the host.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Debconf {

@@ -12,7 +12,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
-/// Creates, grows or removes a file system.
+/// Creates, grows or removes a file system. bcachefs and ufs are not supported.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Filesystem {

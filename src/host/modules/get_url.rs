@@ -21,7 +21,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 
-/// Downloads a file from a URL to the managed host, unless it already exists.
+/// Downloads a file from a URL to the managed host, unless it already exists. Uses HTTP as `uri` does. With
+/// `--check`, it does not follow a redirect to compare content.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct GetUrl {

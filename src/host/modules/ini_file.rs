@@ -14,7 +14,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat,
 };
 
-/// Sets or removes an option in an INI file, or a whole section.
+/// Sets or removes an option in an INI file, or a whole section. Keeps Windows line ends; community.general writes
+/// Unix ones.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct IniFile {

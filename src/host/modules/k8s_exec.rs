@@ -13,7 +13,7 @@ use crate::node::kubectl;
 /// Start of the line that kubectl prints if the command fails.
 const EXIT: &str = "command terminated with exit code ";
 
-/// Runs a command in a container. Needs the program `kubectl` on the host.
+/// Runs a command in a container. Needs `kubectl` on the host. Runs nothing with `--check`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct K8sExec {

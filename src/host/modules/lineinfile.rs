@@ -23,7 +23,9 @@ const EMPTY_TEXT: &str = "The search string is an empty string, which will match
      the file. This may have unintended consequences, such as replacing the last line in the \
      file rather than appending.";
 
-/// Makes sure that a line is in a file, or removes it.
+/// Makes sure that a line is in a file, or removes it. If `insertafter` matches a last line without a line end, the
+/// line is ended first; Ansible joins both into one line. With `backrefs` and `create`, it makes no directory if it
+/// writes no file.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LineInFile {

@@ -15,7 +15,8 @@ use crate::module_utils::{
 const FILE: &str = "/etc/locale.gen";
 const SUPPORTED: &str = "/usr/share/i18n/SUPPORTED";
 
-/// Generates or removes locales.
+/// Generates or removes locales. Needs `/etc/locale.gen`, to which a missing locale is added. Unlike in Ansible,
+/// `--check` reports a change.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LocaleGen {

@@ -11,7 +11,8 @@ use crate::module_utils::{
     shell_words,
 };
 
-/// Creates, resizes, activates or removes a logical volume.
+/// Creates, resizes, activates or removes a logical volume. With `--check`, the volume is neither activated nor
+/// deactivated.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Lvol {

@@ -14,7 +14,7 @@ use crate::module_utils::{
     files, shell_words,
 };
 
-/// Loads or unloads a kernel module.
+/// Loads or unloads a kernel module. Linux only. Unlike in Ansible, `persistent: absent` adds no empty lines.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Modprobe {

@@ -12,7 +12,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
-/// Collects all installed packages in the fact `packages`.
+/// Collects all installed packages in the fact `packages`. Supports apt, rpm and apk.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct PackageFacts {

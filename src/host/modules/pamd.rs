@@ -23,7 +23,8 @@ const RESULTS: &str = "success open_err symbol_err service_err system_err buf_er
     authtok_disable_aging try_again ignore abort authtok_expired module_unknown bad_item conv_again incomplete default";
 const ACTIONS: [&str; 6] = ["ignore", "bad", "die", "ok", "done", "reset"];
 
-/// Changes the rules of a PAM service that have this type, control and module.
+/// Changes the rules of a PAM service that have this type, control and module. A new rule leaves the comments next to
+/// it, which Ansible removes.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Pamd {

@@ -16,7 +16,7 @@ const DECIMAL: [&str; 5] = ["B", "KB", "MB", "GB", "TB"];
 /// Binary units, each 1024 times the one before it.
 const BINARY: [&str; 4] = ["KiB", "MiB", "GiB", "TiB"];
 
-/// Reads, creates, resizes or removes a partition.
+/// Reads, creates, resizes or removes a partition. Units are sizes, sectors and percentages, not cylinders.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Parted {

@@ -13,7 +13,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
-/// Adds a GPG key to the rpm database, or removes it.
+/// Adds a GPG key to the rpm database, or removes it. Reads keys with the host's gpg.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct RpmKey {

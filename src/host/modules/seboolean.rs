@@ -13,7 +13,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
-/// Sets a boolean of the SELinux policy.
+/// Sets a boolean of the SELinux policy. Uses `getsebool` and `setsebool`. Without `semanage`, the first `persistent`
+/// setting of a boolean is a change even if it is the policy's default.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Seboolean {

@@ -13,7 +13,7 @@ use crate::module_utils::{
 
 pub(super) const DIRECTORY: &str = "/etc/selinux";
 
-/// Sets the state and the policy of SELinux.
+/// Sets the state and the policy of SELinux. Uses `getenforce` and `setenforce`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Selinux {

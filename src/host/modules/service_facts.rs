@@ -12,7 +12,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
-/// Collects the state of all services in the fact `services`.
+/// Collects the state of all services in the fact `services`. Supports systemd and init.d scripts.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ServiceFacts {}

@@ -10,7 +10,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 
-/// Synchronizes files and directories with rsync.
+/// Synchronizes files and directories with rsync. It runs over ssh from this machine, or from the host that the task
+/// is delegated to, and without ssh passwords.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Synchronize {

@@ -13,7 +13,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands, files,
 };
 
-/// Sets a kernel parameter in a sysctl file, and applies it.
+/// Sets a kernel parameter in a sysctl file, and applies it. Linux only.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Sysctl {

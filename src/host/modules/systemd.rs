@@ -13,7 +13,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Quirks, Repeat,
 };
 
-/// Manages systemd units.
+/// Manages systemd units. Unlike in Ansible, `enabled: false` for a static unit is not a change, and `sleep` of
+/// `service` applies.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Systemd {

@@ -15,7 +15,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands, files,
 };
 
-/// Sets the time zone, and the time standard of the hardware clock.
+/// Sets the time zone, and the time standard of the hardware clock. Linux only.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Timezone {

@@ -20,7 +20,10 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 
-/// Sends an HTTP request and checks the status of the response.
+/// Sends an HTTP request and checks the status of the response. Uses HTTP/1.1 over rustls with the host's
+/// certificates, without Kerberos (`use_gssapi`) and ftp; `ciphers` has no effect. A redirect to another server does
+/// not get the password. The reason phrase of a status is the standard's, not the server's. A mapping as a raw `body`
+/// is sent as JSON, where Ansible fails.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Uri {

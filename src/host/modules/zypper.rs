@@ -11,7 +11,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, commands,
 };
 
-/// Installs, upgrades and removes packages with zypper.
+/// Installs, upgrades and removes packages with zypper. Transactional updates (MicroOS) are not supported.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Zypper {

@@ -1,10 +1,8 @@
 //! Findings of the checks.
 
-use std::fmt;
-
-use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
+
+pub(crate) use super::finding_id::Id;
 
 /// Severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -23,142 +21,6 @@ impl Severity {
             Self::Warning => "warning",
             Self::Info => "info",
         }
-    }
-}
-
-/// Ids of findings. They are stable, because scripts and `precheck_ignore` refer to them.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, ValueEnum, Serialize, Deserialize,
-)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Id {
-    // Versions.
-    TargetOlder,
-    MinorSkipped,
-    KubeletTooOld,
-    ApiserversDiffer,
-    NothingToDo,
-    TargetUnknown,
-    TargetDefect,
-    EmulationActive,
-    EmulationUnsupported,
-    KubeletTooNew,
-    // Nodes.
-    ClusterUnreachable,
-    NodeMissing,
-    NodeNotInInventory,
-    NodeInOtherGroup,
-    NodeNotReady,
-    NodeCordoned,
-    NodePressure,
-    SingleControlPlane,
-    KubeletThroughBalancer,
-    // Pods.
-    BudgetBlocksDrain,
-    BudgetsOverlap,
-    BarePod,
-    PodStuck,
-    PodEmptyDir,
-    PodLocalVolume,
-    PodNoPlace,
-    PodNoRoom,
-    WebhookBlocksPods,
-    EvictionRefused,
-    // Databases and storage.
-    OperatorBudget,
-    OperatorBlocksDrain,
-    OperatorRisk,
-    DataDegraded,
-    // API versions that the target no longer serves.
-    RemovedApiObject,
-    RemovedApiRequested,
-    RemovedApiHelm,
-    ApiNotRead,
-    // Settings and hosts that the target no longer supports.
-    SettingRemoved,
-    RuntimeUnsupported,
-    RuntimeStepUnsupported,
-    CgroupV1,
-    AddonUnsupported,
-    AddonUnknown,
-    // etcd.
-    EtcdUnreachable,
-    EtcdMemberUnhealthy,
-    EtcdQuorumAtRisk,
-    EtcdEvenMembers,
-    EtcdLearner,
-    EtcdMemberUnknown,
-    EtcdMemberMissing,
-    EtcdExternal,
-    EtcdAlarm,
-    EtcdDatabaseLarge,
-    EtcdDiskSlow,
-    EtcdVersionGate,
-    RestoreProgramMissing,
-    // Hosts.
-    HostUnreachable,
-    CertificateExpired,
-    CertificateExpiresSoon,
-    CertificateNotYetValid,
-    CertificateUnreadable,
-    CertificateNotRenewable,
-    DiskSpace,
-    KubeadmTmpElsewhere,
-    SwapActive,
-    ClockSkew,
-    ForeignManifest,
-    ManifestMissing,
-    PackageMissing,
-    PackageNotHeld,
-    PackageManagerBroken,
-    TargetRepositoryMissing,
-    PackageVersionMissing,
-    PackageNotInstallable,
-    RollbackPackageMissing,
-    ImageMissing,
-    ImageNotPullable,
-    RepositoryKey,
-    // Edits by hand.
-    ConfigurationMissing,
-    ConfigurationPending,
-    ManifestEdited,
-    KubeletEdited,
-    AddonEdited,
-    AddonLeftAlone,
-    PatchesFound,
-    EditLost,
-    EditsUnknown,
-    // Trial of the target version.
-    ComponentRefuses,
-    ObjectUnreadable,
-    ManifestRefused,
-    TrialSkipped,
-    // Trial of a rollback.
-    RollbackRefused,
-    RollbackRestoresEtcd,
-    RollbackConflict,
-    RollbackKindLost,
-    RollbackFieldLost,
-}
-
-impl Id {
-    /// Returns the id as printed, such as `node-not-ready`.
-    pub(crate) fn name(self) -> String {
-        match serde_json::to_value(self) {
-            Ok(Json::String(name)) => name,
-            _ => format!("{self:?}"),
-        }
-    }
-
-    /// Returns the id with this name.
-    pub(crate) fn from_name(name: &str) -> Option<Self> {
-        serde_json::from_value(Json::String(name.to_owned())).ok()
-    }
-}
-
-impl fmt::Display for Id {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.name())
     }
 }
 
@@ -247,25 +109,6 @@ pub(crate) fn few<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn documentation_lists_exactly_the_known_findings() {
-        let docs = include_str!("../../../docs/reference/precheck.md");
-        let mut documented: Vec<_> = docs
-            .lines()
-            .filter_map(|line| line.strip_prefix("| `")?.split_once('`').map(|(id, _)| id))
-            .collect();
-        let mut known: Vec<_> = Id::value_variants().iter().map(|id| id.name()).collect();
-        documented.sort_unstable();
-        known.sort_unstable();
-        assert_eq!(documented, known);
-    }
-
-    #[test]
-    fn id_is_parsed_from_its_name() {
-        assert_eq!(Id::from_name("node-not-ready"), Some(Id::NodeNotReady));
-        assert_eq!(Id::from_name("nonsense"), None);
-    }
 
     #[test]
     fn long_list_of_names_is_shortened() {

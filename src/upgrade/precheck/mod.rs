@@ -15,6 +15,7 @@ mod emulation;
 mod etcd;
 mod evictions;
 mod finding;
+mod finding_id;
 mod ignore;
 mod images;
 mod input;

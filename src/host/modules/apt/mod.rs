@@ -23,7 +23,10 @@ use flags::Verb;
 use service_policy::ServicePolicy;
 use specs::Spec;
 
-/// Installs, upgrades and removes packages with apt.
+/// Installs, upgrades and removes packages with apt. Uses apt-get, never aptitude. A pattern as name keeps its
+/// version (`kube*=1.31.*`), which Ansible drops. `purge` with a version removes only that version. Dependencies of a
+/// `deb` count as automatically installed. `--check` does not run `clean`. `--diff` lists packages with versions. It
+/// also accepts `NAME/RELEASE`, a file as `name`, and `state: fixed` without names.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Apt {

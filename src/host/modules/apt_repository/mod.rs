@@ -19,7 +19,7 @@ use crate::module_utils::{
 use ppa::Ppa;
 use sources::{Sources, without_extra_blanks};
 
-/// Adds or removes an apt repository.
+/// Adds or removes an apt repository. Needs no Python on the host. The key of a PPA goes to trusted.gpg.d.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct AptRepository {

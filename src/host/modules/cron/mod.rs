@@ -16,8 +16,7 @@ use crate::module_utils::{
 };
 use table::{Position, Table};
 
-/// Manages a job or an environment variable in a crontab. A comment line above each job holds its
-/// name.
+/// Manages a job or an environment variable in a crontab. A comment line above each job holds its name. Linux only.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Cron {

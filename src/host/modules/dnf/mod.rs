@@ -15,7 +15,7 @@ use crate::module_utils::{
 };
 use transaction::{Change, Kind};
 
-/// Installs, upgrades and removes packages with dnf.
+/// Installs, upgrades and removes packages with dnf. Uses the host's dnf 4 or 5, not its Python library.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Dnf {

@@ -18,7 +18,8 @@ use crate::module_utils::{
 };
 use dialogue::{Answers, Dialogue, Ended, Prompt};
 
-/// Runs a command in a terminal and answers its prompts. The command is not interpreted by a shell.
+/// Runs a command in a terminal and answers its prompts. The command is not interpreted by a shell. Needs neither
+/// Python nor pexpect on the host.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Expect {

@@ -14,7 +14,9 @@ use program::{Element, Firewall, Scope};
 
 const TARGETS: [&str; 4] = ["default", "ACCEPT", "DROP", "%%REJECT%%"];
 
-/// Adds or removes one thing that a zone of firewalld allows, or the zone itself.
+/// Adds or removes one thing that a zone of firewalld allows, or the zone itself. Uses `firewall-cmd`, or
+/// `firewall-offline-cmd` while firewalld is stopped. A permanent change keeps `forward` of the zone, which Ansible
+/// turns off. Removing a zone needs its name.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Firewalld {

@@ -19,7 +19,7 @@ use crate::module_utils::{
 };
 use repository::Repository;
 
-/// Clones a repository, or updates an existing clone to the given version.
+/// Clones a repository, or updates an existing clone to the given version. Uses the host's git.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Git {

@@ -19,8 +19,8 @@ use client::{ANY, Access, Client, INSTALLED};
 pub(super) use repository::HelmRepository;
 pub(super) use rollback::HelmRollback;
 
-/// Installs, upgrades or removes a release. Needs the program `helm` on the host, but neither Python nor
-/// PyYAML.
+/// Installs, upgrades or removes a release. Needs `helm` on the host, but neither Python nor PyYAML. Supports Helm 3
+/// and 4. Without a kubeconfig, it takes admin.conf on a control plane node.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Helm {

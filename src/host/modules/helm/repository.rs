@@ -10,7 +10,8 @@ use crate::module_utils::{
     commands,
 };
 
-/// Adds or removes a repository of charts. Needs the program `helm` on the host, but neither Python nor PyYAML.
+/// Adds or removes a repository of charts. Needs `helm` on the host, but neither Python nor PyYAML. The password goes
+/// to helm's stdin, not to an argument.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::modules) struct HelmRepository {

@@ -19,7 +19,8 @@ use crate::module_utils::{
 use fstab::{Entry, Fstab};
 use mounts::Mounts;
 
-/// Manages the fstab entry of a file system, and mounts or unmounts it.
+/// Manages the fstab entry of a file system, and mounts or unmounts it. Linux only. Unlike in Ansible, `absent` also
+/// removes lines without the last two fields, and `--check` does not create a missing `fstab`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Mount {

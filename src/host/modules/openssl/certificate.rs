@@ -17,7 +17,9 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 
-/// Creates a certificate for a request. Needs the program `openssl` on the host, but neither Python nor cryptography.
+/// Creates a certificate for a request. Needs `openssl` on the host, but neither Python nor cryptography. Signatures
+/// of Ed25519 and Ed448 need OpenSSL 3. Only the providers `selfsigned` and `ownca` are supported. With `--check`, a
+/// certificate that would be created has no `serial_number`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::modules) struct X509Certificate {

@@ -20,7 +20,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, shell_words,
 };
 
-/// Creates a request for a certificate. Needs the program `openssl` on the host, but neither Python nor cryptography.
+/// Creates a request for a certificate. Needs `openssl` on the host, but neither Python nor cryptography. Signatures
+/// of Ed25519 and Ed448 need OpenSSL 3. Write international domains as `xn--`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::modules) struct OpensslCsr {

@@ -14,7 +14,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 
-/// Creates a private key. Needs the program `openssl` on the host, but neither Python nor cryptography.
+/// Creates a private key. Needs `openssl` on the host, but neither Python nor cryptography. `format: raw` is not
+/// supported. Fingerprints and large numbers are as in the filter `x509_certificate_info`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(in crate::modules) struct OpensslPrivatekey {

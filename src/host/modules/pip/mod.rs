@@ -16,7 +16,8 @@ use crate::module_utils::{
 };
 use requirement::{Requirement, names};
 
-/// Installs or removes Python packages with pip, optionally in a virtual environment.
+/// Installs or removes Python packages with pip, optionally in a virtual environment. Unlike in Ansible, a
+/// requirement keeps the order of its versions.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Pip {

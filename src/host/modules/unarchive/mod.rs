@@ -24,7 +24,7 @@ use crate::module_utils::{
 use tar::Tar;
 use zip::Zip;
 
-/// Extracts an archive from this machine, from the managed host or from a URL.
+/// Extracts an archive from this machine, from the managed host or from a URL. Uses the host's GNU tar and unzip.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Unarchive {

@@ -17,7 +17,7 @@ use crate::module_utils::{
 };
 use account::Account;
 
-/// Creates, changes or removes an account.
+/// Creates, changes or removes an account. The hash of a password goes to chpasswd, not to an argument.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct User {

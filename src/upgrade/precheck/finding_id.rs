@@ -1,0 +1,452 @@
+//! Ids of findings. Their comments are the rows of `docs/reference/findings.md`.
+
+use std::fmt;
+
+use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+/// Ids of findings. They are stable, because scripts and `precheck_ignore` refer to them.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, ValueEnum, Serialize, Deserialize,
+)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Id {
+    /// The target against the oldest API server and each kubelet.
+    /// Severity: error.
+    /// Fix: a newer target; `rollback.yml` to roll back.
+    TargetOlder,
+    /// Checks whether the target is more than one minor ahead; the finding names every step. An error only if
+    /// `stepwise` of the module `precheck` is off.
+    /// Severity: info, error.
+    /// Fix: upgrade to the first step completely, then to the next.
+    MinorSkipped,
+    /// kubelets more than two minors behind the target (three from 1.28 on).
+    /// Severity: error.
+    /// Fix: upgrade that kubelet first.
+    KubeletTooOld,
+    /// Versions of the API servers' static pods.
+    /// Severity: warning.
+    /// Fix: finish the interrupted upgrade.
+    ApiserversDiffer,
+    /// Checks whether all API servers and kubelets have the target version.
+    /// Severity: info.
+    NothingToDo,
+    /// Checks whether the target is newer than the tables of removed settings and API versions, which are complete up
+    /// to 1.37, and know 1.38 from its pre-releases.
+    /// Severity: warning.
+    /// Fix: a newer version of kup-play.
+    TargetUnknown,
+    /// Targets whose kubeadm has a defect that a later patch version fixes: 1.35.0 fails if `kubeadm-flags.env` has
+    /// no flags; 1.37.0 to 1.37.2 restore etcd's data to a wrong directory after a failure.
+    /// Severity: warning.
+    /// Fix: that patch version.
+    TargetDefect,
+    /// The API servers or `kubeadm-config` [emulate a version](../guides/two-steps.md), and the upgrade would keep
+    /// that.
+    /// Severity: error; warning if the kubelets stay within the emulated version; info with `--finish`.
+    /// Fix: `kup-play upgrade --finish`.
+    EmulationActive,
+    /// With `--soak`: the target is before 1.33, or is not the next minor version.
+    /// Severity: error.
+    /// Fix: an upgrade in one step.
+    EmulationUnsupported,
+    /// A kubelet is newer than the emulated version.
+    /// Severity: error; warning with `--finish`.
+    /// Fix: `kup-play upgrade --finish`, or an older kubelet.
+    KubeletTooNew,
+    /// Checks whether the API answers.
+    /// Severity: error.
+    /// Fix: repair the API first.
+    ClusterUnreachable,
+    /// Hosts of the inventory that are not a node, or have a node of another name.
+    /// Severity: error.
+    /// Fix: join it, rename it, or remove it from the inventory.
+    NodeMissing,
+    /// Nodes that the inventory does not name.
+    /// Severity: error for a control plane node, otherwise warning.
+    /// Fix: add them.
+    NodeNotInInventory,
+    /// Nodes whose host is in the inventory, but in neither `kube_control_plane` nor `kube_node`, such as in
+    /// `kube-node`.
+    /// Severity: error.
+    /// Fix: add the host or its group to the right one.
+    NodeInOtherGroup,
+    /// The node's condition Ready.
+    /// Severity: error.
+    /// Fix: repair the node.
+    NodeNotReady,
+    /// Cordoned nodes, and who cordoned them.
+    /// Severity: warning.
+    /// Fix: uncordon, unless it is intended.
+    NodeCordoned,
+    /// DiskPressure, MemoryPressure, PIDPressure, NetworkUnavailable.
+    /// Severity: warning.
+    /// Fix: free resources.
+    NodePressure,
+    /// Checks whether there is only one API server: the API is unavailable while it restarts.
+    /// Severity: info.
+    /// Fix: choose the time.
+    SingleControlPlane,
+    /// `server` in the kubelet.conf of several control plane nodes: behind a load balancer a new kubelet may reach an
+    /// API server that is older than itself.
+    /// Severity: info.
+    /// Fix: upgrade kubelets after all API servers, as `playbooks/upgrade-cp.yml` does, or put the node's own address
+    /// into kubelet.conf.
+    KubeletThroughBalancer,
+    /// PodDisruptionBudgets, with the drains simulated in the order of the batches; owner and replicas are named. Not
+    /// a single replica that is [replaced first](guard.md#the-last-pod-of-a-service).
+    /// Severity: error; warning if the drain policy resolves it.
+    /// Fix: one replica more, or a budget that allows one disruption.
+    BudgetBlocksDrain,
+    /// Pods covered by two budgets, which cannot be evicted at all.
+    /// Severity: error.
+    /// Fix: narrow the selectors.
+    BudgetsOverlap,
+    /// Pods without a controller.
+    /// Severity: error; warning with `drain_force`.
+    /// Fix: delete them, or create them by a controller.
+    BarePod,
+    /// Pods that are Terminating a minute after their grace period with finalizers, or five minutes without.
+    /// Severity: error.
+    /// Fix: repair the controller, or remove its finalizer.
+    PodStuck,
+    /// Pods with data in an emptyDir.
+    /// Severity: info; error without `drain_delete_emptydir_data`.
+    /// Fix: save the data.
+    PodEmptyDir,
+    /// Pods bound to a node by a volume: local, hostPath, or with an affinity to one node.
+    /// Severity: warning.
+    /// Fix: plan for their absence.
+    PodLocalVolume,
+    /// Pods that no other node accepts while theirs is drained (taints, selectors, cordons).
+    /// Severity: warning.
+    /// Fix: add or uncordon a node.
+    PodNoPlace,
+    /// Pods for which no other node has enough free CPU, memory or other resources while theirs is drained, by their
+    /// requests.
+    /// Severity: warning.
+    /// Fix: add a node, lower the requests, or drain fewer nodes at once.
+    PodNoRoom,
+    /// Admission webhooks for pods with `failurePolicy: Fail` that no pod serves, or whose pods a drain evicts all at
+    /// once.
+    /// Severity: error; warning if pods can be created again as soon as the webhook has moved.
+    /// Fix: more replicas on different nodes, a `namespaceSelector` without its own namespace, or `failurePolicy:
+    /// Ignore` during the upgrade.
+    WebhookBlocksPods,
+    /// A dry run of the eviction of one pod of each controller, if a webhook decides about evictions.
+    /// Severity: error; warning if the webhook asks to try again (429, 500).
+    /// Fix: repair the webhook, or check that its controller moves the pod.
+    EvictionRefused,
+    /// Budgets that an [operator](../guides/databases.md) keeps closed until the cordon.
+    /// Severity: info.
+    OperatorBudget,
+    /// Objects for which the operator would never make way.
+    /// Severity: error; warning with the policy `skip`.
+    /// Fix: the operator's own remedy.
+    OperatorBlocksDrain,
+    /// Servers that return sealed, machines that are shut down, data whose state no object tells.
+    /// Severity: warning.
+    /// Fix: as the finding says.
+    OperatorRisk,
+    /// Databases and volumes that lack a copy.
+    /// Severity: error; warning for objects in `health_ignore`.
+    /// Fix: repair them; ignored objects are not waited for.
+    DataDegraded,
+    /// Objects written in an API version that the target does not serve (field managers, last-applied).
+    /// Severity: error if the kind itself is removed, otherwise warning.
+    /// Fix: change the manifests.
+    RemovedApiObject,
+    /// The API server's metric `apiserver_requested_deprecated_apis`.
+    /// Severity: warning.
+    /// Fix: find the client in the audit log.
+    RemovedApiRequested,
+    /// Manifests of installed Helm releases.
+    /// Severity: error.
+    /// Fix: upgrade the release, or `helm mapkubeapis`.
+    RemovedApiHelm,
+    /// Objects that the precheck was not allowed to read.
+    /// Severity: warning.
+    /// Fix: a kubeconfig with more rights.
+    ApiNotRead,
+    /// Flags, feature gates, admission plugins and API versions that the target does not accept, feature gates that
+    /// it locks to the other value, and removed flags of etcd: in kubeadm's `extraArgs`, in the ConfigMaps
+    /// `kubelet-config` and `kube-proxy`, and in the files with the kubelet's settings; a ClusterConfiguration in
+    /// `kubeadm.k8s.io/v1beta3` before 1.37; with `containerd_version`, what containerd itself calls deprecated on
+    /// the host and removed in that version.
+    /// Severity: error; warning for flags that the upgrade removes from a manifest, and for what is not confirmed.
+    /// Fix: `kup-play reconfigure`; files of the kubelet by hand.
+    SettingRemoved,
+    /// CRI-O of another minor version than the target, Docker without cri-dockerd from 1.24 on, containerd before 1.6
+    /// from 1.26 on, and before 2.0 from 1.38 on.
+    /// Severity: error; warning for CRI-O, and from 1.38 on, as it is only announced.
+    /// Fix: migrate the container runtime; `containerd_version` upgrades containerd.
+    RuntimeUnsupported,
+    /// Checks whether containerd supports the step to `containerd_version`: to the next minor version, or from one
+    /// LTS version to the next, such as 1.7 to 2.3.
+    /// Severity: warning.
+    /// Fix: a version between them first.
+    RuntimeStepUnsupported,
+    /// A target from 1.35 on, whose kubelet refuses cgroup v1 unless `failCgroupV1` is false.
+    /// Severity: error.
+    /// Fix: boot with cgroup v2.
+    CgroupV1,
+    /// [add-ons](precheck.md#add-ons) whose installed release does not support the target.
+    /// Severity: warning.
+    /// Fix: a later release, if there is one.
+    AddonUnsupported,
+    /// Add-ons of which this is not known.
+    /// Severity: info.
+    /// Fix: their release notes.
+    AddonUnknown,
+    /// Checks whether each control plane node's member answers etcdctl.
+    /// Severity: error.
+    /// Fix: start it, or `kup-play etcd replace-member`.
+    EtcdUnreachable,
+    /// `endpoint health` of each member.
+    /// Severity: error.
+    /// Fix: start the member, or `kup-play etcd replace-member`.
+    EtcdMemberUnhealthy,
+    /// Checks whether etcd keeps its quorum when the next node goes down.
+    /// Severity: error.
+    /// Fix: start the member, or `kup-play etcd replace-member`, for the members that are down.
+    EtcdQuorumAtRisk,
+    /// An even number of members, which tolerates no more failures than one member less.
+    /// Severity: warning.
+    /// Fix: add or remove a member.
+    EtcdEvenMembers,
+    /// Members that do not vote yet.
+    /// Severity: error.
+    /// Fix: `kup-play etcd replace-member`.
+    EtcdLearner,
+    /// Members that are not a control plane node of the inventory.
+    /// Severity: warning.
+    /// Fix: remove old members.
+    EtcdMemberUnknown,
+    /// Control plane nodes without etcd's manifest, while others have one.
+    /// Severity: error.
+    /// Fix: restore it, or `kup-play etcd replace-member`.
+    EtcdMemberMissing,
+    /// An etcd that kubeadm does not manage, and the version that the target needs.
+    /// Severity: info; warning if it is too old, or no control plane node can query it.
+    /// Fix: upgrade it with its own tools; install etcdctl on the control plane nodes, without which there are
+    /// neither checks nor snapshots.
+    EtcdExternal,
+    /// The alarms NOSPACE and CORRUPT.
+    /// Severity: error.
+    /// Fix: `kup-play etcd defragment` for NOSPACE, `kup-play etcd replace-member` for CORRUPT.
+    EtcdAlarm,
+    /// The database's size against its quota.
+    /// Severity: warning.
+    /// Fix: `kup-play etcd defragment`.
+    EtcdDatabaseLarge,
+    /// The latency of etcd's disk against the limits in etcd's documentation: 10 ms for its log, 25 ms for its
+    /// database.
+    /// Severity: warning.
+    /// Fix: a faster disk, or less load on it.
+    EtcdDiskSlow,
+    /// A target from 1.34 on, which brings etcd 3.6, while members older than 3.5.26 still have removed members or
+    /// former learners in the list that 3.6 uses, or are older than 3.5; a target from 1.37 on, which brings etcd
+    /// 3.7, while members are older than 3.6.11.
+    /// Severity: error; warning if a single member's list is not readable, or while another upgrade comes first.
+    /// Fix: `upgrade-etcd.yml` ([etcd 3.6 and 3.7](precheck.md#etcd-36-and-37)).
+    EtcdVersionGate,
+    /// Neither the host nor an image of containerd or CRI-O has a binary that restores snapshots.
+    /// Severity: warning.
+    /// Fix: copy `etcdutl` to `/usr/local/bin`.
+    RestoreProgramMissing,
+    /// ssh and become on each host.
+    /// Severity: error.
+    /// Fix: repair the connection.
+    HostUnreachable,
+    /// Every certificate in /etc/kubernetes and of the kubelet.
+    /// Severity: error; warning for the kubelet's own serving certificate (`kubelet.crt`).
+    /// Fix: `kup-play renew-certificates`.
+    CertificateExpired,
+    /// Certificates that expire within `precheck_certificate_days` (30).
+    /// Severity: warning.
+    /// Fix: `kup-play renew-certificates`.
+    CertificateExpiresSoon,
+    /// Certificates that are not valid yet, often because of a wrong clock.
+    /// Severity: error.
+    /// Fix: set the clock.
+    CertificateNotYetValid,
+    /// Files that should be certificates.
+    /// Severity: warning.
+    /// Fix: look at the file.
+    CertificateUnreadable,
+    /// Certificates that kubeadm renews but that have no extended key usage, as many made with openssl: kubeadm fails
+    /// on them in the middle of an upgrade.
+    /// Severity: error.
+    /// Fix: sign them again.
+    CertificateNotRenewable,
+    /// /etc/kubernetes/tmp, etcd's directory and the backup directory against the size of etcd's database; /var
+    /// against 1 GiB; `backup_root` on this machine against the snapshot.
+    /// Severity: error.
+    /// Fix: free space.
+    DiskSpace,
+    /// /etc/kubernetes/tmp on another file system than the manifests, which kubeadm moves by renaming.
+    /// Severity: error.
+    /// Fix: remove the mount or link.
+    KubeadmTmpElsewhere,
+    /// /proc/swaps.
+    /// Severity: error if the kubelet refuses swap, otherwise info.
+    /// Fix: swapoff, and /etc/fstab.
+    SwapActive,
+    /// The clocks of the hosts.
+    /// Severity: error from 30 s, warning from 2 s.
+    /// Fix: NTP.
+    ClockSkew,
+    /// Other files in the directory of manifests, which the kubelet runs too.
+    /// Severity: error if it is a copy of a component, otherwise warning.
+    /// Fix: move them out of the directory.
+    ForeignManifest,
+    /// Control plane nodes without a manifest of the API server, controller manager or scheduler.
+    /// Severity: error.
+    /// Fix: restore it.
+    ManifestMissing,
+    /// kubeadm, kubelet and kubectl as packages.
+    /// Severity: error.
+    /// Fix: install them.
+    PackageMissing,
+    /// `apt-mark showhold`; with dnf and zypper, whether excludes or locks hide them.
+    /// Severity: warning.
+    /// Fix: hold them; `exclude=` in the repository's file, or a lock.
+    PackageNotHeld,
+    /// `dpkg --audit`; not checked with dnf and zypper.
+    /// Severity: error.
+    /// Fix: `dpkg --configure -a`, `apt-get -f install`.
+    PackageManagerBroken,
+    /// Checks whether any version of the target's minor is offered.
+    /// Severity: error.
+    /// Fix: add its repository.
+    TargetRepositoryMissing,
+    /// Checks whether the target version is offered.
+    /// Severity: error.
+    /// Fix: `apt-get update`, `dnf makecache --refresh` or `zypper refresh`, or another version.
+    PackageVersionMissing,
+    /// A simulated installation of the target.
+    /// Severity: error.
+    /// Fix: what the package manager says.
+    PackageNotInstallable,
+    /// Checks whether the installed packages can be had for a rollback: from the repository of their minor version,
+    /// or the package manager's cache.
+    /// Severity: warning.
+    /// Fix: add them to the repository or the cache; without them, there is no rollback.
+    RollbackPackageMissing,
+    /// The target's images in the container runtime.
+    /// Severity: info; error with `precheck_require_images`.
+    /// Fix: `--pull`, `kubeadm config images pull`.
+    ImageMissing,
+    /// With `--pull`: images that could not be pulled, with the runtime's last message.
+    /// Severity: error; warning if the kubelet [may have other means](precheck.md#images).
+    /// Fix: the route to the registry, its mirror or credentials; `crictl pull` shows when it works.
+    ImageNotPullable,
+    /// The [key of apt's repository](precheck.md#the-key-of-the-repository): missing, expired, or expiring within a
+    /// month.
+    /// Severity: error if apt refuses the repository, otherwise warning.
+    /// Fix: none if the upgrade can renew it; otherwise the command in the finding.
+    RepositoryKey,
+    /// The ConfigMaps `kubeadm-config` and `kubelet-config`.
+    /// Severity: error.
+    /// Fix: `kubeadm init phase upload-config`.
+    ConfigurationMissing,
+    /// Changes of these ConfigMaps, or of patches, that the upgrade applies.
+    /// Severity: info.
+    ConfigurationPending,
+    /// [edits by hand](../guides/edits.md) in the four manifests; entries of `drop_edits` that match nothing.
+    /// Severity: info; warning if they are not kept.
+    ManifestEdited,
+    /// Edits in the kubelet's configuration and unit.
+    /// Severity: info; warning if they are not kept.
+    KubeletEdited,
+    /// Edits in the objects of CoreDNS and kube-proxy.
+    /// Severity: info; warning if they are not kept.
+    AddonEdited,
+    /// A CoreDNS or kube-proxy that is absent, switched off, or managed by something else.
+    /// Severity: info; error if the upgrade cannot disable it.
+    /// Fix: `dns.disabled`, `proxy.disabled`.
+    AddonLeftAlone,
+    /// Your patches for kubeadm.
+    /// Severity: info; warning if they are not used; error if no host has `kubeadm_patches`.
+    /// Fix: `kubeadm_patches`.
+    PatchesFound,
+    /// Edits that [cannot be kept](../guides/edits.md#edits-that-cannot-be-kept); without `keep_edits`, those that
+    /// protect the cluster.
+    /// Severity: error.
+    /// Fix: the remedy in the finding, or `drop_edits`.
+    EditLost,
+    /// Hosts whose kubeadm refuses the configuration or a patch.
+    /// Severity: error.
+    /// Fix: what kubeadm says.
+    EditsUnknown,
+    /// In a [trial](../guides/trial.md): whether the components of the target start with the cluster's settings.
+    /// Severity: error.
+    /// Fix: `kup-play reconfigure`, or the file that the finding lists.
+    ComponentRefuses,
+    /// In a trial: whether the new API server can read all objects.
+    /// Severity: error.
+    /// Fix: repair or delete the object with the current version.
+    ObjectUnreadable,
+    /// In a trial: the given manifests.
+    /// Severity: error.
+    /// Fix: change them.
+    ManifestRefused,
+    /// Checks whether the trial took place, stayed within its memory, and works for the current version.
+    /// Severity: warning.
+    /// Fix: the reason is in the finding.
+    TrialSkipped,
+    /// [`rollback --trial`](../guides/rollback.md#can-i-still-roll-back): a rollback has no plan.
+    /// Severity: error.
+    /// Fix: the reason is in the finding.
+    RollbackRefused,
+    /// `rollback --trial`: a rollback would restore etcd, and lose writes.
+    /// Severity: error.
+    /// Fix: the finding lists the objects to delete, if they are the reason.
+    RollbackRestoresEtcd,
+    /// `rollback --trial`: the upgrade and somebody else have changed a value.
+    /// Severity: warning.
+    /// Fix: `--prefer`.
+    RollbackConflict,
+    /// `rollback --trial`: an object of a kind that the previous version does not serve.
+    /// Severity: error.
+    /// Fix: delete it.
+    RollbackKindLost,
+    /// `rollback --trial`: fields that the previous version drops.
+    /// Severity: error.
+    /// Fix: remove them.
+    RollbackFieldLost,
+}
+
+impl Id {
+    /// Returns the id as printed, such as `node-not-ready`.
+    pub(crate) fn name(self) -> String {
+        match serde_json::to_value(self) {
+            Ok(Json::String(name)) => name,
+            _ => format!("{self:?}"),
+        }
+    }
+
+    /// Returns the id with this name.
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
+        serde_json::from_value(Json::String(name.to_owned())).ok()
+    }
+}
+
+impl fmt::Display for Id {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.name())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn id_is_parsed_from_its_name() {
+        assert_eq!(Id::from_name("node-not-ready"), Some(Id::NodeNotReady));
+        assert_eq!(Id::from_name("nonsense"), None);
+    }
+}
