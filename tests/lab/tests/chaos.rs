@@ -58,7 +58,7 @@ fn resume_completes_killed_upgrades_of_three_control_planes() {
 
 /// Upgrades clusters with two workers until this number of runs was killed, and checks each cluster
 /// afterwards.
-fn kill_upgrades(name: &'static str, control_planes: usize, duration: Duration, wanted: usize) {
+fn kill_upgrades(name: &'static str, control_planes: usize, usual: Duration, wanted: usize) {
     let mut killer = Killer::new();
     let began = Instant::now();
     let mut upgrades = Vec::new();
@@ -81,7 +81,9 @@ fn kill_upgrades(name: &'static str, control_planes: usize, duration: Duration, 
         );
         let upgrade = lab.play(&killer.user.args(&arguments));
         let kills = KILLS_PER_UPGRADE.min(wanted - killer.count());
-        let took = killer.run(&upgrade, kills, duration * steps());
+        // On a slow machine, all moments of the usual time would be before the first change.
+        let duration = upgrades.last().map_or(usual * steps(), |last| Duration::from_secs(*last));
+        let took = killer.run(&upgrade, kills, duration);
         println!("upgrade {}: complete after {} s", upgrades.len() + 1, took.as_secs());
         upgrades.push(took.as_secs());
 

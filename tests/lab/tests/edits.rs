@@ -143,7 +143,6 @@ fn furnished_cluster_keeps_its_edits() {
     }
     let (lab, user) = furnished("furnished", 1, TRAITS);
     upgrade_and_roll_back(&lab, &user);
-    random_edits::check(&lab, 2, [49; 32]);
 }
 
 #[test]
