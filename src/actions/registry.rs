@@ -177,22 +177,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn action_has_the_declaration_of_its_host_module() {
-        let both = crate::upgrade::MODULES.actions().filter_map(|spec| {
-            let on_host = modules::find(spec.declaration.name)?;
-            Some((spec.declaration, on_host.declaration))
-        });
-        let both: Vec<_> = both.collect();
-        assert!(both.len() > 3, "{}", both.len());
-        for (action, module) in both {
-            assert_eq!(action, module);
-        }
-    }
-
-    #[test]
     fn repeat_effect_depends_on_arguments() {
         let repeat = |name: &str, arguments: Json| {
-            let module = crate::upgrade::MODULES.find(name).expect("a module");
+            let module = Registry::default().find(name).expect("a module");
             (module.repeat)(arguments).is_harmless()
         };
         let line = |regexp: &str, line: &str, backrefs: bool| {

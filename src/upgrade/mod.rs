@@ -64,3 +64,21 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<verify::versions::K8sVersions>(),
     spec::<verify::watch::K8sWatch>(),
 ];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn action_has_the_declaration_of_its_host_module() {
+        let both = MODULES.actions.iter().copied().flatten().filter_map(|spec| {
+            let on_host = kup_host::modules::find(spec.declaration.name)?;
+            Some((spec.declaration, on_host.declaration))
+        });
+        let both: Vec<_> = both.collect();
+        assert!(both.len() > 3, "{}", both.len());
+        for (action, module) in both {
+            assert_eq!(action, module);
+        }
+    }
+}
