@@ -40,8 +40,8 @@
   vars_files: vars/main.yml
   tasks:
     - *decision
-    - when: not is_rolling_back and upgrade_failed is not defined
-      block:
+    - {meta: end_host, when: is_rolling_back or upgrade_failed is defined}
+    - block:
         - name: Upgrade the kubelet's configuration
           kubeadm: {command: node}
           args: "{{ kubeadm_arguments }}"
