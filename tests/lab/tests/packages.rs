@@ -1,9 +1,9 @@
 //! The files of `make dist`, installed and used outside the checkout: `make test-dist`.
 
 use std::fs;
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
 
 use crate::support::lab::Lab;
 use crate::support::test::Test;
@@ -21,6 +21,22 @@ fn shell(directory: &Path, script: &str) -> String {
     let output = command.env("VERSION", VERSION).output().expect("cannot run bash");
     assert!(output.status.success(), "{script}: {output:?}");
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
+}
+
+/// Returns a script that runs a server until its input ends.
+fn until_input_ends(server: &str) -> String {
+    format!("{server} & read line; kill $!")
+}
+
+/// Starts a script whose input ends when the result is dropped.
+fn start(directory: &Path, script: &str) -> Child {
+    let mut command = Command::new("sh");
+    command.args(["-c", script]).current_dir(directory).stdin(Stdio::piped());
+    command.spawn().expect("cannot run sh")
+}
+
+fn free_address() -> SocketAddr {
+    TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a free port")
 }
 
 /// Installs `bin/kup-play` with a script, next to the inventory of a cluster.
@@ -123,37 +139,70 @@ const PLAYBOOK: &str = "
     - kube_packages:
         packages: [kubelet]
         version: 1.34.9-*
-        programs: {url: 'http://127.0.0.1:{{ mirror_port }}/{arch}/{program}'}
+        programs: {url: 'http://{{ mirror }}/{arch}/{program}'}
+    - wait_for: {path: /run/containerd/containerd.sock, timeout: 120}
+    - image_pull: {images: ['{{ registry }}/app:1']}
+      register: images
+      failed_when: images.refused | length > 0
 ";
+
+/// Creates a host of each architecture, and a program and an image that name it.
+const HOSTS: &str = r#"
+    apt-get install -y -qq --no-install-recommends skopeo >&2
+    umoci init --layout image
+    for each in amd64 arm64; do
+        echo $each $($PROJECT/tests/lab/small-host $each $each containerd) >>hosts
+        mkdir -p mirror/$each
+        printf '#!/bin/sh\n# %s\necho Kubernetes v1.34.9\n' $each >mirror/$each/kubelet
+        sha256sum <mirror/$each/kubelet | tee mirror/$each/{kubeadm,kubelet}.sha256
+        umoci new --image image:$each
+        umoci config --image image:$each --architecture $each
+        umoci insert --image image:$each mirror/$each/kubelet /app
+        skopeo copy -q --preserve-digests --dest-tls-verify=false oci:image:$each docker://$REGISTRY/app:$each
+    done
+    jq '.manifests[] |= (.platform = {os: "linux", architecture: .annotations[]})' image/index.json |
+        curl -fsS -X PUT -H 'Content-Type: application/vnd.oci.image.index.v1+json' --data-binary @- $REGISTRY/v2/app/manifests/1
+    $PROJECT/packaging/try $DIST/kup-play-$VERSION-x86_64-linux.tar.gz
+    tar -xf $DIST/kup-play-$VERSION-x86_64-linux.tar.gz --strip-components 1
+"#;
 
 #[test]
 #[ignore = "needs the packages: make test-dist"]
-fn each_host_gets_the_agent_and_the_programs_of_its_architecture() {
+fn each_host_gets_the_agent_the_programs_and_the_images_of_its_architecture() {
+    const MACHINES: [(&str, &str); 2] = [("amd64", "x86_64"), ("arm64", "aarch64")];
     let test = Test::new().file("site.yml", PLAYBOOK);
-    let script = "for each in amd64 arm64; do
-            echo $each $($PROJECT/tests/lab/small-host $each $each) >>hosts
-            mkdir -p mirror/$each
-            printf '#!/bin/sh\\n# %s\\necho Kubernetes v1.34.9\\n' $each >mirror/$each/kubelet
-            sha256sum <mirror/$each/kubelet | tee mirror/$each/{kubeadm,kubelet}.sha256
-        done
-        $PROJECT/packaging/try $DIST/kup-play-$VERSION-x86_64-linux.tar.gz
-        tar -xf $DIST/kup-play-$VERSION-x86_64-linux.tar.gz --strip-components 1";
-    shell(&test.directory(), script);
-    let listener = TcpListener::bind("127.0.0.1:0").expect("cannot find a free port");
-    let address = listener.local_addr().expect("an address");
-    drop(listener);
-    let mut mirror = Command::new("busybox");
-    mirror.args(["httpd", "-f", "-p", &address.to_string(), "-h"]).arg(test.path("mirror"));
-    let mut mirror = mirror.spawn().expect("cannot start the mirror");
+    let directory = test.directory();
+    let registry = free_address();
+    let settings = format!(
+        "{{version: 0.1, log: {{level: error, accesslog: {{disabled: true}}}}, http: {{addr: '{registry}'}}, storage: {{inmemory: {{}}}}}}"
+    );
+    test.file("registry.yml", settings);
+    let mut servers =
+        vec![start(&directory, &until_input_ends("docker-registry serve registry.yml 2>log"))];
+    shell(&directory, &format!("REGISTRY={registry}{HOSTS}"));
+    let mirror = free_address();
+    servers.push(start(
+        &directory,
+        &until_input_ends(&format!("busybox httpd -f -p {mirror} -h mirror")),
+    ));
+    let runtime = until_input_ends("containerd --log-level fatal");
+    for (host, _) in MACHINES {
+        servers.push(start(&directory, &format!("ssh -F {host}/ssh_config {host} '{runtime}'")));
+    }
 
     let run = test.program(test.path("bin/kup-play")).args("site.yml -i hosts");
-    let run = run.arg(format!("-e mirror_port={}", address.port()));
-    let [first, second] = [(); 2].map(|()| run.start().end());
-    mirror.kill().and_then(|()| mirror.wait()).expect("cannot stop the mirror");
-    assert!(first.is_success(), "{first}");
+    let run = run.args(&format!("-e mirror={mirror} -e registry={registry}"));
+    run.run();
+    let second = run.run();
     assert_eq!(second.stdout.matches("changed=0").count(), 2, "{second}");
-    for (host, machine) in [("amd64", "x86_64"), ("arm64", "aarch64")] {
+    for (host, machine) in MACHINES {
         assert_eq!(test.read(&format!("{host}/root/root/architecture")), machine);
-        assert!(test.read(&format!("{host}/root/usr/local/bin/kubelet")).contains(host));
+        let kubelet = test.read(&format!("{host}/root/usr/local/bin/kubelet"));
+        assert!(kubelet.contains(host), "{kubelet}");
+        let unpacked = format!("find {host}/root/var/lib/containerd -name app -exec cat {{}} +");
+        assert_eq!(shell(&directory, &unpacked), kubelet.trim());
+    }
+    for mut server in servers {
+        server.wait().expect("cannot stop a server");
     }
 }
