@@ -78,7 +78,7 @@ fn trial_finds_what_the_next_version_refuses() {
         ("cp1:etcd", "no-such-option"),
         (
             "cp1:kube-apiserver",
-            "unknown flag: --no-such-flagchange apiServer.extraArgs.no-such-flag",
+            "unknown flag: --no-such-flagexport the settings, change apiServer.extraArgs.no-such-flag",
         ),
         ("cp1:kubelet", name),
     ] {
