@@ -1,8 +1,8 @@
 //! Passwords in addresses, which reach neither the output nor a file.
 
-use std::fs;
 use std::path::Path;
 
+use crate::support::files;
 use crate::support::test::Test;
 
 /// Part of each password.
@@ -34,20 +34,6 @@ const PLAYBOOK: &str = r#"
     - assert: {that: false, fail_msg: "no answer from {{ address }}"}
 "#;
 
-/// Returns the files below a directory that contain a password.
-fn files_with_password(directory: &Path) -> Vec<String> {
-    let entries = fs::read_dir(directory).expect("a directory").flatten();
-    let found = entries.flat_map(|entry| match entry.path() {
-        path if path.is_dir() => files_with_password(&path),
-        path => {
-            let text = fs::read(&path).unwrap_or_default();
-            let has_password = String::from_utf8_lossy(&text).contains(MARK);
-            has_password.then(|| path.display().to_string()).into_iter().collect()
-        }
-    });
-    found.collect()
-}
-
 #[test]
 fn password_of_address_reaches_no_output_log_or_journal() {
     for callback in ["default", "json", "minimal", "yaml"] {
@@ -62,7 +48,7 @@ fn password_of_address_reaches_no_output_log_or_journal() {
         let output = test.args("-i a, -c local --journal -vvv").code(2).run();
         assert!(!output.contains(MARK), "{output}");
         assert!(output.contains("http://user:********@127.0.0.1:1/x"), "{output}");
-        assert_eq!(files_with_password(&home), [""; 0]);
+        assert_eq!(files::containing(&home, MARK), [""; 0]);
     }
 }
 
@@ -77,7 +63,7 @@ fn application_check_is_shown_without_password() {
         let test = Test::new().playbook(&playbook).args("-i a, -c local --journal -vvv");
         let output = test.code(code).run();
         assert!(!output.contains(MARK), "{output}");
-        assert_eq!(files_with_password(&test.home()), [""; 0]);
+        assert_eq!(files::containing(&test.home(), MARK), [""; 0]);
         output
     };
     let output = run("{command: 'echo http://user:MARK@127.0.0.1/x'}", 0);

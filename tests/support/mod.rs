@@ -5,6 +5,7 @@
 mod ansible;
 pub(crate) mod apiserver;
 pub(crate) mod busy;
+pub(crate) mod files;
 pub(crate) mod hooks;
 pub(crate) mod journal;
 pub(crate) mod kills;

@@ -8,6 +8,7 @@ use kup_play::secret::Secret;
 use kup_play::transport::{ConnectionError, Endpoint};
 
 use super::sshd::{Sshd, shell};
+use crate::support::files;
 use crate::support::test::Test;
 
 const PASSWORD: &str = "open sesame, it's me";
@@ -183,6 +184,24 @@ fn password_is_read_from_file_or_program() {
     let test = test.env("ANSIBLE_CONNECTION_PASSWORD_FILE", test.path("password"));
     let output = test.args("--become --become-password-file password").start().end();
     assert!(output.contains("I am root"), "{output}");
+}
+
+#[test]
+fn passwords_reach_no_output_log_or_journal() {
+    let sshd = host();
+    let variables = format!("ansible_password: {PASSWORD}\nansible_become_password: {PASSWORD}\n");
+    for source in
+        ["--connection-password-file password --become-password-file password", "-e @secrets.yml"]
+    {
+        let test = playbook(&sshd, "").file("secrets.yml", &variables);
+        let home = test.home();
+        let test = test.env("ANSIBLE_LOG_PATH", home.join("log")).args(source);
+        let output = test.args("--become --journal -vvvv").stdout_contains("I am root").run();
+        assert!(!output.contains("sesame"), "{output}");
+        assert!(fs::read_to_string(home.join("log")).unwrap().contains("I am root"));
+        assert!(test.journals().iter().any(|journal| journal.starts_with(&home)));
+        assert_eq!(files::containing(&home, "sesame"), [""; 0], "{source}");
+    }
 }
 
 #[test]
