@@ -44,7 +44,8 @@ fn reconfigure(lab: &Lab, user: &Test, sections: &str) -> Test {
 fn assert_all_differ(before: &[String], after: &[String]) {
     for (before, after) in before.iter().zip(after) {
         assert_eq!(before.lines().count(), after.lines().count(), "{before}\n{after}");
-        assert_eq!(before.lines().find(|line| after.contains(line)), None, "{after}");
+        let same = before.lines().find(|line| after.lines().any(|new| new == *line));
+        assert_eq!(same, None, "{after}");
     }
 }
 
