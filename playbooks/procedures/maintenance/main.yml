@@ -8,7 +8,8 @@
   gather_facts: false
   vars_files: ../../vars/main.yml
   vars:
-    in_order: "{{ (groups['kube_control_plane'] + drains.workers | default(ansible_play_hosts)) | unique | select('in', ansible_play_hosts) }}"
+    in_order: >-
+      {{ (groups['kube_control_plane'] | default([]) + drains.workers | default(ansible_play_hosts)) | unique | select('in', ansible_play_hosts) }}
     planned: "{{ in_order | map('extract', hostvars) | selectattr('maintenance_work') | list }}"
   tasks:
     # Nothing is written before the run holds the lock, also if another person starts at the same time.
