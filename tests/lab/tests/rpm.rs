@@ -12,6 +12,20 @@ use crate::support::apiserver::Apiserver;
 use crate::support::run::Output;
 use crate::support::test::Test;
 
+/// Collections that a maintenance reads, besides those of every [`Apiserver`].
+const EMPTY_LISTS: &[&str] = &[
+    "/api/v1/endpoints",
+    "/api/v1/persistentvolumeclaims",
+    "/api/v1/persistentvolumes",
+    "/api/v1/services",
+    "/apis/apiregistration.k8s.io/v1/apiservices",
+    "/apis/apps/v1/daemonsets",
+    "/apis/apps/v1/statefulsets",
+    "/apis/batch/v1/jobs",
+    "/apis/policy/v1beta1/poddisruptionbudgets",
+    "/apis/storage.k8s.io/v1/volumeattachments",
+];
+
 struct Host {
     process: Child,
     user: Test,
@@ -89,8 +103,11 @@ impl Host {
         let leases = json!({"kind": "APIResourceList", "resources": [leases]});
         apiserver.put_object("/apis/coordination.k8s.io/v1", leases);
         apiserver.put_object("/apis", json!({"groups": []}));
-        let budgets = "/apis/policy/v1beta1/poddisruptionbudgets";
-        apiserver.put_object(budgets, json!({"items": []}));
+        let version = json!({"major": "1", "minor": "33", "gitVersion": "v1.33.13"});
+        apiserver.put_object("/version", version);
+        for path in EMPTY_LISTS {
+            apiserver.put_object(path, json!({"metadata": {"resourceVersion": "1"}, "items": []}));
+        }
         let user = self.user.file("kubeconfig", apiserver.kubeconfig());
         let user = user.env("K8S_AUTH_KUBECONFIG", user.path("kubeconfig"));
         let mut run = user.args("maintenance.yml -e maintenance_reboot=never").start();
@@ -107,7 +124,7 @@ impl Host {
             sleep(Duration::from_millis(500));
         }
         let output = run.end();
-        assert_eq!(output.code, Some(0), "{output}");
+        assert_eq!(output.code, Some(0), "{output}\n{:#?}", apiserver.requests());
         output
     }
 
