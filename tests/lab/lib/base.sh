@@ -112,7 +112,7 @@ CONFIG
     pid=$!
     wait_for 30 "containerd" ctr -a "$run/containerd.sock" version || { cat "$run/log" >&2; die "no containerd"; }
     for archive in "$STORE"/images/*.tar; do
-        quietly ctr -a "$run/containerd.sock" -n k8s.io images import --snapshotter native "$archive"
+        quietly ctr -a "$run/containerd.sock" -n k8s.io images import "$archive"
     done
     kill "$pid"
     wait "$pid" 2>/dev/null || true

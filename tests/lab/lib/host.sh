@@ -1,6 +1,10 @@
 # shellcheck shell=bash
 # A host: a systemd-nspawn machine on an overlay of the common root.
 
+# containerd's overlays cannot write to the host's overlay, so this directory is mounted from outside. Its copies are
+# hard links: containerd never changes an image's files, nor those of a container that has ended.
+SNAPSHOTS=/var/lib/containerd/io.containerd.snapshotter.v1.overlayfs/snapshots
+
 host_dir() { printf '%s/hosts/%s' "$LAB" "$1"; }
 lab_hosts() { cat "$LAB/hosts.list"; }
 
@@ -33,6 +37,7 @@ host_mount() {
     local dir
     dir=$(host_dir "$1")
     mkdir -p "$dir"/{upper,work,root}
+    [[ -d $dir/snapshots ]] || cp -al "$(lab_base)$SNAPSHOTS" "$dir/snapshots"
     mountpoint -q "$dir/root" ||
         mount -t overlay overlay -o "lowerdir=$(lab_base),upperdir=$dir/upper,workdir=$dir/work" "$dir/root"
 }
@@ -55,7 +60,7 @@ host_start() {
         SYSTEMD_NSPAWN_API_VFS_WRITABLE=yes exec setsid systemd-nspawn --quiet --boot --register=no \
             --keep-unit --directory="$dir/root" --machine="$(machine "$host")" --hostname="$host" --network-veth \
             --capability=all --system-call-filter='@known @keyring bpf' --bind=/dev/kmsg \
-            --bind="$LAB/shared:/srv/shared" \
+            --bind="$LAB/shared:/srv/shared" --bind="$dir/snapshots:$SNAPSHOTS" \
             --link-journal=no --resolv-conf=off --timezone=off \
             </dev/null >"$dir/console.log" 2>&1 7>&- 8>&- 9>&-
     ) &

@@ -10,18 +10,24 @@ template() {
 
 template_there() { [[ -d $1/hosts && -d $(cat "$1/base" 2>/dev/null) ]]; }
 
+# copy_cluster FROM TO: copies the files of a cluster whose hosts are stopped.
+copy_cluster() {
+    local host
+    for host in $(lab_hosts); do
+        mkdir -p "$2/hosts/$host"
+        cp -a --reflink=auto "$1/hosts/$host/upper" "$2/hosts/$host/"
+        cp -al "$1/hosts/$host/snapshots" "$2/hosts/$host/"
+    done
+    cp -a "$1"/{base,id_ed25519,id_ed25519.pub,kubeconfig} "$2/"
+}
+
 save() {
-    local host to since
+    local to since
     to=$(template)
     say "saving the new cluster as a template"
     stop_all
     rm -rf "$to" "$to.tmp"
-    mkdir -p "$to.tmp/hosts"
-    for host in $(lab_hosts); do
-        mkdir -p "$to.tmp/hosts/$host"
-        cp -a --reflink=auto "$(host_dir "$host")/upper" "$to.tmp/hosts/$host/"
-    done
-    cp -a "$LAB"/{base,id_ed25519,id_ed25519.pub,kubeconfig} "$to.tmp/"
+    copy_cluster "$LAB" "$to.tmp"
     mv "$to.tmp" "$to"
     echo "$to" >"$LAB/template"
     since=$(now)
@@ -33,7 +39,7 @@ save() {
 restore() {
     local since
     remove_hosts
-    cp -a --reflink=auto "$1"/. "$LAB/"
+    copy_cluster "$1" "$LAB"
     echo "$1" >"$LAB/template"
     since=$(now)
     start_all

@@ -11,7 +11,7 @@ const LEFT: &str = "
     ss -Hltn | awk '{print $4}' | sort
     grep -c . /proc/mounts
     find /sys/fs/cgroup -maxdepth 2 -name 'kup-play-*'
-    ctr -n k8s.io snapshots --snapshotter native ls | grep -c kup-play
+    ctr -n k8s.io snapshots ls | grep -c kup-play
     ctr -n k8s.io leases ls | grep -c kup-play
     ls -A /tmp /etc/kubernetes/manifests /etc/apt/sources.list.d";
 

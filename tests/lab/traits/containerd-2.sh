@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# containerd 2, from the first suite of Debian that has it.
+# containerd 2, from the first suite of Debian that has it, with another snapshotter than the default.
 
 before_init() {
     local host directory=$LAB_CACHE/containerd-2
@@ -10,7 +10,6 @@ before_init() {
     for host in $(lab_hosts); do
         host_ssh "$host" systemctl stop containerd
         tar -C "$directory" -c usr/bin | host_ssh "$host" tar -C / -x
-        # The conversion of the old format forgets the snapshotter.
         on "$host" <<'HOST'
 containerd config migrate 2>/dev/null | sed "s/snapshotter = 'overlayfs'/snapshotter = 'native'/; /registry\]$/,+1d" >/root/containerd.toml
 mv /root/containerd.toml /etc/containerd/config.toml
