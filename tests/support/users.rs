@@ -17,7 +17,7 @@ pub(crate) struct Uses {
     pub sent: u32,
     /// Time for which they failed, on the node that has seen most.
     pub seconds: f64,
-    /// Time and node of each failure.
+    /// Time, node and reason of each failure.
     pub failures: Vec<String>,
 }
 
