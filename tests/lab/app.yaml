@@ -31,7 +31,7 @@ spec:
             httpGet: {path: /, port: 8080}
             periodSeconds: 1
           resources:
-            requests: {cpu: 10m, memory: 8Mi}
+            requests: {cpu: 100m, memory: 8Mi}
 ---
 apiVersion: v1
 kind: Service

@@ -37,6 +37,8 @@ spec:
           readinessProbe:
             httpGet: {path: /, port: 8080}
             periodSeconds: 1
+          resources:
+            requests: {cpu: 100m}
 ---
 apiVersion: v1
 kind: Service

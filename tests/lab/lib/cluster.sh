@@ -99,6 +99,7 @@ conntrack: {maxPerCore: 0}
 CONFIG
     quietly host_ssh cp1 kubeadm init --config /root/kubeadm.yaml --upload-certs \
         --ignore-preflight-errors=all "${skip[@]}"
+    quietly request_proxy_cpu
     join=$(host_ssh cp1 kubeadm token create --print-join-command 2>/dev/null)
     join+=" --cri-socket $socket --ignore-preflight-errors=all"
     for host in $(control_planes | grep -v '^cp1$'); do
@@ -110,6 +111,17 @@ CONFIG
         quietly host_ssh "$host" "$join"
     done
     await_cluster ''
+}
+
+# Gives kube-proxy's pods a share of the CPU, without an edit of kubeadm's DaemonSet, which requests none.
+request_proxy_cpu() {
+    local kubectl='kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system'
+    host_ssh cp1 "$kubectl create -f - && $kubectl delete pods -l k8s-app=kube-proxy" <<OBJECT
+apiVersion: v1
+kind: LimitRange
+metadata: {name: cpu}
+spec: {limits: [{type: Container, defaultRequest: {cpu: 100m}}]}
+OBJECT
 }
 
 # await_cluster [SINCE]: waits until all nodes are Ready. Their kubelets must have renewed their

@@ -160,7 +160,9 @@ fn only_pods_of_the_emptiest_worker_move_twice() {
         lab.kubectl(&["scale", "deployment/app", &format!("--replicas={replicas}")]);
         lab.kubectl(&["rollout", "status", "deployment/app", "--timeout=300s"]);
     };
-    let app = include_str!("../app.yaml").lines().filter(|line| !line.contains("node-role"));
+    // Each worker has room for all pods.
+    let app = include_str!("../app.yaml").replace("cpu: 100m", "cpu: 10m");
+    let app = app.lines().filter(|line| !line.contains("node-role"));
     lab.apply(&app.collect::<Vec<_>>().join("\n"));
     // One pod on each worker, and many more on all but w3.
     scale(5);

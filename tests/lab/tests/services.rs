@@ -34,6 +34,7 @@ fn deployment(name: &str, replicas: u32, script: &str) -> Json {
         "env": [{"name": "NODE", "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}}],
         "lifecycle": {"preStop": {"exec": {"command": ["sleep", "3"]}}},
         "readinessProbe": {"httpGet": {"port": 8080}, "periodSeconds": 2, "timeoutSeconds": 10},
+        "resources": {"requests": {"cpu": "100m"}},
     });
     let labels = json!({"app": name});
     json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name}, "spec": {
