@@ -116,10 +116,26 @@
     - name: Take over the lock in the snapshot
       lock_cluster: {restored: true}
 
+    # Its holder is stopped. Until it expired, Services would keep the addresses that their pods had in the snapshot.
+    - name: Delete the controller manager's Lease from the snapshot
+      k8s: &lease {api_version: coordination.k8s.io/v1, kind: Lease, namespace: kube-system, name: kube-controller-manager}
+      args: {state: absent}
+      register: restored_lease
+      run_once: true
+      when: not ansible_check_mode
+
     - name: Start the controllers
       static_pods:
         names: [kube-controller-manager, kube-scheduler]
         state: started
+
+    # Not an error, because leader election can have been switched off. Its pod is verified below.
+    - name: Wait until a controller manager leads
+      k8s_info: *lease
+      args: {wait: true, wait_timeout: 60}
+      failed_when: false
+      run_once: true
+      when: restored_lease is changed
 
 - name: Restart the kubelets
   hosts: kube_control_plane:kube_node
@@ -185,6 +201,9 @@
         wait: true
         wait_timeout: "{{ ready_timeout }}"
       loop: "{{ ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] | reject('equalto', 'etcd' if inventory_hostname in restore_plan.services else '') | list }}"
+      when: not ansible_check_mode
+
+    - import_tasks: tasks/dns.yml
       when: not ansible_check_mode
 
     - name: Remove the copied snapshot

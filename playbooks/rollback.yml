@@ -314,17 +314,8 @@
       vars: {patterns: "{{ dns_objects }}", left_out: []}
       when: rollback.case == 'B'
 
-    - name: Check whether the cluster runs CoreDNS
-      k8s_info: &dns {api_version: apps/v1, kind: Deployment, namespace: kube-system, name: coredns}
-      register: dns
-      when: rollback.case == 'B'
-
-    # The verification names it if it does not become ready.
-    - name: Wait until the restored CoreDNS runs
-      k8s_info: *dns
-      args: {wait: true, wait_timeout: 60}
-      failed_when: false
-      when: rollback.case == 'B' and not ansible_check_mode and dns.resources | length > 0
+    - import_tasks: tasks/dns.yml
+      when: rollback.case == 'B' and not ansible_check_mode
 
 - import_playbook: restore-members.yml
   vars: *restore

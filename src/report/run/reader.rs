@@ -15,6 +15,9 @@ use crate::journal::{History, Key, NotedFailure, Record, Start, State};
 use crate::report::cause::Cause;
 use kup_host::module_utils::{Milestone, Part};
 
+/// Key that only the result of a restored snapshot has.
+const BUMPED: &str = "bumped";
+
 /// Returns what the records say about a run in this state.
 pub(super) fn read(history: &History, state: State) -> RunReport {
     let mut reader = Reader::default();
@@ -107,6 +110,10 @@ impl Reader {
                     self.nodes.restarted(&key.host);
                 }
                 self.report.has_changes |= result.get("changed") == Some(&Json::Bool(true));
+                if let Some(services) = &mut self.report.services {
+                    services.is_etcd_restored |=
+                        *part == Part::Backup && result.contains_key(BUMPED);
+                }
                 if let Some(lines) = result.get(UNHEALTHY).and_then(Json::as_array) {
                     self.report.unhealthy =
                         lines.iter().filter_map(Json::as_str).map(str::to_owned).collect();

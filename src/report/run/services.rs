@@ -16,6 +16,8 @@ pub(crate) struct Services {
     pub outages: Vec<Outage>,
     /// Times in which the API was unavailable, so that the state of the Services is unknown.
     pub unknown: Vec<Span>,
+    /// True if etcd was restored. The EndpointSlices of a snapshot list pods as ready that have ended, so outages can be missing.
+    pub is_etcd_restored: bool,
     /// Start of the current time without the API.
     #[serde(skip)]
     away_since: Option<f64>,
@@ -102,7 +104,9 @@ impl Services {
         let mut lines: Vec<_> =
             services.iter().take(shown).map(|(name, all)| describe(name, all)).collect();
         match services.len().checked_sub(lines.len()) {
-            _ if services.is_empty() => lines.push("no Service was without a ready pod".to_owned()),
+            _ if services.is_empty() && !self.is_etcd_restored => {
+                lines.push("no Service was without a ready pod".to_owned());
+            }
             Some(more @ 1..) => {
                 lines.push(format!("{more} more Services had no ready pod for some time"));
             }
@@ -114,6 +118,9 @@ impl Services {
                 "unknown for {} in which the API was unavailable",
                 duration(unknown.max(1.0))
             ));
+        }
+        if self.is_etcd_restored {
+            lines.push("unknown after the restore of etcd, which replaces newer pods".to_owned());
         }
         if was_resumed {
             lines.push("unknown while the run was interrupted".to_owned());

@@ -99,6 +99,20 @@ Half done: the run has made changes and is not complete
 }
 
 #[test]
+fn services_are_unknown_after_a_restore_of_etcd() {
+    let summary = |result: Json| {
+        let watch =
+            json!({"record": "services", "at": "2026-01-01T00:00:10Z", "observed": "watching"});
+        let records =
+            [upgrade(), vec![watch, ended(20, "cp1", "Snapshot", "etcd_snapshot", result)]];
+        report(&records.concat(), State::Finished).summary()
+    };
+    assert!(summary(json!({"changed": true})).contains("no Service was without a ready pod"));
+    let restored = summary(json!({"changed": true, "bumped": false}));
+    assert!(restored.contains("Services  unknown after the restore of etcd"), "{restored}");
+}
+
+#[test]
 fn summary_names_services_without_a_pod_and_the_unknown_time() {
     let seen = |second: u32, observed: &str, service: &str| json!({"record": "services", "at": format!("2026-01-01T00:00:{second:02}Z"), "observed": observed, "service": service});
     let mut records = upgrade();

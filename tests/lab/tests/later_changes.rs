@@ -149,3 +149,16 @@ fn rollback_from_elsewhere_keeps_certificates_and_new_nodes() {
             .contains(&format!("kubernetesVersion: {}\n", old()))
     );
 }
+
+#[test]
+#[ignore = "takes long: make chaos"]
+fn lookups_work_when_a_rollback_with_the_snapshot_ends() {
+    let (lab, user) = (Lab::new("back", 1, 1), Lab::user());
+    lab.play(&user.args(&format!("upgrade --yes --to {}", new()))).run();
+    let run = lab.play(&user.args("rollback --yes -e rollback_case=C")).run();
+    println!("{run}");
+    lab.take_uses();
+    std::thread::sleep(std::time::Duration::from_secs(5));
+    crate::repairs::assert_unnoticed(&lab);
+    assert!(run.contains("unknown after the restore of etcd") && !run.contains("no Service was"));
+}

@@ -91,7 +91,7 @@ fn reinstall(lab: &Lab, host: &str) {
     assert_has(&lab.kubectl(&["get", "nodes", "-l", "rack=3"]), &[host, " Ready "]);
 }
 
-fn assert_unnoticed(lab: &Lab) {
+pub(crate) fn assert_unnoticed(lab: &Lab) {
     let uses = lab.take_uses();
     assert!(uses.values().all(|uses| uses.failures.is_empty()), "{uses:?}");
 }
