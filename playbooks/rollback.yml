@@ -330,6 +330,12 @@
       cluster_changes: {state: forgotten, version: "{{ rollback.version }}"}
       when: rollback.case != 'nothing'
 
+    # A rollback must not fail for it.
+    - name: Delete the Secret that an interrupted kubeadm task has left
+      k8s: {state: absent, kind: Secret, namespace: kube-system, name: kup-play-mark}
+      failed_when: false
+      when: rollback.case != 'nothing' and not ansible_check_mode
+
 - import_playbook: verify.yml
   vars:
     verify_version: "{{ rollback.version }}"

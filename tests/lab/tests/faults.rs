@@ -215,15 +215,18 @@ impl Upgrade {
     }
 
     fn start(&self) -> Run {
+        self.command().start()
+    }
+
+    fn command(&self) -> Test {
         let backups = self.user.path("backups");
-        // The pods of a lost host are never deleted.
         let arguments = format!(
-            "playbooks/upgrade.yml -e kube_version={} -e drain_timeout=90 \
+            "playbooks/upgrade.yml -e kube_version={} \
              -e verify_image=docker.io/library/app:1 -e backup_root={}",
             new(),
             backups.display()
         );
-        self.lab.play(&self.user.args(&arguments)).start()
+        self.lab.play(&self.user.args(&arguments))
     }
 
     fn assert_complete(&self) {
@@ -267,7 +270,8 @@ fn upgrade_continues_after_short_network_loss_in_each_phase() {
 fn resume_completes_upgrade_after_host_loss_in_each_phase() {
     let upgrade = Upgrade::new();
     let (lab, user) = (&upgrade.lab, &upgrade.user);
-    let mut run = upgrade.start();
+    // The pods of a lost host are never deleted.
+    let mut run = upgrade.command().args("-e drain_timeout=90").start();
     let install = "Install kubeadm";
     for (phase, task, host) in PHASES {
         let before = user.begun(task, host);
@@ -462,4 +466,50 @@ fn drain_evicts_concurrently_and_ignores_replacement_with_same_name() {
     });
     assert_restored(&lab);
     lab.release();
+}
+
+#[test]
+#[ignore = "takes long: make chaos"]
+fn secret_of_a_killed_kubeadm_task_is_deleted() {
+    const STATE: &str = "/var/lib/kup-play/edits/previous.json";
+    let (lab, user) = (Lab::new("back", 1, 1), Lab::user());
+    let has_mark =
+        || lab.kubectl(&["-n", "kube-system", "get", "secrets"]).contains("kup-play-mark");
+    let upgrade = lab.play(&user.args(&format!("upgrade --yes --to {}", new())));
+    let kill_in_kubeadm = || {
+        let is_running =
+            || lab.ssh("cp1", "pgrep -cf '[k]ubeadm upgrade apply' || true").trim() != "0";
+        let has_state = || lab.ssh("cp1", &format!("ls {STATE} || true")).contains(STATE);
+        let mut run = upgrade.start();
+        run.wait_until("kubeadm", || has_state() && is_running());
+        run.kill();
+        lab.ssh("cp1", "timeout 600 sh -c 'while pgrep -x kubeadm; do sleep 2; done'");
+        assert!(has_mark());
+    };
+
+    kill_in_kubeadm();
+    lab.play(&user.args("rollback --yes")).run();
+    assert!(!has_mark());
+    lab.ssh("cp1", &format!("test ! -e {STATE}"));
+
+    kill_in_kubeadm();
+    // As after a kill between the removals of the state and of the Secret.
+    lab.ssh("cp1", &format!("rm {STATE}"));
+    user.args("resume").run();
+    assert!(!has_mark());
+
+    // The interrupted run of another host still needs its own.
+    lab.kubectl(&["-n", "kube-system", "create", "secret", "generic", "kup-play-mark"]);
+    lab.kubectl(&[
+        "-n",
+        "kube-system",
+        "label",
+        "secret",
+        "kup-play-mark",
+        "kup-play.dev/host=other",
+    ]);
+    let apply =
+        format!("- {{hosts: cp1, tasks: [kubeadm: {{command: apply, version: {}}}]}}", new());
+    lab.play(&user.playbook(&apply)).run();
+    assert!(has_mark());
 }

@@ -9,6 +9,7 @@ use super::{Change, State, Store};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
+use crate::node::edits::record::{self, PREVIOUS};
 use crate::version::Version;
 
 /// Writes or reads the records of objects.
@@ -50,7 +51,11 @@ impl Module for ChangesHost {
             Action::Begun => store
                 .begin(version, Change { cluster: self.cluster, ..Change::new(self.objects) })?,
             Action::Ended => store.end(version, self.objects)?,
-            Action::Forgotten => store.forget(version)?,
+            Action::Forgotten => {
+                // The next upgrade must not continue a kubeadm task that was interrupted, and then rolled back.
+                record::remove(PREVIOUS)?;
+                store.forget(version)?;
+            }
             Action::Listed => {
                 return Ok(Outcome::default().with("change", json!(store.since(version)?)));
             }

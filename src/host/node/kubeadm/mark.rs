@@ -8,13 +8,17 @@ use std::time::{Duration, Instant};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
+use sha2::{Digest, Sha224};
 
+use crate::module_utils::files::hex;
 use crate::module_utils::{Context, Failure};
 use crate::node::edits::API_SERVER;
 use crate::node::edits::render::{self, Texts};
 use crate::node::kubectl::Kubectl;
 
 const NAME: &str = "kup-play-mark";
+/// Label that identifies the host which has written the mark.
+const OWNER: &str = "kup-play.dev/host";
 const PAUSE: Duration = Duration::from_secs(3);
 /// Time in which a server that starts can refuse requests, or wait for its KMS plugin.
 const TIME_TO_LOAD: Duration = Duration::from_secs(30);
@@ -92,15 +96,18 @@ impl<'a> Mark<'a> {
         let secret = json!({
             "apiVersion": "v1",
             "kind": "Secret",
-            "metadata": {"name": NAME},
+            "metadata": {"name": NAME, "labels": {OWNER: owner()}},
             "stringData": {"mark": self.value},
         });
-        self.delete()?;
+        self.kubectl.must(&["delete", "secret", NAME, "--ignore-not-found"], None)?;
         self.kubectl.must(&["create", "--validate=false", "--filename=-"], Some(&secret)).map(drop)
     }
 
+    /// Deletes a mark of this host, whatever its value. That of another host stays: its interrupted run would miss it.
     pub(super) fn delete(&self) -> Result<(), Failure> {
-        self.kubectl.must(&["delete", "secret", NAME, "--ignore-not-found"], None).map(drop)
+        let name = format!("--field-selector=metadata.name={NAME}");
+        let label = format!("--selector={OWNER}={}", owner());
+        self.kubectl.must(&["delete", "secrets", &name, &label], None).map(drop)
     }
 
     fn read(&self) -> Result<(), Problem> {
@@ -160,6 +167,11 @@ impl<'a> Mark<'a> {
             (problem, is_final)
         })
     }
+}
+
+/// Returns a hash of the host's name, which need not be a valid label.
+fn owner() -> String {
+    hex(&Sha224::digest(rustix::system::uname().nodename().to_bytes()))
 }
 
 #[cfg(test)]

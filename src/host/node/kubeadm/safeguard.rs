@@ -284,10 +284,14 @@ impl<'a> Safeguard<'a> {
         Ok(changed)
     }
 
-    /// Removes the stored state before the mark, which it would miss.
+    /// Removes the stored state before the mark, which it would miss. So an interrupted run can leave a mark without a state.
     fn forget(&self) -> Result<(), Failure> {
         record::remove(PREVIOUS)?;
-        let _ = self.mark().map(|mark| mark.delete());
+        let files = render::live();
+        if files.contains_key(API_SERVER) {
+            let _ =
+                Mark::new(self.context, &self.module.kubeconfig, &files, String::new()).delete();
+        }
         Ok(())
     }
 
