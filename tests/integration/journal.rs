@@ -325,6 +325,35 @@ fn resume_refuses_changed_inventories_variables_and_templates() {
 }
 
 #[test]
+fn resume_ignores_logs_and_notes_next_to_included_files() {
+    let test = playbook(
+        "
+- hosts: a
+  gather_facts: false
+  vars: {hook: steps, settings: values}
+  tasks:
+    - include_tasks: '{{ hook }}'
+    - include_vars: '{{ settings }}'
+    - command: test -e {{ playbook_dir }}/repaired
+",
+    );
+    let included = [("steps", "- debug:\n"), ("values", "colour: blue\n")];
+    for (name, content) in included {
+        test.file(name, content);
+    }
+    test.file("run.log", "").file("NOTES.md", "- ask the team\n");
+    play(&test).code(2).run();
+    for (name, content) in included {
+        test.file(name, format!("{content}# another line\n"));
+        let output = test.args("resume").code(1).run();
+        assert!(output.contains(&format!("/{name}")), "{output}");
+        test.file(name, content);
+    }
+    test.file("run.log", "PLAY RECAP\n").file("NOTES.md", "- asked\n").file("repaired", "");
+    test.args("resume").run();
+}
+
+#[test]
 fn run_has_journal_when_included_file_changes_clusters() {
     let test = playbook(
         "- hosts: a\n  gather_facts: false\n  tasks:\n    - include_tasks: '{{ name }}.yml'\n      when: false\n",

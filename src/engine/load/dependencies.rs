@@ -96,7 +96,8 @@ impl Dependencies {
             .collect();
         let found = bases.iter().flat_map(|base| matching_paths(&base.join(name_pattern(name))));
         let files: BTreeSet<_> = found.filter(|path| path.is_file()).collect();
-        files.into_iter().filter(|file| self.files.insert(file.clone())).collect()
+        let files = files.into_iter().filter(|file| !name.contains("{{") || fits(file, directory));
+        files.filter(|file| self.files.insert(file.clone())).collect()
     }
 
     fn role(&mut self, name: &str, search: &SearchPaths<'_>) {
@@ -137,6 +138,19 @@ impl Dependencies {
             }
             _ => {}
         }
+    }
+}
+
+/// Returns whether a file can be one of those that belong in a directory with this name. A template also matches the log of
+/// the run and notes next to a playbook, whose changes must not prevent its resumption.
+fn fits(file: &Path, directory: &str) -> bool {
+    let is_map = |node: &Node| node.as_map().is_some();
+    let has_tasks = |node: Node| node.as_seq().is_some_and(|items| items.iter().all(is_map));
+    match directory {
+        _ if file.extension().is_some_and(|ending| ending == "yml" || ending == "yaml") => true,
+        "tasks" => source::load(file).is_ok_and(has_tasks),
+        "vars" => source::load(file).is_ok_and(|node| is_map(&node)),
+        _ => true,
     }
 }
 
