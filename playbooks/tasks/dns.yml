@@ -1,4 +1,4 @@
-# Waits for a restored CoreDNS. One that does not become ready is left to the verification.
+# Waits for a restored CoreDNS. One that does not become ready is no reason to stop halfway; a rollback verifies it at its end.
 - name: Check whether the cluster runs CoreDNS
   k8s_info: &dns {api_version: apps/v1, kind: Deployment, namespace: kube-system, name: coredns}
   register: dns
@@ -7,6 +7,13 @@
 - name: Wait until the restored CoreDNS runs
   k8s_info: *dns
   args: {wait: true, wait_timeout: 60}
+  register: restored_dns
   failed_when: false
   run_once: true
   when: dns.resources | length > 0
+
+- name: Report that CoreDNS is not ready
+  debug:
+    msg: "warning: lookups in the cluster can fail: {{ restored_dns.msg }}"
+  run_once: true
+  when: restored_dns.msg is defined

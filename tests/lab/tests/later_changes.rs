@@ -2,11 +2,12 @@
 
 use serde_json::Value as Json;
 
-use crate::support::lab::Lab;
+use crate::support::lab::{Lab, find_file};
 use crate::support::test::Test;
 use crate::support::versions::{minor, new, old};
 
 const KUBECTL: &str = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system";
+const NO_DNS: &str = "warning: lookups in the cluster can fail";
 
 fn system(lab: &Lab, object: &str) -> String {
     lab.kubectl(&["-n", "kube-system", "get", object, "-o", "yaml"])
@@ -161,4 +162,20 @@ fn lookups_work_when_a_rollback_with_the_snapshot_ends() {
     std::thread::sleep(std::time::Duration::from_secs(5));
     crate::repairs::assert_unnoticed(&lab);
     assert!(run.contains("unknown after the restore of etcd") && !run.contains("no Service was"));
+    assert!(!run.contains(NO_DNS));
+}
+
+#[test]
+#[ignore = "takes long: make chaos"]
+fn restore_warns_when_coredns_does_not_become_ready() {
+    let (lab, user) = (Lab::new("back", 1, 1), Lab::user());
+    let nowhere = r#"{"spec": {"template": {"spec": {"nodeSelector": {"zone": "none"}}}}}"#;
+    lab.kubectl(&["-n", "kube-system", "patch", "deployment", "coredns", "-p", nowhere]);
+    let directory = user.directory();
+    lab.play(&user.args(&format!("backup.yml -e backup_root={}", directory.display()))).run();
+    let snapshot = find_file(&directory, "etcd-snapshot.db").expect("a snapshot");
+    let restore = "restore-etcd.yml -e restore_confirm=true -e";
+    let restore = user.args(restore).arg(format!("restore_snapshot={}", snapshot.display()));
+    let run = lab.play(&restore).run();
+    assert!(run.contains(&format!("{NO_DNS}: Deployment coredns did not become Ready")), "{run}");
 }
