@@ -143,18 +143,13 @@ fn etcd_is_upgraded_without_kubernetes() {
     assert_eq!(recap(&again)["cp1"]["changed"], 0, "{again}");
 
     // The API does not respond while etcd restarts.
-    let until = |image: &str| {
-        let running = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system get pod \
-                       etcd-cp1 -o jsonpath={.spec.containers[0].image}";
-        lab.ssh(
-            "cp1",
-            &format!("timeout 120 sh -c 'until {running} | grep -q {image}; do sleep 1; done'"),
-        );
-    };
-    until(new);
-    lab.ssh("cp1", &format!("sed -i 's|{new}|{old}|' {manifest}"));
-    until(old);
-    lab.release();
+    let running = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system get pod \
+                   etcd-cp1 -o jsonpath={.spec.containers[0].image}";
+    lab.ssh(
+        "cp1",
+        &format!("timeout 120 sh -c 'until {running} | grep -q {new}; do sleep 1; done'"),
+    );
+    // Not released: a kubelet of 1.20 that gets the old manifest back at once can start its container twice.
 }
 
 #[test]
