@@ -65,6 +65,11 @@ impl Lab {
             lab.run("up", &[&hosts, options].concat());
         }
         std::fs::remove_file(lab.clean_mark()).expect("cannot remove the mark");
+        // A reset keeps the cluster's UID, so a rollback would accept the backups of earlier tests.
+        let backups = Path::new(&lab.inventory()).with_file_name("backups");
+        if backups.exists() {
+            std::fs::remove_dir_all(backups).expect("cannot remove the backups");
+        }
         lab.take_uses();
         lab
     }
