@@ -1,4 +1,4 @@
-# Waits for a restored CoreDNS. One that does not become ready is no reason to stop halfway; a rollback verifies it at its end.
+# Waits for a restored CoreDNS. One that does not become ready does not stop the run; a rollback verifies it at its end.
 - name: Check whether the cluster runs CoreDNS
   k8s_info: &dns {api_version: apps/v1, kind: Deployment, namespace: kube-system, name: coredns}
   register: dns
