@@ -49,6 +49,6 @@
 
     - name: Determine whether an upgrade is needed
       set_fact:
-        upgrade_needed: "{{ outdated_at_start.nodes | length > 0 or ends_emulation }}"
+        upgrade_needed: "{{ (outdated_at_start.nodes + outdated_at_start.control_plane | default([])) | length > 0 or ends_emulation }}"
       vars:
         ends_emulation: "{{ upgrade_step == 'finish' and 'emulation-active' in precheck.findings | map(attribute='id') }}"

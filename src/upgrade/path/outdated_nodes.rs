@@ -1,4 +1,4 @@
-//! Module `outdated_nodes`: finds the nodes that an upgrade has to drain.
+//! Module `outdated_nodes`: finds the nodes that an upgrade has to drain, and the components that it has to replace.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -7,14 +7,21 @@ use serde_json::Value as Json;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
-use crate::kubernetes::node;
+use crate::kubernetes::{CollectionPath, Pod, Query, node};
+use crate::upgrade::precheck;
 use kup_host::module_utils::args::Text;
+use kup_host::version::Version;
+
+static SYSTEM_PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
+/// Selects the static pods that have the version of Kubernetes.
+const COMPONENTS: &str = "component in (kube-apiserver,kube-controller-manager,kube-scheduler)";
 
 /// Lists the nodes whose kubelet or containerd does not have the version as `nodes`, and the latter also as `containerd`.
+/// `control_plane` lists the static pods of Kubernetes that do not have the version, and `kubeadm-config` if that has another one.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct OutdatedNodes {
-    /// Version of the kubelet.
+    /// Version of Kubernetes.
     version: Text,
     /// Version of containerd, such as `2.1.4` or `2.1`. Default, also if it is empty: any version.
     #[serde(default)]
@@ -48,10 +55,35 @@ impl Action for OutdatedNodes {
                 &self.containerd_version.0,
             )
         };
+
+        let pods = api.list(&SYSTEM_PODS, &Query::default().with_labels(COMPONENTS)).await?;
+        let pods = pods.iter().map(Pod::read).collect::<Result<Vec<_>, _>>()?;
+        let configuration = precheck::cluster_configuration(&api).await;
+        let control_plane = outdated_components(
+            &pods,
+            configuration["kubernetesVersion"].as_str(),
+            Version::parse(&self.version.0),
+        );
+
         Ok(Outcome::default()
+            .with("control_plane", control_plane)
             .with("nodes", names(&|info| info["kubeletVersion"] != *kubelet || containerd(info)))
             .with("containerd", names(&containerd)))
     }
+}
+
+/// Returns the parts of the control plane for which kubeadm has work. An unknown version counts as another one.
+fn outdated_components<'a>(
+    pods: &'a [Pod],
+    configured: Option<&str>,
+    target: Option<Version>,
+) -> Vec<&'a str> {
+    let outdated = pods.iter().filter(|pod| precheck::image_version(pod) != target);
+    let mut names: Vec<_> = outdated.map(|pod| pod.metadata.name.as_str()).collect();
+    if configured.and_then(Version::parse) != target {
+        names.push("kubeadm-config");
+    }
+    names
 }
 
 /// Returns whether a node with this runtime has another containerd than the wanted one.
@@ -63,7 +95,28 @@ fn needs_containerd(runtime: &str, wanted: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+
+    #[test]
+    fn each_part_of_the_control_plane_can_be_outdated() {
+        let outdated = |image: &str, configured: Option<&str>| {
+            let pods = [("kube-apiserver-cp1", "api:v1.33.4"), ("kube-scheduler-cp1", image)];
+            let pods = pods.map(|(name, image)| {
+                let containers = json!([{"name": name, "image": image}]);
+                let pod = json!({"metadata": {"name": name}, "spec": {"containers": containers}});
+                Pod::read(&pod).unwrap()
+            });
+            outdated_components(&pods, configured, Version::parse("1.33.4")).join(" ")
+        };
+
+        assert_eq!(outdated("scheduler:v1.33.4@sha256:00", Some("v1.33.4")), "");
+        assert_eq!(outdated("scheduler:v1.32.3", Some("v1.33.4")), "kube-scheduler-cp1");
+        assert_eq!(outdated("scheduler@sha256:00", Some("v1.33.4")), "kube-scheduler-cp1");
+        assert_eq!(outdated("scheduler:v1.33.4", Some("v1.32.3")), "kubeadm-config");
+        assert_eq!(outdated("scheduler:v1.33.4", None), "kubeadm-config");
+    }
 
     #[test]
     fn containerd_is_compared_by_whole_numbers() {

@@ -54,7 +54,7 @@ pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, Api
         Err(error) => unread.note("metrics of the API server", &error.to_string()),
     }
     cluster.emulated = emulation::of_apiservers(api).await?;
-    cluster.configuration = configuration(api).await;
+    cluster.configuration = cluster_configuration(api).await;
     cluster.feature_gates = feature_gates(api).await;
     let releases = all.with_labels(HELM_SELECTOR);
     for secret in unread.or_none("Secrets of Helm", api.list(&SECRETS, &releases).await) {
@@ -208,7 +208,7 @@ async fn served(api: &Api) -> BTreeSet<String> {
 }
 
 /// Returns the `ClusterConfiguration` in the ConfigMap kubeadm-config.
-async fn configuration(api: &Api) -> Json {
+pub(crate) async fn cluster_configuration(api: &Api) -> Json {
     let map = api.get_opt(&KUBEADM_CONFIG).await.ok().flatten().unwrap_or(Json::Null);
     serde_yaml::from_str(text(&map, "/data/ClusterConfiguration")).unwrap_or(Json::Null)
 }

@@ -26,6 +26,10 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: upgrade that kubelet first.
     KubeletTooOld,
+    /// kubelets of a newer minor version than the oldest API server, as after an update of packages that were not held.
+    /// Severity: warning.
+    /// Fix: upgrade the control plane, and hold the packages.
+    KubeletAhead,
     /// Versions of the API servers' static pods.
     /// Severity: warning.
     /// Fix: finish the interrupted upgrade.

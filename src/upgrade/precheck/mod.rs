@@ -42,7 +42,7 @@ mod versions;
 mod webhooks;
 
 pub(crate) use addons::{Addons, unmatched as unmatched_addons};
-pub(crate) use collect::collect;
+pub(crate) use collect::{cluster_configuration, collect};
 pub(crate) use edits::check as edit_findings;
 pub(crate) use etcd::slow_writes;
 pub(crate) use finding::{Finding, Id, few};
@@ -57,7 +57,7 @@ pub(crate) use report::{FINDINGS_WIDTH, Report};
 pub(crate) use room::sort as sort_by_room;
 pub(crate) use scheduling::tolerates_all;
 pub(crate) use trial::{Examination, examine, read_all, refused};
-pub(crate) use versions::{apiservers, kubelet};
+pub(crate) use versions::{apiservers, image_version, kubelet};
 
 /// Runs the checks whose result depends on the version, for the last one of an upgrade in steps. `has_packages` if the hosts
 /// were asked for its packages.

@@ -37,6 +37,11 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     found.extend(
         kubelets.iter().filter_map(|(node, version)| kubelet_skew(node, *version, target, next)),
     );
+    found.extend(
+        kubelets
+            .iter()
+            .filter_map(|(node, version)| kubelet_ahead(node, *version, current, target)),
+    );
     let all_there =
         |mut versions: Box<dyn Iterator<Item = Version> + '_>| versions.all(|v| v == target);
     if current == target
@@ -119,6 +124,22 @@ fn defect(current: Version, target: Version) -> Option<Finding> {
     Some(Finding::warning(Id::TargetDefect, "cluster", evidence).fix(fix))
 }
 
+/// Reports a kubelet that is newer than the oldest API server, unless it is also newer than the target.
+fn kubelet_ahead(
+    node: &str,
+    version: Version,
+    current: Version,
+    target: Version,
+) -> Option<Finding> {
+    if version.minor <= current.minor || version > target {
+        return None;
+    }
+    let evidence =
+        format!("the kubelet runs v{version}, which is newer than the API server's v{current}");
+    let fix = "upgrade the control plane soon, and hold the packages: a rollback cannot restore this kubelet's previous version";
+    Some(Finding::warning(Id::KubeletAhead, node, evidence).fix(fix))
+}
+
 fn kubelet_skew(node: &str, version: Version, target: Version, next: Version) -> Option<Finding> {
     if version > target {
         let evidence =
@@ -157,12 +178,14 @@ pub(crate) fn apiservers(pods: &[Pod]) -> BTreeMap<String, Version> {
         pod.metadata.namespace == "kube-system"
             && text(&pod.metadata.labels, "/component") == "kube-apiserver"
     });
-    pods.filter_map(|pod| {
-        let image = &pod.spec.containers.first()?.image;
-        let tag = image.split('@').next()?.rsplit_once(':')?.1;
-        Some((pod.spec.node_name.clone(), Version::parse(tag)?))
-    })
-    .collect()
+    pods.filter_map(|pod| Some((pod.spec.node_name.clone(), image_version(pod)?))).collect()
+}
+
+/// Returns the version in the tag of a pod's first image.
+pub(crate) fn image_version(pod: &Pod) -> Option<Version> {
+    let image = &pod.spec.containers.first()?.image;
+    let (_, tag) = image.split('@').next()?.rsplit_once(':')?;
+    Version::parse(tag)
 }
 
 #[cfg(test)]
@@ -183,6 +206,13 @@ mod tests {
     fn no_finding_when_target_is_next_minor_or_patch() {
         assert_eq!(found(&["v1.20.2", "v1.20.4"], "1.21.2"), []);
         assert_eq!(found(&["v1.20.2"], "1.20.15"), []);
+    }
+
+    #[test]
+    fn kubelet_newer_than_api_server_is_reported() {
+        let found = found(&["v1.20.2", "v1.21.2"], "1.21.2");
+        assert_eq!(ids(&found), [Id::KubeletAhead]);
+        assert_eq!((found[0].object.as_str(), found[0].stops()), ("n1", false));
     }
 
     #[test]
