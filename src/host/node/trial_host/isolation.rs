@@ -1,7 +1,8 @@
 //! Isolation of a trial from its host.
 
-use std::fs::{self, File};
+use std::fs::{self, DirBuilder, File};
 use std::io;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread;
@@ -9,10 +10,12 @@ use std::thread;
 use crate::module_utils::Failure;
 use crate::system::{enter_network, make_mounts_private, mount};
 
-/// Directory of the trial's files, in memory.
-pub(super) const FILES: &str = "/tmp";
+/// The trial's own temporary directory, in memory. It is open to all users, because apt checks signatures there as `_apt`.
+const TEMPORARY: &str = "/tmp";
+/// Directory of the trial's files, which only root can read: they include the cluster's keys and data.
+pub(super) const FILES: &str = "/tmp/trial";
 /// The trial's network, which has only a loopback interface.
-const NETWORK: &str = "/tmp/network";
+const NETWORK: &str = "/tmp/trial/network";
 
 fn failed(what: &str) -> impl Fn(io::Error) -> Failure + use<> {
     let what = what.to_owned();
@@ -27,7 +30,9 @@ pub(super) fn enter() -> Result<(), Failure> {
         return Err(Failure::new("cannot isolate the trial: it has the mounts of the host"));
     }
     make_mounts_private().map_err(failed("mounts"))?;
-    empty(Path::new(FILES))
+
+    mount("tmpfs", Path::new(TEMPORARY), Some(c"mode=1777,size=80%")).map_err(failed(TEMPORARY))?;
+    DirBuilder::new().mode(0o700).create(FILES).map_err(failed(FILES))
 }
 
 /// Creates the trial's network, in its own namespace of processes.
@@ -46,12 +51,6 @@ pub(super) fn create_network() -> Result<(), Failure> {
     }
 }
 
-/// Hides the contents of a directory behind an empty one in memory.
-fn empty(directory: &Path) -> Result<(), Failure> {
-    mount("tmpfs", directory, Some(c"mode=0700,size=80%"))
-        .map_err(failed(&directory.display().to_string()))
-}
-
 /// Lets changes to a directory only happen in memory.
 pub(super) fn copy_on_write(directory: &Path) -> Result<(), Failure> {
     if !directory.is_dir() {
@@ -64,6 +63,10 @@ pub(super) fn copy_on_write(directory: &Path) -> Result<(), Failure> {
     for directory in [&upper, &work] {
         fs::create_dir_all(directory).map_err(&failed)?;
     }
+    // The overlay has the mode of `upper`, which the umask could close to `_apt`.
+    let mode = directory.metadata().map_err(&failed)?.permissions();
+    fs::set_permissions(&upper, mode).map_err(&failed)?;
+
     let options = format!(
         "lowerdir={},upperdir={},workdir={}",
         directory.display(),

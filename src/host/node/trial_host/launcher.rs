@@ -23,7 +23,7 @@ use crate::module_utils::{Failure, Outcome, Reply};
 /// The argument that starts the program as a trial.
 pub const COMMAND: &str = "agent-trial";
 /// File with everything that was prepared, in the memory of the trial.
-const PREPARATION: &str = "/tmp/preparation.json";
+const PREPARATION: &str = "/tmp/trial/preparation.json";
 /// Time for the process to end by itself.
 const GRACE: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(100);
