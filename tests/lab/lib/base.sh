@@ -6,7 +6,7 @@ BASE_PACKAGES=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps,ca-c
 # Path of the current version of the root. A lab keeps the version that it was created with.
 current_base() {
     printf '%s/base-%s-%s' "$STORE" "$(fingerprint "$LAB_HOME"/{root,image} \
-        "$LAB_HOME"/lib/{common,versions,base,images,repository}.sh)" "$(versions_fingerprint)"
+        "$LAB_HOME"/lib/{common,versions,base,images,repository,mirror}.sh)" "$(versions_fingerprint)"
 }
 lab_base() { cat "$LAB/base"; }
 debian_root() { printf '%s/debian-%s' "$LAB_CACHE" "$(sha256sum <<<"$BASE_PACKAGES" | cut -c1-12)"; }
@@ -19,6 +19,7 @@ ensure_base() {
     ensure_kubernetes
     ensure_debian
     ensure_repository
+    ensure_mirror
     ensure_images
     say "creating the common root of the hosts"
     remove_unused
@@ -70,13 +71,14 @@ configure_base() {
         "$LAB_HOME/root/containerd/config.toml" >"$base/etc/containerd/config.toml"
     [[ $KUBERNETES ]] || install -m 755 "$LAB_HOME/root/bin/crictl" "$base/usr/local/bin/crictl"
     : >"$base/etc/apt/sources.list"
-    echo "deb [trusted=yes] file:/srv/repository/$(repository_of "${VERSIONS[0]}")/ ./" \
+    # As in the guide to installing kubeadm.
+    install -D -m 644 "$STORE/repository/key.gpg" "$base$KEYRING"
+    echo "deb [signed-by=$KEYRING] $MIRROR_URL/$(repository_of "${VERSIONS[0]}")/ /" \
         >"$base/etc/apt/sources.list.d/kubernetes.list"
-    # Copied instead of mounted, so that a host can be stopped and kept with all its files.
-    cp -r "$STORE/repository" "$base/srv/repository"
-    quietly chroot "$base" apt-get update
-    quietly chroot "$base" env DEBIAN_FRONTEND=noninteractive \
+    quietly with_mirror "$base" apt-get update --error-on=any
+    quietly with_mirror "$base" env DEBIAN_FRONTEND=noninteractive \
         apt-get install -y "${PACKAGES[@]/%/=$(package_version "${VERSIONS[0]}")}"
+    chroot "$base" apt-get clean
     quietly chroot "$base" apt-mark hold "${PACKAGES[@]}"
     for user in ops opspw nosudo; do
         chroot "$base" useradd -m -s /bin/bash "$user"

@@ -14,12 +14,15 @@ usage: lab COMMAND [--name NAME] …
                      --to adds later versions to v1.20.2 and v1.21.2, and
                      --kubernetes uses the programs in DIR instead: see README.md
   down               remove the cluster
-  reset              restore the cluster's first state
+  save [STATE]       keep the cluster as it is under a name; without one, keep a new
+                     cluster as the template for others of its kind
+  reset [STATE]      restore a saved state, or the first one
   off                power all hosts off, until the next reset
   build              build everything that `up` needs
   furnish TRAIT…     give the cluster more traits, until the next reset
-  download [--minors N]  get the newest minor versions, two by default, and
-                     print their directory for --kubernetes
+  download [--minors N] [--pinned]
+                     get the newest minor versions, two by default, or those of the
+                     tests, and print their directory for --kubernetes
   status             show hosts and nodes
   versions           print the versions of Kubernetes in the lab, the oldest first
   watch              resolve a name and request Services from each node, until the
@@ -40,7 +43,7 @@ USAGE
 }
 
 main() {
-    local command=${1:-} name=lab cps=1 ws=2 etcdctl=yes programs=no minors=2 traits=() words=()
+    local command=${1:-} name=lab cps=1 ws=2 etcdctl=yes programs=no minors=2 pinned=no traits=() words=()
     local kubernetes=${KUP_LAB_KUBERNETES:-} from=${KUP_LAB_FROM:-} to=${KUP_LAB_TO:-}
     (($#)) && shift
     while (($#)); do
@@ -61,15 +64,19 @@ main() {
             ;;
         --no-etcdctl) etcdctl=no; shift ;;
         --programs) programs=yes; shift ;;
+        --pinned) pinned=yes; shift ;;
         *) words+=("$@"); break ;;
         esac
     done
     case $command in
-    up | build | download | list | down | reset | off | status | versions | watch)
+    up | build | download | list | down | off | status | versions | watch)
         ((${#words[@]} == 0)) || die "'$command' has no argument '${words[0]}'; see lab help"
         ;;
     ssh | cut | heal | kill | start | stop)
         ((${#words[@]})) || die "'$command' requires a host"
+        ;;
+    save | reset)
+        [[ ${words[*]} =~ ^[a-z-]*$ ]] || die "invalid state '${words[*]}': use lowercase letters and dashes"
         ;;
     furnish) ((${#words[@]})) || die "'furnish' requires a trait" ;;
     '' | help | -h | --help | kubectl | path) ;;
@@ -92,7 +99,7 @@ main() {
     list) list_labs ;;
     versions) printf '%s\n' "${VERSIONS[@]}" ;;
     build) as_root; prepare ;;
-    download) as_root; download "$minors" ;;
+    download) if [[ $pinned == yes ]]; then download_pinned "$minors"; else download "$minors"; fi ;;
     up) as_root; check_traits "${traits[@]}"; prepare; alone; up "$cps" "$ws" "$etcdctl" "$programs" "${traits[*]}" ;;
     *)
         as_root
@@ -110,7 +117,8 @@ on_lab() {
     shift
     case $command in
     down) alone; down ;;
-    reset) alone; reset ;;
+    save) alone; save "$@" ;;
+    reset) alone; reset "$@" ;;
     off) alone; rm -f "$LAB/clean"; kill_all ;;
     furnish) alone; furnish_later "$@" ;;
     status) status ;;
@@ -142,7 +150,6 @@ prepare() {
     ensure_packages "${LAB_PACKAGES[@]}"
     raise_limits
     ensure_base
-    ensure_mirror
     exec 9>&-
 }
 
@@ -183,7 +190,6 @@ up() {
     mkdir -p "$LAB/hosts"
     claim_index
     echo "$hosts" >"$LAB/hosts.list"
-    [[ ! ${KUP_LAB_OWNER:-} ]] || echo "$KUP_LAB_OWNER" >"$LAB/owner"
     echo "$3" >"$LAB/etcdctl"
     echo "$4" >"$LAB/programs"
     xargs -r -n 1 <<<"$5" >"$LAB/traits"
@@ -195,7 +201,7 @@ up() {
         return
     fi
     if template_there "$(template)"; then
-        restore "$(template)"
+        restore_template "$(template)"
     else
         create
     fi
@@ -231,6 +237,7 @@ start_all() {
         host_configure "$host" "$dir/root"
     done
     write_known_hosts
+    write_ssh_config
     proxy_start
     mirror_start
     for host in $(lab_hosts); do host_start "$host"; done
@@ -266,19 +273,6 @@ down() {
     rm -rf --one-file-system "$LAB"
 }
 
-# The first reset creates the copy that it restores, because most clusters are used only once.
-reset() {
-    local from
-    from=$(cat "$LAB/template" 2>/dev/null || template)
-    if template_there "$from"; then
-        restore "$from"
-    else
-        create
-        save
-    fi
-    touch "$LAB/clean"
-}
-
 status() {
     local host
     for host in $(lab_hosts); do
@@ -302,7 +296,7 @@ list_labs() {
 path() {
     case $1 in
     inventory) echo "$LAB/inventory.yml" ;;
-    kubeconfig | known_hosts | owner) echo "$LAB/$1" ;;
+    kubeconfig | known_hosts) echo "$LAB/$1" ;;
     key) echo "$LAB/id_ed25519" ;;
     programs) echo "http://$(mirror_address)/release/v{version}/bin/linux/{arch}/{program}" ;;
     *) die "lab path requires one of inventory, kubeconfig, known_hosts, key and programs" ;;

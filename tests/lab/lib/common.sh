@@ -4,7 +4,10 @@
 
 PACKAGES=(kubeadm kubelet kubectl)
 
-LAB_CACHE=${KUP_LAB_DIR:-/var/cache/kup-lab}
+# Other users than root can only download.
+LAB_CACHE=/var/cache/kup-lab
+((EUID == 0)) || LAB_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/kup-lab
+LAB_CACHE=${KUP_LAB_DIR:-$LAB_CACHE}
 
 say() { printf '%s\n' "lab: $*" >&2; }
 die() { say "$*"; exit 1; }

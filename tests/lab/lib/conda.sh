@@ -1,15 +1,13 @@
 # shellcheck shell=bash
 # Kubernetes and CoreDNS as conda-forge builds them, with etcd from Debian, for machines that reach no released programs.
 
-# Consecutive minor versions. 1.34 needs etcd 3.6, which no package has.
-CONDA_VERSIONS=(1.31.4 1.32.3 1.33.4)
 CONDA_COREDNS=1.8.4
 # The first suite with etcd 3.5. Its programs also run on bookworm.
 ETCD_SUITE=trixie
 
 # conda_directory MINORS: sets KUBERNETES to a directory with this number of minor versions, the newest ones.
 conda_directory() {
-    local versions=("${CONDA_VERSIONS[@]: -$1}") programs=$LAB_CACHE/conda version image tag
+    local versions=("${PINNED_VERSIONS[@]: -$1}") programs=$LAB_CACHE/conda version image tag
     KUBERNETES=$programs/${versions[0]}-${versions[-1]}
     [[ ! -e $KUBERNETES/.complete ]] || return 0
     require_space 9
@@ -47,7 +45,7 @@ conda_etcd() { [[ -d $1 ]] || unpack_from_suite "$ETCD_SUITE" "$1" etcd-server e
 
 conda_coredns() {
     conda_install "$1" "coredns=$CONDA_COREDNS"
-    ensure_packages gcc libc6-dev
+    ((EUID != 0)) || ensure_packages gcc libc6-dev
     [[ ! -e $1/image/coredns ]] || return 0
     install -D "$1/bin/coredns" "$1/image/coredns-$CONDA_COREDNS"
     quietly cc -Os -static -DPROGRAM="\"/coredns-$CONDA_COREDNS\"" -o "$1/image/coredns" "$LAB_HOME/image/coredns.c"

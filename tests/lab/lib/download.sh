@@ -1,6 +1,9 @@
 # shellcheck shell=bash
-# Downloads the released programs of the newest minor versions of Kubernetes, and the etcd and CoreDNS that they
+# Downloads the released programs of the newest or the pinned versions of Kubernetes, and the etcd and CoreDNS that they
 # ask for. A file gets its name after its checksum was compared, so an interrupted download continues with the next one.
+
+# The versions of the tests: consecutive minor versions that conda-forge has too. 1.34 needs etcd 3.6, which no package has.
+PINNED_VERSIONS=(1.31.4 1.32.3 1.33.4)
 
 # Mirrors have the same paths below these addresses.
 KUBERNETES_URL=${KUP_LAB_KUBERNETES_URL:-https://dl.k8s.io}
@@ -12,18 +15,13 @@ HAS_MIRROR=${KUP_LAB_KUBERNETES_URL:-}${KUP_LAB_ETCD_URL:-}${KUP_LAB_COREDNS_URL
 # complete download, or else conda-forge's builds, or else nothing.
 download() {
     local last
-    DOWNLOADS=$LAB_CACHE/downloads
-    mkdir -p "$DOWNLOADS"
-    exec 9>"$DOWNLOADS/lock"
-    flock -n 9 || { say "waiting for another download"; flock 9; }
-    ensure_packages curl
+    begin_download
     if download_newest "$1"; then
         remove_downloads
         echo "$KUBERNETES"
         return
     fi
-    [[ ! $HAS_MIRROR ]] ||
-        die "cannot download $FAILURE; the mirrors are KUP_LAB_KUBERNETES_URL, KUP_LAB_ETCD_URL and KUP_LAB_COREDNS_URL"
+    refuse_broken_mirror
     last=$(find "$DOWNLOADS" -mindepth 2 -maxdepth 2 -name .complete -printf '%h\n' | sort -V | tail -n 1)
     if [[ $last ]]; then
         say "cannot download $FAILURE: using an earlier download of Kubernetes $(basename "$last" | sed 's/-/ to /')"
@@ -38,19 +36,57 @@ download() {
     fi
 }
 
+# download_pinned MINORS: prints the directory with the newest of the tests' versions. It has the released programs, or
+# else conda-forge's builds of the same versions.
+download_pinned() {
+    local versions=("${PINNED_VERSIONS[@]: -$1}") name
+    begin_download
+    name=${versions[0]}-${versions[-1]}
+    if [[ -e $LAB_CACHE/conda/$name/.complete && ! $HAS_MIRROR ]]; then
+        KUBERNETES=$LAB_CACHE/conda/$name
+    elif ! download_versions "$LAB_CACHE/pinned/$name" "${versions[@]}"; then
+        refuse_broken_mirror
+        command -v micromamba >/dev/null ||
+            die "cannot download $FAILURE: set KUP_LAB_KUBERNETES_URL to a mirror, or install micromamba"
+        say "cannot download $FAILURE: using conda-forge's builds"
+        conda_directory "$1"
+    fi
+    echo "$KUBERNETES"
+}
+
+begin_download() {
+    DOWNLOADS=$LAB_CACHE/downloads
+    mkdir -p "$DOWNLOADS"
+    exec 9>"$DOWNLOADS/lock"
+    flock -n 9 || { say "waiting for another download"; flock 9; }
+    command -v curl >/dev/null || ensure_packages curl
+}
+
+refuse_broken_mirror() {
+    [[ ! $HAS_MIRROR ]] ||
+        die "cannot download $FAILURE; the mirrors are KUP_LAB_KUBERNETES_URL, KUP_LAB_ETCD_URL and KUP_LAB_COREDNS_URL"
+}
+
 # download_newest MINORS: sets KUBERNETES, or FAILURE.
 download_newest() {
-    local versions version
+    local versions
     read_url "$KUBERNETES_URL/release/stable.txt" '^v(1\.[0-9]+\.[0-9]+)$' || return
     versions=("$TEXT")
     while ((${#versions[@]} < $1)); do
         read_url "$KUBERNETES_URL/release/stable-1.$(($(minor "${versions[0]}") - 1)).txt" '^v(1\.[0-9]+\.[0-9]+)$' || return
         versions=("$TEXT" "${versions[@]}")
     done
-    KUBERNETES=$DOWNLOADS/${versions[0]}-${versions[-1]}
+    download_versions "$DOWNLOADS/${versions[0]}-${versions[-1]}" "${versions[@]}"
+}
+
+# download_versions DIRECTORY VERSION...: sets KUBERNETES, or FAILURE.
+download_versions() {
+    local version
+    KUBERNETES=$1
+    shift
     [[ ! -e $KUBERNETES/.complete ]] || return 0
     require_space 9
-    for version in "${versions[@]}"; do
+    for version in "$@"; do
         say "downloading Kubernetes $version"
         download_version "$version" || return
     done

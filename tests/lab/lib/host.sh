@@ -116,6 +116,7 @@ host_configure() {
     echo "$host" >"$root/etc/hostname"
     {
         echo "127.0.0.1 localhost"
+        echo "$(lab_gateway) $MIRROR_NAME"
         for other in $(lab_hosts); do echo "$(host_address "$other") $other"; done
     } >"$root/etc/hosts"
     [[ -e $root/etc/ssh/ssh_host_ed25519_key ]] ||
@@ -167,12 +168,16 @@ NET
     done
 }
 
-# Tests poll through this. The default key exchange would take nine times the CPU, 0.15 s for each call.
-host_ssh() {
-    local host=$1
-    shift
-    ssh -F none -i "$LAB/id_ed25519" -o "UserKnownHostsFile=$LAB/known_hosts" -o ConnectTimeout=5 \
-        -o BatchMode=yes -o KexAlgorithms=curve25519-sha256 "root@$(host_address "$host")" "$@"
+host_ssh() { ssh -F "$LAB/ssh_config" "$@"; }
+
+# Tests poll through ssh. The default key exchange would take nine times the CPU, 0.15 s for each call.
+write_ssh_config() {
+    local host
+    {
+        printf '%s\n' 'User root' "IdentityFile $LAB/id_ed25519" "UserKnownHostsFile $LAB/known_hosts" \
+            'ConnectTimeout 5' 'BatchMode yes' 'KexAlgorithms curve25519-sha256'
+        for host in $(lab_hosts); do printf '%s\n' "Host $host" "    HostName $(host_address "$host")"; done
+    } >"$LAB/ssh_config"
 }
 
 # Shuts the host down, or stops it like a power failure.

@@ -36,7 +36,7 @@ unpack_from_suite() {
     say "downloading $* of Debian $suite"
     work=$(mktemp -d)
     mkdir "$work/parts" "$work/lists"
-    quietly apt-get update
+    ((EUID != 0)) || quietly apt-get update
     mirror=$(debian_mirror)
     echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $mirror $suite main" >"$work/parts/suite.list"
     apt=(apt-get -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$work/parts"

@@ -1,52 +1,10 @@
 # shellcheck shell=bash
 # Clusters without packages of Kubernetes (--programs), in the layout of Kubespray: its programs are in /usr/local/bin,
-# and etcd is a service of the control planes. The lab serves all versions over HTTP, with the paths of dl.k8s.io.
+# and etcd is a service of the control planes.
 
 ETCD_CERTIFICATES=/etc/ssl/etcd/ssl
 
 has_programs() { [[ $(cat "$LAB/programs" 2>/dev/null) == yes ]]; }
-
-mirror_address() { printf '%s:8080' "$(lab_gateway)"; }
-
-# Creates the directory that mirror_start serves.
-ensure_mirror() {
-    local version directory name made
-    # The same for all checkouts: a server that runs would lose a directory that is made anew.
-    made=$(versions_fingerprint)
-    [[ $(cat "$STORE/mirror/.made" 2>/dev/null) == "$made" ]] && return
-    rm -rf "$STORE/mirror"
-    for version in "${VERSIONS[@]}"; do
-        directory=$STORE/mirror/release/v$version/bin/linux/amd64
-        mkdir -p "$directory"
-        for name in "${PACKAGES[@]}"; do
-            ln "$(kubernetes_binaries "$version")/$name" "$directory/$name" 2>/dev/null ||
-                cp "$(kubernetes_binaries "$version")/$name" "$directory/$name"
-            sha256sum "$directory/$name" | cut -d' ' -f1 | tr -d '\n' >"$directory/$name.sha256"
-        done
-        # The newest patch version of each minor version.
-        printf 'v%s' "$version" >"$STORE/mirror/release/stable-${version%.*}.txt"
-    done
-    echo "$made" >"$STORE/mirror/.made"
-}
-
-mirror_start() {
-    has_programs || return 0
-    mirror_running && return
-    setsid busybox httpd -f -p "$(mirror_address)" -h "$STORE/mirror" </dev/null >"$LAB/mirror.log" 2>&1 7>&- 8>&- 9>&- &
-    echo $! >"$LAB/mirror.pid"
-    disown $!
-}
-
-mirror_running() {
-    local pid
-    pid=$(cat "$LAB/mirror.pid" 2>/dev/null) || return 1
-    [[ $(tr '\0' ' ' <"/proc/$pid/cmdline" 2>/dev/null) == *"httpd -f -p $(mirror_address) "* ]]
-}
-
-mirror_stop() {
-    if mirror_running; then kill "$(cat "$LAB/mirror.pid")"; fi
-    rm -f "$LAB/mirror.pid"
-}
 
 # programs_configure HOST ROOT: replaces the packages of a stopped host by programs.
 programs_configure() {
@@ -55,7 +13,7 @@ programs_configure() {
     [[ $host != cp* ]] || etcd_configure "$host" "$root"
     [[ ! -e $root/usr/local/bin/kubelet ]] || return 0
     quietly chroot "$root" dpkg --purge --force-depends --force-remove-protected "${PACKAGES[@]}"
-    rm -rf "$root/etc/apt/sources.list.d/kubernetes.list" "$root/srv/repository" \
+    rm -rf "$root/etc/apt/sources.list.d/kubernetes.list" \
         "$root/etc/systemd/system/multi-user.target.wants/kubelet.service"
     for name in "${PACKAGES[@]}"; do
         install -m 755 "$(kubernetes_binaries "${VERSIONS[0]}")/$name" "$root/usr/local/bin/$name"

@@ -1,8 +1,12 @@
 # shellcheck shell=bash
-# Local apt repositories with packages of kubeadm, kubelet and kubectl, one for each minor version and
+# Signed apt repositories with packages of kubeadm, kubelet and kubectl, one for each minor version and
 # with the paths of pkgs.k8s.io.
 
-# Path of the repository for a version, below $STORE/repository and /srv/repository.
+# Path of the repositories' key on the hosts.
+# shellcheck disable=SC2034 # used by the other parts
+KEYRING=/etc/apt/keyrings/kubernetes-apt-keyring.gpg
+
+# Path of the repository for a version, below $STORE/repository and $MIRROR_URL.
 repository_of() { printf 'core:/stable:/v%s/deb' "${1%.*}"; }
 
 ensure_repository() {
@@ -21,9 +25,32 @@ ensure_repository() {
         [[ ! $KUBERNETES ]] || pack_dependencies "$directory"
         (cd "$directory" && apt-ftparchive packages . >Packages && gzip -kf Packages)
     done
+    sign_repositories "$repository.tmp"
     echo "$made" >"$repository.tmp/.made"
     mv "$repository.tmp" "$repository"
 }
+
+# sign_repositories DIRECTORY: signs them with a key that was extended once, like that of pkgs.k8s.io. Writes it to
+# key.gpg, and its earlier copy to expired-key.gpg.
+sign_repositories() (
+    local version directory fingerprint gpg=(gpg --quiet --batch --passphrase '')
+    GNUPGHOME=$(mktemp -d)
+    export GNUPGHOME
+    trap 'gpgconf --kill gpg-agent; rm -rf "$GNUPGHOME"' EXIT
+
+    quietly "${gpg[@]}" --faked-system-time 20240101T000000 --quick-generate-key lab@example.com ed25519 sign 1y
+    "${gpg[@]}" --export >"$1/expired-key.gpg"
+    fingerprint=$("${gpg[@]}" --with-colons --list-keys | awk -F: '/^fpr/ { print $10 }')
+    quietly "${gpg[@]}" --quick-set-expire "$fingerprint" 10y
+    "${gpg[@]}" --export >"$1/key.gpg"
+
+    for version in "${VERSIONS[@]}"; do
+        directory=$1/$(repository_of "$version")
+        apt-ftparchive release "$directory" | "${gpg[@]}" --clearsign >"$GNUPGHOME/InRelease"
+        mv "$GNUPGHOME/InRelease" "$directory/"
+        "${gpg[@]}" --armor --export >"$directory/Release.key"
+    done
+)
 
 pack() {
     local package=$1 version=$2 repository=$3 tree units=lib depends=''

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Keeps each new cluster as a template. The next cluster of the same size on the same addresses is a
-# copy of it that only has to boot.
+# Saved clusters, which only have to boot. A template is a new cluster, for all labs of its kind on the same addresses.
+# Other states belong to their lab.
 
 template() {
     printf '%s/templates/%s-%s%s%s' "$STORE" "$(lab_index)" "$(lab_hosts | tr '\n' '-')" \
@@ -21,26 +21,72 @@ copy_cluster() {
     cp -a "$1"/{base,id_ed25519,id_ed25519.pub,kubeconfig} "$2/"
 }
 
+# save [STATE]: keeps the cluster with its backups and its shared directory, or a new cluster as the template.
 save() {
-    local to since
-    to=$(template)
-    say "saving the new cluster as a template"
+    if (($#)); then
+        save_as "$LAB/saved/$1" backups shared
+    elif ! template_there "$(template)"; then
+        [[ -e $LAB/clean ]] || die "cannot save a template: the cluster has been used; lab reset creates one"
+        save_as "$(template)"
+        template >"$LAB/template"
+    fi
+}
+
+# save_as DIRECTORY [NAME...]: copies the hosts, which restart for that, and these directories of the lab.
+save_as() {
+    local to=$1 name since
+    shift
+    say "saving the cluster"
     stop_all
     rm -rf "$to" "$to.tmp"
     copy_cluster "$LAB" "$to.tmp"
+    for name in "$@"; do
+        [[ ! -e $LAB/$name ]] || cp -a "$LAB/$name" "$to.tmp/"
+    done
     mv "$to.tmp" "$to"
-    echo "$to" >"$LAB/template"
+
     since=$(now)
     start_all
     await_cluster "$since"
 }
 
-# restore TEMPLATE: replaces the lab with a copy of the template.
+# reset [STATE]: without a template, creates the cluster anew and keeps it as one, because most clusters are used only once.
+reset() {
+    local from
+    rm -f "$LAB/clean"
+    if (($#)); then
+        [[ -d $LAB/saved/$1 ]] || die "this lab has no state '$1'; lab save $1 creates it"
+        restore "$LAB/saved/$1"
+        return
+    fi
+
+    from=$(cat "$LAB/template" 2>/dev/null || template)
+    if template_there "$from"; then
+        restore_template "$from"
+        touch "$LAB/clean"
+    else
+        create
+        touch "$LAB/clean"
+        save
+    fi
+}
+
+restore_template() {
+    restore "$1"
+    echo "$1" >"$LAB/template"
+}
+
+# restore DIRECTORY: replaces the lab with a copy of a template or a saved state.
 restore() {
-    local since
+    local name since
     remove_hosts
     copy_cluster "$1" "$LAB"
-    echo "$1" >"$LAB/template"
+    # A copy has the cluster's UID, so a rollback would accept the backups of later states.
+    for name in backups shared; do
+        rm -rf "${LAB:?}/$name"
+        [[ ! -e $1/$name ]] || cp -a "$1/$name" "$LAB/"
+    done
+
     since=$(now)
     start_all
     await_cluster "$since"
