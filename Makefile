@@ -1,18 +1,20 @@
+# make test          runs the tests that need no Kubernetes, on any Linux, also without root
+# make test-api      runs the tests with a real API server and fake kubelets
+# make test-cluster  upgrades one furnished cluster, and rolls it back
+# make chaos         runs the scenarios on real clusters, or only SCENARIO=NAME: docs/testing.md
+# make check         checks formatting, code and wording
+# make demo          creates a cluster of three hosts on this machine and upgrades it to the newest Kubernetes
 # make build         builds the program, with the agent inside
 # make dist          builds the packages of a release in target/dist: docs/releasing.md
 # make test-dist     also installs them, and uses them on a cluster and on an emulated arm64 host
-# make demo          creates a cluster of three hosts on this machine and upgrades it to the newest Kubernetes
-# make test          runs all tests except the long ones
-# make chaos         runs the long tests: killed upgrades, lost hosts, power failures, Kubernetes 1.20
-# make test-versions KUBERNETES=DIR   runs the tests on clusters of other versions: tests/lab/README.md
-# make check         checks formatting, code and wording, as make test does too
+# make test-versions KUBERNETES=DIR   runs scenarios with other versions of Kubernetes: tests/lab/README.md
 # make lint          also checks the dependencies (advisories, licences, unused ones), and the schemas in an editor
 # make bench         compares kup-play with other tools and plain ssh: docs/benchmarks.md
 # make instructions  counts the instructions of fixed work with valgrind: docs/benchmarks.md
 
 CARGO ?= cargo
 
-.PHONY: build test chaos bench instructions demo check lint
+.PHONY: build test test-api test-cluster chaos bench instructions demo check lint
 
 TARGET = $(or $(CARGO_TARGET_DIR),target)/$(shell rustc -vV | sed -n 's/host: //p')
 
@@ -28,7 +30,7 @@ dist:
 	packaging/build target/programs target/dist
 
 test-dist: deps dist
-	tests/run --profile chaos --run-ignored only -E 'binary(lab) & test(/^packages::/)'
+	tests/scenarios --no-record dist
 
 # make bench SHAPES="tasks20 hosts100" measures these shapes; bench/run -l lists them.
 bench: build
@@ -41,25 +43,27 @@ instructions: build
 test: deps
 	tests/run
 
-# KUP_CHAOS_KILLS: number of kills. KUP_CHAOS_SEED: seed for their times, random by default. PART=2/4 runs a quarter of the tests.
-chaos: RUN = tests/run --profile chaos $(if $(PART),--partition count:$(PART) --no-tests pass)
-chaos: NEWEST = ^(edits|databases|later_changes|repairs|two_steps)::|nobody_notices
-chaos: export KUP_CHAOS_KILLS ?= 40
-chaos: deps
-	KUP_LAB_KUBERNETES= $(RUN) --run-ignored all -E '(binary(lab) & !test(/$(NEWEST)|^packages::/)) | binary(conformance)'
-	KUP_LAB_KUBERNETES=$$(tests/lab/lab download --minors 3) $(RUN) --run-ignored all -E 'binary(lab) & test(/^edits::.*furnished.*keep/)'
-	$(RUN) --run-ignored only -E 'binary(lab) & test(/$(NEWEST)/) & !test(/furnished.*keep/)'
-	KUP_LAB_KUBERNETES= KUP_LAB_TO=1.22.2 $(RUN) --run-ignored only -E 'binary(lab) & test(nodes_are_drained)'
+# TESTS is a filter of cargo-nextest, such as drains::.
+test-api:
+	KUP_LAB_KUBERNETES=$${KUP_LAB_KUBERNETES:-$$(tests/lab/lab download --pinned)} && export KUP_LAB_KUBERNETES && \
+		$(CARGO) nextest run --locked --no-fail-fast --profile api --test api $(TESTS)
 
-# FROM and TO choose versions of the directory; TESTS is a filter of cargo-nextest.
+test-cluster:
+	tests/scenarios --no-record furnished
+
+# PART=2/4 runs a quarter of the scenarios.
+chaos: deps
+	tests/scenarios $(if $(PART),--part $(PART)) $(SCENARIO)
+
+# FROM and TO choose versions of the directory.
 .PHONY: test-versions
 test-versions: export KUP_LAB_KUBERNETES = $(abspath $(KUBERNETES))
 test-versions: export KUP_LAB_FROM = $(FROM)
 test-versions: export KUP_LAB_TO = $(TO)
-test-versions: TESTS ?= all()
-test-versions: deps
-	@test -d "$(KUBERNETES)" || { echo "usage: make test-versions KUBERNETES=DIR [FROM=1.33.13] [TO=1.34.9]" >&2; exit 1; }
-	tests/run --profile chaos --run-ignored all -E 'binary(lab) & ($(TESTS))'
+test-versions: SCENARIO ?= furnished
+test-versions:
+	@test -d "$(KUBERNETES)" || { echo "usage: make test-versions KUBERNETES=DIR [FROM=1.33.13] [TO=1.34.9] [SCENARIO=NAME]" >&2; exit 1; }
+	tests/scenarios $(SCENARIO)
 
 demo: deps build
 	tests/demo
@@ -76,11 +80,11 @@ lint: check
 check: export RUSTDOCFLAGS = -D warnings
 check:
 	$(CARGO) fmt --check
-	$(CARGO) clippy --workspace --all-targets --locked -- -D warnings
+	$(CARGO) clippy --workspace --all-targets --test api --test lab --locked -- -D warnings
 	$(CARGO) doc --workspace --no-deps --document-private-items --locked
 	tests/lint
 
-# Installs Debian packages for the tests and the lab.
+# Installs the programs that the tests need.
 .PHONY: deps
 deps:
 	tests/install

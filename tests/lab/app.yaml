@@ -40,7 +40,7 @@ spec:
   selector: {app: app}
   ports: [{port: 80, targetPort: 8080}]
 ---
-apiVersion: policy/v1beta1
+apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: app}
 spec:

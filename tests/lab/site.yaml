@@ -48,7 +48,7 @@ spec:
   selector: {app: site}
   ports: [{port: 80, targetPort: 8080, nodePort: 30081}]
 ---
-apiVersion: policy/v1beta1
+apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: site}
 spec:

@@ -4,7 +4,7 @@ use std::fmt;
 use std::fs;
 use std::process::{Child, Command, ExitStatus};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tempfile::{NamedTempFile, TempDir};
 
@@ -76,13 +76,18 @@ impl Run {
 
     /// Waits until the condition holds while the command runs, for ten minutes at most.
     pub(crate) fn wait_until(&mut self, what: &str, condition: impl Fn() -> bool) {
-        for _ in 0..6000 {
+        let start = Instant::now();
+        while start.elapsed() < Duration::from_secs(600) {
+            let began = Instant::now();
             if condition() {
                 return;
             }
             let status = self.status();
             assert!(status.is_none(), "{status:?} before: {what}\n{}", self.output());
-            std::thread::sleep(Duration::from_millis(100));
+            // A condition that is expensive leaves most of the cores to the command.
+            std::thread::sleep(
+                Duration::from_millis(100).max(2 * began.elapsed()).min(Duration::from_secs(1)),
+            );
         }
         panic!("timed out waiting for: {what}\n{}", self.output());
     }

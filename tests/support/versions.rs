@@ -1,5 +1,4 @@
-//! Versions of Kubernetes in the lab. `tests/run` selects them with KUP_LAB_KUBERNETES:
-//! tests/lab/README.md.
+//! Versions of Kubernetes in the lab. KUP_LAB_KUBERNETES selects them: tests/lab/README.md.
 
 use std::process::Command;
 use std::sync::LazyLock;
@@ -11,30 +10,17 @@ static VERSIONS: LazyLock<Vec<String>> = LazyLock::new(|| {
     String::from_utf8_lossy(&output.stdout).lines().map(|line| format!("v{line}")).collect()
 });
 
-/// The name of a lab. Clusters of other versions have names of their own.
-pub(crate) fn lab(name: &str) -> String {
-    match is_debian() && std::env::var_os("KUP_LAB_TO").is_none() {
-        true => name.to_owned(),
-        false => format!("{name}-{}", minor(old()).trim_start_matches("v1.")),
-    }
-}
-
-/// Whether the lab has Debian's versions, which still serve old APIs.
-pub(crate) fn is_debian() -> bool {
-    std::env::var_os("KUP_LAB_KUBERNETES").is_none_or(|directory| directory.is_empty())
-}
-
 /// All versions of the lab, the oldest first.
 pub(crate) fn all() -> &'static [String] {
     &VERSIONS
 }
 
-/// The version of new clusters, such as `v1.20.2`.
+/// The version of new clusters, such as `v1.32.3`.
 pub(crate) fn old() -> &'static str {
     VERSIONS.first().expect("the lab has no version")
 }
 
-/// The version that tests upgrade to, such as `v1.21.2`.
+/// The version that tests upgrade to, such as `v1.33.4`.
 pub(crate) fn new() -> &'static str {
     VERSIONS.last().expect("the lab has no version")
 }
@@ -44,12 +30,12 @@ pub(crate) fn steps() -> u32 {
     (minor_number(new()) - minor_number(old())).max(1)
 }
 
-/// The number of the minor version, such as 20.
+/// The number of the minor version, such as 32.
 pub(crate) fn minor_number(version: &str) -> u32 {
     version.split('.').nth(1).and_then(|minor| minor.parse().ok()).expect("a number")
 }
 
-/// A version two minor versions ahead of new clusters, such as `v1.22.1`.
+/// A version two minor versions ahead of new clusters, such as `v1.34.1`.
 pub(crate) fn after_next() -> String {
     let (major, minor) = minor(old()).split_once('.').expect("a minor version");
     format!("{major}.{}.1", minor.parse::<u32>().expect("a number") + 2)
@@ -60,12 +46,12 @@ pub(crate) fn number(version: &str) -> &str {
     version.trim_start_matches('v')
 }
 
-/// The minor version, such as `v1.20`.
+/// The minor version, such as `v1.32`.
 pub(crate) fn minor(version: &str) -> &str {
     version.rsplit_once('.').expect("a patch version").0
 }
 
-/// The version of the packages, such as `1.20.2-00`.
+/// The version of the packages, such as `1.32.3-1.1`.
 pub(crate) fn package(version: &str) -> String {
-    format!("{}-{}", number(version), if is_debian() { "00" } else { "1.1" })
+    format!("{}-{}", number(version), if minor_number(version) < 24 { "00" } else { "1.1" })
 }

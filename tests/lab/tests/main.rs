@@ -1,30 +1,36 @@
-//! kup-play on real clusters. Needs root and `tests/lab/lab build`.
+//! kup-play on real hosts and clusters. Each module with tests is a scenario, which `tests/scenarios` runs by its name.
 
-mod chaos;
-mod clusters;
-mod databases;
-mod drains;
-mod edits;
-mod faults;
-mod later_changes;
-mod nodes;
-mod operator;
-mod packages;
-mod playbooks;
-mod precheck;
-mod procedures;
-mod programs;
-mod random_edits;
-mod release;
-mod released;
-mod repairs;
-mod rollback;
-mod rpm;
-mod safety;
-mod services;
+mod harness;
 #[path = "../../support/mod.rs"]
 mod support;
+
+mod automatic_rollback;
+mod debian;
+mod dist;
+mod edits;
+mod fleets;
+mod furnished;
+mod ha_edits;
+mod ha_members;
+mod ha_procedures;
+mod ha_repairs;
+mod ha_rollbacks;
+mod ha_upgrade;
+mod hooks;
+mod hosts;
+mod interrupts;
+mod kills;
+mod lost_hosts;
+mod minors;
+mod outages;
+mod precheck;
+mod programs;
+mod random_edits;
+mod released;
+mod repairs;
+mod requests;
+mod rollbacks;
+mod rpm;
+mod safety;
 mod trial;
 mod two_steps;
-mod upgrade;
-mod versions;

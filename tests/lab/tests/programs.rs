@@ -1,8 +1,9 @@
-//! A cluster with kubeadm, kubelet and kubectl as plain programs, and etcd as a service. Needs root and
-//! `tests/lab/lab build`.
+//! A cluster without packages, with etcd as a service and add-ons of others, and an upgrade of etcd alone.
 
-use crate::support::lab::{Lab, recap};
-use crate::support::versions::{new, number, old};
+use serde_json::json;
+
+use crate::harness::{Lab, assert_has, assert_unchanged};
+use crate::support::versions::{new, old};
 
 /// Prints the programs of a host with their checksums, owners and modes.
 const PROGRAMS: &str = "cd /usr/local/bin && sha256sum kubeadm kubelet kubectl && \
@@ -11,37 +12,44 @@ const PROGRAMS: &str = "cd /usr/local/bin && sha256sum kubeadm kubelet kubectl &
 const UNREACHABLE: &str = r#"{"kube_programs": {"url": "http://127.0.0.1:9/{version}/{program}"}}"#;
 
 #[test]
-#[ignore = "takes long: make chaos"]
-fn programs_without_packages_are_upgraded_and_rolled_back() {
-    let lab = Lab::with_programs("programs", 1, 1);
-    let user = Lab::user();
-    let backups = user.path("backups");
-    let run = |command: &str| {
-        let command = lab.play(&user.args(command).args("-e drain_force=true"));
-        let programs = serde_json::json!({"kube_programs": {"url": lab.programs()}});
-        command
-            .arg("-e")
-            .arg(programs.to_string())
-            .arg("-e")
-            .arg(format!("backup_root={}", backups.display()))
+fn etcd_is_upgraded_without_kubernetes() {
+    let lab = Lab::new(1, 1);
+    let image = lab.ssh("cp1", "sed -n 's/^ *image: //p' /etc/kubernetes/manifests/etcd.yaml");
+    let next = image.trim().replace("-0", "-1");
+    lab.ssh("cp1", &format!("ctr -n k8s.io images tag --force {} {next}", image.trim()));
+    let playbook = lab.kup("upgrade-etcd.yml");
+    assert_has(&playbook.code(2).run(), &["no image given"]);
+
+    let upgrade = playbook.args(&format!("-e etcd_image={next}"));
+    upgrade.run();
+
+    assert_unchanged(&upgrade.run(), &["cp1".to_owned()]);
+    assert_has(&lab.system("pod/etcd-cp1"), &[&format!("image: {next}")]);
+}
+
+#[test]
+fn programs_are_replaced_and_addons_of_others_are_left_alone() {
+    let lab = Lab::with_options(1, 1, "--programs --furnish helm-coredns,no-crictl,no-kube-proxy");
+    let source = json!({"kube_programs": {"url": lab.programs()}}).to_string();
+    let command = |words: &str| lab.kup(words).args("--to").arg(new()).arg("-e").arg(&source);
+    let addons = || {
+        let columns = "custom-columns=:.metadata.name,:.metadata.uid,:.metadata.generation";
+        lab.kubectl(&["-n", "kube-system", "get", "daemonsets,deployments", "-o", columns])
     };
-    let before = lab.on_all_hosts(PROGRAMS);
+    let before = (lab.on_all_hosts(PROGRAMS), addons());
 
-    let precheck = run(&format!("precheck --to {}", number(new()))).run();
+    let precheck = command("precheck").run();
     assert!(!precheck.contains("package"), "{precheck}");
-    assert!(precheck.contains("kubeadm does not upgrade the external etcd"), "{precheck}");
+    assert_has(&precheck, &["kubeadm does not upgrade the external etcd"]);
 
-    let upgrade = run(&format!("upgrade --yes --to {}", number(new())));
-    let upgraded = upgrade.run();
+    let upgraded = command("upgrade --yes").run();
     assert!(!upgraded.contains("no snapshot"), "{upgraded}");
     assert_eq!(lab.versions(), [new(), new()]);
-    assert_ne!(lab.on_all_hosts(PROGRAMS), before);
-    let again = upgrade.arg("-v").run();
-    for (host, counts) in recap(&again) {
-        assert_eq!(counts["changed"], 0, "{host} changed in a second run:\n{again}");
-    }
+    assert_ne!(lab.on_all_hosts(PROGRAMS), before.0);
+    assert_eq!(addons(), before.1);
+    assert_unchanged(&command("upgrade --yes -v").run(), &lab.hosts());
 
-    run("rollback --yes").arg("-e").arg(UNREACHABLE).run();
+    lab.kup("rollback --yes -e").arg(UNREACHABLE).run();
     assert_eq!(lab.versions(), [old(), old()]);
-    assert_eq!(lab.on_all_hosts(PROGRAMS), before);
+    assert_eq!((lab.on_all_hosts(PROGRAMS), addons()), before);
 }

@@ -1,7 +1,9 @@
-//! Random edits to everything that kubeadm writes are kept or refused, never lost. The judge is the next version of
-//! kubeadm, with the configuration and the patches that `keep_edits` has left. The kubelets are stopped, so that the
-//! edits need not work.
+//! Random edits to everything that kubeadm writes are kept or refused, never lost.
+//!
+//! The judge is the next version of kubeadm, with the configuration and the patches that `keep_edits` has left. The
+//! kubelets are stopped, so that the edits need not work. PROPTEST_CASES is the number of combinations.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -10,8 +12,9 @@ use proptest::sample::select;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use serde_json::{Value as Json, json};
 
-use crate::support::lab::Lab;
-use crate::support::versions::{minor, new};
+use crate::harness::Lab;
+use crate::harness::furniture::{TRAITS, furnished};
+use crate::support::versions::{minor, new, package};
 
 const KUBELET: &str = "kubelet";
 const PODS: [&str; 4] = ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"];
@@ -291,18 +294,34 @@ done
     }
 }
 
+#[test]
+fn edits_of_one_control_plane_node_are_kept_or_refused() {
+    check(&Lab::new(1, 1), 15);
+}
+
+#[test]
+fn edits_of_three_furnished_control_plane_nodes_are_kept_or_refused() {
+    check(&furnished(3, &format!("{TRAITS},containerd-2")), 5);
+}
+
 /// Tries this number of random combinations of edits. The cluster is of no use afterwards.
-pub(crate) fn check(lab: &Lab, cases: u32, seed: [u8; 32]) {
+fn check(lab: &Lab, cases: u32) {
+    let cases =
+        std::env::var("PROPTEST_CASES").map_or(cases, |text| text.parse().expect("a number"));
+    let seed: [u8; 32] = rand::random();
     let (hosts, version) = (lab.hosts(), lab.versions().remove(0));
-    let package = format!("/srv/repository/core:/stable:/{}/deb/kubeadm_*", minor(new()));
+    let repositories = "$(grep -o 'http.*stable:' /etc/apt/sources.list.d/kubernetes.list)";
+    let address =
+        format!("{repositories}/{}/deb/kubeadm_{}_amd64.deb", minor(new()), package(new()));
     lab.on_all_hosts(&format!(
-        "systemctl stop kubelet; dpkg-deb --extract {package} /root/package"
+        "systemctl stop kubelet && /usr/lib/apt/apt-helper download-file {address} /tmp/kubeadm.deb && \
+         dpkg-deb --extract /tmp/kubeadm.deb /root/package"
     ));
     let original = read(lab, &hosts, "");
     let maps = format!("{KUBECTL} get configmap kubeadm-config kubelet-config -o yaml");
     lab.ssh("cp1", &format!("{maps} | grep -v resourceVersion: >/root/maps.yaml"));
     let user = Lab::user();
-    let keep = lab.play(&user.args(&format!("playbooks/edits.yml -e kube_version={version}")));
+    let keep = lab.play(&user.args(&format!("edits.yml -e kube_version={version}")));
     // With nothing to upgrade, it only completes the last run of kubeadm.
     let complete = lab
         .play(&user.args("run cp1 -m kubeadm -a").arg(format!("command=node version={version}")));
@@ -311,6 +330,8 @@ pub(crate) fn check(lab: &Lab, cases: u32, seed: [u8; 32]) {
         Config { cases, max_shrink_iters: 0, failure_persistence: None, ..Config::default() };
     let mut runner =
         TestRunner::new_with_rng(config, TestRng::from_seed(RngAlgorithm::ChaCha, &seed));
+    let made = Cell::new(0);
+    let kept = Cell::new(0);
     let result = runner.run(&prop::collection::vec(edit(hosts.len()), 4..16), |edits| {
         let (mut documents, mut expected) = (original.clone(), BTreeMap::new());
         for ((host, component), document) in &mut documents {
@@ -345,6 +366,8 @@ pub(crate) fn check(lab: &Lab, cases: u32, seed: [u8; 32]) {
             !refused.iter().any(|id| id.starts_with(component) && id.ends_with(place.name()))
         });
         println!("{} of {total} edits are kept; refused: {refused:?}", expected.len());
+        made.set(made.get() + total);
+        kept.set(kept.get() + expected.len());
         for ((host, component, place), value) in expected {
             let found = place.get(&written[&(host.clone(), component)]);
             prop_assert_eq!(&found, value, "{} on {} has lost {:?}", component, host, place);
@@ -352,4 +375,5 @@ pub(crate) fn check(lab: &Lab, cases: u32, seed: [u8; 32]) {
         Ok(())
     });
     assert!(result.is_ok(), "with the seed {seed:?}: {result:?}");
+    assert!(4 * kept.get() >= 3 * made.get(), "only {kept:?} of {made:?} edits are kept");
 }

@@ -1,58 +1,57 @@
-//! Runs and playbooks of the last release, which `tests/released` builds.
+//! Runs and playbooks of an earlier release, which `tests/released` builds.
 
-use crate::support::lab::{self, Lab};
+use std::process::Command;
+
+use crate::harness::{Lab, assert_has};
 use crate::support::versions::{new, old};
 
 /// Returns the path of the released program.
 fn release() -> String {
-    String::from_utf8_lossy(&lab::run("tests/released", &[]).stdout).trim().to_owned()
+    let output = Command::new("tests/released").output().expect("cannot run tests/released");
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
 #[test]
-#[ignore = "takes long: make chaos"]
-fn interrupted_run_and_playbooks_of_the_release_work() {
+fn its_interrupted_run_and_its_playbooks_work() {
     let program = release();
-    let lab = Lab::new("back", 1, 1);
+    let lab = Lab::new(1, 1);
     let user = Lab::user();
     let user = user.current_dir(user.directory());
-    let upgrade = format!("upgrade --yes --to {}", new());
 
-    let mut run = lab.play(&user.program(&program).args(&upgrade)).start();
+    let mut run = lab.upgrade(&user.program(&program)).start();
     run.wait_until("the worker", || user.begun("Install kubelet and kubectl", "w1") > 0);
     run.kill();
     user.args("resume --yes").run();
-    assert_eq!((lab.versions(), lab.cordoned()), (vec![new().to_owned(); 2], Vec::new()));
+    lab.assert_version(new());
 
     user.program(&program).args("init").run();
     let copied = |words: &str, name: &str| {
-        lab.play(&user.args(words))
-            .stderr_contains(&format!("Using the playbook {name} in this directory"))
-            .run();
+        let message = format!("Using the playbook {name} in this directory");
+        lab.play(&user.args(words)).stderr_contains(&message).run();
     };
     copied("rollback --yes", "rollback.yml");
-    assert_eq!(lab.versions(), [old(), old()]);
-    copied(&upgrade, "upgrade.yml");
-    assert_eq!(lab.versions(), [new(), new()]);
+    lab.assert_version(old());
+    copied(&format!("upgrade --yes --to {}", new()), "upgrade.yml");
+    lab.assert_version(new());
     copied("verify", "verify.yml");
     copied("maintenance --yes -e maintenance_packages=false", "maintenance.yml");
 }
 
 #[test]
-#[ignore = "takes long: make chaos"]
-fn cluster_that_the_release_has_upgraded_is_rolled_back() {
-    let (lab, user) = (Lab::new("back", 1, 1), Lab::user());
+fn its_upgrade_is_rolled_back() {
+    let program = release();
+    let lab = Lab::new(1, 1);
     let before = lab.objects();
+    let user = Lab::user();
     let root = format!("-e backup_root={}", user.path("elsewhere").display());
-    lab.play(&user.program(release()).args(&format!("upgrade --yes --to {} {root}", new()))).run();
+    lab.upgrade(&user.program(program)).args(&root).run();
 
-    let refused = lab.play(&user.args("rollback --yes")).code(2).run();
-    assert!(refused.unwrapped().contains("name it with -e rollback_backup=DIRECTORY"), "{refused}");
+    let rollback = lab.play(&user.args("rollback --yes"));
+    assert_has(&rollback.code(2).run(), &["name it with -e rollback_backup=DIRECTORY"]);
     assert_eq!(lab.versions(), [new(), new()]);
-    let rolled_back = lab.play(&user.args(&format!("rollback --yes {root}"))).run();
-    assert!(
-        rolled_back.unwrapped().contains("from after the upgrade are unknown"),
-        "{rolled_back}"
-    );
-    assert_eq!(lab.versions(), [old(), old()]);
+
+    assert_has(&rollback.args(&root).run(), &["from after the upgrade are unknown"]);
+    lab.assert_version(old());
     lab.assert_objects(&before);
 }

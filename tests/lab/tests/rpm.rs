@@ -1,5 +1,6 @@
-//! Kubernetes' packages on a host with dnf 4, dnf 5 or zypper. The packages are real, the programs in them
-//! only know their version. Needs root, and Debian's mirror for the first start.
+//! Kubernetes' packages on a host with dnf 4, dnf 5 or zypper.
+//!
+//! The packages are real, the programs in them only know their version.
 
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
@@ -158,7 +159,6 @@ const ROLLBACK: &str = "    \
 ";
 
 #[test]
-#[ignore = "takes long: make chaos"]
 fn packages_are_upgraded_and_rolled_back_by_each_package_manager() {
     let host = Host::start();
     for (manager, lock, locks) in [
@@ -184,7 +184,6 @@ fn packages_are_upgraded_and_rolled_back_by_each_package_manager() {
 }
 
 #[test]
-#[ignore = "takes long: make chaos"]
 fn maintenance_updates_packages_with_each_package_manager() {
     let host = Host::start();
     for manager in ["dnf4", "dnf5", "zypper"] {
@@ -226,7 +225,6 @@ const PACKAGES: &str = "    \
 ";
 
 #[test]
-#[ignore = "takes long: make chaos"]
 fn package_uses_the_module_of_each_package_manager() {
     let host = Host::start();
     for manager in ["dnf4", "dnf5", "zypper"] {

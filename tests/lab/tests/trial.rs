@@ -1,11 +1,12 @@
-//! The trial of the next version on a real cluster. Needs root and `tests/lab/lab build`.
+//! The trial of the next version on a copy of the cluster.
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
-use crate::support::lab::Lab;
-use crate::support::versions::{is_debian, new};
+use crate::harness::{Findings, Lab, assert_has};
+use crate::support::test::Test;
+use crate::support::versions::new;
 
-/// Whatever a trial could leave on a host: processes with their ports, mounts, snapshots and temporary files.
+/// Prints whatever a trial could leave on a host: processes with their ports, mounts, snapshots and temporary files.
 const LEFT: &str = "
     for name in etcd kube-apiserver kubelet unshare; do pgrep -c -x $name; done
     ss -Hltn | awk '{print $4}' | sort
@@ -14,115 +15,131 @@ const LEFT: &str = "
     ctr -n k8s.io snapshots ls | grep -c kup-play
     ctr -n k8s.io leases ls | grep -c kup-play
     ls -A /tmp /etc/kubernetes/manifests /etc/apt/sources.list.d";
+const DEFINITION: &str = include_str!("../../data/trial/definition.yaml");
 
-/// Runs a trial and returns its exit code and its findings, each with its component or object and message.
-fn trial(lab: &Lab, arguments: &str) -> (Option<i32>, Vec<(String, String, String)>) {
-    let output = lab.kup(&format!("trial --to {} --format json {arguments}", new()));
-    let report: Json =
-        serde_json::from_str(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output}"));
-    let findings = report["findings"].as_array().into_iter().flatten();
-    let text = |finding: &Json, key: &str| finding[key].as_str().unwrap_or_default().to_owned();
-    let findings = findings.map(|one| {
-        (text(one, "id"), text(one, "object"), text(one, "evidence") + &text(one, "fix"))
-    });
-    (output.code, findings.collect())
-}
-
-/// Returns scripts for `configure` that set wrong flags of etcd and the API server, then a wrong admission plugin, and
-/// remove it. Since v1beta4, kubeadm's arguments are a list.
-fn wrong_settings() -> [&'static str; 3] {
-    match is_debian() {
-        true => [
-            "s/^        authorization-mode: .*/&\\n        no-such-flag: \"1\"/
-             s/^        dataDir: .*/&\\n        extraArgs: {no-such-option: \"1\"}/",
-            "/no-such-option/d; s/no-such-flag: \"1\"/enable-admission-plugins: NoSuchPlugin/",
-            "/NoSuchPlugin/d",
-        ],
-        false => [
-            "s/^    apiServer: .*/    apiServer: {extraArgs: [{name: no-such-flag, value: \"1\"}]}/
-             s/^        dataDir: .*/&\\n        extraArgs: [{name: no-such-option, value: \"1\"}]/",
-            "/no-such-option/d; s/no-such-flag, value: \"1\"/enable-admission-plugins, value: NoSuchPlugin/",
-            "s/^    apiServer: .*/    apiServer: {}/",
-        ],
-    }
+fn trial(lab: &Lab) -> Test {
+    lab.kup("trial --to").arg(new())
 }
 
 #[test]
-#[ignore = "takes long: make chaos"]
-fn trial_finds_what_the_next_version_refuses() {
-    let lab = Lab::new("workers", 1, 2);
-    lab.apply(include_str!("../../data/trial/definition.yaml"));
+fn healthy_cluster_with_signed_repository_has_no_finding() {
+    let lab = Lab::new(1, 1);
+    lab.ssh("cp1", "grep -q 'signed-by=.* http://' /etc/apt/sources.list.d/kubernetes.list");
     let before = lab.ssh("cp1", LEFT);
-    let (code, findings) = trial(&lab, "");
-    assert_eq!((code, findings), (Some(0), Vec::new()));
+
+    let found = Findings::from_run(&trial(&lab));
+
+    assert!(found.findings.is_empty(), "{found:#?}");
     assert_eq!(lab.ssh("cp1", LEFT), before);
+    lab.release();
+}
 
-    // Flags, and a setting of the kubelet. Kubernetes of a distribution may accept unknown feature gates.
-    let (setting, name) = match is_debian() {
-        true => ("featureGates: {NoSuchGate: true}", "NoSuchGate"),
-        false => ("imageGCHighThresholdPercent: 200", "imageGCHighThresholdPercent"),
+#[test]
+fn kubelet_that_cannot_start_in_the_current_version_skips_it() {
+    let lab = Lab::new(1, 1);
+    // The trial shares /usr with the host, but not its private files.
+    let file = "/usr/local/private/ca.crt";
+    let edit_flags = |script: &str| {
+        lab.ssh(
+            "cp1",
+            &format!(
+                "sed -i '{script}' /etc/default/kubelet && systemctl restart kubelet && sleep 2"
+            ),
+        )
     };
-    let config = "/var/lib/kubelet/config.yaml";
-    lab.ssh(
-        "cp1",
-        &format!(
-            "cp {config} /root; sed -i /^imageGCHighThresholdPercent/d {config}; echo '{setting}' >> {config}"
-        ),
+    lab.ssh("cp1", &format!("install -D -m 600 /etc/kubernetes/pki/ca.crt {file}"));
+    edit_flags(&format!("s|$| --client-ca-file={file}|"));
+
+    let found = Findings::from_run(&trial(&lab).code(2));
+
+    let [finding] = &found.findings[..] else { panic!("{found:#?}") };
+    assert_eq!(finding.id, "trial-skipped");
+    assert_has(&finding.evidence, &["not even the current version"]);
+    edit_flags("s| --client-ca-file.*||");
+    lab.release();
+}
+
+#[test]
+fn refused_settings_are_found_with_their_fix() {
+    let lab = Lab::new(1, 1);
+    let before = lab.ssh("cp1", LEFT);
+    let set_threshold = |percent: u8| {
+        let field = "imageGCHighThresholdPercent";
+        lab.ssh(
+            "cp1",
+            &format!("sed -i 's/^{field}.*/{field}: {percent}/' /var/lib/kubelet/config.yaml"),
+        )
+    };
+    set_threshold(200);
+    lab.configure(
+        "s/^    apiServer: .*/    apiServer: {extraArgs: [{name: no-such-flag, value: \"1\"}]}/
+         s/^        dataDir: .*/&\\n        extraArgs: [{name: no-such-option, value: \"1\"}]/",
     );
-    let [wrong_flags, wrong_plugin, right] = wrong_settings();
-    lab.configure(wrong_flags);
-    let (code, findings) = trial(&lab, "");
-    lab.ssh("cp1", &format!("mv /root/config.yaml {config}"));
-    assert_eq!(code, Some(2), "{findings:#?}");
-    for (component, message) in [
-        ("cp1:etcd", "no-such-option"),
-        (
-            "cp1:kube-apiserver",
-            "unknown flag: --no-such-flagexport the settings, change apiServer.extraArgs.no-such-flag",
-        ),
-        ("cp1:kubelet", name),
-    ] {
-        let is_it = |(id, object, text): &(String, String, String)| {
-            id == "component-refuses" && object == component && text.contains(message)
-        };
-        assert!(findings.iter().any(is_it), "{component}: {findings:#?}");
-    }
 
-    lab.configure(wrong_plugin);
-    let (code, findings) = trial(&lab, "");
-    lab.configure(right);
-    assert_eq!(code, Some(2), "{findings:#?}");
-    assert!(findings[0].2.contains("NoSuchPlugin"), "{findings:#?}");
+    let found = Findings::from_run(&trial(&lab).code(2));
+    assert_has(&found.text("component-refuses", "cp1:etcd"), &["no-such-option"]);
+    assert_has(&found.text("component-refuses", "cp1:kubelet"), &["imageGCHighThresholdPercent"]);
+    assert_has(
+        &found.text("component-refuses", "cp1:kube-apiserver"),
+        &[
+            "unknown flag: --no-such-flag",
+            "export the settings, change apiServer.extraArgs.no-such-flag",
+        ],
+    );
 
-    // A private file below /usr, which the trial shares with the host, stops the current kubelet too.
-    let flags = "/etc/default/kubelet";
-    let restart = "systemctl restart kubelet && sleep 2";
-    let copy = "install -D -m 600 /etc/kubernetes/pki/ca.crt /usr/local/private/ca.crt";
-    lab.ssh("cp1", &format!("{copy} && sed -i 's|$| --client-ca-file=/usr/local/private/ca.crt|' {flags} && {restart}"));
-    let (code, findings) = trial(&lab, "");
-    lab.ssh("cp1", &format!("sed -i 's| --client-ca-file.*||' {flags} && {restart}"));
-    if !is_debian() {
-        assert_eq!(
-            (code, findings.len(), findings[0].0.as_str()),
-            (Some(2), 1, "trial-skipped"),
-            "{findings:#?}"
-        );
-        assert!(findings[0].2.contains("not even the current version"), "{findings:#?}");
-    }
+    set_threshold(100);
+    lab.configure("/no-such-option/d; s/no-such-flag, value: \"1\"/enable-admission-plugins, value: NoSuchPlugin/");
+    let found = Findings::from_run(&trial(&lab).code(2));
+    assert_has(&found.text("component-refuses", "cp1:kube-apiserver"), &["NoSuchPlugin"]);
 
-    // An object that no API server can read, and the user's manifests.
-    let etcdctl = "ETCDCTL_API=3 etcdctl --cacert /etc/kubernetes/pki/etcd/ca.crt \
-        --cert /etc/kubernetes/pki/etcd/server.crt --key /etc/kubernetes/pki/etcd/server.key";
+    assert_eq!(lab.ssh("cp1", LEFT), before);
+    lab.configure("s/^    apiServer: .*/    apiServer: {}/");
+    lab.release();
+}
+
+#[test]
+fn unreadable_object_and_refused_manifest_are_found() {
+    let lab = Lab::new(1, 1);
+    lab.apply(DEFINITION);
+    let etcdctl =
+        "cd /etc/kubernetes/pki/etcd; etcdctl --cacert ca.crt --cert server.crt --key server.key";
     let key = "/registry/lab.example/things/default/broken";
     lab.ssh("cp1", &format!("{etcdctl} put {key} nonsense"));
-    let (code, findings) = trial(&lab, "tests/data/trial/manifests");
-    lab.ssh("cp1", &format!("{etcdctl} del {key}"));
-    assert_eq!(code, Some(2), "{findings:#?}");
+
+    let found = Findings::from_run(&trial(&lab).arg("tests/data/trial/manifests").code(2));
+
     let found: Vec<_> =
-        findings.iter().map(|(id, object, _)| (id.as_str(), object.as_str())).collect();
+        found.findings.iter().map(|finding| (&*finding.id, &*finding.object)).collect();
     let removed = "tests/data/trial/manifests/removed.yaml: Deployment old";
     assert_eq!(found, [("object-unreadable", "things.lab.example"), ("manifest-refused", removed)]);
-    assert_eq!(lab.ssh("cp1", LEFT), before);
+    lab.ssh("cp1", &format!("{etcdctl} del {key}"));
     lab.kubectl(&["delete", "crd", "things.lab.example"]);
     lab.release();
+}
+
+#[test]
+fn very_large_objects_stay_within_its_memory() {
+    let lab = Lab::new(1, 1);
+    lab.apply(DEFINITION);
+    // Each has 140 KB of small entries, as a report about vulnerabilities has.
+    let entries = (0..1700).map(|number| {
+        let link = format!("https://example.com/{number:05}");
+        json!({"id": format!("CVE-2026-{number:05}"), "score": 7.5, "links": [link], "fixed": true})
+    });
+    let report = entries.collect::<Json>().to_string();
+    for batch in 0..24 {
+        let things = (0..50).map(|number| {
+            let metadata = json!({"name": format!("report-{batch}-{number}")});
+            format!(r#"{{"apiVersion": "lab.example/v1", "kind": "Thing", "metadata": {metadata}, "report": {report}}}"#)
+        });
+        lab.create(&things.collect::<String>());
+    }
+    lab.ssh("cp1", "test $(stat -c %s /var/lib/etcd/member/snap/db) -gt 160000000");
+
+    let output = trial(&lab).args("--format json").run();
+
+    let report: Json = serde_json::from_str(&output.stdout).expect("a report");
+    println!("memory: {}", report["memory"]);
+    assert_eq!(report["memory"]["is_exceeded"], false, "{output}");
+    assert!(report["objects"].as_u64() > Some(1200), "{output}");
 }

@@ -1,10 +1,11 @@
 //! The operator in clusters of the lab.
 
 use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
 
 use serde_json::Value as Json;
 
-use super::lab::{Lab, run};
+use super::Lab;
 
 const VOLUME: &str = "
 apiVersion: v1
@@ -29,18 +30,18 @@ impl Lab {
     /// Installs the operator with a volume, and the Secrets `ssh-NAME` and `NAME` (a kubeconfig) for each
     /// cluster.
     pub(crate) fn install_operator(&self, clusters: &[(&str, &Lab)]) {
-        std::fs::copy(image(), self.shared().join("image.tar")).expect("cannot copy the image");
+        std::fs::copy(image(), self.path("shared").join("image.tar"))
+            .expect("cannot copy the image");
         let import = "ctr -n k8s.io images import --base-name docker.io/library/kup-play /srv/shared/image.tar";
         self.on_all_hosts(import);
         let manifests = run(PROGRAM, &["operator", "manifests"]);
         self.apply(&String::from_utf8_lossy(&manifests.stdout));
         self.apply(VOLUME);
         for (name, lab) in clusters {
-            let directory = self.shared().join(name);
+            let directory = self.path("shared").join(name);
             std::fs::create_dir_all(&directory).expect("cannot create a directory");
             for file in ["id_ed25519", "known_hosts", "kubeconfig"] {
-                let from = Path::new(&lab.inventory()).with_file_name(file);
-                std::fs::copy(from, directory.join(file)).expect("cannot copy a file");
+                std::fs::copy(lab.path(file), directory.join(file)).expect("cannot copy a file");
             }
             let create = "-n kup-play create secret generic";
             let script = format!(
@@ -54,13 +55,8 @@ impl Lab {
 
     /// Returns the inventory for a pod, which has the ssh keys from a Secret.
     pub(crate) fn inventory_for_pod(&self) -> String {
-        let inventory = std::fs::read_to_string(self.inventory()).expect("cannot read a file");
+        let inventory = self.read_inventory();
         inventory.split_inclusive('\n').filter(|line| !line.contains("ansible_ssh_")).collect()
-    }
-
-    /// Directory that all hosts have as /srv/shared.
-    fn shared(&self) -> PathBuf {
-        Path::new(&self.inventory()).with_file_name("shared")
     }
 
     /// Applies a ClusterUpgrade, and returns the errors of kubectl.
@@ -73,7 +69,7 @@ impl Lab {
         self.ssh("cp1", &script)
     }
 
-    /// Returns the status of a ClusterUpgrade; null while the apiserver is away.
+    /// Returns the status of a ClusterUpgrade; null while the API server is unavailable.
     pub(crate) fn upgrade_status(&self, name: &str) -> Json {
         let script = format!(
             "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kup-play get clusterupgrade {name} -o json || true"
@@ -118,4 +114,9 @@ fn image() -> PathBuf {
     let built = run("bash", &["-c", script, "bash", &path, PROGRAM, version]);
     assert!(built.status.success(), "{built:?}");
     directory.join("image.tar")
+}
+
+fn run(program: &str, arguments: &[&str]) -> Output {
+    let output = Command::new(program).args(arguments).output();
+    output.unwrap_or_else(|error| panic!("cannot run {program}: {error}"))
 }

@@ -1,14 +1,14 @@
 //! A client that creates and changes objects of several kinds all the time, and remembers which writes were acknowledged.
 
 use std::collections::BTreeMap;
-use std::process::{Command, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 
-use super::lab::Lab;
+use super::lab::input;
+use super::{KUBECTL, Lab};
 
 const PAUSE: Duration = Duration::from_secs(2);
 const KINDS: &str =
@@ -68,22 +68,16 @@ impl Writer {
         lab.apply(&format!(
             "---\n{POOLS}\n---\n{{apiVersion: v1, kind: Namespace, metadata: {{name: written}}}}"
         ));
-        let (name, (is_running, end)) = (lab.name.clone(), mpsc::channel());
+        let apply = "--request-timeout=10s apply --server-side --validate=false -f -";
+        let mut ssh = lab.ssh_command("cp1", &format!("{KUBECTL} {apply}"));
+        let (is_running, end) = mpsc::channel();
         let thread = thread::spawn(move || {
             let mut writes = Writes::new();
             for number in
                 (0..).take_while(|_| end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout))
             {
                 let object = object(number);
-                let script = format!(
-                    "echo '{object}' | kubectl --kubeconfig /etc/kubernetes/admin.conf --request-timeout=10s \
-                     apply --server-side --validate=false -f -"
-                );
-                let mut ssh = Command::new("tests/lab/lab");
-                let written = ssh
-                    .args(["ssh", "--name", &name, "cp1", &script])
-                    .stdin(Stdio::null())
-                    .output();
+                let written = ssh.stdin(input(&object.to_string())).output();
                 if written.is_ok_and(|output| output.status.success()) {
                     writes.insert(key(&object), number);
                 }

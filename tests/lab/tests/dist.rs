@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use crate::support::lab::Lab;
+use crate::harness::{Lab, recap};
 use crate::support::test::Test;
 use crate::support::versions::{new, number, old};
 
@@ -45,7 +45,7 @@ fn install(script: &str) -> (Test, Lab) {
     shell(&user.directory(), script);
     let user = user.program(user.path("bin/kup-play"));
     user.args("--version").stdout_contains(VERSION).run();
-    let lab = Lab::new("single", 1, 1);
+    let lab = Lab::new(1, 1);
     fs::copy(lab.inventory(), user.path("inventory.yml")).expect("cannot copy the inventory");
     (user, lab)
 }
@@ -57,7 +57,6 @@ fn upgrade_after(installation: &str) {
 }
 
 #[test]
-#[ignore = "needs the packages: make test-dist"]
 fn deb_runs_the_commands_of_the_readme() {
     let (user, lab) = install(
         "mkdir -p root/var/lib/dpkg; ln -s root/usr/bin bin
@@ -83,7 +82,6 @@ fn deb_runs_the_commands_of_the_readme() {
 }
 
 #[test]
-#[ignore = "needs the packages: make test-dist"]
 fn wheel_upgrades_a_cluster() {
     upgrade_after(
         "python3 -m venv python; python/bin/pip install --quiet uv
@@ -92,13 +90,11 @@ fn wheel_upgrades_a_cluster() {
 }
 
 #[test]
-#[ignore = "needs the packages: make test-dist"]
 fn cargo_install_upgrades_a_cluster() {
     upgrade_after("cargo install --quiet --locked --root . --git file://$PROJECT kup-play");
 }
 
 #[test]
-#[ignore = "needs the packages: make test-dist"]
 fn packages_do_not_depend_on_the_umask() {
     let test = Test::new();
     let script = "umask 077; ssh-keygen -q -t ed25519 -N '' -f key; echo \"kup-play $(cat key.pub)\" >signers
@@ -111,7 +107,6 @@ fn packages_do_not_depend_on_the_umask() {
 }
 
 #[test]
-#[ignore = "needs the packages: make test-dist"]
 fn image_has_both_architectures_and_runs_without_root() {
     for (architecture, emulator) in [("amd64", ""), ("arm64", "/qemu")] {
         let script = format!(
@@ -167,7 +162,6 @@ const HOSTS: &str = r#"
 "#;
 
 #[test]
-#[ignore = "needs the packages: make test-dist"]
 fn each_host_gets_the_agent_the_programs_and_the_images_of_its_architecture() {
     const MACHINES: [(&str, &str); 2] = [("amd64", "x86_64"), ("arm64", "aarch64")];
     let test = Test::new().file("site.yml", PLAYBOOK);
@@ -205,4 +199,44 @@ fn each_host_gets_the_agent_the_programs_and_the_images_of_its_architecture() {
     for mut server in servers {
         server.wait().expect("cannot stop a server");
     }
+}
+
+/// Changes a file as another user, and moves a pod.
+const AS_ANOTHER_USER: &str = "
+- hosts: w1
+  become: true
+  tasks:
+    - copy: {content: '{{ ansible_hostname }}', dest: /root/released}
+    - shell: find /home/ops /root -path '*/.cache/kup-play/*' -size +1M -printf ' %s '
+      register: agents
+    - debug: {msg: '{{ agents.stdout }}'}
+    - kubectl_drain: {state: drained}
+    - kubectl_drain: {state: uncordoned}
+";
+
+#[test]
+fn release_build_runs_with_its_own_agent() {
+    let built = Command::new("make").arg("build").output().expect("cannot run make");
+    assert!(built.status.success(), "{built:?}");
+    // Next to the directory of the build that is tested.
+    let debug = Path::new(env!("CARGO_BIN_EXE_kup-play")).parent().expect("a directory");
+    let release = debug.with_file_name("release");
+    let [program, agent] = ["kup-play", "kup-play-agent"].map(|name| release.join(name));
+
+    let lab = Lab::new(1, 1);
+    let user = Lab::user().program(&program).playbook(AS_ANOTHER_USER).args("-e ansible_user=ops");
+    for changed in [4, 3] {
+        let output = lab.play(&user).start().end();
+        assert!(output.is_success(), "{output}");
+        // The agent of the build, not the program itself.
+        let size = fs::metadata(&agent).expect("the agent").len().to_string();
+        assert!(output.contains(&format!(" {size} ")), "{output}");
+        assert_eq!(recap(&output)["w1"]["changed"], changed, "{output}");
+    }
+    assert_eq!(lab.ssh("w1", "cat /root/released"), "w1");
+    lab.ssh("w1", "rm /root/released");
+    let plan = format!("plan --to {}", number(new()));
+    let output = lab.play(&Lab::user().program(&program).args(&plan)).start().end();
+    assert!(output.is_success(), "{output}");
+    lab.release();
 }

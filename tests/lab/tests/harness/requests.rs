@@ -18,9 +18,9 @@ pub(crate) struct Requests {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Counts {
-    pub sent: u32,
-    pub errors: Vec<String>,
+struct Counts {
+    sent: usize,
+    errors: Vec<String>,
 }
 
 impl Requests {
@@ -50,10 +50,19 @@ impl Requests {
         Self { is_over, thread }
     }
 
-    pub(crate) fn end(self) -> Counts {
+    /// Ends the requests, none of which may have failed.
+    #[track_caller]
+    pub(crate) fn assert_unnoticed(self) {
         self.is_over.store(true, Ordering::Relaxed);
-        self.thread.join().expect("the requests panicked")
+        let counts = self.thread.join().expect("the requests panicked");
+        print_for_record(counts.sent, counts.errors.len());
+        assert!(counts.sent > 100 && counts.errors.is_empty(), "{counts:?}");
     }
+}
+
+/// Prints the line from which `tests/scenarios` counts the requests.
+pub(super) fn print_for_record(sent: usize, failed: usize) {
+    println!("requests: {failed} of {sent} failed");
 }
 
 fn get(address: SocketAddr) -> std::io::Result<()> {

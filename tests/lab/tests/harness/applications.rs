@@ -1,0 +1,135 @@
+//! Applications that run on a cluster during the tests.
+
+use std::process::{Child, Stdio};
+
+use serde_json::{Value as Json, json};
+use tempfile::NamedTempFile;
+
+use super::requests::Requests;
+use super::{KUBECTL, Lab};
+
+/// Script for [`deployment`] that serves requests.
+pub(crate) const SERVE: &str = "exec httpd -f -p 8080 -h /www";
+
+/// Task that replaces the pods of [`Lab::start_app`] by ones whose image does not exist.
+pub(crate) const BREAK_APP: &str = "- k8s:
+    definition:
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: {name: app, namespace: default}
+      spec: {strategy: {type: Recreate, rollingUpdate: null}, template: {spec: {containers: [{name: httpd, image: 'docker.io/library/none:1', imagePullPolicy: Never}]}}}
+    state: patched
+";
+
+/// Returns a Deployment whose pods run a script, and sleep for three seconds before they terminate.
+pub(crate) fn deployment(name: &str, replicas: u32, script: &str) -> Json {
+    let container = json!({
+        "name": "httpd", "image": "docker.io/library/app:1", "command": ["sh", "-c", script],
+        "lifecycle": {"preStop": {"exec": {"command": ["sleep", "3"]}}},
+        "readinessProbe": {"httpGet": {"port": 8080}, "periodSeconds": 2, "timeoutSeconds": 10},
+        "resources": {"requests": {"cpu": "100m"}},
+    });
+    let labels = json!({"app": name});
+    json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name}, "spec": {
+        "replicas": replicas, "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels}, "spec": {"terminationGracePeriodSeconds": 5, "containers": [container]}},
+    }})
+}
+
+impl Lab {
+    pub(crate) fn wait_for_rollout(&self, namespace: &str, workload: &str) {
+        self.kubectl(&["-n", namespace, "rollout", "status", workload, "--timeout=300s"]);
+    }
+
+    /// Starts `app`, with three replicas, a Service, and a PodDisruptionBudget of two.
+    pub(crate) fn start_app(&self) {
+        self.apply(include_str!("../../app.yaml"));
+        self.wait_for_rollout("default", "deployment/app");
+    }
+
+    /// Starts a [`deployment`] with a Service.
+    pub(crate) fn start_service(&self, mut deployment: Json) {
+        if !self.hosts().iter().any(|host| host.starts_with('w')) {
+            let toleration = json!({"key": "node-role.kubernetes.io/control-plane"});
+            deployment["spec"]["template"]["spec"]["tolerations"] = json!([toleration]);
+        }
+        let name = deployment["metadata"]["name"].as_str().expect("a name");
+        let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name},
+            "spec": {"selector": {"app": name}, "ports": [{"port": 80, "targetPort": 8080}]}});
+
+        self.apply(&format!("{deployment}\n{service}"));
+        self.wait_for_rollout("default", &format!("deployment/{name}"));
+    }
+
+    /// Starts an app with three replicas, and one with a single replica that needs ten seconds to start. Returns their
+    /// Services.
+    pub(crate) fn start_services(&self) -> [&'static str; 2] {
+        self.start_service(deployment("three", 3, SERVE));
+        self.start_service(deployment("single", 1, &format!("sleep 10; {SERVE}")));
+        ["three", "single"]
+    }
+
+    /// Creates the namespace `shop` with objects of many kinds and a running app.
+    pub(crate) fn create_shop(&self) {
+        self.apply(include_str!("../../../data/shop.yaml"));
+        self.wait_for_rollout("shop", "deployment/web");
+        self.kubectl(&[
+            "-n",
+            "shop",
+            "wait",
+            "--for=condition=Complete",
+            "job/once",
+            "--timeout=180s",
+        ]);
+        self.wait_until("the volume claim is bound", |lab| {
+            lab.kubectl(&["-n", "shop", "get", "pvc", "data"]).contains("Bound")
+        });
+    }
+
+    /// Starts an app that serves a volume, and sends requests to its Service through cp1.
+    pub(crate) fn start_requests(&self) -> Requests {
+        self.ssh("cp1", "mkdir -p /srv/shared/site && echo ok > /srv/shared/site/index.html");
+        self.apply(include_str!("../../site.yaml"));
+        self.wait_for_rollout("default", "deployment/site");
+
+        let path = "jsonpath={.status.addresses[0].address}:30081";
+        let address = self.kubectl(&["get", "node", "cp1", "-o", path]);
+        let address = address.parse().expect("an address");
+        Requests::start(move || address)
+    }
+
+    /// Watches the ready pods of `app` through the API.
+    pub(crate) fn watch_app(&self) -> Watch {
+        // A watch ends with its API server, and is started again.
+        let script = format!(
+            "while :; do {KUBECTL} get deployment app --watch -o 'jsonpath={{.status.readyReplicas}}{{\"\\n\"}}' \
+             2>/dev/null; sleep 1; done"
+        );
+        let seen = NamedTempFile::new().expect("cannot create a file");
+        let mut command = self.ssh_command("cp1", &script);
+        command.stdout(seen.reopen().expect("cannot open the file")).stderr(Stdio::null());
+        Watch { child: command.spawn().expect("cannot run ssh"), seen }
+    }
+}
+
+/// Numbers of ready pods over time.
+pub(crate) struct Watch {
+    child: Child,
+    seen: NamedTempFile,
+}
+
+impl Watch {
+    pub(crate) fn fewest_ready(self) -> u64 {
+        let seen = std::fs::read_to_string(self.seen.path()).expect("cannot read the file");
+        let counts: Vec<u64> = seen.lines().map(|line| line.parse().unwrap_or(0)).collect();
+        assert!(counts.len() > 1, "the watch has no result:\n{seen}");
+        counts.into_iter().min().unwrap_or(0)
+    }
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}

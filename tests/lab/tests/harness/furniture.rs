@@ -1,0 +1,116 @@
+//! Clusters that people have lived in: the traits of `tests/lab/traits`, and edits after an upgrade.
+
+use super::{Lab, Writer, assert_has, assert_unchanged};
+use crate::support::hooks::of_nodes;
+use crate::support::versions::{self, minor, new};
+
+pub(crate) const TRAITS: &str = "edits,expired-key,hardened,keepalived,moved-etcd,patches,registry";
+
+/// Prints the flags with which the control plane runs.
+pub(crate) const COMMANDS: &str = "pgrep -a -f '^(etcd|kube-apiserver|kube-scheduler) '";
+
+/// Returns a cluster with one worker, these traits, and an encrypted Secret.
+pub(crate) fn furnished(control_planes: usize, traits: &str) -> Lab {
+    let lab = Lab::with_options(control_planes, 1, &format!("--furnish {traits}"));
+    lab.apply("---\n{apiVersion: v1, kind: Secret, metadata: {name: orders}, stringData: {word: example}}");
+    lab
+}
+
+/// Checks that the edits of [`TRAITS`] are in effect, and that the cluster has its data.
+#[track_caller]
+pub(crate) fn assert_furnished(lab: &Lab) {
+    let hosts = lab.hosts();
+    for host in hosts.iter().filter(|host| host.starts_with("cp")) {
+        let commands = lab.ssh(host, COMMANDS);
+        let flags = [
+            "--encryption-provider-config=",
+            "--quota-backend-bytes=8589934592",
+            "--bind-address=0.0.0.0",
+        ];
+        assert_has(&commands, &flags);
+        assert_eq!(commands.contains("--kube-api-burst=123"), host == "cp1", "{host}: {commands}");
+        let address = lab.ssh(host, &format!("getent hosts {host} | cut -d' ' -f1"));
+        assert_has(&commands, &[&format!("http://{}:2381", address.trim())]);
+        assert_has(&lab.system(&format!("pod/etcd-{host}")), &["path: /var/lib/etcd-from-backup"]);
+        assert_has(&lab.system(&format!("pod/kube-controller-manager-{host}")), &["memory: 123Mi"]);
+    }
+    assert_has(&lab.system("pod/kube-scheduler-cp1"), &["cpu: 110m"]);
+
+    for host in &hosts {
+        let running =
+            lab.kubectl(&["get", "--raw", &format!("/api/v1/nodes/{host}/proxy/configz")]);
+        assert_has(&running, &["\"containerLogMaxFiles\":7", "\"podPidsLimit\":4096"]);
+        assert_eq!(running.contains("\"maxPods\":250"), host == "w1", "{host}: {running}");
+    }
+    assert_has(&lab.ssh("w1", "cat /proc/$(pgrep -x kubelet)/environ"), &["EDITED=yes"]);
+
+    assert_has(&lab.system("deployment/coredns"), &["memory: 222Mi"]);
+    assert_has(&lab.system("daemonset/kube-proxy"), &["name: EDITED"]);
+    assert_has(&lab.system("service/kube-dns"), &["example.com/edited"]);
+    assert_has(&lab.kubectl(&["get", "secret", "orders", "-o", "yaml"]), &["word: ZXhhbXBsZQ=="]);
+}
+
+/// Upgrades a furnished cluster to each version of the lab with default settings, while a client writes. Then runs the last
+/// upgrade again, and rolls it back after further edits.
+pub(crate) fn upgrade_and_roll_back(lab: &Lab) {
+    assert_furnished(lab);
+    // It waits to be applied, and is not an edit.
+    lab.configure("s/^    controllerManager: .*/    controllerManager: {extraArgs: [{name: kube-api-burst, value: \"77\"}]}/");
+    let writer = Writer::start(lab);
+
+    for version in &versions::all()[1..] {
+        upgrade(lab, version);
+    }
+    assert_has(&lab.system("pod/kube-controller-manager-cp1"), &["--kube-api-burst=77"]);
+    assert_unchanged(&lab.kup(&format!("upgrade --yes -v --to {}", new())).run(), &lab.hosts());
+
+    roll_back_after_edits(lab);
+    writer.assert_nothing_is_lost(lab);
+}
+
+fn upgrade(lab: &Lab, version: &str) {
+    let upgraded = lab.kup(&format!("upgrade --yes --to {}", minor(version))).run();
+    println!("{upgraded}");
+    assert!(upgraded.contains("Try the new version") && !upgraded.contains("trial-skipped"));
+    assert_eq!(lab.versions(), vec![version; lab.hosts().len()]);
+    assert_has(&lab.system("daemonset/kube-proxy"), &[&format!("kube-proxy:{version}")]);
+
+    assert_furnished(lab);
+    let moved = ["dataDir: /var/lib/etcd-from-backup", "encryption-provider-config"];
+    assert_has(&lab.system("configmap/kubeadm-config"), &moved);
+    assert_has(&lab.system("configmap/kubelet-config"), &["containerLogMaxFiles: 7"]);
+    assert!(!lab.has_mark());
+
+    let lookup = "run lookup --rm -i --restart=Never --image=docker.io/library/app:1 -- \
+        busybox nslookup kubernetes.default.svc.cluster.local";
+    lab.kubectl(&lookup.split_whitespace().collect::<Vec<_>>());
+}
+
+fn roll_back_after_edits(lab: &Lab) {
+    // The writer's custom kind gets a new storage version.
+    let version = r#"{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object"}}}"#;
+    let patch = format!(
+        r#"[{{"op": "replace", "path": "/spec/versions/0/storage", "value": false}},
+            {{"op": "add", "path": "/spec/versions/-", "value": {version}}}]"#
+    );
+    lab.kubectl(&["patch", "crd", "pools.lab.example", "--type=json", "-p", &patch]);
+    lab.edit_system("configmap/coredns", "s/ttl 30/ttl 31/");
+    lab.add_flag("kube-scheduler", "--kube-api-qps=61");
+
+    let plan = lab.kup("rollback --yes --check").run();
+    assert_has(&plan, &["case B", "kube-scheduler.yaml: --kube-api-qps", "coredns: data.Corefile"]);
+    assert_eq!(lab.versions(), vec![new(); lab.hosts().len()]);
+
+    let user = Lab::user().with_hooks();
+    println!("{}", lab.play(&user.args("rollback --yes")).using_hooks().run());
+    let hosts = lab.hosts();
+    let order: Vec<_> = hosts.iter().rev().map(String::as_str).collect();
+    assert_eq!(user.take_hooks(), of_nodes(&order));
+
+    let previous = &versions::all()[versions::all().len() - 2];
+    lab.assert_version(previous);
+    assert_furnished(lab);
+    assert_has(&lab.system("configmap/coredns"), &["ttl 31"]);
+    assert_has(&lab.system("pod/kube-scheduler-cp1"), &["--kube-api-qps=61"]);
+    assert_has(&lab.system("crd/pools.lab.example"), &["- v1\n"]);
+}

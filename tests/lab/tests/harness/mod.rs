@@ -1,0 +1,22 @@
+//! Code that several scenarios use. [`Lab`] is a cluster.
+
+mod applications;
+mod backups;
+mod cluster;
+pub(crate) mod furniture;
+pub(crate) mod kills;
+mod lab;
+mod operator;
+mod output;
+pub(crate) mod repairs;
+pub(crate) mod requests;
+pub(crate) mod rollbacks;
+pub(crate) mod settings;
+mod users;
+mod writer;
+
+pub(crate) use applications::{BREAK_APP, SERVE, deployment};
+pub(crate) use cluster::KUBECTL;
+pub(crate) use lab::Lab;
+pub(crate) use output::{Findings, assert_has, assert_unchanged, recap, report};
+pub(crate) use writer::Writer;

@@ -1,0 +1,103 @@
+//! Lookups, requests, a database and the moves of pods while nodes are drained.
+
+use std::io::{BufRead, BufReader, Read};
+use std::process::{Command, Stdio};
+
+use serde_json::json;
+
+use crate::harness::{Lab, SERVE, assert_has, deployment, report};
+
+#[test]
+fn database_loses_no_write_in_an_upgrade() {
+    let lab = Lab::new(1, 2);
+    let mut command = Command::new("tests/lab/stand_ins/run");
+    command.arg(lab.path("kubeconfig")).env("PYTHONDONTWRITEBYTECODE", "1");
+    let stand_ins = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
+    let mut stand_ins = stand_ins.expect("cannot run the stand-ins");
+    let mut events = BufReader::new(stand_ins.stdout.take().expect("a pipe"));
+    let mut log = String::new();
+    events.read_line(&mut log).expect("cannot read");
+    lab.wait_until("Ceph is healthy", |lab| {
+        lab.kubectl(&["get", "cephclusters", "-A", "-o", "yaml"]).contains("HEALTH_OK")
+    });
+
+    println!("{}", lab.upgrade(&Lab::user()).run());
+
+    drop(stand_ins.stdin.take());
+    events.read_to_string(&mut log).expect("cannot read");
+    assert!(stand_ins.wait().expect("a status").success(), "data were endangered:\n{log}");
+    // Each node was cordoned once, and alone.
+    assert_eq!((log.matches("cordoned ").count(), log.matches('+').count()), (3, 0), "{log}");
+}
+
+#[test]
+fn nobody_notices_an_upgrade_a_rollback_and_a_maintenance() {
+    let lab = Lab::new(1, 2);
+    let services = lab.start_services();
+    let user = Lab::user().file("node.yml", "- systemd: {name: kubelet, state: restarted}\n");
+    let maintenance = user.args("maintenance --yes -e maintenance_packages=false -e");
+    let maintenance = maintenance.arg(format!("node_tasks={}", user.path("node.yml").display()));
+
+    for command in
+        [lab.upgrade(&user), lab.play(&user.args("rollback --yes")), lab.play(&maintenance)]
+    {
+        let users = lab.start_users(&services);
+        let output = command.run();
+        println!("{output}");
+
+        users.assert_unnoticed();
+        assert_has(&output, &["no Service was without a ready pod"]);
+        assert!(!output.contains("will be down"));
+    }
+}
+
+/// The pods of the first worker find no upgraded node, and always move twice.
+#[test]
+fn only_pods_of_the_emptiest_worker_move_twice() {
+    let lab = Lab::new(1, 3);
+    let scale = |replicas: usize| {
+        lab.kubectl(&["scale", "deployment/app", &format!("--replicas={replicas}")]);
+        lab.wait_for_rollout("default", "deployment/app");
+    };
+    // Each worker has room for all pods.
+    let app = include_str!("../app.yaml").replace("cpu: 100m", "cpu: 10m");
+    let app: Vec<_> = app.lines().filter(|line| !line.contains("node-role")).collect();
+    lab.apply(&app.join("\n"));
+    // One pod on each worker, and many more on all but w2.
+    scale(3);
+    lab.kubectl(&["cordon", "w2"]);
+    scale(18);
+    lab.kubectl(&["uncordon", "w2"]);
+    let on_w2 = lab.kubectl(&["get", "pods", "--field-selector=spec.nodeName=w2", "-o", "name"]);
+    let first = on_w2.lines().count();
+    assert!((1..=2).contains(&first), "{on_w2}");
+
+    let user = Lab::user();
+    lab.upgrade(&user).run();
+
+    let report = report(&user);
+    let nodes = report["nodes"].as_array().expect("nodes").iter();
+    let evictions = nodes.map(|node| node["evicted"].to_string().matches("default/app-").count());
+    assert_eq!(evictions.sum::<usize>(), 18 + first, "{report}");
+    assert!(!lab.kubectl(&["get", "nodes", "-o", "yaml"]).contains("PreferNoSchedule"));
+}
+
+#[test]
+fn outage_that_cannot_be_avoided_is_predicted_and_measured() {
+    let lab = Lab::new(1, 2);
+    let mut blog = deployment("blog", 1, &format!("sleep 5; {SERVE}"));
+    blog["spec"]["strategy"] = json!({"type": "Recreate"});
+    lab.start_service(blog);
+    let users = lab.start_users(&["blog"]);
+    let user = Lab::user();
+
+    let output = lab.maintenance(&user, "- ping:\n").run();
+
+    assert_has(&output, &["default/blog will be down: one replica, whose Deployment never"]);
+    let seen = users.end()["default/blog"].seconds;
+    let report = report(&user);
+    let outages = report["services"]["outages"].as_array().expect("outages").iter();
+    let outages = outages.filter(|outage| outage["service"] == "default/blog");
+    let reported: f64 = outages.filter_map(|outage| outage["seconds"].as_f64()).sum();
+    assert!(seen > 0.0 && (seen - reported).abs() <= 2.0, "{seen} s seen, {reported} s reported");
+}
