@@ -1,6 +1,6 @@
-# What modules of kubernetes.core do to a cluster of the lab, beside the collection itself: run by
-# kup-play in the tests, and by ansible-playbook in `record`. Each task's result is written to the
-# file `results`, whatever comes of it. w2 is a worker of the cluster, cp1 its control plane.
+# Compares modules of kubernetes.core with the collection itself: kup-play runs it in the tests, and ansible-playbook in
+# `record`. Each task's result is written to the file `results`. w2 is a worker, and cp1 the control plane node.
+# Cases with the tag `kubelet` need a real kubelet, and the objects of those with the tag `always`.
 - hosts: localhost
   gather_facts: false
   ignore_errors: true
@@ -20,6 +20,7 @@
   tasks:
     - kubernetes.core.k8s: {kind: Namespace, name: cmp, api_version: v1, state: present}
       register: case_ns
+      tags: always
 
     - kubernetes.core.k8s: {kind: Namespace, name: cmp, api_version: v1, state: present}
       register: case_ns_again
@@ -101,6 +102,7 @@
 
     - kubernetes.core.k8s: {definition: {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: cmp, labels: {app: web}}, spec: {replicas: 1, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {terminationGracePeriodSeconds: 1, containers: [{name: pause, image: 'k8s.gcr.io/pause:3.2'}]}}}}, wait: true}
       register: case_deploy
+      tags: always
 
     - kubernetes.core.k8s: {kind: Deployment, api_version: apps/v1, name: web, namespace: cmp, wait: true, wait_condition: {type: Available, status: 'True'}}
       register: case_deploy_cond
@@ -188,30 +190,39 @@
 
     - kubernetes.core.k8s_log: {namespace: kube-system, name: kube-scheduler-cp1, tail_lines: 2}
       register: case_log
+      tags: kubelet
 
     - kubernetes.core.k8s_log: {namespace: kube-system, name: nothing}
       register: case_log_none
+      tags: kubelet
 
     - kubernetes.core.k8s_log: {namespace: kube-system, label_selectors: [component=kube-scheduler], tail_lines: 2}
       register: case_log_labels
+      tags: kubelet
 
     - kubernetes.core.k8s_log: {namespace: kube-system, label_selectors: [component=nothing]}
       register: case_log_labels_none
+      tags: kubelet
 
     - kubernetes.core.k8s_log: {namespace: kube-system, name: a, label_selectors: [component=nothing]}
       register: case_log_both
+      tags: kubelet
 
     - kubernetes.core.k8s_log: {namespace: kube-system}
       register: case_log_noname
+      tags: kubelet
 
     - kubernetes.core.k8s_log: {namespace: kube-system, name: kube-scheduler-cp1, container: nothing}
       register: case_log_container
+      tags: kubelet
 
     - kubernetes.core.k8s_log: {namespace: kube-system, name: kube-scheduler-cp1, container: nothing, all_containers: true}
       register: case_log_excl
+      tags: kubelet
 
     - kubernetes.core.k8s_log: {api_version: apps/v1, kind: Deployment, namespace: cmp, name: web}
       register: case_log_deploy
+      tags: kubelet
 
     - kubernetes.core.k8s: {definition: {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: cmp}, spec: {template: {metadata: {labels: {v: '2'}}}}}, wait: true}
       register: case_change
@@ -263,41 +274,54 @@
             terminationGracePeriodSeconds: 1
             containers: [{name: app, image: 'docker.io/library/app:1', command: [sleep, '3600']}]
       register: case_shell
+      tags: always
 
     - kubernetes.core.k8s_exec: {namespace: cmp, pod: shell, command: /usr/local/bin/busybox --install -s /bin}
       register: case_exec
+      tags: kubelet
 
     - kubernetes.core.k8s_exec: {namespace: cmp, pod: shell, container: app, command: ls /nothing}
       register: case_exec_fails
+      tags: kubelet
 
     - kubernetes.core.k8s_exec: {namespace: cmp, pod: nothing, command: ls}
       register: case_exec_none
+      tags: kubelet
 
     - kubernetes.core.k8s_exec: {namespace: cmp, pod: shell, container: nothing, command: ls}
       register: case_exec_container
+      tags: kubelet
 
     - kubernetes.core.k8s_cp: {namespace: cmp, pod: shell, state: to_pod, content: "hello\n", remote_path: /tmp/hello}
       register: case_cp_content
+      tags: kubelet
 
     - kubernetes.core.k8s_cp: {namespace: cmp, pod: shell, state: to_pod, local_path: "{{ playbook_dir }}/expected.json", remote_path: /tmp/expected.json}
       register: case_cp_file
+      tags: kubelet
 
     - kubernetes.core.k8s_cp: {namespace: cmp, pod: shell, state: from_pod, remote_path: /tmp/hello, local_path: "{{ results }}.hello"}
       register: case_cp_back
+      tags: kubelet
 
     - kubernetes.core.k8s_cp: {namespace: cmp, pod: shell, state: from_pod, remote_path: /tmp/nothing, local_path: "{{ results }}.nothing"}
       register: case_cp_none
+      tags: kubelet
 
     - kubernetes.core.k8s_cp: {namespace: cmp, pod: nothing, state: to_pod, content: x, remote_path: /tmp/x}
       register: case_cp_nobody
+      tags: kubelet
 
     - kubernetes.core.k8s_cp: {namespace: cmp, pod: shell, state: to_pod, local_path: /nothing, remote_path: /tmp/x}
       register: case_cp_no_file
+      tags: kubelet
 
     - set_fact: {copied: "{{ lookup('file', results ~ '.hello') }}"}
+      tags: kubelet
 
     - assert: {that: copied == 'hello'}
       register: case_cp_equal
+      tags: kubelet
 
     - kubernetes.core.k8s_service: {namespace: cmp, name: svc, selector: {app: shell}, ports: [{port: 80, protocol: TCP}]}
       register: case_service
@@ -326,6 +350,7 @@
 
     - kubernetes.core.k8s: {state: absent, kind: Namespace, name: cmp, api_version: v1, wait: true, wait_timeout: 100}
       register: case_absent_wait
+      tags: always
 
     - name: Write the results
       copy:
@@ -335,3 +360,4 @@
       vars:
         cases: "{{ query('varnames', '^case_') }}"
       ignore_errors: false
+      tags: always

@@ -1,0 +1,55 @@
+//! States in which a test holds the pods of an app, including those that are created later.
+
+use super::{Cluster, Pod};
+
+/// A state that a kubelet does not leave by itself.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Hold {
+    /// The pod runs, and is not ready.
+    Unready,
+    /// The pod remains after its deletion.
+    Terminating,
+    /// The pod's containers have exited successfully.
+    Finished,
+}
+
+#[derive(Clone, Debug)]
+struct Rule {
+    app: String,
+    /// None for all nodes.
+    node: Option<String>,
+    hold: Hold,
+}
+
+/// All holds of a cluster.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Holds(Vec<Rule>);
+
+impl Holds {
+    pub(super) fn has(&self, pod: &Pod, hold: Hold) -> bool {
+        self.0.iter().any(|rule| {
+            rule.hold == hold
+                && rule.app == pod.app
+                && rule.node.as_ref().is_none_or(|node| *node == pod.node)
+        })
+    }
+}
+
+impl Cluster {
+    /// Holds the pods with this label `app` in a state.
+    pub(crate) fn hold(&self, app: &str, hold: Hold) {
+        let rule = Rule { app: app.to_owned(), node: None, hold };
+        self.holds.send_modify(|holds| holds.0.push(rule));
+    }
+
+    /// Holds only the pods on one node.
+    pub(crate) fn hold_on(&self, node: &str, app: &str, hold: Hold) {
+        let rule = Rule { app: app.to_owned(), node: Some(node.to_owned()), hold };
+        self.holds.send_modify(|holds| holds.0.push(rule));
+    }
+
+    /// Ends the holds of an app.
+    pub(crate) fn release(&self, app: &str) {
+        self.holds.send_modify(|holds| holds.0.retain(|rule| rule.app != app));
+    }
+}

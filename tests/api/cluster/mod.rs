@@ -1,0 +1,58 @@
+//! A cluster for one test: a real control plane on loopback, and fake kubelets that the test controls.
+
+mod app;
+mod breakpoint;
+mod client;
+mod control_plane;
+mod history;
+mod holds;
+mod kind;
+mod kubelets;
+mod nodes;
+mod objects;
+mod pods;
+mod port;
+mod process;
+mod proxy;
+mod user;
+pub(crate) mod wait;
+mod webhook;
+
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::watch;
+
+pub(crate) use app::App;
+pub(crate) use breakpoint::Breakpoint;
+use client::Client;
+use control_plane::ControlPlane;
+pub(crate) use holds::Hold;
+use holds::Holds;
+pub(crate) use kind::Kind;
+pub(crate) use nodes::{CORDONED_BEFORE, LOCK};
+pub(crate) use pods::Pod;
+pub(crate) use proxy::Mode;
+
+/// A cluster with the control plane node cp1 and the workers w1 and w2. It has no pods at first.
+pub(crate) struct Cluster {
+    client: Client,
+    holds: watch::Sender<Holds>,
+    /// Runs the kubelets and the servers of the test. It is dropped before the control plane.
+    runtime: Runtime,
+    control_plane: ControlPlane,
+}
+
+impl Cluster {
+    pub(crate) fn start() -> Self {
+        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
+        let runtime = runtime.expect("cannot start a runtime");
+        let mut control_plane = ControlPlane::start();
+        let client = Client::new(&control_plane.kubeconfig, runtime.handle());
+        control_plane.wait_for_api(&client);
+
+        let mut cluster = Self { client, holds: watch::Sender::default(), runtime, control_plane };
+        cluster.register_nodes();
+        kubelets::start(&cluster.client, cluster.holds.subscribe());
+        cluster.control_plane.start_controllers();
+        cluster
+    }
+}

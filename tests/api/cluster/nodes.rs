@@ -1,0 +1,90 @@
+//! The nodes, their cordons, and the cluster lock.
+
+use serde_json::{Value as Json, json};
+
+use super::{Cluster, Kind};
+use crate::support::versions::old;
+
+/// The control plane node, and the workers.
+pub(super) const NODES: [&str; 3] = ["cp1", "w1", "w2"];
+/// Annotation in which a run records the previous state of a node that it has cordoned.
+pub(crate) const CORDONED_BEFORE: &str = "kup-play.dev/cordoned-before";
+/// Name of the Lease that is the cluster lock.
+pub(crate) const LOCK: &str = "kube-system/kup-play";
+const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
+
+impl Cluster {
+    /// Creates the Nodes and their Leases, as kubelets do.
+    pub(super) fn register_nodes(&self) {
+        for (index, name) in NODES.into_iter().enumerate() {
+            self.apply(&node(name, &format!("127.0.1.{}", index + 1)));
+            self.apply(&json!({
+                "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
+                "metadata": {"namespace": "kube-node-lease", "name": name},
+                "spec": {"holderIdentity": name, "leaseDurationSeconds": 40, "renewTime": now()},
+            }));
+        }
+    }
+
+    /// Cordons a node, as a user does.
+    pub(crate) fn cordon(&self, node: &str) {
+        self.patch(Kind::NODE, node, json!({"spec": {"unschedulable": true}}));
+    }
+
+    /// Returns the names of the cordoned nodes.
+    pub(crate) fn cordoned(&self) -> Vec<String> {
+        let nodes = self.list(Kind::NODE);
+        let cordoned = nodes.iter().filter(|node| node["spec"]["unschedulable"] == true);
+        cordoned.filter_map(|node| node["metadata"]["name"].as_str().map(str::to_owned)).collect()
+    }
+
+    /// Returns whether a run has cordoned a node, and has not restored it.
+    pub(crate) fn is_cordoned_by_run(&self, node: &str) -> bool {
+        let node = self.get(Kind::NODE, node);
+        node["spec"]["unschedulable"] == true
+            && node["metadata"]["annotations"][CORDONED_BEFORE].is_string()
+    }
+
+    /// Checks that runs have left no cordon, no annotation of one, and no lock.
+    #[track_caller]
+    pub(crate) fn assert_restored(&self) {
+        self.assert_restored_with_cordons(&[]);
+    }
+
+    /// Checks the same in a cluster in which a user has cordoned these nodes.
+    #[track_caller]
+    pub(crate) fn assert_restored_with_cordons(&self, nodes: &[&str]) {
+        assert_eq!(self.cordoned(), nodes, "cordoned nodes");
+        for node in self.list(Kind::NODE) {
+            assert!(node["metadata"]["annotations"][CORDONED_BEFORE].is_null(), "{node:#}");
+        }
+        assert_eq!(self.get(Kind::LEASE, LOCK), Json::Null, "the lock was not released");
+    }
+}
+
+/// Returns the current time in the format of Leases.
+pub(super) fn now() -> String {
+    jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S.%6fZ").to_string()
+}
+
+fn node(name: &str, address: &str) -> Json {
+    let resources = json!({"cpu": "8", "memory": "16Gi", "pods": "110"});
+    let mut node = json!({
+        "apiVersion": "v1", "kind": "Node",
+        "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name, "kubernetes.io/os": "linux"}},
+        "status": {
+            "capacity": resources, "allocatable": resources,
+            "addresses": [{"type": "InternalIP", "address": address}],
+            "conditions": [{"type": "Ready", "status": "True", "reason": "KubeletReady"}],
+            "nodeInfo": {
+                "kubeletVersion": old(), "containerRuntimeVersion": "containerd://1.7.27",
+                "operatingSystem": "linux", "architecture": "amd64", "kernelVersion": "6.1.0",
+            },
+        },
+    });
+    if name == NODES[0] {
+        node["metadata"]["labels"][CONTROL_PLANE] = json!("");
+        node["spec"] = json!({"taints": [{"key": CONTROL_PLANE, "effect": "NoSchedule"}]});
+    }
+    node
+}

@@ -1,0 +1,92 @@
+//! Binaries of Kubernetes, and their processes.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+use crate::support::versions::old;
+
+/// Lines of a log that a failed test prints.
+const LOG_LINES: usize = 10;
+
+/// A server that is killed when this value is dropped, or when the thread that has started it exits.
+pub(super) struct Process {
+    child: Child,
+    log: PathBuf,
+}
+
+impl Process {
+    /// Starts etcd or a component of Kubernetes in a directory, which also gets its log.
+    pub(super) fn start(name: &str, directory: &Path, options: &str) -> Self {
+        let log = directory.join(format!("{name}.log"));
+        let child = Command::new("setpriv")
+            .args(["--pdeathsig", "KILL"])
+            .arg(binary(name))
+            .args(options.split_whitespace())
+            .current_dir(directory)
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").expect("PATH is not set"))
+            // Less garbage collection saves a third of the time for the start.
+            .env("GOGC", "400")
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(File::create(&log).expect("cannot create a log"))
+            .spawn()
+            .expect("cannot run setpriv\nhint: install util-linux");
+        Self { child, log }
+    }
+
+    pub(super) fn assert_running(&mut self) {
+        let status = self.child.try_wait().expect("cannot read the status");
+        assert!(status.is_none(), "{status:?}: see the end of {}", self.log.display());
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let log = fs::read_to_string(&self.log).unwrap_or_default();
+            let lines: Vec<_> = log.lines().collect();
+            let end = lines[lines.len().saturating_sub(LOG_LINES)..].join("\n");
+            eprintln!("--- end of {}\n{end}", self.log.display());
+        }
+
+        // It may have exited already.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+/// Returns the directory with the binaries of all versions.
+fn binaries() -> PathBuf {
+    let directory = std::env::var_os("KUP_LAB_KUBERNETES").filter(|path| !path.is_empty());
+    let directory = directory.expect(
+        "cannot find the binaries of Kubernetes: KUP_LAB_KUBERNETES is not set\nhint: use `make test-api`",
+    );
+    std::path::absolute(directory).expect("cannot read the current directory")
+}
+
+/// Returns the path of etcd, or of a component of the old version.
+fn binary(name: &str) -> PathBuf {
+    let root = binaries();
+    let is_wanted = |directory: &&PathBuf| {
+        let version = directory.file_name().unwrap_or_default().to_string_lossy();
+        if name == "etcd" { version.starts_with("etcd-v") } else { version == old() }
+    };
+    let found = entries(&root).iter().filter(is_wanted).find_map(|directory| find(directory, name));
+    found.unwrap_or_else(|| panic!("cannot find {name} in {}", root.display()))
+}
+
+fn find(directory: &Path, name: &str) -> Option<PathBuf> {
+    entries(directory).into_iter().find_map(|path| match path.is_dir() {
+        true => find(&path, name),
+        false => path.ends_with(name).then_some(path),
+    })
+}
+
+fn entries(directory: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let mut paths: Vec<_> = entries.map(|entry| entry.path()).collect();
+    paths.sort();
+    paths
+}

@@ -1,0 +1,99 @@
+//! The cluster lock as a Lease. Hosts of this tier cannot write the lock file.
+
+use serde_json::json;
+
+use crate::budgets::blocked_cluster;
+use crate::cluster::{Breakpoint, Cluster, Kind, LOCK, wait};
+use crate::cordons::start_until_cordon;
+use crate::drains::DRAIN;
+use crate::support::journal::records;
+use crate::support::test::Test;
+
+#[test]
+fn second_run_is_refused_while_holder_is_alive() {
+    let cluster = blocked_cluster();
+    let holder = start_until_cordon(&cluster, &cluster.play("w1", DRAIN));
+    let tasks = "
+        - shell: echo before >> log
+        - kubectl_drain: {state: drained}
+        - shell: echo drained >> log";
+    let second = cluster.play("w1", tasks).code(4);
+
+    second.run().assert_message("cannot lock the cluster: ");
+    // Its first task does not need the lock.
+    assert_eq!(second.read("log"), "before\n");
+    second.arg("--break-lock").run().assert_message("wait until that run has finished");
+
+    cluster.allow_evictions("web");
+    holder.exits_with(0);
+    cluster.assert_restored();
+}
+
+#[test]
+fn lock_is_taken_over_from_unresponsive_holder() {
+    let cluster = blocked_cluster();
+    let holder = start_until_cordon(&cluster, &cluster.play("w1", DRAIN));
+    holder.signal("STOP");
+    // The Lease would otherwise have to be watched for half a minute.
+    cluster.patch(Kind::LEASE, LOCK, json!({"spec": {"leaseDurationSeconds": 1}}));
+    let user = cluster.user();
+    let drain = user.tasks("w1", DRAIN);
+
+    drain.code(4).run().assert_message("use --break-lock to take over the lock");
+
+    cluster.allow_evictions("web");
+    let output = drain.arg("--break-lock").run();
+    output.assert_message("because it was unresponsive");
+    // The node is restored without the journal of the holder.
+    output.assert_message("had left node w1 cordoned; its scheduling state was restored");
+    user.arg("show").run().assert_message("took over the cluster lock from");
+
+    // The holder completes its drain, or notices first that it has lost the lock.
+    holder.signal("CONT");
+    let output = holder.end();
+    assert!(matches!(output.code, Some(0 | 4)), "{output}");
+    cluster.assert_restored();
+}
+
+#[test]
+fn holder_stops_when_lock_is_taken_by_force() {
+    let cluster = blocked_cluster();
+    let holder = start_until_cordon(&cluster, &cluster.play("w1", DRAIN));
+
+    let mut forced = cluster.play("w1", DRAIN).arg("--break-lock=always").start();
+    forced.wait_for_message("PodDisruptionBudget default/web");
+
+    holder.exits_with(4).assert_message("lost the cluster lock to another run");
+    assert_eq!(cluster.cordoned(), ["w1"], "the node belongs to the other run");
+    cluster.allow_evictions("web");
+    forced.exits_with(0).assert_message("by force");
+    cluster.assert_restored();
+}
+
+#[test]
+fn one_of_two_simultaneous_runs_gets_the_lock_each_time() {
+    let cluster = Cluster::start();
+    let users = [(); 2].map(|()| cluster.user());
+    // The winner keeps the lock until the other run has exited.
+    let locked = users.each_ref().map(Breakpoint::new);
+    let commands = [0, 1].map(|index| {
+        users[index].tasks("w1", &format!("- lock_cluster:\n{}", locked[index].task()))
+    });
+
+    for _ in 0..20 {
+        let mut runs = Vec::from(commands.each_ref().map(Test::start));
+        let loser = wait::for_ok("the refusal of one run", || {
+            assert!(!locked.iter().all(Breakpoint::is_reached), "both runs have the lock");
+            runs.iter_mut().position(|run| run.status().is_some()).ok_or_else(String::new)
+        });
+        runs.remove(loser).exits_with(4).assert_message("nothing was changed");
+        let records = records(&users[loser].journal());
+        assert!(records.iter().all(|record| record["record"] != "begun"), "{records:#?}");
+
+        let mut winner = runs.remove(0);
+        locked[1 - loser].wait(&mut winner);
+        locked[1 - loser].release();
+        winner.exits_with(0);
+        cluster.assert_restored();
+    }
+}

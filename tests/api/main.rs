@@ -1,0 +1,20 @@
+//! kup-play with a real control plane and fake kubelets: `make test-api`.
+//!
+//! No test depends on the speed of the machine. It holds a state, waits until kup-play has reacted, and releases it.
+
+mod budgets;
+mod cluster;
+mod cordons;
+mod databases;
+mod drains;
+mod gates;
+mod locks;
+mod maintenance;
+mod modules;
+mod operator;
+mod outages;
+mod precheck;
+mod restore;
+mod services;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,0 +1,109 @@
+//! Maintenance: the choice of nodes, the hooks, and the checks after each node.
+
+use serde_json::json;
+
+use crate::budgets::blocked_cluster;
+use crate::cluster::{App, Breakpoint, Cluster, Hold, Kind};
+use crate::support::hooks::of_nodes;
+
+#[test]
+fn maintenance_drains_only_the_node_with_work() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("web").replicas(3).with_service().min_available(2));
+    let [nodes, pods] = [Kind::NODE, Kind::POD].map(|kind| cluster.history(kind));
+    let user = cluster.user();
+    let tasks =
+        format!("- shell: echo {{{{ inventory_hostname }}}} >> '{}'", user.path("log").display());
+    let user = user.file("node.yml", tasks).file("host_vars/w1.yml", "node_tasks: node.yml");
+
+    let output = user.args("maintenance --yes").run();
+
+    assert_eq!(user.read("log"), "w1\n");
+    assert_eq!(nodes.cordons(), ["w1"]);
+    assert_eq!(pods.fewest_available(["web"]), [2]);
+    let recap = output.stdout.lines().filter(|line| line.contains(" changed="));
+    let changed: Vec<_> = recap.map(|line| !line.contains(" changed=0 ")).collect();
+    assert_eq!(changed, [false, true, false], "{output}");
+    cluster.assert_restored();
+}
+
+#[test]
+fn maintenance_stops_at_node_that_breaks_an_app_check() {
+    let cluster = Cluster::start();
+    let user = cluster.user().with_hooks().file("works", "");
+    let works = user.path("works").display().to_string();
+    let checks = json!({"app_checks": [{"command": format!("test -e '{works}'")}]});
+
+    let maintenance = user.maintenance(&format!("- file: {{path: '{works}', state: absent}}"));
+    let output = maintenance.using_hooks().arg("-e").arg(checks.to_string()).code(2).run();
+
+    output.assert_message("These nodes are drained");
+    output.assert_message("w2: run ");
+    assert_eq!(user.take_hooks(), of_nodes(&["w1"]) + ", on_failure w1", "{output}");
+    cluster.assert_restored();
+}
+
+#[test]
+fn maintenance_stops_at_node_that_breaks_a_workload() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("web"));
+    // Only the check after the node gets a short time limit.
+    let user = cluster.user().with_hooks().hook("after_node", "- set_fact: {ready_timeout: 1}\n");
+    let drained = Breakpoint::new(&user);
+
+    let mut run = user.maintenance(&drained.task()).using_hooks().start();
+    drained.wait(&mut run);
+    break_app(&cluster, "web");
+    drained.release();
+
+    let output = run.exits_with(2);
+    output.assert_message("was healthy before and is not any more: default/deployments.apps/web");
+    assert_eq!(user.take_hooks(), of_nodes(&["w1"]) + ", on_failure w1", "{output}");
+    cluster.assert_restored();
+}
+
+#[test]
+fn skipped_node_gets_the_hook_after_it() {
+    let cluster = blocked_cluster();
+    let user = cluster.user().with_hooks();
+
+    let options = "-l w1 -e drain_budget_policy=skip -e drain_budget_timeout=1";
+    let output = user.maintenance("- fail:").using_hooks().args(options).run();
+
+    output.assert_message("skipped node w1");
+    assert_eq!(user.take_hooks(), "before_node w1, after_node w1");
+    cluster.assert_restored();
+}
+
+#[test]
+fn verify_ends_with_the_unhealthy_objects() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("web"));
+    break_app(&cluster, "web");
+
+    let output = cluster.user().arg("verify").run();
+
+    let last = output.stderr.lines().rev().take_while(|line| line.starts_with("  unhealthy "));
+    assert!(last.collect::<String>().contains("default/deployments.apps/web: "), "{output}");
+    output.assert_no_message("{");
+}
+
+#[test]
+fn watch_once_shows_state_and_role_of_nodes() {
+    let cluster = Cluster::start();
+
+    cluster.user().args("watch --once").run().assert_message("Ready, control plane");
+}
+
+/// Makes the only pod of an app unready, and waits until its Deployment reports that.
+fn break_app(cluster: &Cluster, app: &str) {
+    // An earlier state of the Deployment must not be taken for the broken one.
+    cluster.wait_for_pods(app, 1);
+    cluster.wait_for(Kind::DEPLOYMENT, app, |deployment| {
+        deployment["status"]["availableReplicas"] == 1
+    });
+    cluster.hold(app, Hold::Unready);
+    cluster.wait_for(Kind::DEPLOYMENT, app, |deployment| {
+        deployment["status"]["availableReplicas"].is_null()
+    });
+}

@@ -1,0 +1,87 @@
+//! The operator, up to the point at which it would start a Job.
+
+use jiff::{SignedDuration, Timestamp};
+use serde_json::{Value as Json, json};
+
+use crate::cluster::{Cluster, Kind};
+use crate::support::run::Run;
+use crate::support::versions::new;
+
+const UPGRADE: Kind = Kind("kup-play.dev/v1alpha1", "ClusterUpgrade");
+
+/// Objects that an upgrade refers to.
+const REFERENCES: &str = "
+apiVersion: v1
+kind: Secret
+metadata: {name: ssh, namespace: kup-play}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: kup-play, namespace: kup-play}
+spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}
+";
+
+#[test]
+fn api_server_refuses_upgrade_with_number_as_version() {
+    let cluster = Cluster::start();
+    install(&cluster);
+
+    let refused = cluster.try_apply(&upgrade("version", json!(1.21)));
+
+    let message = refused.expect_err("the object was accepted").message;
+    assert!(message.contains("spec.version"), "{message}");
+}
+
+#[test]
+fn upgrade_waits_for_its_schedule_once_that_is_valid() {
+    let cluster = Cluster::start();
+    let _operator = start_operator(&cluster);
+
+    cluster.apply(&upgrade("schedule", json!({"cron": "0 25 * * *"})));
+    let status = wait_for_phase(&cluster, "Invalid");
+    assert!(status["message"].to_string().contains("0 25 * * *"), "{status:#}");
+
+    let start = Timestamp::now() + SignedDuration::from_hours(12);
+    cluster.apply(&upgrade("schedule", json!({"cron": start.strftime("%M %H * * *").to_string()})));
+    let status = wait_for_phase(&cluster, "Waiting");
+    assert_eq!(status["nextStart"], start.strftime("%FT%H:%M:00Z").to_string(), "{status:#}");
+    assert_eq!(cluster.list(Kind("batch/v1", "Job")).len(), 0);
+}
+
+#[test]
+fn upgrade_waits_when_its_claim_is_missing() {
+    let cluster = Cluster::start();
+    let _operator = start_operator(&cluster);
+
+    cluster.apply(&upgrade("storage", json!("other")));
+
+    let status = wait_for_phase(&cluster, "Waiting");
+    assert_eq!(status["message"], "cannot find PersistentVolumeClaim other");
+}
+
+fn install(cluster: &Cluster) {
+    cluster.apply_yaml(&cluster.user().args("operator manifests").run().stdout);
+    cluster.apply_yaml(REFERENCES);
+    cluster.wait_for_discovery(UPGRADE, true);
+}
+
+/// Installs the operator, and runs it as a process, which is killed at the end of the test.
+fn start_operator(cluster: &Cluster) -> Run {
+    install(cluster);
+    let user = cluster.user();
+    user.env("KUBECONFIG", user.path("kubeconfig")).args("operator --listen 127.0.0.1:0").start()
+}
+
+/// Returns a valid ClusterUpgrade, in which one field of `spec` is then set.
+fn upgrade(field: &str, value: Json) -> Json {
+    let mut spec = json!({"version": new(), "ssh": {"secret": "ssh"}, "storage": "kup-play"});
+    spec[field] = value;
+    let metadata = json!({"name": "own", "namespace": "kup-play"});
+    json!({"apiVersion": UPGRADE.0, "kind": UPGRADE.1, "metadata": metadata, "spec": spec})
+}
+
+/// Waits until the upgrade has this phase, and returns its status.
+fn wait_for_phase(cluster: &Cluster, phase: &str) -> Json {
+    let has_phase = |upgrade: &Json| upgrade["status"]["phase"] == phase;
+    cluster.wait_for(UPGRADE, "kup-play/own", has_phase)["status"].take()
+}
