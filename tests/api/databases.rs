@@ -108,8 +108,7 @@ fn primary_is_not_forced_before_its_switchover() {
     for (node, primary, replica) in [("w1", "pg-1", "pg-2"), ("w2", "pg-2", "pg-1")] {
         run.wait_for_message(&format!("1 pod remaining on node {node}: default/{primary}-"));
         assert!(cluster.pod(primary).is_available(), "the primary was deleted");
-        set_role(&cluster, replica, "primary");
-        set_role(&cluster, primary, "replica");
+        promote(&cluster, replica);
     }
 
     run.exits_with(0);
@@ -171,13 +170,14 @@ fn start_postgres(cluster: &Cluster) {
         cluster.deploy(App::new(name).pinned_to(node).with_labels(labels.clone()));
     }
 
-    set_role(cluster, "pg-1", "primary");
+    promote(cluster, "pg-1");
     let primary = json!({"cnpg.io/cluster": "pg", "cnpg.io/instanceRole": "primary"});
     create_budget(cluster, "pg-primary", primary);
 }
 
-fn set_role(cluster: &Cluster, app: &str, role: &str) {
-    let labels = json!({"cnpg.io/instanceRole": role});
+/// Makes an instance a primary, which opens the budget for the previous one.
+fn promote(cluster: &Cluster, app: &str) {
+    let labels = json!({"cnpg.io/instanceRole": "primary"});
     cluster.patch(Kind::POD, &cluster.pod(app).name, json!({"metadata": {"labels": labels}}));
 }
 

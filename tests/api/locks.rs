@@ -32,8 +32,11 @@ fn second_run_is_refused_while_holder_is_alive() {
 #[test]
 fn lock_is_taken_over_from_unresponsive_holder() {
     let cluster = blocked_cluster();
-    let holder = start_until_cordon(&cluster, &cluster.play("w1", DRAIN));
+    let mut holder = cluster.play("w1", DRAIN).start();
+    holder.wait_for_message("PodDisruptionBudget default/web");
     holder.signal("STOP");
+    // The taint tells other users when the node was cordoned.
+    cluster.wait_for(Kind::NODE, "w1", |node| node["spec"]["taints"][0]["timeAdded"].is_string());
     // The Lease would otherwise have to be watched for half a minute.
     cluster.patch(Kind::LEASE, LOCK, json!({"spec": {"leaseDurationSeconds": 1}}));
     let user = cluster.user();

@@ -16,7 +16,7 @@ fn maintenance_drains_only_the_node_with_work() {
         format!("- shell: echo {{{{ inventory_hostname }}}} >> '{}'", user.path("log").display());
     let user = user.file("node.yml", tasks).file("host_vars/w1.yml", "node_tasks: node.yml");
 
-    let output = user.args("maintenance --yes").run();
+    let output = user.arg("maintenance.yml").run();
 
     assert_eq!(user.read("log"), "w1\n");
     assert_eq!(nodes.cordons(), ["w1"]);
@@ -47,13 +47,14 @@ fn maintenance_stops_at_node_that_breaks_an_app_check() {
 fn maintenance_stops_at_node_that_breaks_a_workload() {
     let cluster = Cluster::start();
     cluster.deploy(App::new("web"));
+    cluster.hold_on("w2", "web", Hold::Unready);
     // Only the check after the node gets a short time limit.
     let user = cluster.user().with_hooks().hook("after_node", "- set_fact: {ready_timeout: 1}\n");
     let drained = Breakpoint::new(&user);
 
     let mut run = user.maintenance(&drained.task()).using_hooks().start();
     drained.wait(&mut run);
-    break_app(&cluster, "web");
+    wait_until_unavailable(&cluster, "web");
     drained.release();
 
     let output = run.exits_with(2);
@@ -79,7 +80,8 @@ fn skipped_node_gets_the_hook_after_it() {
 fn verify_ends_with_the_unhealthy_objects() {
     let cluster = Cluster::start();
     cluster.deploy(App::new("web"));
-    break_app(&cluster, "web");
+    cluster.hold("web", Hold::Unready);
+    wait_until_unavailable(&cluster, "web");
 
     let output = cluster.user().arg("verify").run();
 
@@ -95,15 +97,6 @@ fn watch_once_shows_state_and_role_of_nodes() {
     cluster.user().args("watch --once").run().assert_message("Ready, control plane");
 }
 
-/// Makes the only pod of an app unready, and waits until its Deployment reports that.
-fn break_app(cluster: &Cluster, app: &str) {
-    // An earlier state of the Deployment must not be taken for the broken one.
-    cluster.wait_for_pods(app, 1);
-    cluster.wait_for(Kind::DEPLOYMENT, app, |deployment| {
-        deployment["status"]["availableReplicas"] == 1
-    });
-    cluster.hold(app, Hold::Unready);
-    cluster.wait_for(Kind::DEPLOYMENT, app, |deployment| {
-        deployment["status"]["availableReplicas"].is_null()
-    });
+fn wait_until_unavailable(cluster: &Cluster, app: &str) {
+    cluster.wait_for(Kind::DEPLOYMENT, app, |app| app["status"]["availableReplicas"].is_null());
 }

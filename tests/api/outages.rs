@@ -1,5 +1,6 @@
 //! Drains while the API server is busy or unreachable.
 
+use crate::budgets::blocked_cluster;
 use crate::cluster::{App, Cluster, Mode};
 use crate::drains::DRAIN;
 
@@ -36,16 +37,15 @@ fn drain_continues_after_network_loss() {
     assert_drain_continues_after(Mode::Disconnect);
 }
 
-/// Lets all requests of a running drain fail until two of its evictions have failed.
+/// Lets all requests of a running drain fail until the eviction of each of its two pods has failed twice.
 fn assert_drain_continues_after(outage: Mode) {
-    let cluster = Cluster::start();
-    cluster.deploy(App::new("web").min_available(1));
+    let cluster = blocked_cluster();
     let proxy = cluster.proxy(Mode::Forward);
     let mut run = cluster.play("w1", DRAIN).through(&proxy).start();
     run.wait_for_message("PodDisruptionBudget default/web");
 
     proxy.set(outage);
-    run.wait_until("two failed evictions", || proxy.failures(EVICTION) >= 2);
+    run.wait_until("failed evictions", || proxy.failures(EVICTION) >= 4);
     cluster.allow_evictions("web");
     proxy.set(Mode::Forward);
 

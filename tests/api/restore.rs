@@ -7,6 +7,7 @@ use crate::support::objects::difference;
 use crate::support::test::Test;
 
 const CUSTOM: Kind = Kind("example.org/v1", "App");
+const NOTHING_RESTORED: &str = r#""msg": "0 restored"#;
 const NO_DNS: &str = "warning: lookups in the cluster can fail";
 
 #[test]
@@ -14,7 +15,7 @@ fn restore_changes_nothing_when_objects_are_unchanged() {
     let cluster = Cluster::start();
     let restore = export_shop(&cluster);
 
-    restore.run().assert_message(" 0 restored");
+    restore.run().assert_message(NOTHING_RESTORED);
 }
 
 #[test]
@@ -42,7 +43,7 @@ fn restore_creates_deleted_objects_after_showing_them() {
         [] => Ok(()),
         lines => Err(lines.join("\n")),
     });
-    restore.run().assert_message(" 0 restored");
+    restore.run().assert_message(NOTHING_RESTORED);
 }
 
 #[test]

@@ -29,13 +29,15 @@ fn last_pod_of_a_service_is_evicted_when_another_is_ready() {
     cluster.apply_yaml(AUTOSCALER);
     let apps = ["pair", "single", "number", "share"];
     apps.iter().for_each(|app| cluster.hold_on("w2", app, Hold::Unready));
+    // Until its replacement exists, only the terminating pod shows that one is coming.
+    cluster.hold("pair", Hold::Terminating);
     let generations =
         || apps.map(|app| cluster.get(Kind::DEPLOYMENT, app)["metadata"]["generation"].take());
     let before = generations();
     let history = cluster.history(Kind::POD);
 
     let user = cluster.user();
-    let mut run = user.maintenance("- ping:").args("-l w1").start();
+    let mut run = user.maintenance("- ping:").args("-v -l w1").start();
     run.wait_for_message("is the last ready pod of Service default/pair, and waits for another");
     run.wait_until("the replacements", || {
         apps.iter().all(|app| cluster.pods(app).iter().any(|pod| pod.node == "w2"))

@@ -1,6 +1,7 @@
 //! etcd, API server, controller manager and scheduler as processes on loopback.
 
 use std::fs;
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
 
@@ -14,9 +15,10 @@ use super::port::Port;
 use super::process::Process;
 use super::wait;
 
-/// Controllers that tests need. Without that of the nodes' lifecycle, no node fails on a slow machine.
+/// Controllers that tests need.
 const CONTROLLERS: &str = "daemonset,deployment,disruption,endpoint,endpointslice,garbagecollector,job,\
-    namespace,persistentvolume-binder,pv-protection,pvc-protection,replicaset,resourcequota,statefulset";
+    namespace,nodelifecycle,persistentvolume-binder,pv-protection,pvc-protection,replicaset,\
+    resourcequota,statefulset";
 
 /// Settings of the scheduler, with which a pod's preference for a node outweighs all other scores.
 const SCHEDULER: &str = "
@@ -58,6 +60,12 @@ impl ControlPlane {
         let kubeconfig = kubeconfig(path, &format!("https://{api}"), &token);
         write(path, "kubeconfig", &kubeconfig);
 
+        // After a refused connection, the API server would pause for a second.
+        wait::until("etcd", || {
+            processes[0].assert_running();
+            TcpStream::connect(etcd).is_ok()
+        });
+
         // The addresses of Services are on loopback too, because the API server calls webhooks there.
         let options = format!(
             "--etcd-servers=http://{etcd} --bind-address=127.0.0.1 --secure-port={}
@@ -90,9 +98,11 @@ impl ControlPlane {
     /// Starts the controller manager and the scheduler. They know all existing nodes before they begin to work.
     pub(super) fn start_controllers(&mut self) {
         let path = self.directory.path();
+        // No node fails because the machine is slow.
         let options = format!(
             "--kubeconfig=kubeconfig --secure-port=0 --leader-elect=false
-             --pvclaimbinder-sync-period=1s
+
+             --node-monitor-grace-period=1h --pvclaimbinder-sync-period=1s
              --kube-api-qps=500 --kube-api-burst=500 --controllers={CONTROLLERS}"
         );
         self.processes.push(Process::start("kube-controller-manager", path, &options));

@@ -71,7 +71,7 @@ fn node(name: &str, address: &str) -> Json {
     let resources = json!({"cpu": "8", "memory": "16Gi", "pods": "110"});
     let mut node = json!({
         "apiVersion": "v1", "kind": "Node",
-        "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name, "kubernetes.io/os": "linux"}},
+        "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}},
         "status": {
             "capacity": resources, "allocatable": resources,
             "addresses": [{"type": "InternalIP", "address": address}],
