@@ -255,3 +255,37 @@ async fn eviction_is_retried_when_its_budget_allows_it() {
     assert_eq!(drained.expect("drained").evicted, ["a/p1"]);
     assert_eq!(count_requests(&seen, "eviction"), 2);
 }
+
+#[tokio::test(start_paused = true)]
+async fn drain_continues_when_api_server_is_busy_for_a_minute() {
+    const BUSY: Duration = Duration::from_mins(1);
+    // From the first eviction on, all requests are rejected, with 429 and 500 in turn.
+    let state = Mutex::new((None, 0, vec![pod("p1")]));
+    let api = api(move |what, _| {
+        let (busy_since, rejections, pods) = &mut *state.lock().expect("not poisoned");
+        let is_eviction = what.starts_with("POST ");
+        if is_eviction {
+            busy_since.get_or_insert_with(tokio::time::Instant::now);
+        }
+        if busy_since.is_some_and(|since| since.elapsed() < BUSY) {
+            *rejections += 1;
+            return refusal(if *rejections % 2 == 0 { 500 } else { 429 }, "busy");
+        }
+
+        match what.split('?').next()? {
+            _ if what.contains("watch=1") => refusal(410, "no watch"),
+            _ if is_eviction => {
+                pods.clear();
+                granted()
+            }
+            "GET /api/v1/pods" => list(pods),
+            _ => list(&[]),
+        }
+    });
+
+    let began = tokio::time::Instant::now();
+    let drained = drain(&api, "n1", &options(BudgetAction::Wait, 0, 300), &|_| {}).await;
+
+    assert_eq!(drained.expect("the drain has given up").evicted, ["a/p1"]);
+    assert!(began.elapsed() >= BUSY, "the drain did not need the API server");
+}
