@@ -6,6 +6,7 @@ mod budgets;
 mod cluster;
 mod cordons;
 mod databases;
+mod docs;
 mod drains;
 mod gates;
 mod locks;

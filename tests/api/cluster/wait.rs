@@ -4,7 +4,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 /// Time after which a wait fails. It only has to end a test that would hang.
-const LIMIT: Duration = Duration::from_mins(5);
+const LIMIT: Duration = Duration::from_mins(4);
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Waits until the condition holds.

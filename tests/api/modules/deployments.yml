@@ -75,6 +75,8 @@
       kind: Deployment
       metadata: {name: web, namespace: default}
       spec: {template: {metadata: {labels: {bad: 'yes'}}, spec: {containers: [{name: pause, image: 'k8s.gcr.io/nothing:1'}]}}}
+    wait: true
+    wait_definition: {metadata: {annotations: {deployment.kubernetes.io/revision: '2'}}}
 - name: Roll back
   kubernetes.core.k8s_rollback: {api_version: apps/v1, kind: Deployment, name: web, namespace: default}
   register: back
