@@ -8,7 +8,7 @@ use crate::support::versions::{new, old};
 #[test]
 fn edits_are_kept_when_kubelets_already_have_the_target() {
     let lab = Lab::new(1, 1);
-    lab.add_flag("kube-apiserver", "--oidc-groups-prefix=edited");
+    lab.add_flag("kube-apiserver", "--event-ttl=3h");
     // An update of packages that were not held.
     for host in ["w1", "cp1"] {
         lab.switch_repository(host, new());
@@ -24,11 +24,11 @@ fn edits_are_kept_when_kubelets_already_have_the_target() {
 
     assert!(upgraded.contains("Try the new version") && !upgraded.contains("trial-skipped"));
     assert!(lab.list_backups()[0].join("etcd-snapshot.db").exists());
-    assert_has(&lab.system("pod/kube-apiserver-cp1"), &[new(), "--oidc-groups-prefix=edited"]);
+    assert_has(&lab.system("pod/kube-apiserver-cp1"), &[new(), "--event-ttl=3h"]);
     assert_unchanged(&upgrade.arg("-v").run(), &lab.hosts());
 
     lab.kup("rollback --yes").run();
-    assert_has(&lab.system("pod/kube-apiserver-cp1"), &[old(), "--oidc-groups-prefix=edited"]);
+    assert_has(&lab.system("pod/kube-apiserver-cp1"), &[old(), "--event-ttl=3h"]);
 }
 
 #[test]
