@@ -15,6 +15,12 @@
             schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
     wait: true
     wait_condition: {type: Established}
+- name: Wait for discovery, which lists an established kind a moment later
+  k8s_cluster_info:
+  register: about
+  until: "'kup-play.test/v1' in about.apis"
+  retries: 120
+  delay: 1
 - name: Create and change an object of that kind
   k8s:
     api_version: kup-play.test/v1
