@@ -16,7 +16,7 @@ fn edits_are_kept_when_kubelets_already_have_the_target() {
         lab.ssh(host, "systemctl daemon-reload && systemctl restart kubelet");
     }
     lab.wait_until("the new kubelets", |lab| lab.versions() == [new(), new()]);
-    let precheck = Findings::from_run(&lab.kup("precheck --to").arg(new()));
+    let precheck = Findings::from_run(&lab.kup(&format!("precheck --to {}", new())));
     assert_eq!(precheck.with_id("kubelet-ahead"), [("warning", "cp1"), ("warning", "w1")]);
 
     let upgrade = lab.upgrade(&Lab::user());

@@ -25,7 +25,7 @@ const AFTER_THE_GATE: &str = "\
 #[test]
 fn check_and_backup_change_no_version() {
     let lab = Lab::new(3, 0);
-    let upgrade = lab.kup("upgrade.yml -e").arg(format!("kube_version={}", new()));
+    let upgrade = lab.kup(&format!("upgrade.yml -e kube_version={}", new()));
     let before = lab.on_all_hosts(STATE);
     upgrade.arg("--check").run();
     assert_eq!(lab.on_all_hosts(STATE), before, "--check has changed something");
@@ -37,7 +37,7 @@ fn check_and_backup_change_no_version() {
     lab.assert_version(old());
 
     // Up to 1.32, the kubelets of control plane nodes use the load balancer.
-    let precheck = lab.kup("precheck --to").arg(new()).run();
+    let precheck = lab.kup(&format!("precheck --to {}", new())).run();
     let is_balanced =
         lab.succeeds("cp2", "grep -q 'server: .*[.]1:6443' /etc/kubernetes/kubelet.conf");
     assert_eq!(precheck.contains("kubelet-through-balancer: cluster"), is_balanced, "{precheck}");

@@ -11,7 +11,7 @@ fn cluster() -> Lab {
 }
 
 fn precheck(lab: &Lab) -> Test {
-    lab.kup("precheck --to").arg(new())
+    lab.kup(&format!("precheck --to {}", new()))
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn versions_and_plan_describe_the_cluster() {
 
     let change = format!("w1: kubelet {} to {}", number(old()), number(new()));
     assert_has(
-        &lab.kup("plan --to").arg(new()).run(),
+        &lab.kup(&format!("plan --to {}", new())).run(),
         &[&change, "default/app-", " of 110 pods, "],
     );
     lab.release();
@@ -128,7 +128,7 @@ fn packages_that_are_missing_or_broken_are_errors() {
     lab.ssh("w2", &format!("echo 'deb [trusted=yes] file:/srv/broken ./' >{list}"));
     lab.ssh("w2", "apt-get -q update && apt-mark unhold kubelet");
 
-    let found = Findings::from_run(&lab.kup("precheck --to").arg(version).code(2));
+    let found = Findings::from_run(&lab.kup(&format!("precheck --to {version}")).code(2));
 
     assert_eq!(found.with_id("package-not-installable"), [("error", "w2")]);
     assert_eq!(found.with_id("package-version-missing"), [("error", "cp1"), ("error", "w1")]);
@@ -163,8 +163,8 @@ fn upgrade_stops_at_errors_before_the_backup() {
     lab.kubectl(&["run", "bare", "--image=docker.io/library/app:1", "--", "httpd", "-f"]);
     lab.kubectl(&["wait", "--for=condition=Ready", "pod/bare", "--timeout=180s"]);
 
-    let upgrade = lab.kup("upgrade.yml -e precheck_settle=0 -e");
-    let stopped = upgrade.arg(format!("kube_version={}", new())).code(2).run();
+    let upgrade = lab.kup(&format!("upgrade.yml -e kube_version={}", new()));
+    let stopped = upgrade.args("-e precheck_settle=0").code(2).run();
 
     assert_has(&stopped, &["bare-pod: default/bare"]);
     assert!(!lab.backups().exists(), "{stopped}");
@@ -188,7 +188,8 @@ fn wrong_files_on_a_control_plane_node_are_found() {
     let certificate = "/etc/kubernetes/pki/etcd/healthcheck-client.crt";
     lab.ssh("cp1", &format!("echo '{}' >{certificate}", include_str!("../../data/expired.crt")));
 
-    let precheck = lab.kup("precheck -e precheck_certificate_days=400 --to").arg(after_next());
+    let precheck =
+        lab.kup(&format!("precheck -e precheck_certificate_days=400 --to {}", after_next()));
     let found = Findings::from_run(&precheck.code(2));
 
     assert_eq!(found.with_id("minor-skipped"), [("info", "cluster")]);

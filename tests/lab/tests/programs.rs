@@ -49,7 +49,7 @@ fn programs_are_replaced_and_addons_of_others_are_left_alone() {
     assert_eq!(addons(), before.1);
     assert_unchanged(&command("upgrade --yes -v").run(), &lab.hosts());
 
-    lab.kup("rollback --yes -e").arg(UNREACHABLE).run();
+    lab.kup("rollback --yes").arg("-e").arg(UNREACHABLE).run();
     assert_eq!(lab.versions(), [old(), old()]);
     assert_eq!((lab.on_all_hosts(PROGRAMS), addons()), before);
 }

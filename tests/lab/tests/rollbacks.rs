@@ -13,7 +13,7 @@ fn before_kubeadm_only_packages_are_restored() {
     let lab = Lab::new(1, 1);
     lab.create_shop();
     let before = lab.objects();
-    lab.kup("upgrade.yml --tags precheck,backup -e").arg(format!("kube_version={}", new())).run();
+    lab.kup(&format!("upgrade.yml --tags precheck,backup -e kube_version={}", new())).run();
     assert_has(&lab.kup("rollback.yml").run(), &["nothing to roll back"]);
 
     lab.install_kubeadm(new());

@@ -18,7 +18,7 @@ const LEFT: &str = "
 const DEFINITION: &str = include_str!("../../data/trial/definition.yaml");
 
 fn trial(lab: &Lab) -> Test {
-    lab.kup("trial --to").arg(new())
+    lab.kup(&format!("trial --to {}", new()))
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn soak_and_roll_back(lab: &Lab, last_node: &str) {
     assert_eq!(others(lab), before);
     lab.kup("versions").stdout_contains(&format!("emulates {}", number(minor(old())))).run();
     lab.kup("verify").run();
-    lab.kup("precheck --to").arg(new()).code(2).stdout_contains("emulation-active").run();
+    lab.kup(&format!("precheck --to {}", new())).code(2).stdout_contains("emulation-active").run();
     lab.kup("rollback --trial").run();
 
     run_killed(lab, "rollback --yes", "Restore the saved configuration", "cp1");
