@@ -24,7 +24,7 @@ const CONTROL_PLANE_GROUPS: [&str; 6] =
 /// could add up to hours.
 const PATIENCE_OF_ATTEMPT: Duration = Duration::from_secs(10);
 /// Prefix of a kubeconfig that names an inventory group with control plane nodes.
-const GROUP: &str = "group:";
+pub(super) const GROUP: &str = "group:";
 
 /// Default of arguments with the group of the control plane nodes.
 pub(crate) fn control_plane_group() -> Text {
@@ -90,7 +90,7 @@ pub(crate) async fn persistent_api(
 }
 
 /// Returns the kubeconfig of a task or of the run, if one is set.
-fn named_kubeconfig(kubeconfig: Option<&str>) -> Option<String> {
+pub(super) fn named_kubeconfig(kubeconfig: Option<&str>) -> Option<String> {
     kubeconfig.map(str::to_owned).or_else(|| std::env::var("K8S_AUTH_KUBECONFIG").ok())
 }
 
@@ -152,13 +152,18 @@ pub(crate) fn control_plane_names(context: &Context) -> Vec<String> {
     groups.into_iter().find(|names| !names.is_empty()).unwrap_or_default()
 }
 
+/// Returns the name of the inventory's group with the control plane nodes.
+pub(super) fn control_plane_group_name(context: &Context) -> Option<&'static str> {
+    CONTROL_PLANE_GROUPS.into_iter().find(|group| !context.session.hosts.group(group).is_empty())
+}
+
 /// Returns all control plane nodes in the order of the inventory.
-fn control_planes(context: &Context) -> Result<Vec<Remote>, Error> {
+pub(super) fn control_planes(context: &Context) -> Result<Vec<Remote>, Error> {
     members(context, &CONTROL_PLANE_GROUPS)
 }
 
 /// Returns the hosts of the first of these groups that has any.
-fn members(context: &Context, groups: &[&str]) -> Result<Vec<Remote>, Error> {
+pub(super) fn members(context: &Context, groups: &[&str]) -> Result<Vec<Remote>, Error> {
     let hosts = &context.session.hosts;
     let names = groups.iter().map(|group| hosts.group(group));
     let names = names.into_iter().find(|names| !names.is_empty()).ok_or_else(|| {

@@ -6,6 +6,7 @@ mod argument_spec;
 mod assemble;
 mod assert;
 pub(crate) mod cluster;
+pub(crate) mod cluster_environment;
 mod confirm;
 mod context;
 mod copy;

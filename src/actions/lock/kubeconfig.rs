@@ -76,6 +76,9 @@ pub(super) async fn relation(api: &Api, access: &Access, context: &Context) -> R
     let server = cluster::server_in(&path, access.context.clone()).await;
     let server = server.map(|server| format!(" ({server})")).unwrap_or_default();
     let (source, fix) = match access.kubeconfig {
+        Some(_) if context.environment.keys().any(|name| name.ends_with("KUBECONFIG")) => {
+            ("the kubeconfig", "remove the kubeconfig from the task's arguments and environment")
+        }
         Some(_) => ("the kubeconfig", "leave out the argument kubeconfig"),
         None => ("K8S_AUTH_KUBECONFIG", "unset K8S_AUTH_KUBECONFIG"),
     };

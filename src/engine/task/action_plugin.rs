@@ -120,7 +120,8 @@ impl HostTask<'_> {
         context: &Context,
     ) -> Result<TaskResult, Failure> {
         let context = &context.with_check(call.check);
-        let invocation = self.resolve(plugin, call)?;
+        let mut invocation = self.resolve(plugin, call)?;
+        super::choose_cluster(&mut invocation, context).await?;
         self.lock_cluster(&invocation, context).await?;
         Ok(match invocation::check_mode_skip(&invocation, context) {
             Some(skipped) => skipped,

@@ -385,6 +385,7 @@ impl HostTask<'_> {
                 actions::cluster::resolve_kubeconfig(arguments, directory);
             }
         }
+        choose_cluster(&mut invocation, &context).await?;
         self.lock_cluster(&invocation, &context).await?;
         self.record_begin(key, &invocation, no_log).await?;
         outcome.result = self.run_attempts(&invocation, &context, scope, outcome).await?;
@@ -421,4 +422,15 @@ impl HostTask<'_> {
             () = self.services.interrupt.wait() => Err(actions::interrupted(Interruption::User)),
         }
     }
+}
+
+/// Directs an action with the argument `kubeconfig` to the cluster in the task's environment.
+async fn choose_cluster(invocation: &mut Invocation, context: &Context) -> Result<(), Failure> {
+    let Invocation::Action { spec, arguments, .. } = invocation else { return Ok(()) };
+    if context.environment.is_empty() || !(spec.arguments)().contains(&"kubeconfig") {
+        return Ok(());
+    }
+    // Boxed, because the future of every task would otherwise have its size.
+    let applied = Box::pin(actions::cluster_environment::apply(arguments, context)).await;
+    applied.map_err(|error| Failure::new(error.message()))
 }

@@ -59,6 +59,7 @@ impl Module for K8sCp {
             .with_groups(&[Group::K8s]);
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        kubectl::check_environment(&context.environment)?;
         let container = Container { task: &self, context };
         match (self.state, &self.local_path, &self.content) {
             (_, Some(_), Some(_)) => {

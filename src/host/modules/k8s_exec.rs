@@ -42,6 +42,7 @@ impl Module for K8sExec {
         if command.is_empty() || self.pod.0.is_empty() || self.namespace.0.is_empty() {
             return Err(Failure::new("namespace, pod and command must not be empty"));
         }
+        kubectl::check_environment(&context.environment)?;
         if context.check {
             return Ok(Outcome::changed(true)
                 .with("skipped", true)

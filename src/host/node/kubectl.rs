@@ -1,5 +1,6 @@
 //! kubectl, for modules that run it on the host.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
@@ -11,6 +12,30 @@ use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
 use crate::node::layout;
 
+/// Variables with which kubernetes.core selects a cluster or an account without a kubeconfig.
+const UNSUPPORTED_VARIABLES: [&str; 8] = [
+    "K8S_AUTH_HOST",
+    "K8S_AUTH_API_KEY",
+    "K8S_AUTH_USERNAME",
+    "K8S_AUTH_PASSWORD",
+    "K8S_AUTH_CLIENT_CERT",
+    "K8S_AUTH_CERT_FILE",
+    "K8S_AUTH_CLIENT_KEY",
+    "K8S_AUTH_KEY_FILE",
+];
+
+/// Fails if a task's environment selects a cluster or an account in a way that is not supported.
+pub fn check_environment(environment: &BTreeMap<String, String>) -> Result<(), Failure> {
+    let is_set = |name: &&str| environment.get(*name).is_some_and(|value| !value.is_empty());
+    match UNSUPPORTED_VARIABLES.into_iter().find(is_set) {
+        Some(name) => Err(Failure::new(format!(
+            "cannot choose the cluster: {name} in the task's environment is not supported\n\
+             hint: put the server and the credentials into a kubeconfig, and set K8S_AUTH_KUBECONFIG"
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Returns the options that select a namespace of a cluster.
 pub fn options(
     context: &Context,
@@ -20,7 +45,9 @@ pub fn options(
 ) -> Vec<String> {
     let mut words = vec![format!("--namespace={namespace}")];
     words.extend(self::kubeconfig(context, kubeconfig).map(|path| format!("--kubeconfig={path}")));
-    words.extend(kube_context.map(|name| format!("--context={}", name.0)));
+    let named = context.environment.get("K8S_AUTH_CONTEXT").filter(|name| !name.is_empty());
+    let kube_context = kube_context.map(|name| &name.0).or(named);
+    words.extend(kube_context.map(|name| format!("--context={name}")));
     words
 }
 
