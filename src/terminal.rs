@@ -3,13 +3,37 @@
 //! library in the whole crate, so that all output passes through here.
 
 use std::borrow::Cow;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
+use std::os::fd::AsFd;
 
 use rustix::process::{Signal, getpid, kill_process};
+use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
 /// Returns whether the answer to a question confirms.
 pub(crate) fn is_yes(answer: &str) -> bool {
     matches!(answer.trim().to_lowercase().as_str(), "yes" | "y")
+}
+
+/// Prompts for a line without echo. The echo is off before the prompt appears, so that an immediate
+/// answer is neither shown nor lost.
+pub(crate) fn read_hidden(
+    mut terminal: impl Read + AsFd,
+    mut output: impl Write,
+    prompt: &str,
+) -> io::Result<String> {
+    let before = tcgetattr(&terminal)?;
+    let mut hidden = before.clone();
+    hidden.local_modes -= LocalModes::ECHO;
+    tcsetattr(&terminal, OptionalActions::Flush, &hidden)?;
+
+    let mut line = String::new();
+    let read = output
+        .write_all(prompt.as_bytes())
+        .and_then(|()| BufReader::new(&mut terminal).read_line(&mut line));
+    tcsetattr(&terminal, OptionalActions::Flush, &before)?;
+    read?;
+    output.write_all(b"\n")?;
+    Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
 /// Escapes control characters other than tabs and line feeds. Also escapes the characters that

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use clap::Args;
-use console::Term;
 use serde::{Deserialize, Serialize};
 
 use crate::encoding;
@@ -93,9 +92,7 @@ pub(crate) fn ask(prompt: &str) -> Result<Secret, LoadError> {
 /// Prompts like [`ask`]; returns None if the input has ended.
 fn prompt_for(prompt: &str) -> Result<Option<Secret>, LoadError> {
     let typed = match terminal() {
-        Ok(terminal) => {
-            terminal.write_str(prompt).and_then(|()| terminal.read_secure_line()).map(Some)
-        }
+        Ok(terminal) => crate::terminal::read_hidden(&terminal, &terminal, prompt).map(Some),
         Err(_) => line(prompt),
     };
     let failed = |error| LoadError::new(format!("cannot read the password: {error}"));
@@ -103,9 +100,8 @@ fn prompt_for(prompt: &str) -> Result<Option<Secret>, LoadError> {
 }
 
 /// Opens the terminal itself, even if the standard streams are redirected.
-fn terminal() -> io::Result<Term> {
-    let terminal = File::options().read(true).write(true).open("/dev/tty")?;
-    Ok(Term::read_write_pair(terminal.try_clone()?, terminal))
+fn terminal() -> io::Result<File> {
+    File::options().read(true).write(true).open("/dev/tty")
 }
 
 fn line(prompt: &str) -> io::Result<Option<String>> {

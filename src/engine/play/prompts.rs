@@ -125,9 +125,13 @@ impl Scope for Answer {
 /// Reads a line from the terminal; private input is not echoed.
 async fn read(question: String, private: bool) -> Result<String, Stop> {
     let answer = tokio::task::spawn_blocking(move || {
+        let question = terminal::escaped(&question);
+        if private {
+            return terminal::read_hidden(stdin(), std::io::stderr(), &question);
+        }
         let stderr = console::Term::stderr();
-        stderr.write_str(&terminal::escaped(&question))?;
-        if private { stderr.read_secure_line() } else { stderr.read_line() }
+        stderr.write_str(&question)?;
+        stderr.read_line()
     });
     answer
         .await
