@@ -26,3 +26,23 @@ fn next_batch_does_not_start_when_too_many_hosts_are_unreachable() {
     assert_eq!(play(49), [true, false, false, false]);
     assert_eq!(play(50), [true, false, true, true]);
 }
+
+#[test]
+fn later_batches_and_plays_do_not_start_when_too_many_hosts_fail() {
+    let test = Test::new().playbook(
+        "- hosts: all
+  gather_facts: false
+  serial: 1
+  max_fail_percentage: 0
+  tasks:
+    - command: test {{ inventory_hostname }} != w2
+    - shell: echo {{ inventory_hostname }} >> log
+- hosts: all
+  gather_facts: false
+  tasks:
+    - shell: echo next play >> log
+",
+    );
+    test.args("-i w1,w2,w3 -c local").code(2).run();
+    assert_eq!(test.read("log"), "w1\n");
+}

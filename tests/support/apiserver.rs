@@ -75,6 +75,10 @@ impl Apiserver {
         Self { port, state }
     }
 
+    pub(crate) fn url(&self) -> String {
+        format!("http://127.0.0.1:{}", self.port)
+    }
+
     pub(crate) fn kubeconfig(&self) -> String {
         kubeconfig(self.port)
     }

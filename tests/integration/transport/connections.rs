@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use kup_play::transport::{ConnectionError, Endpoint};
 
-use super::sshd::{Sshd, local, shell, wait_until};
+use super::sshd::{Sshd, cache, local, shell, wait_until};
+use crate::support::test::Test;
 
 async fn unreachable(sshd: &Sshd, endpoint: &Endpoint) -> String {
     match sshd.pool().agent(endpoint, None).await {
@@ -58,14 +59,12 @@ async fn wrong_private_key_is_rejected() {
 #[tokio::test]
 async fn closed_port_has_error_of_ansible() {
     let sshd = Sshd::start();
-    let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-    let endpoint = Endpoint { port: Some(free), ..sshd.endpoint() };
+    // The kernel gives this port to no other test.
+    let endpoint = Endpoint { port: Some(1), ..sshd.endpoint() };
     let message = unreachable(&sshd, &endpoint).await;
-    let expected = format!(
-        "Failed to connect to the host via ssh: ssh: connect to host 127.0.0.1 port {free}: \
-         Connection refused\n"
-    );
-    assert!(message.starts_with(&expected), "{message}");
+    let expected = "Failed to connect to the host via ssh: ssh: connect to host 127.0.0.1 port 1: \
+                    Connection refused\n";
+    assert!(message.starts_with(expected), "{message}");
 }
 
 #[tokio::test]
@@ -93,6 +92,31 @@ async fn connection_times_out_when_host_is_unresponsive() {
     let message = unreachable(&sshd, &endpoint).await;
     assert!(message.contains("timed out"), "{message}");
     assert!(started.elapsed() < Duration::from_secs(10));
+}
+
+#[test]
+fn unreachable_hosts_have_their_causes_and_others_continue() {
+    let sshd = Sshd::start();
+    let stranger = format!("ansible_ssh_private_key_file={}", sshd.path("stranger").display());
+    let hosts = [
+        ("good", "", ""),
+        ("closed", "ansible_port=1", "Connection refused"),
+        ("stranger", &stranger, "Permission denied"),
+        ("unknown", "ansible_host=localhost", "Host key verification failed"),
+    ];
+    let lines = hosts.map(|(name, own, _)| format!("{} {own}\n", sshd.inventory_line(name)));
+    let test = Test::new().file("hosts", lines.concat()).env("XDG_CACHE_HOME", cache());
+    let play = test.playbook("- {hosts: all, gather_facts: false, tasks: [ping: , ping: ]}\n");
+
+    let output = play.args("-i hosts").code(4).run();
+    assert!(output.unwrapped().contains("good : ok=2 changed=0 unreachable=0"), "{output}");
+    for (name, _, cause) in &hosts[1..] {
+        let start = format!("fatal: [{name}]: UNREACHABLE!");
+        let has_cause = |line: &str| line.starts_with(&start) && line.contains(cause);
+        assert!(output.stdout.lines().any(has_cause), "{name}: {output}");
+        let recap = format!("{name} : ok=0 changed=0 unreachable=1");
+        assert!(output.unwrapped().contains(&recap), "{output}");
+    }
 }
 
 #[tokio::test]

@@ -81,7 +81,9 @@ async fn closing_pool_ends_running_tasks() {
     let file = directory.path().join("pid");
     let task = shell(&format!("echo $$ > {}; sleep 1000", file.display()));
     let close = async {
-        tokio::time::sleep(Duration::from_millis(300)).await;
+        while !fs::read_to_string(&file).is_ok_and(|text| text.ends_with('\n')) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
         pool.close().await;
     };
     let (reply, ()) = tokio::join!(agent.call(task, Vec::new()), close);

@@ -2,6 +2,7 @@
 
 mod agent_copy;
 mod connections;
+mod kubeconfigs;
 mod lost_connections;
 mod passwords;
 mod privilege_escalation;

@@ -5,7 +5,8 @@ use std::process::Command;
 
 use kup_play::transport::{Become, ConnectionError, Endpoint, Pool, Settings};
 
-use super::sshd::{Sshd, local, settings, shell, sudo};
+use super::sshd::{Sshd, cache, local, settings, shell, sudo};
+use crate::support::test::Test;
 
 /// `ops` can use sudo without a password, `opspw` with its own, and `nosudo` cannot.
 const USERS: &str = "cp -a /etc $F/etc; mount --bind $F/etc /etc; rm -f /etc/nologin
@@ -122,4 +123,18 @@ async fn become_works_with_local_connection() {
     drop(agent);
     pool.close().await;
     fs::remove_dir_all(directory).unwrap();
+}
+
+#[test]
+fn failed_become_fails_the_task_with_exit_code_2() {
+    let sshd = host();
+    let test = Test::new().file("hosts", sshd.inventory_line("w1")).env("XDG_CACHE_HOME", cache());
+    let play = test.playbook("- {hosts: all, gather_facts: false, tasks: [command: id -un]}\n");
+    let as_user = |user: &str| play.args("-i hosts --become -v -u").arg(user);
+    let as_root = "\"stdout\": \"root\"";
+
+    as_user("nosudo").code(2).run();
+    as_user("opspw").code(2).stdout_contains("Missing sudo password").run();
+    as_user("opspw").args("-e ansible_become_password=secret-opspw").stdout_contains(as_root).run();
+    as_user("ops").stdout_contains(as_root).run();
 }

@@ -31,13 +31,16 @@ async fn requests_run_concurrently() {
     let sshd = Sshd::start();
     let pool = sshd.pool();
     let agent = pool.agent(&sshd.endpoint(), None).await.unwrap();
-    let started = Instant::now();
-    let calls = (0..50).map(|n| agent.call(shell(&format!("sleep 0.5; echo {n}")), Vec::new()));
+    let calls = (0..50).map(|n| {
+        // No command ends before ten have begun.
+        let wait = "until [ $(wc -l <~/begun) -ge 10 ]; do sleep 0.1; done";
+        let task = shell(&format!("echo >>~/begun; {wait}; echo {n}"));
+        agent.call(Request { timeout: Some(120), ..task }, Vec::new())
+    });
     let responses = futures::future::join_all(calls).await;
     for (n, response) in responses.into_iter().enumerate() {
         assert_eq!(response.unwrap().unwrap().result["stdout"], n.to_string());
     }
-    assert!(started.elapsed() < Duration::from_secs(10), "{:?}", started.elapsed());
     pool.close().await;
 }
 
@@ -142,16 +145,21 @@ async fn task_fails_and_its_processes_end_after_timeout() {
     let agent = pool.agent(&local(), None).await.unwrap();
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("pid");
-    let mut task = shell(&format!("echo $$ > {}; sleep 100", file.display()));
-    task.timeout = Some(1);
-    let started = Instant::now();
-    let response = agent.call(task, Vec::new()).await.unwrap();
-    assert!(started.elapsed() < Duration::from_secs(5));
-    assert_eq!(
-        response.unwrap_err().msg,
-        "The shell action failed to execute in the expected time frame (1) and was terminated"
-    );
-    let pid = fs::read_to_string(file).unwrap();
+    let mut pid = String::new();
+    // On a busy machine, the time can be up before the shell has written the file.
+    for seconds in 1..=5 {
+        let task = shell(&format!("echo $$ > {0}; sleep 100; rm {0}", file.display()));
+        let response = agent.call(Request { timeout: Some(seconds), ..task }, Vec::new()).await;
+        let expected = format!(
+            "The shell action failed to execute in the expected time frame ({seconds}) and was terminated"
+        );
+        assert_eq!(response.unwrap().unwrap_err().msg, expected);
+        pid = fs::read_to_string(&file).unwrap_or_default();
+        assert!(!pid.is_empty() || seconds < 5, "the command is not terminated");
+        if !pid.is_empty() {
+            break;
+        }
+    }
     wait_until("the command ends", || !is_running(&pid));
     pool.close().await;
 }
@@ -216,8 +224,7 @@ async fn tunnel_connects_to_address_of_host() {
 
 #[tokio::test]
 async fn tunnel_accepts_ipv6_address_without_brackets() {
-    // The machine may have no IPv6.
-    let Ok(listener) = TcpListener::bind("[::1]:0") else { return };
+    let listener = TcpListener::bind("[::1]:0").expect("no IPv6: tests/run leaves this test out");
     let port = listener.local_addr().unwrap().port();
     std::thread::spawn(move || listener.accept().unwrap().0.write_all(b"hello").unwrap());
     let sshd = Sshd::start();

@@ -2,7 +2,7 @@
 //! without changing this machine.
 
 use std::fs;
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -28,6 +28,15 @@ impl Sshd {
     /// Runs the script `mounts` in sshd's mount namespace, with `$F` as the directory of the test,
     /// and adds `config` to the configuration.
     pub(crate) fn with(mounts: &str, config: &str) -> Self {
+        loop {
+            let mut sshd = Self::spawn(mounts, config);
+            if sshd.wait_until_listening() {
+                return sshd;
+            }
+        }
+    }
+
+    fn spawn(mounts: &str, config: &str) -> Self {
         // Every user can read /var/cache, and no test mounts over it.
         let directory = tempfile::Builder::new().prefix("kup-play-sshd.").tempdir_in("/var/cache");
         let directory = directory.unwrap();
@@ -77,18 +86,21 @@ impl Sshd {
             .stdin(Stdio::null())
             .spawn()
             .unwrap();
-        let mut sshd = Self { directory, port, child };
-        sshd.wait_until_listening();
-        sshd
+        Self { directory, port, child }
     }
 
-    fn wait_until_listening(&mut self) {
-        let deadline = Instant::now() + Duration::from_secs(60);
-        while TcpStream::connect(("127.0.0.1", self.port)).is_err() {
-            assert!(self.child.try_wait().unwrap().is_none(), "sshd ended: {}", self.log());
+    /// Returns false if another process has taken the port since it was chosen.
+    fn wait_until_listening(&mut self) -> bool {
+        let deadline = Instant::now() + Duration::from_secs(120);
+        while !self.log().contains("Server listening on") {
+            if self.child.try_wait().unwrap().is_some() {
+                assert!(self.log().contains("already in use"), "sshd ended: {}", self.log());
+                return false;
+            }
             assert!(Instant::now() < deadline, "sshd does not listen: {}", self.log());
             sleep(Duration::from_millis(10));
         }
+        true
     }
 
     pub(crate) fn log(&self) -> String {
@@ -121,11 +133,23 @@ impl Sshd {
             password: None,
             ssh: "ssh".into(),
             ssh_args,
-            timeout: Duration::from_secs(10),
+            // Tests open a hundred connections at once.
+            timeout: Duration::from_secs(120),
             retries: 0,
             host_key_checking: true,
             directory: None,
         }
+    }
+
+    /// Returns a line of an INI inventory for this host.
+    pub(crate) fn inventory_line(&self, name: &str) -> String {
+        format!(
+            "{name} ansible_host=127.0.0.1 ansible_port={} ansible_ssh_private_key_file={} \
+             ansible_ssh_common_args='{}'",
+            self.port,
+            self.path("user").display(),
+            self.endpoint().ssh_args.join(" "),
+        )
     }
 
     pub(crate) fn pool(&self) -> Pool {
