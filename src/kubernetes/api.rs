@@ -590,7 +590,8 @@ mod tests {
             let began = Instant::now();
             let error = api.list(&PODS, &Query::default()).await.expect_err("no answer");
             assert!(matches!(error, ApiError::Unreachable(_)), "{error}");
-            assert!(began.elapsed() < limit + Duration::from_secs(1), "{:?}", began.elapsed());
+            // Without its limit, the request would take `FIRST_PATIENCE`.
+            assert!(began.elapsed() < limit + FIRST_PATIENCE / 2, "{:?}", began.elapsed());
         }
     }
 }

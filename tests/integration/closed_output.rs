@@ -19,6 +19,7 @@ fn head(test: &Test, last: &str) -> (String, Option<i32>) {
     let stdout = BufReader::new(child.stdout.take().expect("a pipe"));
     // The pipe is closed with the iterator.
     let _ = stdout.lines().find(|line| line.as_ref().is_ok_and(|line| line.contains(last)));
+    test.file("closed", "");
     let mut errors = String::new();
     let stderr = child.stderr.take();
     stderr.expect("a pipe").read_to_string(&mut errors).expect("cannot read standard error");
@@ -53,6 +54,7 @@ const PLAYBOOK: &str = "
   gather_facts: false
   tasks:
     - kubectl_drain: {state: cordoned, name: n1}
+    - wait_for: {path: '{{ playbook_dir }}/closed'}
     - command: sleep 1
     - command: sleep 1
     - shell: echo begun > {{ playbook_dir }}/log

@@ -50,12 +50,12 @@ fn module_fails_with_its_output_when_that_is_not_json() {
 
 #[test]
 fn async_python_module_returns_its_error_as_stderr() {
-    playbook(
+    let test = playbook(
         "- hosts: localhost
   gather_facts: false
   tasks:
     - breaks:
-      async: 10
+      async: 600
       poll: 1
       register: broken
       ignore_errors: true
@@ -65,12 +65,18 @@ fn async_python_module_returns_its_error_as_stderr() {
           - broken.finished == 1
           - broken.stderr is search('broken off')
 ",
-    )
+    );
     // Without a first line that names the interpreter.
-    .file("library/breaks.py", "import sys, time\ntime.sleep(1.5)\nsys.exit('broken off')\n")
-    .stdout_contains("ASYNC POLL on localhost: jid=j")
-    .stdout_contains("started=1 finished=0\n")
-    .run();
+    let module = format!(
+        "import os, sys, time\nwhile not os.path.exists('{}'):\n    time.sleep(0.05)\n\
+         sys.exit('broken off')\n",
+        test.path("go").display()
+    );
+    let mut run = test.file("library/breaks.py", module).start();
+    run.wait_for("started=1 finished=0\n");
+    test.file("go", "");
+    let output = run.end();
+    assert!(output.is_success() && output.contains("ASYNC POLL on localhost: jid=j"), "{output}");
 }
 
 #[test]

@@ -96,9 +96,12 @@ fn resume_asks_when_old_journal_allows_repeating_rollback() {
 fn is_repeated(task: &str) -> bool {
     let test = Test::new();
     let begun = test.path("begun");
+    let go = test.path("go");
     let module = format!(
-        "#!/bin/sh\n# WANT_JSON\ntouch {}; sleep 1; echo '{{\"changed\": true}}'\n",
-        begun.display()
+        "#!/bin/sh\n# WANT_JSON\ntouch {}; until test -e {}; do sleep 0.05; done\n\
+         echo '{{\"changed\": true}}'\n",
+        begun.display(),
+        go.display()
     );
     let playbook = format!(
         "- hosts: a\n  connection: local\n  gather_facts: false\n  \
@@ -108,7 +111,7 @@ fn is_repeated(task: &str) -> bool {
     let mut run = test.args("site.yml -i a, --journal").start();
     run.wait_until("the task", || begun.exists());
     run.kill();
-    let output = test.args("resume").start().end();
+    let output = test.file("go", "").args("resume").start().end();
     let asks = output.contains("its result is unknown");
     assert_eq!(output.code, Some(i32::from(asks)), "{task}: {output}");
     !asks
@@ -116,8 +119,7 @@ fn is_repeated(task: &str) -> bool {
 
 #[test]
 fn resume_repeats_only_harmless_tasks() {
-    let expect =
-        "expect: {command: \"sh -c 'touch {{ directory }}/begun; sleep 1'\", responses: {x: y}";
+    let expect = "expect: {command: '{{ directory }}/library/own', responses: {x: y}";
     assert!(!is_repeated(&format!("{expect}}}")));
     assert!(is_repeated(&format!("{expect}, creates: '{{{{ directory }}}}/done'}}")));
     assert!(!is_repeated("own:"));

@@ -1,6 +1,6 @@
 //! Runs that are interrupted by a signal: running tasks end, and no other task begins.
 
-use crate::support::run::Output;
+use crate::support::run::{Output, Run};
 use crate::support::test::Test;
 
 /// Runs a play on six hosts, two at a time, and interrupts it when a task has begun. Returns the
@@ -17,13 +17,22 @@ fn interrupt(signal: &str, keywords: &str, tasks: &str) -> (Vec<String>, Output)
     let lines = || -> Vec<String> { test.read("log").lines().map(str::to_owned).collect() };
     let mut run = test.args("site.yml -i w[1:6], -f 2").start();
     run.wait_until("a task has begun", || !lines().is_empty());
-    run.signal(signal);
-    let output = run.end();
-    assert_eq!(output.code, Some(99), "{output}");
+    let output = stop(&test, run, signal);
     (lines(), output)
 }
 
-const SLOW: &str = "    - shell: echo begun >> LOG; sleep 2; echo ended >> LOG
+/// Sends a signal, and lets the running tasks end when the program has noticed it.
+fn stop(test: &Test, mut run: Run, signal: &str) -> Output {
+    run.signal(signal);
+    run.wait_for("stopping after the running tasks");
+    test.file("log.go", "");
+    let output = run.end();
+    assert_eq!(output.code, Some(99), "{output}");
+    output
+}
+
+const SLOW: &str =
+    "    - shell: echo begun >> LOG; until test -e LOG.go; do sleep 0.05; done; echo ended >> LOG
     - shell: echo next >> LOG
 ";
 
@@ -53,12 +62,12 @@ fn interrupted_run_begins_no_other_host_with_free_strategies() {
 
 #[test]
 fn interrupted_run_begins_no_other_loop_item() {
-    let tasks = "    - shell: echo begun >> LOG; sleep 1; echo ended >> LOG
+    let tasks = "    - shell: echo begun >> LOG; until test -e LOG.go; do sleep 0.05; done; sleep 1; echo ended >> LOG
       loop: [1, 2, 3, 4, 5, 6, 7, 8]
       run_once: true
 ";
     let (lines, output) = interrupt("INT", "", tasks);
-    // The second item may begin just before the signal arrives.
+    // The second item may begin before the host has learnt of the signal.
     assert!(lines.len() <= 4 && lines.len() % 2 == 0, "{lines:?}\n{output}");
 }
 
@@ -77,8 +86,8 @@ fn interrupted_run_retries_no_task() {
 
 #[test]
 fn interrupted_run_waits_for_async_tasks_and_runs_no_handler() {
-    let tasks = "    - shell: echo begun >> LOG; sleep 2; echo ended >> LOG
-      async: 60
+    let tasks = "    - shell: echo begun >> LOG; until test -e LOG.go; do sleep 0.05; done; echo ended >> LOG
+      async: 600
       poll: 1
       run_once: true
       notify: after
@@ -107,9 +116,7 @@ fn interrupted_upgrade_of_several_clusters_waits_for_running_tasks() {
         .file("clusters/two.yml", host);
     let mut run = test.args("upgrade --to 1.36 --yes --clusters clusters").start();
     run.wait_until("a task has begun", || test.read("log").contains("begun"));
-    run.signal("INT");
-    let output = run.end();
-    assert_eq!(output.code, Some(99), "{output}");
+    let output = stop(&test, run, "INT");
     assert_eq!(test.read("log"), "begun\nended\n", "{output}");
     assert!(output.contains("not started: two"), "{output}");
 }

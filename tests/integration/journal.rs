@@ -35,12 +35,20 @@ fn kill(test: &Test, run: &mut Run) {
     }
 }
 
-/// Starts the playbook, and kills it when the log has this line.
-fn kill_at(test: &Test, line: &str) {
+/// Starts the playbook, and kills it when it has printed this text, and the journal has the results
+/// of this number of shell commands.
+fn kill_at(test: &Test, text: &str, commands: usize) {
     let mut run = play(test).start();
-    run.wait_until(line, || log(test).iter().any(|known| known == line));
-    thread::sleep(Duration::from_millis(300));
+    run.wait_for(text);
+    run.wait_until("the results are recorded", || ended_commands(test) == commands);
     kill(test, &mut run);
+}
+
+/// Returns the number of shell commands that have ended, according to the journal.
+fn ended_commands(test: &Test) -> usize {
+    let is_ended = |line: &&str| line.contains("\"ended\"") && line.contains("\"shell\"");
+    let has_run = |line: &&str| !line.contains("\"skipped\":true");
+    read_journal(test).lines().filter(is_ended).filter(has_run).count()
 }
 
 /// The lines that tasks have written.
@@ -105,10 +113,14 @@ fn all_steps() -> Vec<String> {
 #[test]
 fn resume_repeats_no_command_when_killed_at_any_moment() {
     let mut resumed_runs = 0;
-    for moment in [60, 150, 250, 350, 450, 600, 800, 1000, 1300] {
+    // Lines in the log, and milliseconds after that.
+    for moment in [(0, 60), (0, 150), (1, 0), (2, 20), (4, 60), (5, 0), (7, 10), (9, 0), (12, 60)] {
         let test = playbook(STEPS);
         let mut run = play(&test).start();
-        thread::sleep(Duration::from_millis(moment));
+        while log(&test).len() < moment.0 && run.status().is_none() {
+            thread::sleep(Duration::from_millis(2));
+        }
+        thread::sleep(Duration::from_millis(moment.1));
         kill(&test, &mut run);
         if test.journals().is_empty() {
             assert_eq!(log(&test), Vec::<String>::new(), "a command ran before the journal began");
@@ -123,18 +135,14 @@ fn resume_repeats_no_command_when_killed_at_any_moment() {
         let mut resumed = test.args("resume").start().end();
         if resumed.contains("its result is unknown") {
             // The log shows whether the command has run.
-            let journal = read_journal(&test);
-            let is_ended = |line: &&str| line.contains("\"ended\"") && line.contains("\"shell\"");
-            let has_run = |line: &&str| !line.contains("\"skipped\":true");
-            let ended = journal.lines().filter(is_ended).filter(has_run).count();
-            let choice = if log(&test).len() > ended { "skip" } else { "run" };
+            let choice = if log(&test).len() > ended_commands(&test) { "skip" } else { "run" };
             resumed = test.args("resume --in-doubt").arg(choice).start().end();
         }
-        assert!(resumed.is_success(), "at {moment} ms: {resumed}");
+        assert!(resumed.is_success(), "at {moment:?}: {resumed}");
         // Skipped commands have no output, so that lines may differ, but none is there twice.
         let log = sorted_log(&test);
         let journal = read_journal(&test);
-        assert_eq!(log.len(), all_steps().len(), "at {moment} ms: {log:?}\n{resumed}\n{journal}");
+        assert_eq!(log.len(), all_steps().len(), "at {moment:?}: {log:?}\n{resumed}\n{journal}");
         test.args("runs").stdout_contains("finished").run();
     }
     assert!(resumed_runs > 0, "no run was killed between its first and its last command");
@@ -142,10 +150,10 @@ fn resume_repeats_no_command_when_killed_at_any_moment() {
 
 #[test]
 fn resume_restores_registered_variables_facts_and_notifications() {
-    let steps = STEPS.replace("- name: last\n", "- pause: {seconds: 3}\n    - name: last\n");
-    let test = playbook(&steps);
-    kill_at(&test, "fails-a");
-    test.args("resume").run();
+    let gate = "- {name: gate, wait_for: {path: '{{ playbook_dir }}/go'}}\n    - name: last\n";
+    let test = playbook(&STEPS.replace("- name: last\n", gate));
+    kill_at(&test, "TASK [gate]", 5);
+    test.file("go", "").args("resume").run();
     assert_eq!(sorted_log(&test), all_steps());
     assert_eq!(test.read("a"), "of-a");
     let show = test.args("show").stdout_contains("resumed by");
@@ -176,7 +184,7 @@ fn resume_continues_each_host_at_its_task_with_free_strategy() {
 "#,
     );
     // Host a has ended, and host b waits in the second task.
-    kill_at(&test, "handled-of-a");
+    kill_at(&test, "RUNNING HANDLER [handle]", 4);
     let before = sorted_log(&test);
     assert_eq!(before, ["handled-of-a", "one-a", "one-b", "two-of-a"]);
     test.file("go", "").args("resume").run();
@@ -211,12 +219,14 @@ fn resume_refuses_to_repeat_command_with_unknown_result() {
   gather_facts: false
   tasks:
     - name: slow
-      shell: echo begun >> {{ playbook_dir }}/log; sleep 2
+      shell: echo begun >> {{ playbook_dir }}/log; sleep 600
     - name: after
       shell: echo after >> {{ playbook_dir }}/log
 ",
     );
-    kill_at(&test, "begun");
+    let mut run = play(&test).start();
+    run.wait_until("begun", || !log(&test).is_empty());
+    kill(&test, &mut run);
     let output = test.args("resume").code(1).run();
     assert!(output.contains("'slow' (shell, "), "{output}");
     assert_eq!(log(&test), ["begun"]);

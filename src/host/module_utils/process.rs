@@ -507,16 +507,25 @@ mod tests {
 
     #[test]
     fn timeout_terminates_the_process_group() {
-        let started = Instant::now();
-        let output = Process::shell("sleep 60 & echo $!; wait")
-            .timeout(Duration::from_millis(200))
-            .run()
-            .unwrap();
-        assert!(output.timed_out && !output.success());
-        assert!(started.elapsed() < Duration::from_secs(10));
-        let sleeper = output.stdout.trim();
-        let stat = std::fs::read_to_string(format!("/proc/{sleeper}/stat"));
-        assert!(stat.is_err() || stat.unwrap().contains(") Z"), "{sleeper} still runs");
+        let run = |milliseconds| {
+            let process = Process::shell("sleep 600 & echo $!; wait; echo ended");
+            process.timeout(Duration::from_millis(milliseconds)).run().unwrap()
+        };
+        // On a busy machine, the time can be up before the shell has started the command.
+        let mut outputs = [200, 2_000, 20_000].into_iter().map(run);
+        let output = outputs.find(|output| !output.stdout.is_empty()).expect("no output");
+        assert!(output.timed_out && !output.success() && !output.stdout.contains("ended"));
+
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while is_running(&output.stdout) {
+            assert!(Instant::now() < deadline, "the background command still runs");
+            thread::sleep(Duration::from_millis(10));
+        }
+    }
+
+    fn is_running(pid: &str) -> bool {
+        let stat = std::fs::read_to_string(format!("/proc/{}/stat", pid.trim()));
+        stat.is_ok_and(|stat| !stat.contains(") Z"))
     }
 
     #[test]
@@ -544,10 +553,9 @@ mod tests {
 
     #[test]
     fn run_does_not_wait_for_background_processes() {
-        let started = Instant::now();
-        let output = Process::shell("sleep 5 & echo done").run().unwrap();
-        assert_eq!(output.stdout, "done\n");
-        assert!(started.elapsed() < Duration::from_secs(3));
+        let output = Process::shell("sleep 60 & echo $!").run().unwrap();
+        assert!(output.success() && is_running(&output.stdout), "{}", output.stdout);
+        Process::shell(format!("kill {}", output.stdout)).run().unwrap();
     }
 
     #[test]

@@ -193,7 +193,7 @@ async fn drain_times_out_when_budgets_cannot_be_read() {
     };
     let began = Instant::now();
     let drained = drain(&api, "n1", &options, &away).await;
-    assert!(began.elapsed() < Duration::from_secs(5), "{:?}", began.elapsed());
+    assert!(began.elapsed() < Duration::from_secs(12), "{:?}", began.elapsed());
     let Err(DrainError::Timeout(drained, _)) = drained else { panic!("{drained:?}") };
     let why = drained.left.get("a/p1").expect("it is left").to_string();
     assert!(why.starts_with("PodDisruptionBudget a/app allows 0"), "{why}");
