@@ -76,7 +76,7 @@ fn next_node_waits_until_server_is_unsealed() {
     let seal = || cluster.hold("bao-1", Hold::Unready);
 
     assert_second_node_waits(&cluster, seal, "if it is sealed, enter the keys", || {
-        cluster.release("bao-1")
+        cluster.release("bao-1");
     });
 }
 
