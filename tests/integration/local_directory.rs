@@ -36,6 +36,8 @@ fn local_tasks_run_in_the_directory_of_their_play() {
             )
             .file("scratch/file", "")
             .file("plays/scratch/file", "")
+            // The compressed agent is shared with other tests.
+            .env("XDG_CACHE_HOME", concat!(env!("CARGO_TARGET_TMPDIR"), "/agents"))
             .env("ANSIBLE_BECOME_ALLOW_SAME_USER", "1");
         test.with_ansible().named(name).args("site.yml").args(HOSTS).run();
         for file in ["plain", "delegated", "background", "escalated", "raw", "script", "python"] {

@@ -220,7 +220,7 @@ fn ansible_playbook_has_no_built_in_playbooks() {
 
 #[test]
 fn phases_that_need_no_version_run_without_one() {
-    let test = inventory();
+    let test = inventory().file("host_vars/cp1.yml", "ansible_become: false\n");
     // The first play of upgrade.yml: only its task for all phases is selected.
     let run = test.args("precheck.yml -i inventory.yml --tags backup --limit cp1").run();
     assert!(run.contains("skipping: [cp1]") && run.contains("failed=0"), "{run}");
