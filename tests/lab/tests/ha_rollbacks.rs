@@ -72,7 +72,10 @@ fn snapshot_is_restored_on_all_members_or_none() {
     assert_has(&restore.code(2).run(), &["not in the inventory: cp3"]);
     std::fs::write(lab.inventory(), inventory).expect("cannot write the inventory");
 
-    assert_has(&restore.run(), &["writes since the snapshot are lost"]);
+    assert_has(
+        &restore.run(),
+        &["writes since the snapshot are lost", "TASK [Wait until the restored CoreDNS runs]"],
+    );
     lab.wait_for_rollout("shop", "deployment/web");
     lab.assert_objects(&before);
     for host in ["cp1", "cp2", "cp3"] {

@@ -1,9 +1,12 @@
 //! Modules that need a real host or kubelet: packages, dpkg's lock, reboots, lost connections and logs.
 
+use std::collections::BTreeMap;
 use std::thread::{self, sleep};
 use std::time::Duration;
 
-use crate::harness::{Lab, assert_has, recap};
+use serde_json::{Value as Json, json};
+
+use crate::harness::{Lab, assert_has, assert_unchanged, recap};
 use crate::support::test::Test;
 use crate::support::versions::{new, old, package};
 
@@ -105,6 +108,36 @@ fn k8s_log_reads_by_name_and_by_labels() {
           - missing.msg == 'Pod kube-system/nobody not found.'
 ";
     lab.play(&Lab::user().playbook(playbook)).run();
+    lab.release();
+}
+
+/// `tests/kubernetes_core/record` has recorded the results of the collection. The API tier compares the other cases.
+#[test]
+fn log_exec_and_cp_have_the_results_of_kubernetes_core() {
+    let lab = Lab::new(1, 1);
+    let user = Lab::user();
+    let variables =
+        json!({"kubeconfig": lab.path("kubeconfig"), "results": user.path("results.json")});
+
+    let playbook = user.args("tests/kubernetes_core/site.yml --tags kubelet -e");
+    let output = lab.play(&playbook.arg(variables.to_string())).run();
+
+    let parse = |text: &str| serde_json::from_str::<BTreeMap<String, Json>>(text).expect("JSON");
+    let results = parse(&user.read("results.json"));
+    let expected = parse(include_str!("../../kubernetes_core/expected.json"));
+    assert!(results.len() >= 25, "{output}");
+    for (case, result) in results {
+        for key in ["changed", "failed", "method", "skipped"] {
+            assert_eq!(result[key], expected[&case][key], "{key} of {case}:\n{output}");
+        }
+    }
+    lab.release();
+}
+
+#[test]
+fn maintenance_without_updates_drains_no_node() {
+    let lab = Lab::new(1, 1);
+    assert_unchanged(&lab.kup("maintenance.yml").run(), &lab.hosts());
     lab.release();
 }
 

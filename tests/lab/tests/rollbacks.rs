@@ -29,6 +29,20 @@ fn before_kubeadm_only_packages_are_restored() {
 }
 
 #[test]
+fn deleted_object_is_restored_from_a_backup() {
+    let lab = Lab::new(1, 1);
+    lab.kubectl(&["create", "configmap", "deleted"]);
+    lab.kup("backup").run();
+    lab.kubectl(&["delete", "configmap", "deleted"]);
+
+    let resources = format!("restore_resources={}/resources", lab.list_backups()[0].display());
+    lab.kup("restore-resources.yml -e restore_confirm=true").arg("-e").arg(resources).run();
+
+    lab.kubectl(&["get", "configmap", "deleted"]);
+    lab.release();
+}
+
+#[test]
 fn later_writes_and_renewed_certificate_are_kept() {
     let (lab, before) = upgraded(1);
     let files =
