@@ -80,15 +80,17 @@ impl Mirror {
 
     /// Runs `lab download` with the mirror at this address.
     fn download(&self, address: &str) -> Output {
+        self.command(address).output().expect("cannot run the lab")
+    }
+
+    fn command(&self, address: &str) -> Command {
         let mut command = Command::new(format!("{LAB}/lab"));
         for name in ["KUBERNETES", "ETCD", "COREDNS"] {
             command.env(format!("KUP_LAB_{name}_URL"), address);
         }
-        let command = command
-            .arg("download")
-            .env("KUP_LAB_DIR", self.cache.path())
-            .env("no_proxy", "127.0.0.1");
-        command.env_remove("KUP_LAB_KUBERNETES").output().expect("cannot run the lab")
+        command.arg("download").env("KUP_LAB_DIR", self.cache.path());
+        command.env("no_proxy", "127.0.0.1").env_remove("KUP_LAB_KUBERNETES");
+        command
     }
 
     fn take_requests(&self) -> Vec<String> {
@@ -171,4 +173,18 @@ fn debians_version_is_used_without_network_and_micromamba() {
     std::fs::create_dir_all(&earlier).expect("cannot create a directory");
     std::fs::write(earlier.join(".complete"), "").expect("cannot write");
     assert_eq!(text(&run(script).stdout), earlier.display().to_string());
+}
+
+#[test]
+fn pinned_versions_are_never_replaced_by_others() {
+    // The mirror has only newer versions.
+    let mirror = Mirror::start();
+    assert!(mirror.download(&mirror.address).status.success());
+
+    let refused =
+        mirror.command(&mirror.address).arg("--pinned").output().expect("cannot run the lab");
+
+    assert!(!refused.status.success() && refused.stdout.is_empty(), "{refused:?}");
+    assert!(text(&refused.stderr).contains("cannot download "), "{refused:?}");
+    assert!(mirror.take_requests().iter().any(|path| path.contains("/v1.32.3/")));
 }
