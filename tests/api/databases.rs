@@ -104,9 +104,14 @@ fn primary_is_not_forced_before_its_switchover() {
     cluster.deploy(App::new("web").replicas(2).min_available(2));
     let nodes = cluster.history(Kind::NODE);
 
-    let mut run = cluster.user().maintenance("- ping:").args(RECKLESS).start();
+    // Real instances have no Deployment, which could start a replacement first.
+    let maintenance = cluster.user().maintenance("- ping:").args("-e drain_replace_first=false");
+    let mut run = maintenance.args(RECKLESS).start();
     for (node, primary, replica) in [("w1", "pg-1", "pg-2"), ("w2", "pg-2", "pg-1")] {
-        run.wait_for_message(&format!("1 pod remaining on node {node}: default/{primary}-"));
+        let name = cluster.pod(primary).name;
+        run.wait_for_message(&format!(
+            "1 pod remaining on node {node}: default/{name} PodDisruptionBudget"
+        ));
         assert!(cluster.pod(primary).is_available(), "the primary was deleted");
         promote(&cluster, replica);
     }
