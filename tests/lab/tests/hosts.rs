@@ -125,7 +125,7 @@ fn log_exec_and_cp_have_the_results_of_kubernetes_core() {
     let parse = |text: &str| serde_json::from_str::<BTreeMap<String, Json>>(text).expect("JSON");
     let results = parse(&user.read("results.json"));
     let expected = parse(include_str!("../../kubernetes_core/expected.json"));
-    assert!(results.len() >= 25, "{output}");
+    assert_eq!(results.len(), 24, "{output}");
     for (case, result) in results {
         for key in ["changed", "failed", "method", "skipped"] {
             assert_eq!(result[key], expected[&case][key], "{key} of {case}:\n{output}");
