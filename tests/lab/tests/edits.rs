@@ -9,13 +9,19 @@ use crate::support::versions::{new, old};
 fn edits_are_kept_when_kubelets_already_have_the_target() {
     let lab = Lab::new(1, 1);
     lab.add_flag("kube-apiserver", "--event-ttl=3h");
+    let server = lab.ssh("cp1", "pgrep -x kube-apiserver");
     // An update of packages that were not held.
     for host in ["w1", "cp1"] {
         lab.switch_repository(host, new());
         lab.ssh(host, "apt-mark unhold kubeadm kubelet kubectl && apt-get -y upgrade");
         lab.ssh(host, "systemctl daemon-reload && systemctl restart kubelet");
     }
-    lab.wait_until("the new kubelets", |lab| lab.versions() == [new(), new()]);
+    // The new kubelets restart all containers.
+    lab.wait_until("a new API server", |lab| {
+        lab.succeeds("cp1", &format!("pgrep -x kube-apiserver | grep -vx {}", server.trim()))
+    });
+    lab.wait_for_system_pods();
+    assert_eq!(lab.versions(), [new(), new()]);
     let precheck = Findings::from_run(&lab.kup(&format!("precheck --to {}", new())));
     assert_eq!(precheck.with_id("kubelet-ahead"), [("warning", "cp1"), ("warning", "w1")]);
 

@@ -121,6 +121,12 @@ impl Lab {
         ]);
     }
 
+    pub(crate) fn wait_for_system_pods(&self) {
+        let ready =
+            ["-n", "kube-system", "wait", "--for=condition=Ready", "pods", "--all", "--timeout=5s"];
+        self.kubectl_until_success(&ready);
+    }
+
     /// Returns the kubelets' versions.
     pub(crate) fn versions(&self) -> Vec<String> {
         self.node_fields("{.items[*].status.nodeInfo.kubeletVersion}")
