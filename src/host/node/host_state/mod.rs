@@ -52,8 +52,8 @@ pub struct HostState {
     /// `/var/lib/kup-play/backup`.
     #[serde(default = "default_dir")]
     folder: HostPath,
-    /// Version of the control plane, for state `saved`, if an upgrade over several minor versions upgrades the kubelets
-    /// last. Default: a host whose components have different versions is in the middle of an upgrade.
+    /// Version of the control plane, for state `saved`, if the kubelets can have another one. Default: a host whose
+    /// components have different versions is in the middle of an upgrade.
     control_plane: Option<Text>,
     /// Location of the backup that gets a copy, for state `saved`, as `backup_directory` returns it.
     backup: Option<String>,

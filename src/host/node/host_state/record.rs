@@ -40,7 +40,7 @@ pub struct Record {
     /// Time at which it was saved, in RFC 3339 format.
     pub at: String,
     /// Version of the kubelet and all other components. The kubelet of a control plane can be older, if an upgrade over
-    /// several minor versions upgrades it last.
+    /// several minor versions upgrades it last, or newer, if its package was updated before the upgrade.
     pub version: String,
     /// SHA-256 over all files, their modes and owners.
     pub digest: String,
@@ -89,6 +89,19 @@ impl Now {
             && parse(&self.kubelet).is_some_and(|kubelet| kubelet < version)
             && parse(&self.kubeadm).is_none_or(|kubeadm| kubeadm <= version)
             && components.all(|(_, tag)| Version::parse(tag).is_none_or(|tag| tag == version))
+    }
+
+    /// Returns whether this is a control plane node of the version whose kubelet is newer. An upgrade never leaves that
+    /// state, but an update of packages that were not held does.
+    pub(super) fn has_newer_kubelet(&self, version: Version) -> bool {
+        let components = self.components.iter().filter(|(name, _)| name.as_str() != "etcd");
+        let tags: Vec<_> = components.map(|(_, tag)| Version::parse(tag)).collect();
+        let kubelet = self.kubelet.as_deref().and_then(Version::parse);
+
+        self.stopped.is_empty()
+            && kubelet > Some(version)
+            && !tags.is_empty()
+            && tags.iter().all(|tag| *tag == Some(version))
     }
 
     /// Returns the newest version of kubeadm and the components.
@@ -161,6 +174,15 @@ mod tests {
         assert!(worker.has_older_kubelet(version("1.34.3")));
         assert!(!now("1.35.6", "1.33.4", "v1.34.3").has_older_kubelet(version("1.34.3")), "begun");
         assert!(!now("1.34.3", "1.34.3", "v1.34.3").has_older_kubelet(version("1.34.3")));
+    }
+
+    #[test]
+    fn newer_kubelet_is_recognised_before_the_upgrade() {
+        let current = Version::parse("1.32.3").expect("a version");
+        assert!(now("1.33.4", "1.33.4", "v1.32.3").has_newer_kubelet(current));
+        assert!(now("1.32.3", "1.33.4", "v1.32.3").has_newer_kubelet(current));
+        assert!(!now("1.33.4", "1.32.3", "v1.32.3").has_newer_kubelet(current));
+        assert!(!now("1.33.4", "1.33.4", "v1.33.4").has_newer_kubelet(current));
     }
 
     #[test]

@@ -14,7 +14,7 @@ use crate::version::Version;
 
 /// Saves the state of the host. What an upgrade has already changed is taken from the state that was saved
 /// before it: everything, once kubeadm or a component has another version, and until then the package sources.
-/// `control_plane` is the version of the control plane if the kubelets may be older.
+/// `control_plane` is the version of the control plane if the kubelets may have another one.
 pub(super) fn save(
     dir: &Path,
     control_plane: Option<Version>,
@@ -22,8 +22,9 @@ pub(super) fn save(
     context: &Context,
 ) -> Result<Outcome, Failure> {
     let now = Now::read(context)?;
-    let between = || control_plane.filter(|version| now.has_older_kubelet(*version));
-    let Some(version) = now.whole().or_else(between) else {
+    let mixed = control_plane
+        .filter(|version| now.has_older_kubelet(*version) || now.has_newer_kubelet(*version));
+    let Some(version) = now.whole().or(mixed) else {
         return keep_saved(dir, &now);
     };
     let sources = (has_minor(context, version) == Some(true)).then(|| source_files(context));
