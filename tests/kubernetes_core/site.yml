@@ -100,7 +100,7 @@
     - kubernetes.core.k8s: {state: present}
       register: case_nodef
 
-    - kubernetes.core.k8s: {definition: {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: cmp, labels: {app: web}}, spec: {replicas: 1, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {terminationGracePeriodSeconds: 1, containers: [{name: pause, image: 'k8s.gcr.io/pause:3.2'}]}}}}, wait: true}
+    - kubernetes.core.k8s: {definition: {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: cmp, labels: {app: web}}, spec: {replicas: 1, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {terminationGracePeriodSeconds: 1, containers: [{name: pause, image: 'docker.io/library/pause:1'}]}}}}, wait: true}
       register: case_deploy
       tags: always
 
