@@ -258,10 +258,11 @@ kill_all() {
     mirror_stop
 }
 
-# Removes the hosts of earlier commands, running or stopped.
+# Removes the hosts of earlier commands, running or stopped, and their backups: a copy of a cluster has the same UID, so a
+# rollback would accept them.
 remove_hosts() {
     kill_all
-    rm -rf --one-file-system "$LAB/hosts"
+    rm -rf --one-file-system "${LAB:?}"/{hosts,backups,shared}
 }
 
 down() {

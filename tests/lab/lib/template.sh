@@ -81,9 +81,7 @@ restore() {
     local name since
     remove_hosts
     copy_cluster "$1" "$LAB"
-    # A copy has the cluster's UID, so a rollback would accept the backups of later states.
     for name in backups shared; do
-        rm -rf "${LAB:?}/$name"
         [[ ! -e $1/$name ]] || cp -a "$1/$name" "$LAB/"
     done
 
