@@ -46,6 +46,12 @@ impl LockFile {
         Ok(answer.result.get("held") == Some(&Json::Bool(true)))
     }
 
+    /// Returns the holder without acquiring the lock.
+    pub(super) async fn holder(&self, identity: &str) -> Result<Option<Holder>, Error> {
+        let answer = self.ask("renewed", identity, None).await?;
+        Ok(answer.result.get("holder").and_then(holder))
+    }
+
     /// Releases the lock; returns false if `identity` did not hold it.
     pub(super) async fn release(&self, identity: &str) -> Result<bool, Error> {
         Ok(self.ask("released", identity, None).await?.changed)

@@ -128,7 +128,11 @@ async fn try_acquire(
     // The Lease comes first: a run that is refused has not written anything on a host, and a holder
     // that only the file reports as unresponsive keeps the file.
     if let Some(api) = &wanted.api {
-        match acquire_lease(guard, api, identity, context).await? {
+        let break_lock = match guard.run.break_lock {
+            BreakLock::Never if has_kept_file(guard, wanted).await => BreakLock::Dead,
+            chosen => chosen,
+        };
+        match acquire_lease(guard, api, identity, break_lock, context).await? {
             Ok(holder) => {
                 from = holder;
                 held.api = Some(api.clone());
@@ -137,7 +141,9 @@ async fn try_acquire(
         }
     }
     if let Some(file) = &wanted.file {
-        let taken = file.acquire(identity, |holder| can_take_over(guard, holder)).await;
+        let taken = file
+            .acquire(identity, |holder| can_take_over(guard, guard.run.break_lock, holder))
+            .await;
         let error = match taken {
             Ok(Acquisition::No(holder)) => Some(guard.refuse(refusal(&holder))),
             Err(Error::Failed(failure)) if failure.result.contains_key(NEWER) => {
@@ -182,27 +188,37 @@ async fn try_acquire(
     Ok(Some(HeldLock { from, parts, heartbeat }))
 }
 
+/// Returns whether a resumed run still holds the lock file. Another holder of the Lease is then probably one that a restore
+/// of etcd has brought back, so it loses the Lease unless it renews it.
+async fn has_kept_file(guard: &Guard, wanted: &LockParts) -> bool {
+    let Some(file) = wanted.file.as_ref().filter(|_| !guard.run.had.is_empty()) else {
+        return false;
+    };
+    let holder = file.holder(&wanted.identity).await.ok().flatten();
+    holder.is_some_and(|holder| is_own_run(&holder, guard.run.journal.as_deref()))
+}
+
 /// Acquires the Lease and returns the previous holder, if the lock was taken over. The inner error
 /// is the reason why the Lease is not available.
 async fn acquire_lease(
     guard: &Guard,
     api: &Api,
     identity: &str,
+    break_lock: BreakLock,
     context: &Context,
 ) -> Result<Result<Option<Holder>, String>, Error> {
     let mut observer = Observer::default();
     let mut is_announced = false;
     loop {
         let taken = lease::acquire(api, &CLUSTER_LOCK, identity, &mut observer, |holder| {
-            can_take_over(guard, holder)
+            can_take_over(guard, break_lock, holder)
         });
         match taken.await {
             Ok(Acquisition::Yes) => return Ok(Ok(None)),
             Ok(Acquisition::From(holder)) => return Ok(Ok(Some(holder))),
             // Only who wants to take over the lock has to know whether the holder is active.
             Ok(Acquisition::No(holder))
-                if guard.run.break_lock == BreakLock::Dead
-                    && holder.heartbeat == Heartbeat::Unknown =>
+                if break_lock == BreakLock::Dead && holder.heartbeat == Heartbeat::Unknown =>
             {
                 if !std::mem::replace(&mut is_announced, true) {
                     let seconds = lease::DURATION.as_secs();
@@ -220,8 +236,8 @@ async fn acquire_lease(
     }
 }
 
-fn can_take_over(guard: &Guard, holder: &Holder) -> bool {
-    match guard.run.break_lock {
+fn can_take_over(guard: &Guard, break_lock: BreakLock, holder: &Holder) -> bool {
+    match break_lock {
         BreakLock::Always => true,
         BreakLock::Dead if holder.heartbeat == Heartbeat::Expired => true,
         BreakLock::Dead | BreakLock::Never => {
@@ -253,8 +269,12 @@ fn refusal(holder: &Holder) -> (String, String) {
 /// Returns true if the holder is a run on this machine that is no longer active according to its
 /// journal: one that was killed, or this run before it was resumed.
 fn is_inactive_here(holder: &Holder, own: Option<&Journal>) -> bool {
-    own.is_some_and(|own| id_here(holder) == Some(own.id()))
+    is_own_run(holder, own)
         || run_here(holder).is_some_and(|run| run.history.is_ok() && run.state != State::Running)
+}
+
+fn is_own_run(holder: &Holder, own: Option<&Journal>) -> bool {
+    own.is_some_and(|own| id_here(holder) == Some(own.id()))
 }
 
 /// Returns the holder's run if it belongs to this machine.

@@ -67,6 +67,14 @@ struct Lock {
     heartbeat: u64,
 }
 
+impl Lock {
+    /// Returns the holder as results have it.
+    fn describe(&self, now: u64) -> serde_json::Value {
+        let alive = now.saturating_sub(self.heartbeat) < DURATION;
+        json!({"identity": self.holder, "since": self.since, "alive": alive})
+    }
+}
+
 impl Module for ClusterLock {
     const DECLARATION: Declaration =
         Declaration::new("cluster_lock", Repeat::Converges, Locking::None, ClusterEffect::None)
@@ -93,10 +101,11 @@ impl ClusterLock {
         match self.state {
             State::Acquired => self.acquire(lock, now),
             State::Renewed => {
+                let holder = lock.as_ref().map(|lock| lock.describe(now));
                 if let Some(lock) = lock.filter(|_| is_mine) {
                     write(&self.path, &Lock { heartbeat: now, ..lock })?;
                 }
-                Ok(Outcome::default().with("held", is_mine))
+                Ok(Outcome::default().with("held", is_mine).with("holder", holder))
             }
             State::Released => {
                 if is_mine {
@@ -111,11 +120,7 @@ impl ClusterLock {
     fn acquire(&self, lock: Option<Lock>, now: u64) -> Result<Outcome, Failure> {
         let other = lock.as_ref().filter(|lock| lock.holder != self.identity);
         if let Some(other) = other.filter(|other| self.from.as_ref() != Some(&other.holder)) {
-            let alive = now.saturating_sub(other.heartbeat) < DURATION;
-            return Ok(Outcome::default().with("held", false).with(
-                "holder",
-                json!({"identity": other.holder, "since": other.since, "alive": alive}),
-            ));
+            return Ok(Outcome::default().with("held", false).with("holder", other.describe(now)));
         }
         let since = lock.filter(|lock| lock.holder == self.identity).map(|lock| lock.since);
         let lock = Lock {

@@ -1,7 +1,7 @@
 //! Upgrades and a restore that are killed, and resumed or rolled back.
 
 use crate::harness::kills::KUBEADM;
-use crate::harness::{Lab, assert_unchanged};
+use crate::harness::{Lab, assert_has, assert_unchanged};
 use crate::support::objects;
 use crate::support::versions::new;
 
@@ -84,6 +84,23 @@ fn resume_completes_restore_of_etcd() {
     lab.assert_released();
     let directories = "/var/lib/etcd.restoring /etc/kubernetes/manifests.stopped";
     assert_eq!(lab.ssh("cp1", &format!("find {directories} -type f 2>/dev/null || true")), "");
+}
+
+#[test]
+fn resume_takes_over_the_lock_that_a_snapshot_has_brought_back() {
+    let lab = Lab::new(1, 1);
+    // The Lease of this user's run is in the snapshot, and the next user does not have its journal.
+    lab.kup("backup").run();
+    let user = Lab::user();
+    let mut run = lab.restore_etcd(&user).args("-e restore_confirm=true").start();
+    run.wait_for("TASK [Wait until the API answers]");
+    run.kill();
+    lab.wait_ready("cp1");
+    assert!(lab.is_locked());
+
+    assert_has(&user.args("resume").run(), &["took over the cluster lock from "]);
+
+    lab.assert_released();
 }
 
 #[test]
