@@ -44,7 +44,7 @@ test: deps
 	tests/run
 
 # TESTS is a filter of cargo-nextest, such as drains::.
-test-api:
+test-api: deps
 	KUP_LAB_KUBERNETES=$${KUP_LAB_KUBERNETES:-$$(tests/lab/lab download --pinned)} && export KUP_LAB_KUBERNETES && \
 		$(CARGO) nextest run --locked --no-fail-fast --profile api --test api $(TESTS)
 

@@ -15,4 +15,4 @@ concurrency:
 jobs:
   test:
     uses: ./.github/workflows/lab.yml
-    with: {target: --keep-going test test-api test-cluster check, minutes: 90}
+    with: {target: --keep-going check test test-api test-cluster, minutes: 90}
