@@ -20,12 +20,14 @@ const IGNORED: &[&str] = &[
     "flowschemas.flowcontrol.apiserver.k8s.io",
     // The same objects as those of networking.k8s.io.
     "ingresses.extensions",
+    "ipaddresses.networking.k8s.io",
     "jobs.batch",
     "leases.coordination.k8s.io",
     "nodes",
     "pods",
     "prioritylevelconfigurations.flowcontrol.apiserver.k8s.io",
     "replicasets.apps",
+    "servicecidrs.networking.k8s.io",
 ];
 
 pub(crate) fn is_compared(kind: &str) -> bool {

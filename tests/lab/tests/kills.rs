@@ -5,7 +5,7 @@ use crate::harness::{Lab, assert_has, assert_unchanged};
 use crate::support::objects;
 use crate::support::versions::new;
 
-/// Lookups and requests that may fail in an upgrade with kills. A killed drain cannot wait for a pod's replacement.
+/// Lookups and requests that may fail in an upgrade with kills, of over ten thousand.
 const FAILED_REQUESTS: usize = 50;
 
 /// Returns whether `kubeadm upgrade` itself creates or changes an object.
