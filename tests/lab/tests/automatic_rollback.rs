@@ -102,7 +102,8 @@ fn time_limit_rolls_back() {
     let lab = Lab::new(1, 1);
     lab.create_shop();
     let before = lab.objects();
-    let user = Lab::user().with_hooks().hook("before_upgrade", "- pause: {minutes: 1}\n");
+    // The time is up after the first node, at the latest.
+    let user = Lab::user().with_hooks().hook("after_node", "- pause: {minutes: 1}\n");
 
     let rule = json!({"rollback_on": {"minutes": 1}});
     let output =
