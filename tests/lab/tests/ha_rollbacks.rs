@@ -54,11 +54,7 @@ fn later_writes_are_kept() {
 #[test]
 fn snapshot_is_restored_on_all_members_or_none() {
     let lab = Lab::new(3, 1);
-    lab.create_shop();
-    let before = lab.objects();
-    lab.kup("backup").run();
-    lab.kubectl(&["-n", "shop", "create", "configmap", "later"]);
-    lab.kubectl(&["-n", "shop", "delete", "deployment", "web"]);
+    let before = lab.back_up_and_change_shop();
     let user = Lab::user();
 
     // It has to be confirmed.

@@ -68,11 +68,7 @@ fn resume_completes_upgrade_of_three_control_plane_nodes() {
 #[test]
 fn resume_completes_restore_of_etcd() {
     let lab = Lab::new(1, 2);
-    lab.create_shop();
-    let before = lab.objects();
-    lab.kup("backup").run();
-    lab.kubectl(&["-n", "shop", "create", "configmap", "later"]);
-    lab.kubectl(&["-n", "shop", "delete", "deployment", "web"]);
+    let before = lab.back_up_and_change_shop();
     let user = Lab::user();
     let restore = lab.restore_etcd(&user).args("-e restore_confirm=true");
 

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use serde_json::json;
 
 use super::Lab;
+use crate::support::objects::Objects;
 use crate::support::test::Test;
 
 impl Lab {
@@ -39,6 +40,17 @@ impl Lab {
             "-e backup_encrypt=true -e backups_keep=2 --vault-password-file {}",
             password.display()
         )
+    }
+
+    /// Creates the shop and backs it up, then adds one object and deletes another. Returns the objects of the backup.
+    pub(crate) fn back_up_and_change_shop(&self) -> Objects {
+        self.create_shop();
+        let before = self.objects();
+        self.kup("backup").run();
+
+        self.kubectl(&["-n", "shop", "create", "configmap", "later"]);
+        self.kubectl(&["-n", "shop", "delete", "deployment", "web"]);
+        before
     }
 
     /// Returns the command that restores etcd from the oldest backup.
