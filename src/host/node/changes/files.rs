@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Change, State, Store};
 use crate::module_utils::Failure;
+use crate::node::edits::flags::{self, COMMAND_LISTS};
 use crate::node::edits::{API_SERVER, Manifest, document};
 use crate::node::layout;
 use crate::version::Version;
@@ -26,12 +27,9 @@ const CERTIFICATES: [&str; 7] = [
     "peer",
     "server",
 ];
-/// Flags of the API server that name keys.
-const KEYS: [&str; 3] = [
-    "--encryption-provider-config",
-    "--service-account-key-file",
-    "--service-account-signing-key-file",
-];
+/// Beginnings of the API server's flags that name keys.
+const KEYS: [&str; 3] =
+    ["encryption-provider-config", "service-account-key-file", "service-account-signing-key-file"];
 
 /// Runs a function that lets kubeadm change files, and records them before and after it.
 pub(crate) fn record<T>(
@@ -136,28 +134,59 @@ pub(super) fn with_current_image(name: &str, after: Json, now: Option<&Json>) ->
 
 /// Returns the manifest of the API server without the keys that it has got since `before`, and without their volumes.
 pub(super) fn without_later_keys(name: &str, before: Option<&Json>, now: &Json) -> Json {
-    let changed = || {
-        let before = before.filter(|_| component(name) == Some(API_SERVER))?;
-        let (before, mut pod) =
-            (document::read(text(before)).ok()?, document::read(text(now)).ok()?);
-        let is_key = |word: &Json| {
-            word.as_str().is_some_and(|word| KEYS.iter().any(|key| word.starts_with(key)))
-        };
-        let command = "/spec/containers/0/command";
-        let (keys, words) =
-            (before.pointer(command)?.as_array()?, pod.pointer_mut(command)?.as_array_mut()?);
-        let keys: Vec<_> = keys.iter().filter(|word| is_key(word)).cloned().collect();
-        if words.iter().filter(|word| is_key(word)).eq(&keys) {
-            return None;
+    let before = before.filter(|_| component(name) == Some(API_SERVER));
+    let manifest = before.and_then(|before| with_previous_keys(text(before), text(now)));
+    manifest.map_or_else(|| now.clone(), |manifest| with_text(now, &manifest))
+}
+
+/// Gives a manifest the keys and the volumes of a previous one. Returns `None` if they have the same keys.
+fn with_previous_keys(previous: &str, manifest: &str) -> Option<String> {
+    if keys(previous) == keys(manifest) {
+        return None;
+    }
+    let mut previous = document::read(previous).ok()?;
+    let mut pod = document::read(manifest).ok()?;
+    copy_field(&previous["spec"], pod.get_mut("spec")?, "volumes");
+
+    let previous = api_server(&mut previous)?;
+    let container = api_server(&mut pod)?;
+    copy_field(previous, container, "volumeMounts");
+    for list in COMMAND_LISTS {
+        let previous_keys = flags::take(&mut previous[list], is_key);
+        let mut words = container.get(list).cloned().unwrap_or_else(|| json!([]));
+        flags::take(&mut words, is_key);
+
+        let words = [words.as_array().cloned().unwrap_or_default(), previous_keys].concat();
+        if !words.is_empty() || container[list].is_array() {
+            container[list] = words.into();
         }
-        words.retain(|word| !is_key(word));
-        words.extend(keys);
-        for list in ["/spec/volumes", "/spec/containers/0/volumeMounts"] {
-            if let Some((own, previous)) = pod.pointer_mut(list).zip(before.pointer(list)) {
-                *own = previous.clone();
-            }
-        }
-        Some(with_text(now, &crate::yaml::to_string(&pod).ok()?))
+    }
+
+    crate::yaml::to_string(&pod).ok()
+}
+
+fn is_key(flag: &str) -> bool {
+    KEYS.iter().any(|key| flag.starts_with(key))
+}
+
+/// Returns the flags of an API server that name keys, each as `NAME=VALUE`.
+fn keys(manifest: &str) -> Vec<String> {
+    let command = Manifest::parse(API_SERVER, manifest).command();
+    let keys = flags::occurrences(&command).into_iter().filter(|flag| is_key(flag.name));
+    keys.map(|flag| format!("{}={}", flag.name, flag.value)).collect()
+}
+
+/// Returns the container of the API server.
+fn api_server(pod: &mut Json) -> Option<&mut Json> {
+    let index = Manifest::container_index(API_SERVER, pod);
+    pod.pointer_mut(&format!("/spec/containers/{index}")).filter(|container| container.is_object())
+}
+
+/// Replaces a field by that of another object, or removes it if that has none.
+fn copy_field(from: &Json, to: &mut Json, field: &str) {
+    let Some(to) = to.as_object_mut().filter(|to| to.contains_key(field)) else { return };
+    match from.get(field) {
+        Some(value) => to.insert(field.to_owned(), value.clone()),
+        None => to.shift_remove(field),
     };
-    changed().unwrap_or_else(|| now.clone())
 }

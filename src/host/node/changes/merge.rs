@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use crate::node::edits::document;
+use crate::node::edits::flags::{self, COMMAND_LISTS};
 use crate::{credentials, yaml};
 
 /// Maximum length of a value that a conflict shows.
@@ -48,14 +49,22 @@ impl Merge {
         if now == after || now == before {
             return before.cloned();
         }
+        let is_command = self.path.last().is_some_and(|key| COMMAND_LISTS.contains(&key.as_str()));
         let merged = match states {
+            _ if is_command && is_changed_list(states) => {
+                let words = self.command_line(states);
+                if words.as_ref().is_some_and(Vec::is_empty) && states.contains(&None) {
+                    return None;
+                }
+                words.map(Json::Array)
+            }
             [Some(Json::Object(a)), Some(Json::Object(b)), Some(Json::Object(c))] => {
                 let entries =
                     [a, b, c].map(|map| map.iter().map(|(k, v)| (k.clone(), v)).collect());
                 Some(Json::Object(self.entries(&entries).into_iter().collect()))
             }
             [Some(Json::Array(a)), Some(Json::Array(b)), Some(Json::Array(c))] => {
-                self.list([a, b, c].map(|list| by_key(list)))
+                self.list([a, b, c].map(|list| by_key(list))).map(Json::Array)
             }
             [Some(Json::String(a)), Some(Json::String(b)), Some(Json::String(c))] => {
                 self.text([a, b, c]).map(Json::String)
@@ -102,7 +111,7 @@ impl Merge {
     }
 
     /// Returns `None` if somebody may have changed an entry of the upgrade that has no name.
-    fn list(&mut self, all: [IndexMap<String, &Json>; 3]) -> Option<Json> {
+    fn list(&mut self, all: [IndexMap<String, &Json>; 3]) -> Option<Vec<Json>> {
         let [before, after, now] = &all;
         let has_own = |own: &IndexMap<String, &Json>, other: &IndexMap<String, &Json>| {
             own.keys().any(|key| {
@@ -111,6 +120,22 @@ impl Merge {
         };
         let is_ambiguous = has_own(after, now) && has_own(now, after);
         (!is_ambiguous).then(|| self.entries(&all).into_values().collect())
+    }
+
+    /// Merges a container's `command` or `args`, of which a missing one is empty. A flag stays with its value.
+    fn command_line(&mut self, states: States) -> Option<Vec<Json>> {
+        let all = states.map(|list| list.map(arguments).unwrap_or_default());
+        let joined = all.each_ref().map(|arguments| {
+            arguments.iter().map(|argument| argument.joined.clone()).collect::<Vec<_>>()
+        });
+        let merged = self.list(joined.each_ref().map(|list| by_key(list)))?;
+
+        let [before, _, now] = &all;
+        let words = merged.into_iter().flat_map(|joined| {
+            let known = before.iter().chain(now).find(|argument| argument.joined == joined);
+            known.map_or_else(|| vec![joined], |argument| argument.words.to_vec())
+        });
+        Some(words.collect())
     }
 
     /// Merges documents in YAML by their values, and other texts by their lines.
@@ -130,6 +155,48 @@ impl Merge {
         let same = texts.find(|text| parse(text).as_ref() == Some(&merged));
         same.cloned().or_else(|| yaml::to_string(&merged).ok())
     }
+}
+
+/// Returns whether the states are lists or missing, unless the whole list was added or removed later.
+fn is_changed_list(states: States) -> bool {
+    let [before, after, _] = states;
+    states.iter().flatten().all(|state| state.is_array())
+        && (before != after || !states.contains(&None))
+}
+
+/// A word of a command line, or a flag with the value that follows it.
+struct Argument<'a> {
+    /// A flag as `--name=value`.
+    joined: Json,
+    words: &'a [Json],
+}
+
+/// Splits a container's `command` or `args` into its arguments.
+fn arguments(list: &Json) -> Vec<Argument<'_>> {
+    let entries = list.as_array().map_or(&[][..], Vec::as_slice);
+    let words = flags::words(list);
+    let mut pairs = flags::occurrences(&words);
+    // Scripts, as after `sh -c`, are not values of flags.
+    pairs.retain(|flag| {
+        flag.positions.len() == 2
+            && words[flag.positions.start].starts_with("--")
+            && !flag.value.contains('\n')
+    });
+
+    let mut arguments = Vec::new();
+    let mut position = 0;
+    while let Some(entry) = entries.get(position) {
+        let argument = match pairs.iter().find(|flag| flag.positions.start == position) {
+            Some(flag) => Argument {
+                joined: format!("--{}={}", flag.name, flag.value).into(),
+                words: &entries[flag.positions.clone()],
+            },
+            None => Argument { joined: entry.clone(), words: std::slice::from_ref(entry) },
+        };
+        position += argument.words.len();
+        arguments.push(argument);
+    }
+    arguments
 }
 
 /// Beginning of the key of a list's entry that has no name.
@@ -200,6 +267,20 @@ mod tests {
         );
         let kept = ["--v", "--quota"].map(|flag| format!("spec.containers.etcd.command.{flag}"));
         assert_eq!((merge.kept, merge.conflicts), (kept.to_vec(), Vec::new()));
+    }
+
+    #[test]
+    fn flag_stays_with_its_value_in_the_next_word() {
+        let states = [
+            json!({"args": ["--a", "true", "--b", "true", "--v", "1"]}),
+            json!({"args": ["--b=true", "--v=1"]}),
+            json!({"args": ["--b=true", "--v", "4"]}),
+        ];
+
+        let (merged, merge) = undo(Side::Previous, states);
+
+        assert_eq!(merged, json!({"args": ["--a", "true", "--b", "true", "--v", "4"]}));
+        assert_eq!((merge.kept, merge.conflicts), (vec!["args.--v".to_owned()], Vec::new()));
     }
 
     #[test]

@@ -166,15 +166,60 @@ mod tests {
         assert_eq!((parsed(&undone.state), undone.conflicts.len()), (parsed(&upgrade.before), 0));
     }
 
+    /// Returns the API server's manifest with these fields in its container, which follows `others`.
+    fn pod(others: &str, fields: &str, volumes: &str) -> State {
+        let containers = format!("{others}{{name: kube-apiserver, {fields}}}");
+        let text =
+            format!("kind: Pod\nspec:\n  containers: [{containers}]\n  volumes: [{volumes}]\n");
+        state([("manifests/kube-apiserver.yaml", &text)])
+    }
+
     #[test]
     fn encryption_stays_when_the_state_after_the_upgrade_is_unknown() {
-        let (flag, volume) = ("--encryption-provider-config=/keys", "{name: keys}");
-        let now = apiserver("2", &format!("--new, {flag}"), volume);
-        let undone = Change::new(apiserver("1", "--old", "")).undo(&now, Side::Previous);
-        assert_eq!(
-            parsed(&undone.state),
-            parsed(&apiserver("1", &format!("--old, {flag}"), volume))
-        );
+        // The fields before the upgrade, now, and after the rollback. KEY is the flag.
+        let cases = [
+            ["command: [a, --old]", "command: [a, --new, KEY=/k]", "command: [a, --old, KEY=/k]"],
+            ["args: [--old]", "args: [--new, KEY=/k]", "args: [--old, KEY=/k]"],
+            ["command: [a, --old]", "command: [a, --new, KEY, /k]", "command: [a, --old, KEY, /k]"],
+            [
+                "command: [a, KEY, /j, --old]",
+                "command: [a, KEY, /k]",
+                "command: [a, KEY, /k, --old]",
+            ],
+            [
+                "command: [a, --old]",
+                "command: [a], args: [--new, KEY, /k]",
+                "command: [a, --old], args: [KEY, /k]",
+            ],
+            [
+                "command: [a], args: [--old, KEY=/j]",
+                "command: [a, --new, KEY=/k]",
+                "command: [a, KEY=/k], args: [--old]",
+            ],
+        ];
+        let (volume, mount) = ("{name: keys}", "volumeMounts: [{name: keys, mountPath: /k}]");
+
+        for others in ["", "{name: sidecar, command: [proxy]}, "] {
+            for case in cases {
+                let [before, now, expected] =
+                    case.map(|fields| fields.replace("KEY", "--encryption-provider-config"));
+                let now = pod(others, &format!("{now}, {mount}"), volume);
+                let expected = pod(others, &format!("{expected}, {mount}"), volume);
+
+                let undone = Change::new(pod(others, &before, "")).undo(&now, Side::Previous);
+
+                assert_eq!(parsed(&undone.state), parsed(&expected), "{others}{case:?}");
+                assert_eq!(undone.conflicts, [""; 0], "{others}{case:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn manifest_is_restored_when_only_the_notation_of_keys_differs() {
+        let before = pod("", "command: [a, --old, --service-account-key-file=/k]", "");
+        let now = pod("", "command: [a], args: [--service-account-key-file, /k]", "{name: new}");
+
+        assert_eq!(Change::new(before.clone()).undo(&now, Side::Previous).state, before);
     }
 
     #[test]

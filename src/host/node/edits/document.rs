@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json, json};
 
+use super::flags::COMMAND_LISTS;
 use super::{ETCD, KUBELET, defaults, flags, section};
 
 /// Documents by component.
@@ -97,9 +98,7 @@ fn index_lists(parent: &mut Json, lists: &[&str]) {
 
 /// Returns the command line of a container.
 pub(super) fn command(container: &Json) -> Vec<String> {
-    let lists = ["command", "args"].map(|key| container[key].as_array());
-    let text = |word: &Json| word.as_str().map_or_else(|| word.to_string(), str::to_owned);
-    lists.into_iter().flatten().flatten().map(text).collect()
+    COMMAND_LISTS.iter().flat_map(|list| flags::words(&container[list])).collect()
 }
 
 fn split_command(container: &mut Json) {

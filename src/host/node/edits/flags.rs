@@ -1,8 +1,12 @@
 //! Flags of the control plane's components.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use serde_json::{Map, Value as Json, json};
+
+/// Fields of a container that make up its command line.
+pub(crate) const COMMAND_LISTS: [&str; 2] = ["command", "args"];
 
 /// Flags with a list whose order does not matter. Repeated, they add to it.
 const SETS: [&str; 6] = [
@@ -44,25 +48,70 @@ fn is_list(name: &str) -> bool {
     SETS.contains(&name) || LISTS.contains(&name)
 }
 
+/// One occurrence of a flag: `--name=value`, `--name value`, or `--name`, whose value is `true`.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Occurrence<'a> {
+    /// Name without the dashes.
+    pub name: &'a str,
+    pub value: &'a str,
+    /// Positions of its words in the command line.
+    pub positions: Range<usize>,
+}
+
+/// Returns the flags of a command line in their order.
+pub(crate) fn occurrences(words: &[String]) -> Vec<Occurrence<'_>> {
+    let mut found = Vec::new();
+    for (position, word) in words.iter().enumerate().filter(|(_, word)| word.starts_with('-')) {
+        let flag = word.trim_start_matches('-');
+        let next = words.get(position + 1).filter(|next| !next.starts_with('-'));
+        let (name, value, length) = match (flag.split_once('='), next) {
+            (Some((name, value)), _) => (name, value, 1),
+            (None, Some(value)) => (flag, value.as_str(), 2),
+            (None, None) => (flag, "true", 1),
+        };
+        found.push(Occurrence { name, value, positions: position..position + length });
+    }
+    found
+}
+
 /// Splits a command line into its other words, and the values of each flag.
 pub(crate) fn parse(words: &[String]) -> (Vec<String>, Map<String, Json>) {
-    let (mut others, mut flags) = (Vec::new(), Map::new());
-    let mut words = words.iter().peekable();
-    while let Some(word) = words.next() {
-        if !word.starts_with('-') {
-            others.push(word.clone());
-            continue;
-        }
-        let word = word.trim_start_matches('-');
-        let (name, value) = word.split_once('=').unwrap_or_else(|| {
-            (word, words.next_if(|next| !next.starts_with('-')).map_or("true", String::as_str))
-        });
+    let mut flags = Map::new();
+    for Occurrence { name, value, .. } in occurrences(words) {
         let mut all: Vec<_> = flags.get(name).into_iter().flat_map(values).collect();
         all.push(value);
         let all = if is_list(name) { json!([all.join(",")]) } else { json!(all) };
         flags.insert(name.to_owned(), all);
     }
-    (others, flags)
+
+    (without(words, |_| true), flags)
+}
+
+/// Returns a command line without the flags of some names, and without their values.
+pub(crate) fn without(words: &[String], is_removed: impl Fn(&str) -> bool) -> Vec<String> {
+    let mut rest = words.to_vec();
+    for flag in occurrences(words).into_iter().rev().filter(|flag| is_removed(flag.name)) {
+        rest.drain(flag.positions);
+    }
+    rest
+}
+
+/// Returns the words of a container's `command` or `args`.
+pub(crate) fn words(list: &Json) -> Vec<String> {
+    let entries = list.as_array().into_iter().flatten();
+    entries.map(|word| word.as_str().map_or_else(|| word.to_string(), str::to_owned)).collect()
+}
+
+/// Removes the flags of some names from a container's `command` or `args`, and returns their words.
+pub(crate) fn take(list: &mut Json, is_taken: impl Fn(&str) -> bool) -> Vec<Json> {
+    let words = words(list);
+    let Some(list) = list.as_array_mut() else { return Vec::new() };
+
+    let mut taken = Vec::new();
+    for flag in occurrences(&words).into_iter().rev().filter(|flag| is_taken(flag.name)) {
+        taken.splice(..0, list.drain(flag.positions));
+    }
+    taken
 }
 
 /// Returns the value of each occurrence of a flag.
@@ -127,5 +176,15 @@ mod tests {
         assert!(!can_append("authorization-mode", &["Node,RBAC"], &["Webhook,Node,RBAC"]));
         assert!(can_append("service-account-issuer", &["a"], &["a", "b"]));
         assert!(!can_append("service-account-issuer", &["a"], &["b"]));
+    }
+
+    #[test]
+    fn flags_are_taken_with_their_values_in_each_notation() {
+        let mut list = json!(["etcd", "--a", "1", "--b", "2", "--a=3", "other", "-a", "--c"]);
+
+        let taken = take(&mut list, |name| name == "a");
+
+        assert_eq!(taken, ["--a", "1", "--a=3", "-a"]);
+        assert_eq!(list, json!(["etcd", "--b", "2", "other", "--c"]));
     }
 }

@@ -18,11 +18,15 @@ impl Manifest {
     /// Reads the container with the name of the component, or else the first.
     pub fn parse(component: &str, text: &str) -> Self {
         let pod = document::read(text).unwrap_or_default();
-        let containers = &pod["spec"]["containers"];
-        let named = entries(containers).find(|container| container["name"] == component);
-        let container = named.unwrap_or(&containers[0]).clone();
+        let container = pod["spec"]["containers"][Self::container_index(component, &pod)].clone();
         let flags = flags::parse(&document::command(&container)).1;
         Self { volumes: pod["spec"]["volumes"].clone(), container, flags }
+    }
+
+    /// Returns the position of the container with the name of the component, or else that of the first.
+    pub(crate) fn container_index(component: &str, pod: &Json) -> usize {
+        let mut containers = entries(&pod["spec"]["containers"]);
+        containers.position(|container| container["name"] == component).unwrap_or(0)
     }
 
     pub fn image(&self) -> Option<&str> {
