@@ -8,7 +8,7 @@ use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
 use super::edits::{API_SERVER, Manifest};
 use super::kubeadm::{Probe, logs};
-use super::layout;
+use super::layout::{self, Root};
 use crate::deadline;
 use crate::module_utils::http::{self, Request};
 use crate::module_utils::process::stop_requested;
@@ -29,9 +29,9 @@ pub(super) struct Component {
 
 impl Component {
     /// Returns the components that have a manifest, etcd first.
-    pub(super) fn all() -> Vec<Self> {
+    pub(super) fn all(root: Root) -> Vec<Self> {
         let read = |name: &'static str| {
-            let text = fs::read_to_string(layout::manifest(name)).ok()?;
+            let text = fs::read_to_string(root.path(&layout::manifest(name))).ok()?;
             Some(Self { name, manifest: Manifest::parse(name, &text) })
         };
         layout::STATIC_PODS.into_iter().filter_map(read).collect()

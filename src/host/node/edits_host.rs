@@ -8,6 +8,7 @@ use super::edits::keeping::Wanted;
 use super::edits::patches::Patches;
 use super::edits::record::Record;
 use super::edits::survey::Question;
+use super::layout::Root;
 use super::new_kubeadm::NewKubeadm;
 use crate::module_utils::args::HostPath;
 use crate::module_utils::programs::{Settings, Source};
@@ -81,7 +82,7 @@ impl Module for EditsHost {
 impl EditsHost {
     fn has_later_format(&self) -> Result<bool, Failure> {
         let now = &self.question.configuration.cluster["apiVersion"];
-        let record = Record::latest(self.question.target()?)?;
+        let record = Record::latest(Root::HOST, self.question.target()?)?;
         Ok(record.is_some_and(|record| record.configuration.cluster["apiVersion"] != *now))
     }
 }

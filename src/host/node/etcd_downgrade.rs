@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::etcd_snapshot::{Client, LocalMember};
+use super::layout::Root;
 use crate::module_utils::args::{Number, Text};
 use crate::module_utils::process::stop_requested;
 use crate::module_utils::{
@@ -72,7 +73,7 @@ impl Module for EtcdDowngrade {
 }
 
 fn client(context: &Context) -> Result<Client, Failure> {
-    Client::in_pod(context, &LocalMember::find(context, None, None))
+    Client::in_pod(context, &LocalMember::find(context, Root::HOST, None, None))
 }
 
 fn status(context: &Context) -> Result<Json, Failure> {

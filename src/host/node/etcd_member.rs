@@ -11,6 +11,7 @@ use serde_json::json;
 use super::edits::render::Texts;
 use super::edits::{ETCD, Edit};
 use super::etcd_snapshot::{Client, LocalMember, require_free, set_aside};
+use super::layout::Root;
 use super::precheck_host::{Etcd, Member, etcd};
 use super::{settings_host, static_pods};
 use crate::deadline;
@@ -69,27 +70,34 @@ impl Module for EtcdMember {
         Declaration::new("etcd_member", Repeat::Converges, Locking::Takes, ClusterEffect::Changes);
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        self.run_in(context, Root::HOST)
+    }
+}
+
+impl EtcdMember {
+    fn run_in(&self, context: &Context, root: Root) -> Result<Outcome, Failure> {
         if context.check {
             return Ok(Outcome::changed(true).with("initial_cluster", ""));
         }
-        let own = LocalMember::find(context, None, None);
+        let own = LocalMember::find(context, root, None, None);
         match self.state {
-            State::Compacted => self.repeat(context, "compact etcd", |etcd, client| {
+            State::Compacted => self.repeat(context, root, "compact etcd", |etcd, client| {
                 let revision = etcd.members.iter().map(|member| member.revision).max().unwrap_or(0);
                 match client.run(context, &["compact", "--physical", &revision.to_string()]) {
                     Err(failure) if !failure.msg.contains("has been compacted") => Err(failure),
                     compacted => Ok(Outcome::changed(compacted.is_ok())),
                 }
             }),
-            State::Defragmented => self.defragment(context, &own),
-            State::Disarmed => self.disarm(context),
-            State::Removed => self.repeat(context, "remove the member", |etcd, client| {
+            State::Defragmented => self.defragment(context, root, &own),
+            State::Disarmed => self.disarm(context, root),
+            State::Removed => self.repeat(context, root, "remove the member", |etcd, client| {
                 self.remove(context, etcd, client)
             }),
-            State::Added => self
-                .repeat(context, "add the learner", |etcd, client| self.add(context, etcd, client)),
-            State::Cleared => self.clear(&own),
-            State::Promoted => self.repeat(context, "promote the learner", |etcd, client| {
+            State::Added => self.repeat(context, root, "add the learner", |etcd, client| {
+                self.add(context, etcd, client)
+            }),
+            State::Cleared => self.clear(root, &own),
+            State::Promoted => self.repeat(context, root, "promote the learner", |etcd, client| {
                 let member = etcd.members.iter().find(|member| member.name == self.name.0);
                 match member.ok_or_else(|| Failure::new("it has not started"))? {
                     Member { learner: true, id, .. } => {
@@ -102,26 +110,26 @@ impl Module for EtcdMember {
             }),
         }
     }
-}
 
-impl EtcdMember {
     /// Repeats a step with the present state of etcd until it succeeds.
     fn repeat<T>(
         &self,
         context: &Context,
+        root: Root,
         what: &str,
         step: impl Fn(&Etcd, &Client) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
         let seconds = self.timeout.map_or(300, |it| it.0.try_into().unwrap_or(0));
         let end = deadline::after(Duration::from_secs(seconds));
         let attempt = || {
-            let etcd = etcd::collect(context)
+            let etcd = etcd::collect(context, root)
                 .ok_or_else(|| Failure::new("this host has no member of etcd"))?;
             match &etcd.error {
                 Some(error) => Err(Failure::new(error)),
-                None => {
-                    step(&etcd, &Client::find(context, &LocalMember::find(context, None, None))?)
-                }
+                None => step(
+                    &etcd,
+                    &Client::find(context, &LocalMember::find(context, root, None, None))?,
+                ),
             }
         };
         loop {
@@ -134,7 +142,12 @@ impl EtcdMember {
         }
     }
 
-    fn defragment(&self, context: &Context, own: &LocalMember) -> Result<Outcome, Failure> {
+    fn defragment(
+        &self,
+        context: &Context,
+        root: Root,
+        own: &LocalMember,
+    ) -> Result<Outcome, Failure> {
         let responding = |etcd: &Etcd, _: &Client| {
             if let Some(silent) =
                 etcd.members.iter().find(|member| !member.learner && !member.responds)
@@ -147,7 +160,7 @@ impl EtcdMember {
             let next = etcd.members.iter().find(|other| other.id != member.id && !other.learner);
             Ok((member.clone(), next.map(|next| next.id.clone())))
         };
-        let (before, next) = self.repeat(context, "defragment etcd", responding)?;
+        let (before, next) = self.repeat(context, root, "defragment etcd", responding)?;
         require_free(&own.data_dir, before.in_use)?;
         let client = Client::find(context, own)?;
         if let Some(next) = next.filter(|_| before.leader) {
@@ -156,7 +169,7 @@ impl EtcdMember {
         }
         client.run(context, &["defrag"])?;
         let (after, _) =
-            self.repeat(context, "reach etcd after its defragmentation", responding)?;
+            self.repeat(context, root, "reach etcd after its defragmentation", responding)?;
         let msg = format!(
             "{}: from {} MB to {} MB",
             own.name,
@@ -169,8 +182,8 @@ impl EtcdMember {
             .with("msg", msg))
     }
 
-    fn disarm(&self, context: &Context) -> Result<Outcome, Failure> {
-        let etcd = self.repeat(context, "read the alarms", |etcd, _| Ok(etcd.clone()))?;
+    fn disarm(&self, context: &Context, root: Root) -> Result<Outcome, Failure> {
+        let etcd = self.repeat(context, root, "read the alarms", |etcd, _| Ok(etcd.clone()))?;
         if etcd.alarms.is_empty() {
             return Ok(Outcome::default());
         }
@@ -189,7 +202,7 @@ impl EtcdMember {
                 etcd.quota >> 20
             )));
         }
-        self.repeat(context, "end the alarm", |_, client| {
+        self.repeat(context, root, "end the alarm", |_, client| {
             client.run(context, &["alarm", "disarm"])
         })?;
         Ok(Outcome::changed(true))
@@ -227,14 +240,15 @@ impl EtcdMember {
         Ok(Outcome::changed(known.is_empty()).with("initial_cluster", all.join(",")))
     }
 
-    fn clear(&self, own: &LocalMember) -> Result<Outcome, Failure> {
-        let (Some(path), false) = (static_pods::manifest(ETCD), self.initial_cluster.0.is_empty())
+    fn clear(&self, root: Root, own: &LocalMember) -> Result<Outcome, Failure> {
+        let (Some(path), false) =
+            (static_pods::manifest(root, ETCD), self.initial_cluster.0.is_empty())
         else {
             return Err(Failure::new(
                 "state cleared requires initial_cluster, and a manifest of etcd",
             ));
         };
-        let kept = set_aside(own)?;
+        let kept = set_aside(root, own)?;
         let flag = |(name, value): (&str, &str)| Edit {
             component: ETCD.to_owned(),
             path: ["spec", "containers", ETCD, "flags", name].map(str::to_owned).to_vec(),
@@ -249,5 +263,251 @@ impl EtcdMember {
             write_private(&path, &mut text.as_bytes())?;
         }
         Ok(Outcome::changed(true).with("kept", json!(kept)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value as Json;
+
+    use super::*;
+    use crate::node::edits::Manifest;
+    use crate::node::layout;
+    use crate::node::testing::{ClosedPort, FakeNode};
+
+    /// Answers queries from files, and writes other commands to `changes`.
+    const ETCDCTL: &str = r#"[ "$1" = version ] && exec echo 'etcdctl version: 3.5.16'
+        shift 4
+        case "$1 $2" in
+        "member list" | "endpoint health" | "endpoint status" | "alarm list") exec cat "$1-$2";;
+        "member promote") sed -i 's/"isLearner":true/"isLearner":false/' member-list;;
+        defrag*) sed -i 's/"dbSize":[0-9]*/"dbSize":1048576/g' endpoint-status;;
+        esac
+        echo "$*" >> changes
+        [ ! -e error ] || { cat error >&2; exit 1; }"#;
+    const NOSPACE: u8 = 1;
+    const CORRUPT: u8 = 2;
+
+    /// The members cp1, cp2 and cp3 with the IDs a1, a2 and a3. cp1 is this host's, and the leader.
+    struct Cluster {
+        node: FakeNode,
+        _metrics: ClosedPort,
+    }
+
+    impl Cluster {
+        fn new() -> Self {
+            let node = FakeNode::new().with_program("etcdctl", ETCDCTL);
+            let metrics = ClosedPort::new();
+            let flags = [
+                "--name=cp1".to_owned(),
+                format!("--data-dir={}", node.path("data").display()),
+                format!("--trusted-ca-file={}", node.path("pki/ca.crt").display()),
+                format!("--listen-metrics-urls=http://127.0.0.1:{}", metrics.number()),
+                "--quota-backend-bytes=104857600".to_owned(),
+                "--initial-cluster=cp1=https://cp1:2380".to_owned(),
+            ];
+            let flags = flags.map(|flag| format!("    - {flag}\n")).concat();
+            let manifest =
+                format!("spec:\n  containers:\n  - name: etcd\n    command:\n    - etcd\n{flags}");
+            node.write(layout::ETCD_MANIFEST, &manifest);
+            node.write("pki/server.crt", "");
+
+            let members = [1, 2, 3].map(|number| {
+                json!({
+                    "ID": 0xa0 + number,
+                    "name": format!("cp{number}"),
+                    "clientURLs": [format!("cp{number}")],
+                    "peerURLs": [format!("https://cp{number}:2380")],
+                })
+            });
+            let health =
+                ["cp1", "cp2", "cp3"].map(|name| json!({"endpoint": name, "health": true}));
+            let status = [1, 2, 3].map(|number| {
+                let status = json!({
+                    "header": {"revision": 40 + number},
+                    "leader": 0xa1,
+                    "dbSize": 8 << 20,
+                    "dbSizeInUse": 1024,
+                });
+                json!({"Endpoint": format!("cp{number}"), "Status": status})
+            });
+            node.write("member-list", &json!({"members": members}).to_string());
+            node.write("endpoint-health", &json!(health).to_string());
+            node.write("endpoint-status", &json!(status).to_string());
+            node.write("alarm-list", "{}");
+            Self { node, _metrics: metrics }
+        }
+
+        /// Changes an answer of etcdctl.
+        fn edit(&self, answer: &str, edit: impl FnOnce(&mut Json)) {
+            let mut value = serde_json::from_str(&self.node.read(answer)).expect("an answer");
+            edit(&mut value);
+            self.node.write(answer, &value.to_string());
+        }
+
+        fn raise(&self, alarms: &[(u8, u64)]) {
+            let alarms = alarms.iter().map(|(alarm, id)| json!({"alarm": alarm, "memberID": id}));
+            self.edit("alarm-list", |answer| answer["alarms"] = alarms.collect());
+        }
+
+        /// Runs the module. Without a timeout, it tries each step once.
+        fn run(&self, mut arguments: Json) -> Result<Outcome, Failure> {
+            if arguments["timeout"].is_null() {
+                arguments["timeout"] = json!(0);
+            }
+            let module: EtcdMember = serde_json::from_value(arguments).expect("arguments");
+            module.run_in(self.node.context(), self.node.root())
+        }
+
+        fn error(&self, arguments: Json) -> String {
+            self.run(arguments).expect_err("must fail").msg
+        }
+
+        /// Returns the commands that have changed etcd, without their time limits.
+        fn changes(&self) -> Vec<String> {
+            let changes = self.node.read("changes").replace(" --command-timeout=1800s", "");
+            changes.lines().map(str::to_owned).collect()
+        }
+    }
+
+    #[test]
+    fn latest_revision_is_compacted_once() {
+        let cluster = Cluster::new();
+        let compact = || json!({"state": "compacted"});
+
+        assert_eq!(cluster.run(compact()), Ok(Outcome::changed(true)));
+        assert_eq!(cluster.changes(), ["compact --physical 43"]);
+
+        cluster.node.write("error", "required revision has been compacted");
+        assert_eq!(cluster.run(compact()), Ok(Outcome::changed(false)));
+
+        cluster.node.write("error", "no leader");
+        assert_eq!(
+            cluster.error(compact()),
+            "cannot compact etcd: etcdctl compact --physical 43 failed: no leader"
+        );
+    }
+
+    #[test]
+    fn leader_hands_over_before_its_defragmentation() {
+        let cluster = Cluster::new();
+        cluster.edit("member-list", |list| list["members"][1]["isLearner"] = json!(true));
+
+        let outcome = cluster.run(json!({"state": "defragmented"})).expect("an outcome");
+
+        assert_eq!(cluster.changes(), ["move-leader a3", "defrag"]);
+        assert_eq!(outcome.result["msg"], "cp1: from 8 MB to 1 MB");
+    }
+
+    #[test]
+    fn defragmentation_is_refused_when_a_member_is_silent() {
+        let cluster = Cluster::new();
+        cluster.edit("endpoint-status", |status| status[2] = json!({}));
+
+        let error = cluster.error(json!({"state": "defragmented"}));
+
+        assert_eq!(error, "cannot defragment etcd: member cp3 does not respond");
+        assert_eq!(cluster.changes(), [""; 0]);
+    }
+
+    #[test]
+    fn alarm_is_disarmed_only_when_space_is_free() {
+        let cluster = Cluster::new();
+        let disarm = || json!({"state": "disarmed"});
+        assert_eq!(cluster.run(disarm()), Ok(Outcome::changed(false)));
+
+        cluster.raise(&[(NOSPACE, 0xa1), (CORRUPT, 0xa2)]);
+        assert!(cluster.error(disarm()).contains("it reports CORRUPT of member a2"));
+
+        cluster.raise(&[(NOSPACE, 0xa1)]);
+        cluster.edit("endpoint-status", |status| status[1]["Status"]["dbSize"] = json!(100 << 20));
+        assert!(cluster.error(disarm()).contains("the database of cp2 still has 100 MB"));
+        assert_eq!(cluster.changes(), [""; 0]);
+
+        cluster.edit("endpoint-status", |status| status[1]["Status"]["dbSize"] = json!(99 << 20));
+        assert_eq!(cluster.run(disarm()), Ok(Outcome::changed(true)));
+        assert_eq!(cluster.changes(), ["alarm disarm"]);
+    }
+
+    #[test]
+    fn removal_disarms_unless_another_member_is_corrupt() {
+        for (alarms, expected) in [
+            (&[][..], &["member remove a3"][..]),
+            (&[(CORRUPT, 0xa3)], &["member remove a3", "alarm disarm"]),
+            (&[(CORRUPT, 0xa3), (CORRUPT, 0xa2)], &["member remove a3"]),
+        ] {
+            let cluster = Cluster::new();
+            cluster.raise(alarms);
+
+            let outcome = cluster.run(json!({"state": "removed", "ids": ["a3", "ff"]}));
+
+            assert_eq!(outcome, Ok(Outcome::changed(true)));
+            assert_eq!(cluster.changes(), expected);
+        }
+    }
+
+    #[test]
+    fn learner_is_added_unless_its_url_is_known() {
+        let cluster = Cluster::new();
+        let add = |name: &str| {
+            cluster.run(
+                json!({"state": "added", "name": name, "peer_url": format!("https://{name}:2380")}),
+            )
+        };
+        let members = "cp1=https://cp1:2380,cp2=https://cp2:2380,cp3=https://cp3:2380";
+
+        assert_eq!(add("cp3"), Ok(Outcome::changed(false).with("initial_cluster", members)));
+        let members = format!("{members},cp4=https://cp4:2380");
+        assert_eq!(add("cp4"), Ok(Outcome::changed(true).with("initial_cluster", members)));
+
+        assert_eq!(cluster.changes(), ["member add cp4 --learner --peer-urls=https://cp4:2380"]);
+    }
+
+    #[test]
+    fn promotion_waits_until_the_learner_votes() {
+        let cluster = Cluster::new();
+        cluster.edit("member-list", |list| list["members"][2]["isLearner"] = json!(true));
+
+        let outcome = cluster.run(json!({"state": "promoted", "name": "cp3", "timeout": 600}));
+
+        assert_eq!(outcome, Ok(Outcome::changed(true)));
+        assert_eq!(cluster.changes(), ["member promote a3"]);
+        let error = cluster.error(json!({"state": "promoted", "name": "cp4"}));
+        assert_eq!(error, "cannot promote the learner: it has not started");
+    }
+
+    #[test]
+    fn data_are_cleared_only_when_the_member_is_stopped() {
+        let cluster = Cluster::new();
+        let node = &cluster.node;
+        let clear = || json!({"state": "cleared", "initial_cluster": "cp2=b,cp1=a"});
+        node.write("data/member/wal/0.wal", "log");
+
+        assert!(cluster.error(clear()).contains("the kubelet would start etcd"));
+        assert_eq!(node.read("data/member/wal/0.wal"), "log");
+
+        let stopped = format!("{}/etcd.yaml", layout::STOPPED_MANIFESTS);
+        node.write(&stopped, &node.read(layout::ETCD_MANIFEST));
+        fs::remove_file(node.path(layout::ETCD_MANIFEST)).expect("stop etcd");
+        let outcome = cluster.run(clear()).expect("an outcome");
+
+        let kept = outcome.result["kept"][0].as_str().expect("a path");
+        assert_eq!(fs::read_to_string(format!("{kept}/wal/0.wal")).expect("the data"), "log");
+        assert!(!node.path("data/member").exists() && !node.path(layout::ETCD_MANIFEST).exists());
+        let manifest = Manifest::parse(ETCD, &node.read(&stopped));
+        let flags =
+            ["name", "initial-cluster", "initial-cluster-state"].map(|name| manifest.flag(name));
+        assert_eq!(flags, ["cp1", "cp2=b,cp1=a", "existing"].map(Some));
+    }
+
+    #[test]
+    fn check_mode_does_not_ask_etcd() {
+        let cluster = Cluster::new();
+        let context = Context { check: true, ..cluster.node.context().clone() };
+        let module: EtcdMember =
+            serde_json::from_value(json!({"state": "removed", "ids": ["a3"]})).expect("arguments");
+
+        assert!(module.run_in(&context, cluster.node.root()).expect("an outcome").changed);
+        assert_eq!(cluster.node.commands(), [""; 0]);
     }
 }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::etcd_snapshot::LocalMember;
+use super::layout::Root;
 use super::precheck_host::etcd;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
@@ -23,10 +24,11 @@ impl Module for EtcdStatus {
         Declaration::new("etcd_status", Repeat::Reads, Locking::None, ClusterEffect::None);
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
-        let service = LocalMember::external(context).filter(|member| member.service.is_some());
+        let service =
+            LocalMember::external(context, Root::HOST).filter(|member| member.service.is_some());
         Ok(Outcome::default()
-            .with("etcd", json(etcd::collect(context))?)
-            .with("member", json(LocalMember::from_manifest())?)
+            .with("etcd", json(etcd::collect(context, Root::HOST))?)
+            .with("member", json(LocalMember::from_manifest(Root::HOST))?)
             .with("service", json(service)?))
     }
 }

@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::edits::{API_SERVER, render};
 use super::etcd_snapshot::snapshotter;
+use super::layout::Root;
 use super::precheck_host::images;
 use super::static_pods;
 use crate::module_utils::args::TextList;
@@ -111,7 +112,7 @@ pub(super) fn pull_one(context: &Context, image: &str) -> Result<Option<String>,
 fn kubeadm_options(image: &str) -> Option<Vec<String>> {
     let (repository, name) = image.rsplit_once('/')?;
     let version = name.strip_prefix("kube-")?.split_once(':')?.1;
-    static_pods::manifest(API_SERVER)?;
+    static_pods::manifest(Root::HOST, API_SERVER)?;
     let options =
         [format!("--image-repository={repository}"), format!("--kubernetes-version={version}")];
     Some(

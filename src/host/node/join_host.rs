@@ -18,6 +18,7 @@ use super::edits::API_SERVER;
 use super::edits::patches::{self, Directory, Patches};
 use super::edits::render::{self, Renderer, Texts};
 use super::etcd_snapshot::{LocalMember, set_aside};
+use super::layout::Root;
 use super::{layout, node_certificates, served};
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::process::stop_requested;
@@ -99,9 +100,13 @@ impl Module for JoinHost {
                 .with("patches", json!(self.directory()?.own))
                 .with("is_node", Path::new(layout::KUBELET_CONF).exists())),
             State::Collected => {
-                Ok(Outcome::default().with("bundle", json!(self.collect(context)?)))
+                Ok(Outcome::default().with("bundle", json!(self.collect(context, Root::HOST)?)))
             }
-            State::Joined => self.join(context, &render::api_version(kubeadm()?)),
+            State::Joined => {
+                let api_version = render::api_version(kubeadm()?);
+                wait_for_kubeadm();
+                self.join(context, Root::HOST, &api_version)
+            }
         }
     }
 }
@@ -111,15 +116,15 @@ impl JoinHost {
         Ok(self.patches.as_deref().map(Directory::read).transpose()?.unwrap_or_default())
     }
 
-    fn collect(&self, context: &Context) -> Result<Bundle, Failure> {
+    fn collect(&self, context: &Context, root: Root) -> Result<Bundle, Failure> {
         let read =
             |path: &Path| fs::read_to_string(path).map_err(|error| cannot("read", path, &error));
         let mut files = BTreeMap::new();
-        for path in SHARED.map(|name| node_certificates::directory().join(name)) {
+        for path in SHARED.map(|name| node_certificates::directory(root).join(name)) {
             files.insert(path.clone(), read(&path)?);
         }
         // Such as the keys of Secrets and the audit policy. Flags that end with `path` name logs.
-        let components = Component::all();
+        let components = Component::all(root);
         for Component { manifest, .. } in &components {
             let paths = manifest
                 .flag_names()
@@ -133,27 +138,23 @@ impl JoinHost {
         }
         let server = components.iter().find(|it| it.name == API_SERVER);
         Ok(Bundle {
-            admin_conf: read(Path::new(layout::ADMIN_CONF))?,
+            admin_conf: read(&root.path(layout::ADMIN_CONF))?,
             port: server.map_or(6443, |it| served::of_api_server(&it.manifest).port()),
-            data_dir: LocalMember::find(context, None, None).data_dir,
+            data_dir: LocalMember::find(context, root, None, None).data_dir,
             files,
             patches: self.directory()?.of_user,
         })
     }
 
-    fn join(&self, context: &Context, api_version: &str) -> Result<Outcome, Failure> {
-        // The kubeadm of a run that was killed continues.
-        while processes::outside_of_containers("kubeadm").next().is_some() && !stop_requested() {
-            thread::sleep(Duration::from_secs(1));
-        }
-        if [layout::KUBELET_CONF, layout::ETCD_MANIFEST].iter().all(|path| Path::new(path).exists())
+    fn join(&self, context: &Context, root: Root, api_version: &str) -> Result<Outcome, Failure> {
+        if [layout::KUBELET_CONF, layout::ETCD_MANIFEST].iter().all(|path| root.path(path).exists())
         {
             return Ok(Outcome::default());
         }
         let Bundle { admin_conf, port, data_dir, files, patches: of_user } = &self.bundle;
         let mut files = files.clone();
         let kept =
-            set_aside(&LocalMember { data_dir: data_dir.clone(), ..LocalMember::default() })?;
+            set_aside(root, &LocalMember { data_dir: data_dir.clone(), ..LocalMember::default() })?;
         let (discovery, config) =
             (context.scratch.join("discovery.conf"), context.scratch.join("join.yaml"));
         let mut join = json!({
@@ -197,5 +198,186 @@ impl JoinHost {
                 render::reason(&output.stderr)
             ))),
         }
+    }
+}
+
+/// Waits for the kubeadm of a run that was killed, which continues.
+fn wait_for_kubeadm() {
+    while processes::outside_of_containers("kubeadm").next().is_some() && !stop_requested() {
+        thread::sleep(Duration::from_secs(1));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+    use crate::node::edits::{ETCD, document};
+    use crate::node::testing::FakeNode;
+
+    const API_VERSION: &str = "kubeadm.k8s.io/v1beta4";
+    /// Copies its input, which is deleted afterwards.
+    const KUBEADM: &str = r#"cp "$3" "${3%/*}/discovery.conf" .
+        [ ! -e error ] || { cat error >&2; exit 1; }"#;
+
+    fn module(arguments: Json) -> JoinHost {
+        serde_json::from_value(arguments).expect("arguments")
+    }
+
+    fn control_plane() -> FakeNode {
+        let node = FakeNode::new();
+        for name in SHARED.iter().chain(&["apiserver.key"]) {
+            node.write(&format!("{}/{name}", layout::PKI), name);
+        }
+        node.write(layout::ADMIN_CONF, "admin");
+        node.write("/keys.yaml", "keys");
+        node.write("/audit.log", "log");
+        node.write("/patches/etcd.yaml", "of the user");
+        node.write("/patches/etcd~kup-play+json.yaml", "of this host");
+
+        node.write_manifest(ETCD, "3.5.16-0", &["--data-dir=/data"]);
+        let key = format!("--tls-private-key-file=ROOT{}/apiserver.key", layout::PKI);
+        let flags = [
+            "--secure-port=8443",
+            "--encryption-provider-config=ROOT/keys.yaml",
+            "--audit-log-path=ROOT/audit.log",
+            &key,
+        ];
+        node.write_manifest(API_SERVER, "v1.33.4", &flags);
+        node
+    }
+
+    /// Lets a node join, with a bundle for its root directory.
+    fn join(node: &FakeNode, mut arguments: Json) -> Result<Outcome, Failure> {
+        arguments["state"] = json!("joined");
+        arguments["bundle"] = json!(Bundle {
+            admin_conf: "admin".to_owned(),
+            port: 8443,
+            data_dir: node.path("/data"),
+            files: [(node.path("/pki/ca.key"), "key".to_owned())].into(),
+            patches: [("etcd.yaml".to_owned(), "of the user".to_owned())].into(),
+        });
+        module(arguments).join(node.context(), node.root(), API_VERSION)
+    }
+
+    fn new_node() -> FakeNode {
+        FakeNode::new().with_program("kubeadm", KUBEADM)
+    }
+
+    fn configuration(node: &FakeNode) -> Json {
+        document::read(&node.read("join.yaml")).expect("a configuration")
+    }
+
+    #[test]
+    fn bundle_has_shared_files_but_no_logs_or_own_keys() {
+        let node = control_plane();
+        let module = module(json!({"state": "collected", "patches": node.path("/patches")}));
+
+        let bundle = module.collect(node.context(), node.root()).expect("a bundle");
+
+        let shared = SHARED.map(|name| (node.path(layout::PKI).join(name), name.to_owned()));
+        let mut expected = BTreeMap::from(shared);
+        expected.insert(node.path("/keys.yaml"), "keys".to_owned());
+        assert_eq!(bundle.files, expected);
+        assert_eq!((bundle.admin_conf.as_str(), bundle.port), ("admin", 8443));
+        assert_eq!(bundle.data_dir, Path::new("/data"));
+        assert_eq!(bundle.patches.into_keys().collect::<Vec<_>>(), ["etcd.yaml"]);
+    }
+
+    #[test]
+    fn collection_fails_when_the_ca_has_no_key() {
+        let node = control_plane();
+        fs::remove_file(node.path(layout::PKI).join("ca.key")).expect("remove the key");
+
+        let bundle = module(json!({"state": "collected"})).collect(node.context(), node.root());
+
+        let failure = bundle.expect_err("must fail");
+        assert!(failure.msg.contains("pki/ca.key"), "{}", failure.msg);
+    }
+
+    #[test]
+    fn node_joins_with_the_bundle_and_common_patches() {
+        let node = new_node();
+        let arguments = json!({
+            "patches": node.path("/patches"),
+            "others": [{"kubelet.yaml": "{maxPods: 9, port: 1}"}, {"kubelet.yaml": "{maxPods: 9}"}],
+            "registration": {"name": "cp3"},
+            "address": "127.0.0.1",
+        });
+
+        assert_eq!(join(&node, arguments), Ok(Outcome::changed(true).with("kept", json!([]))));
+
+        let discovery = node.context().scratch.join("discovery.conf");
+        let expected = json!({
+            "apiVersion": API_VERSION,
+            "kind": "JoinConfiguration",
+            "discovery": {"file": {"kubeConfigPath": discovery}},
+            "controlPlane": {"localAPIEndpoint": {"bindPort": 8443, "advertiseAddress": "127.0.0.1"}},
+            "nodeRegistration": {"name": "cp3"},
+            "patches": {"directory": node.path("/patches")},
+        });
+        assert_eq!(configuration(&node), expected);
+        assert_eq!((node.read("discovery.conf").as_str(), discovery.exists()), ("admin", false));
+
+        let key = fs::metadata(node.path("/pki/ca.key")).expect("the key");
+        assert_eq!(key.permissions().mode() & 0o777, 0o600);
+        assert_eq!(node.read("/patches/etcd.yaml"), "of the user");
+        assert!(node.read("/patches/kubelet.yaml").ends_with("\nmaxPods: 9\n"));
+    }
+
+    #[test]
+    fn previous_data_of_etcd_are_moved_aside() {
+        let node = new_node();
+        node.write("/data/member/wal/0.wal", "log");
+
+        let outcome = join(&node, json!({})).expect("an outcome");
+
+        let kept = outcome.result["kept"][0].as_str().expect("a path");
+        assert_eq!(fs::read_to_string(format!("{kept}/wal/0.wal")).expect("the data"), "log");
+        assert!(!node.path("/data/member").exists());
+        let check = format!("DirAvailable-{}", node.path("/data").display()).replace('/', "-");
+        let commands = node.commands();
+        assert!(
+            commands[0].ends_with(&format!(" --ignore-preflight-errors={check}")),
+            "{commands:?}"
+        );
+    }
+
+    #[test]
+    fn no_check_is_named_when_all_are_ignored() {
+        let node = new_node();
+
+        join(&node, json!({"registration": {"ignorePreflightErrors": ["all"]}}))
+            .expect("an outcome");
+
+        assert!(node.commands()[0].ends_with("join.yaml"), "{:?}", node.commands());
+        assert_eq!(configuration(&node).get("patches"), None);
+    }
+
+    #[test]
+    fn node_that_has_joined_is_left_unchanged() {
+        let node = new_node();
+        node.write(layout::KUBELET_CONF, "");
+        node.write(layout::ETCD_MANIFEST, "");
+
+        assert_eq!(join(&node, json!({})), Ok(Outcome::default()));
+
+        assert!(node.commands().is_empty() && !node.path("/pki").exists());
+    }
+
+    #[test]
+    fn credentials_are_deleted_when_kubeadm_fails() {
+        let node = new_node();
+        node.write("error", "W0102 checks.go:7] a warning\netcd is not healthy\n");
+
+        let failure = join(&node, json!({})).expect_err("must fail");
+
+        assert!(
+            failure.msg.starts_with("kubeadm join failed: etcd is not healthy\nhint: "),
+            "{}",
+            failure.msg
+        );
+        assert!(!node.context().scratch.join("discovery.conf").exists());
     }
 }

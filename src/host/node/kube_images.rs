@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::kubeadm::at_version;
+use super::layout::Root;
 use super::new_kubeadm::NewKubeadm;
 use super::static_pods;
 use crate::module_utils::args::{HostPath, Text};
@@ -64,7 +65,7 @@ impl Module for KubeImages {
             let reason = output.stderr.trim();
             return Err(Failure::new(format!("cannot list the images of {version}: {reason}")));
         }
-        let is_control_plane = static_pods::manifest("kube-apiserver").is_some();
+        let is_control_plane = static_pods::manifest(Root::HOST, "kube-apiserver").is_some();
         let images = output.stdout.lines().map(str::trim).filter(|image| {
             let name = image.rsplit('/').next().and_then(|name| name.split(':').next());
             !image.is_empty()

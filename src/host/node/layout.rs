@@ -1,5 +1,7 @@
 //! Paths and components of a kubeadm node.
 
+use std::path::{Path, PathBuf};
+
 macro_rules! below {
     ($path:literal) => {
         concat!("/etc/kubernetes", $path)
@@ -29,6 +31,28 @@ pub const KUBEADM_BACKUPS: &str = below!("/tmp");
 pub const COMPONENTS: [&str; 3] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
 /// All static pods that kubeadm writes.
 pub const STATIC_PODS: [&str; 4] = ["etcd", COMPONENTS[0], COMPONENTS[1], COMPONENTS[2]];
+
+/// The directory below which a node has these paths. Paths that its files name, such as a manifest's volumes, are used as
+/// they are.
+#[derive(Clone, Copy, Debug)]
+pub struct Root<'a>(Option<&'a Path>);
+
+impl<'a> Root<'a> {
+    /// The root directory of this host.
+    pub const HOST: Self = Self(None);
+
+    pub fn new(directory: &'a Path) -> Self {
+        Self(Some(directory))
+    }
+
+    /// Returns the location of an absolute path below this root.
+    pub fn path(self, path: &str) -> PathBuf {
+        match self.0 {
+            Some(directory) => directory.join(path.trim_start_matches('/')),
+            None => path.into(),
+        }
+    }
+}
 
 /// Returns one of these paths as it is in an archive, or below another root.
 pub const fn relative(path: &'static str) -> &'static str {

@@ -34,6 +34,8 @@ mod served;
 pub mod settings_host;
 mod static_pods;
 mod stored_files;
+#[cfg(test)]
+mod testing;
 pub mod trial_host;
 
 use crate::module_utils::Spec;

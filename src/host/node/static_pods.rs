@@ -17,7 +17,7 @@ use crate::module_utils::process::{Process, stop_requested};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, processes,
 };
-use crate::node::layout;
+use crate::node::layout::{self, Root};
 
 /// Stops or starts static pods, and waits until they have stopped or started.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -53,8 +53,7 @@ impl Module for StaticPods {
         if let Some(name) = self.names.0.iter().find(|name| name.contains('/') || name.is_empty()) {
             return Err(Failure::new(format!("invalid static pod name '{name}'")));
         }
-        let dirs =
-            Dirs { manifests: layout::MANIFESTS.into(), stopped: layout::STOPPED_MANIFESTS.into() };
+        let dirs = Dirs::new(Root::HOST);
         let mut moved = Vec::new();
         for name in &self.names.0 {
             if dirs.set(name, self.state, context.check)? {
@@ -111,20 +110,19 @@ fn timeout_failure(name: &str, state: State, seconds: u64, context: &Context) ->
 }
 
 /// Returns the path of a component's manifest, even if its pod is stopped.
-pub(super) fn manifest(name: &str) -> Option<PathBuf> {
-    let dirs =
-        Dirs { manifests: layout::MANIFESTS.into(), stopped: layout::STOPPED_MANIFESTS.into() };
+pub(super) fn manifest(root: Root, name: &str) -> Option<PathBuf> {
+    let dirs = Dirs::new(root);
     [dirs.running(name), dirs.stopped(name)].into_iter().find(|path| path.exists())
 }
 
 /// Returns the names of the stopped components.
-pub(super) fn stopped() -> Vec<String> {
-    let entries = fs::read_dir(layout::STOPPED_MANIFESTS).into_iter().flatten().flatten();
+pub(super) fn stopped(root: Root) -> Vec<String> {
+    let entries =
+        fs::read_dir(root.path(layout::STOPPED_MANIFESTS)).into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
     let names = names.filter_map(|name| name.strip_suffix(".yaml").map(str::to_owned));
-    let mut names: Vec<_> = names
-        .filter(|name| !Path::new(layout::MANIFESTS).join(format!("{name}.yaml")).exists())
-        .collect();
+    let mut names: Vec<_> =
+        names.filter(|name| !root.path(&layout::manifest(name)).exists()).collect();
     names.sort();
     names
 }
@@ -135,6 +133,13 @@ struct Dirs {
 }
 
 impl Dirs {
+    fn new(root: Root) -> Self {
+        Self {
+            manifests: root.path(layout::MANIFESTS),
+            stopped: root.path(layout::STOPPED_MANIFESTS),
+        }
+    }
+
     fn running(&self, name: &str) -> PathBuf {
         self.manifests.join(format!("{name}.yaml"))
     }

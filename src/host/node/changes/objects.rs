@@ -10,6 +10,7 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 use crate::node::edits::record::{self, PREVIOUS};
+use crate::node::layout::Root;
 use crate::version::Version;
 
 /// Writes or reads the records of objects.
@@ -53,7 +54,7 @@ impl Module for ChangesHost {
             Action::Ended => store.end(version, self.objects)?,
             Action::Forgotten => {
                 // The next upgrade must not continue a kubeadm task that was interrupted, and then rolled back.
-                record::remove(PREVIOUS)?;
+                record::remove(Root::HOST, PREVIOUS)?;
                 store.forget(version)?;
             }
             Action::Listed => {

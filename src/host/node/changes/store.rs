@@ -5,6 +5,7 @@ use std::fs;
 use super::{Change, State};
 use crate::module_utils::Failure;
 use crate::node::edits::record;
+use crate::node::layout::Root;
 use crate::version::Version;
 
 /// The records of files, or those of objects.
@@ -40,24 +41,26 @@ impl Store {
     /// Records the state before a run. After an interrupted one, the state before that remains.
     pub(super) fn begin(self, target: Version, change: Change) -> Result<(), Failure> {
         let name = self.name(target);
-        match record::read::<Change>(&name)? {
-            Some(earlier) => record::write(&name, &earlier.then(change)),
-            None => record::write(&name, &change),
+        match record::read::<Change>(Root::HOST, &name)? {
+            Some(earlier) => record::write(Root::HOST, &name, &earlier.then(change)),
+            None => record::write(Root::HOST, &name, &change),
         }
     }
 
     /// Records the state after a run that has begun.
     pub(super) fn end(self, target: Version, after: State) -> Result<(), Failure> {
         let name = self.name(target);
-        let Some(begun) = record::read::<Change>(&name)?.filter(|it| !it.is_complete) else {
+        let Some(begun) = record::read::<Change>(Root::HOST, &name)?.filter(|it| !it.is_complete)
+        else {
             return Ok(());
         };
-        record::write(&name, &Change { after, is_complete: true, ..begun })
+        record::write(Root::HOST, &name, &Change { after, is_complete: true, ..begun })
     }
 
     /// Returns the changes of all upgrades since a version, if they were recorded.
     pub(crate) fn since(self, version: Version) -> Result<Option<Change>, Failure> {
-        let records = self.later(version).into_iter().map(|name| record::read::<Change>(&name));
+        let records =
+            self.later(version).into_iter().map(|name| record::read::<Change>(Root::HOST, &name));
         let mut records: Vec<_> =
             records.filter_map(Result::transpose).collect::<Result<_, _>>()?;
         records.sort_by(|a, b| a.at.cmp(&b.at));
@@ -67,16 +70,16 @@ impl Store {
     /// Records that these entries have been rolled back to a version.
     pub(crate) fn settle(self, version: Version, restored: &State) -> Result<(), Failure> {
         for name in self.later(version) {
-            let Some(mut change) = record::read::<Change>(&name)? else { continue };
+            let Some(mut change) = record::read::<Change>(Root::HOST, &name)? else { continue };
             change.before.extend(restored.clone());
             change.after.extend(restored.clone());
-            record::write(&name, &change)?;
+            record::write(Root::HOST, &name, &change)?;
         }
         Ok(())
     }
 
     /// Deletes the records of later versions than this one.
     pub(crate) fn forget(self, version: Version) -> Result<(), Failure> {
-        self.later(version).iter().try_for_each(|name| record::remove(name))
+        self.later(version).iter().try_for_each(|name| record::remove(Root::HOST, name))
     }
 }

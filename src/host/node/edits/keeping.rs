@@ -14,6 +14,7 @@ use super::survey::{Question, running_version};
 use super::{Edit, KUBELET, STATIC_PODS, addons, is_file, units};
 use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
+use crate::node::layout::Root;
 use crate::version::Version;
 
 /// First minor versions whose kubeadm has patches for the kubelet's configuration, and for CoreDNS.
@@ -52,7 +53,7 @@ impl Wanted {
         question: &Question,
         next: Option<&Path>,
     ) -> Result<Keeping, Failure> {
-        let (texts, directory) = (render::live(), question.directory()?);
+        let (texts, directory) = (render::live(Root::HOST), question.directory()?);
         let renderer = Renderer::new(context, &commands::program(context, "kubeadm")?, &texts)?;
         let (version, target) = (running_version(&texts, &renderer), question.target()?);
         let configuration = &question.configuration;
@@ -122,9 +123,9 @@ impl Wanted {
             patches: question.patches.clone().filter(|_| has_patches),
             expected: [files, self.settings.clone()].concat(),
             addons,
-            files: render::live(),
+            files: render::live(Root::HOST),
         };
-        record::write(PLANNED, &record)?;
+        record::write(Root::HOST, PLANNED, &record)?;
         Ok(changed)
     }
 }

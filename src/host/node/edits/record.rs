@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -13,6 +13,7 @@ use super::{Edit, defaults};
 use crate::format::Format;
 use crate::module_utils::Failure;
 use crate::module_utils::files::{cannot, write_private};
+use crate::node::layout::Root;
 use crate::version::Version;
 
 pub const DIRECTORY: &str = "/var/lib/kup-play/edits";
@@ -46,8 +47,8 @@ pub struct Record {
 
 impl Record {
     /// Reads a record, if it is that of an upgrade to this version.
-    pub fn read(name: &str, version: Version) -> Result<Option<Self>, Failure> {
-        Ok(read::<Self>(name)?.filter(|record| record.version == version.to_string()))
+    pub fn read(root: Root, name: &str, version: Version) -> Result<Option<Self>, Failure> {
+        Ok(read::<Self>(root, name)?.filter(|record| record.version == version.to_string()))
     }
 
     /// Returns the values that kubeadm has to write, with those that were edited after the comparison.
@@ -62,28 +63,28 @@ impl Record {
     }
 
     /// Reads the record of an upgrade to this version, whether kubeadm has run or not.
-    pub fn latest(version: Version) -> Result<Option<Self>, Failure> {
-        Self::read(PLANNED, version)?
-            .map_or_else(|| Self::read(APPLIED, version), |it| Ok(Some(it)))
+    pub fn latest(root: Root, version: Version) -> Result<Option<Self>, Failure> {
+        Self::read(root, PLANNED, version)?
+            .map_or_else(|| Self::read(root, APPLIED, version), |it| Ok(Some(it)))
     }
 }
 
-pub fn read<T: DeserializeOwned>(name: &str) -> Result<Option<T>, Failure> {
-    let read = FORMAT.read_whole(&Path::new(DIRECTORY).join(name));
+pub fn read<T: DeserializeOwned>(root: Root, name: &str) -> Result<Option<T>, Failure> {
+    let read = FORMAT.read_whole(&root.path(DIRECTORY).join(name));
     read.map_err(|error| Failure::new(error.to_string()))
 }
 
 /// Writes a file that only root can read: manifests can contain passwords.
-pub fn write(name: &str, data: &impl Serialize) -> Result<(), Failure> {
-    let directory = Path::new(DIRECTORY);
+pub fn write(root: Root, name: &str, data: &impl Serialize) -> Result<(), Failure> {
+    let directory = &root.path(DIRECTORY);
     let created = fs::DirBuilder::new().recursive(true).mode(0o700).create(directory);
     created.map_err(|error| cannot("create", directory, &error))?;
     let text = serde_json::to_vec_pretty(data).map_err(|error| Failure::new(error.to_string()))?;
     write_private(&directory.join(name), &mut text.as_slice())
 }
 
-pub fn remove(name: &str) -> Result<(), Failure> {
-    let path = Path::new(DIRECTORY).join(name);
+pub fn remove(root: Root, name: &str) -> Result<(), Failure> {
+    let path = root.path(DIRECTORY).join(name);
     match fs::remove_file(&path) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(cannot("remove", &path, &error)),
         _ => Ok(()),

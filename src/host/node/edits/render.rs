@@ -19,6 +19,7 @@ use crate::module_utils::files::cannot;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
 use crate::node::certificate::Parsed;
+use crate::node::layout::Root;
 use crate::version::Version;
 use crate::yaml;
 
@@ -52,9 +53,10 @@ impl Configuration {
 pub type Texts = BTreeMap<String, String>;
 
 /// Returns the files of this host that kubeadm writes anew.
-pub fn live() -> Texts {
+pub fn live(root: Root) -> Texts {
     let components = STATIC_PODS.iter().map(|(name, _)| *name).chain([KUBELET]);
-    let read = |name: &str| Some((name.to_owned(), fs::read_to_string(file(name)).ok()?));
+    let read =
+        |name: &str| Some((name.to_owned(), fs::read_to_string(root.path(&file(name))).ok()?));
     components.filter_map(read).collect()
 }
 
@@ -128,16 +130,7 @@ impl<'a> Renderer<'a> {
                     (has_flag && !patches.is_empty()).then_some("--experimental-patches=/patches");
                 self.run(root, phase.split(' ').chain([CONFIG]).chain(patches))?;
             }
-            let read = |component: &str| {
-                let text = fs::read_to_string(inside(root, &file(component))).ok()?;
-                Some((component.to_owned(), text))
-            };
-            Ok(STATIC_PODS
-                .iter()
-                .map(|(name, _)| *name)
-                .chain([KUBELET])
-                .filter_map(read)
-                .collect())
+            Ok(live(Root::new(root)))
         })?;
         if let Some(text) = texts.get_mut(KUBELET).filter(|_| self.node.has_resolved)
             && !text.contains("\nresolvConf:")
@@ -267,7 +260,7 @@ impl<'a> Renderer<'a> {
             fs::create_dir_all(scratch)?;
             let root = tempfile::tempdir_in(scratch)?;
             for directory in authorities().chain(["/patches"]) {
-                fs::create_dir_all(inside(root.path(), directory))?;
+                fs::create_dir_all(Root::new(root.path()).path(directory))?;
             }
             for (name, text) in patches {
                 fs::write(root.path().join("patches").join(name), text)?;
@@ -379,10 +372,6 @@ fn is_v1beta2(cluster: &Json) -> bool {
 /// Returns this host's directories of trusted authorities, which kubeadm mounts.
 fn authorities() -> impl Iterator<Item = &'static str> {
     defaults::CA_DIRECTORIES.into_iter().filter(|it| Path::new(it).exists())
-}
-
-fn inside(root: &Path, path: &str) -> PathBuf {
-    root.join(path.trim_start_matches('/'))
 }
 
 impl Node {

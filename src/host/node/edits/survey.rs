@@ -15,7 +15,7 @@ use super::record::{APPLIED, Record};
 use super::render::{self, Configuration, Renderer, Texts};
 use super::{API_SERVER, Edit, KUBELET, addons, defaults, file, units};
 use crate::module_utils::{Context, Failure, commands};
-use crate::node::layout;
+use crate::node::layout::{self, Root};
 use crate::version::Version;
 
 /// The last change of a ConfigMap with kubeadm's input.
@@ -132,7 +132,7 @@ impl Question {
 
     /// Returns an empty survey on hosts on which kubeadm has written nothing.
     pub fn survey(&self, context: &Context) -> Result<Survey, Failure> {
-        let texts = render::live();
+        let texts = render::live(Root::HOST);
         let Some(program) = commands::find(context, "kubeadm").filter(|_| !texts.is_empty()) else {
             return Ok(Survey::default());
         };
@@ -162,7 +162,8 @@ impl Question {
         texts: &Texts,
         survey: &mut Survey,
     ) -> Result<(), Failure> {
-        let applied = Record::read(APPLIED, version)?.map(|record| record.configuration);
+        let applied =
+            Record::read(Root::HOST, APPLIED, version)?.map(|record| record.configuration);
         let outputs = self.outputs(applied.as_ref(), |configuration, patches| {
             render::documents(&renderer.files(version, configuration, patches)?)
         })?;
@@ -206,7 +207,8 @@ impl Question {
             }
         }
         survey.settings.truncate(settings);
-        let recorded = Record::latest(target)?.filter(|_| is_ahead).map(|record| record.addons);
+        let recorded =
+            Record::latest(Root::HOST, target)?.filter(|_| is_ahead).map(|record| record.addons);
         for edit in recorded.into_iter().flatten() {
             let is_known = survey.differences.iter().any(|known| known.edit.is_in_place_of(&edit));
             if !is_known && outputs.written.contains_key(&edit.component) {

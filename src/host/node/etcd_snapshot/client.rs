@@ -12,6 +12,7 @@ use crate::module_utils::files::cannot;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
 use crate::node::edits::render;
+use crate::node::layout::Root;
 
 /// Time limit of a request, in case the container runtime hangs.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -178,7 +179,7 @@ fn container(context: &Context) -> Result<Location, Failure> {
         text.unwrap_or_default().lines().map(|line| line.trim().to_owned()).collect()
     };
     // Applications have containers of this name too.
-    let pod = format!("etcd-{}", render::node_name(&render::live()));
+    let pod = format!("etcd-{}", render::node_name(&render::live(Root::HOST)));
     let labels = [("container.name", "etcd"), ("pod.namespace", "kube-system"), ("pod.name", &pod)];
     let filter =
         labels.map(|(key, value)| format!("labels.\"io.kubernetes.{key}\"=={value}")).join(",");

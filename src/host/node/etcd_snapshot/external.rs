@@ -12,6 +12,7 @@ use crate::module_utils::process::{Output, Process};
 use crate::module_utils::resolve::addresses;
 use crate::module_utils::{Context, shell_words};
 use crate::node::edits::{API_SERVER, Manifest};
+use crate::node::layout::Root;
 use crate::node::static_pods;
 use crate::version::Version;
 
@@ -25,11 +26,11 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 impl Member {
     /// Returns the external etcd that the apiserver of this host uses: the member of this host if there is one, or
     /// else the first that accepts connections, of which only its endpoint is known.
-    pub(crate) fn external(context: &Context) -> Option<Self> {
-        if static_pods::manifest("etcd").is_some() {
+    pub(crate) fn external(context: &Context, root: Root) -> Option<Self> {
+        if static_pods::manifest(root, "etcd").is_some() {
             return None;
         }
-        let manifest = fs::read_to_string(static_pods::manifest("kube-apiserver")?).ok()?;
+        let manifest = fs::read_to_string(static_pods::manifest(root, "kube-apiserver")?).ok()?;
         let (endpoints, client) = used_by_apiserver(&manifest)?;
         if let Some(service) = Service::read(context).and_then(|service| service.member(&endpoints))
         {

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::module_utils::{Context, Failure};
 use crate::node::edits::{ETCD, Manifest};
-use crate::node::layout;
+use crate::node::layout::{self, Root};
 use crate::node::static_pods;
 
 const DATA: &str = "/var/lib/etcd";
@@ -53,8 +53,13 @@ pub(crate) struct Credentials {
 impl Member {
     /// Returns the member of this host, or an external one. Arguments of the task take precedence over
     /// the configuration of the host, and kubeadm's defaults apply otherwise.
-    pub(crate) fn find(context: &Context, endpoint: Option<String>, pki: Option<PathBuf>) -> Self {
-        let found = Self::from_manifest().or_else(|| Self::external(context));
+    pub(crate) fn find(
+        context: &Context,
+        root: Root,
+        endpoint: Option<String>,
+        pki: Option<PathBuf>,
+    ) -> Self {
+        let found = Self::from_manifest(root).or_else(|| Self::external(context, root));
         let found = found.unwrap_or_else(|| Self::parse(""));
         Self {
             endpoint: endpoint.unwrap_or(found.endpoint),
@@ -66,8 +71,8 @@ impl Member {
 
     /// Returns the member from the manifest, even if its pod is stopped, or `None` without a
     /// manifest.
-    pub(crate) fn from_manifest() -> Option<Self> {
-        let path = static_pods::manifest("etcd")?;
+    pub(crate) fn from_manifest(root: Root) -> Option<Self> {
+        let path = static_pods::manifest(root, "etcd")?;
         fs::read_to_string(path).ok().map(|manifest| Self::parse(&manifest))
     }
 

@@ -24,6 +24,7 @@ use crate::module_utils::files::cannot;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
 };
+use crate::node::layout::Root;
 pub(super) use client::Client;
 pub(super) use member::Member as LocalMember;
 use member::Member;
@@ -114,7 +115,7 @@ impl Module for EtcdSnapshot {
 
 impl EtcdSnapshot {
     fn member(&self, context: &Context) -> Member {
-        Member::find(context, self.endpoint.clone(), self.pki.clone())
+        Member::find(context, Root::HOST, self.endpoint.clone(), self.pki.clone())
     }
 
     fn path(&self) -> Result<&Path, Failure> {

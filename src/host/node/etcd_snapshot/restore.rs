@@ -15,8 +15,8 @@ use super::{require_space, verify};
 use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, Outcome};
 use crate::modules::mount::mounts::Mounts;
-use crate::node::layout;
 use crate::node::layout::STOPPED_MANIFESTS;
+use crate::node::layout::{self, Root};
 
 /// File in the member's directory that records the restore. It is written before the directory is
 /// moved into place, so its presence proves that the restore is complete.
@@ -232,9 +232,9 @@ impl Restore<'_> {
 }
 
 /// Moves the data of a stopped member aside, within their directories, which can be mount points. Returns their new paths.
-pub(crate) fn set_aside(member: &Member) -> Result<Vec<PathBuf>, Failure> {
+pub(crate) fn set_aside(root: Root, member: &Member) -> Result<Vec<PathBuf>, Failure> {
     let data = member.data_dir.join("member");
-    fail_if_running(&data, Path::new(layout::ETCD_MANIFEST))?;
+    fail_if_running(&data, &root.path(layout::ETCD_MANIFEST))?;
     let suffix = jiff::Timestamp::now().strftime(".failed-%Y%m%dT%H%M%SZ").to_string();
     let mut moved = Vec::new();
     for path in std::iter::once(&data).chain(&member.wal_dir).filter(|path| path.exists()) {

@@ -8,6 +8,7 @@ use crate::format::Format;
 use crate::module_utils::packages::{self, Installed, KUBERNETES};
 use crate::module_utils::{Context, Failure};
 use crate::node::kubeadm;
+use crate::node::layout::Root;
 use crate::node::precheck_host::Certificate;
 use crate::node::static_pods;
 use crate::version::Version;
@@ -65,7 +66,7 @@ impl Now {
             kubeadm: version(kubeadm::program_version(context)),
             kubelet: version(kubeadm::kubelet_version(context).ok().flatten()),
             components: kubeadm::component_tags(),
-            stopped: static_pods::stopped(),
+            stopped: static_pods::stopped(Root::HOST),
         })
     }
 

@@ -38,7 +38,7 @@ use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
 };
-use crate::node::layout;
+use crate::node::layout::{self, Root};
 pub(super) use crate::version::Version;
 pub(super) use configuration::at_version;
 pub(super) use outage::{
@@ -153,9 +153,9 @@ impl Module for Kubeadm {
 impl Kubeadm {
     /// Adds the arguments that keep the edits of this host.
     fn follow_record(&mut self) -> Result<(), Failure> {
-        let Some(record) = self.target().ok().map(Record::latest).transpose()?.flatten() else {
-            return Ok(());
-        };
+        let Ok(target) = self.target() else { return Ok(()) };
+        let Some(record) = Record::latest(Root::HOST, target)? else { return Ok(()) };
+
         if self.config.is_none() && self.patches.is_none() {
             self.patches = record.patches.map(|path| path.display().to_string());
         }

@@ -33,7 +33,7 @@ use super::readiness::{self, Probe};
 use crate::module_utils::{Milestone, connections, processes};
 use crate::node::edits::{self, STATIC_PODS};
 use crate::node::kubeconfig::Kubeconfig;
-use crate::node::layout;
+use crate::node::layout::{self, Root};
 
 const API_SERVER: &str = "manifests/kube-apiserver.yaml";
 const PAUSE: Duration = Duration::from_millis(100);
@@ -77,15 +77,19 @@ pub(crate) fn replace_manifests<T>(replace: impl FnOnce() -> T) -> (T, Option<Mi
 
 /// Replaces manifests, and ends all components of the control plane at once, also those that stay the same: their caches
 /// can be from other data.
-pub(super) fn restart_control_plane<T>(replace: impl FnOnce() -> T) -> T {
-    let manifests = STATIC_PODS.iter().map(|(name, _)| PathBuf::from(edits::file(name)));
+pub(super) fn restart_control_plane<T>(
+    root: Root,
+    restart_kubelet: &dyn Fn(),
+    replace: impl FnOnce() -> T,
+) -> T {
+    let manifests = STATIC_PODS.iter().map(|(name, _)| root.path(&edits::file(name)));
     let (etcd, others): (Vec<_>, Vec<_>) =
         manifests.filter_map(Pod::read).partition(|pod| pod.path.ends_with("etcd.yaml"));
     let replaced = replace();
     for pod in others.iter().chain(etcd.iter().filter(|etcd| etcd.is_replaced())) {
         pod.kill();
     }
-    kubelet::restart();
+    restart_kubelet();
     replaced
 }
 
@@ -334,62 +338,53 @@ fn is_running(process: Pid) -> bool {
 #[cfg(test)]
 mod tests {
     use std::net::TcpListener;
-    use std::process::{Child, Command, Stdio};
 
     use super::*;
+    use crate::node::edits::{API_SERVER, ETCD};
+    use crate::node::testing::{ClosedPort, FakeNode, is_killed};
 
-    /// Starts the command of a manifest. It ends with its input.
-    fn start(host: &Host, name: &str) -> Child {
-        let manifest =
-            fs::read_to_string(host.settings.join("manifests").join(name)).expect("a manifest");
-        let command = command(&manifest).expect("a command");
-        let child = Command::new(&command[0]).args(&command[1..]).stdin(Stdio::piped()).spawn();
-        let child = child.expect("start the command");
-        // The new process has its command line only after it has started the program.
-        while find(&command).is_none() {
-            thread::sleep(Duration::from_millis(5));
-        }
-        child
+    fn node(port: u16) -> FakeNode {
+        let node = FakeNode::new();
+        node.write_manifest(ETCD, "1", &[]);
+        node.write_manifest(API_SERVER, "1", &[&format!("--secure-port={port}")]);
+        node
     }
 
-    fn host(port: u16) -> (tempfile::TempDir, Host) {
-        let directory = tempfile::tempdir().expect("a directory");
-        let settings = directory.path().to_owned();
-        let manifests = settings.join("manifests");
-        fs::create_dir(&manifests).expect("create a directory");
-        let write = |name: &str, word: &str| {
-            let command = format!("['sh', '-c', 'read line', '{word}', '{}']", manifests.display());
-            let manifest = format!("spec: {{containers: [{{command: {command}}}]}}");
-            fs::write(manifests.join(name), manifest).expect("write a manifest");
-        };
-        write("etcd.yaml", "etcd");
-        write("kube-apiserver.yaml", &format!("--secure-port={port}"));
-        let (time_to_ask, time_to_answer) = (PAUSE, Duration::from_millis(300));
-        let restart_kubelet = Box::new(|| ());
-        (
-            directory,
-            Host { settings, time_to_ask, time_to_answer, delays_pods: false, restart_kubelet },
-        )
+    fn host(node: &FakeNode) -> Host {
+        Host {
+            settings: node.path(layout::CONFIGURATION),
+            time_to_ask: PAUSE,
+            time_to_answer: Duration::from_millis(300),
+            delays_pods: false,
+            restart_kubelet: Box::new(|| ()),
+        }
+    }
+
+    /// Changes the text of a manifest, but not its command.
+    fn replace(node: &FakeNode, name: &str) {
+        let path = layout::manifest(name);
+        node.write(&path, &format!("{}\n# a new version", node.read(&path)));
     }
 
     #[test]
     fn api_server_ends_with_etcd_until_etcd_is_back() {
-        let (_directory, host) = host(1);
-        let mut etcd = start(&host, "etcd.yaml");
-        let mut api_server = start(&host, "kube-apiserver.yaml");
-        host.follow(
-            || {
-                etcd.kill().expect("end etcd");
-                etcd.wait().expect("a status");
-                for _ in 0..ENDS_WITHOUT_ETCD {
-                    assert!(!api_server.wait().expect("a status").success());
-                    api_server = start(&host, "kube-apiserver.yaml");
-                }
-                etcd = start(&host, "etcd.yaml");
-                thread::sleep(3 * PAUSE);
-            },
-            Duration::ZERO,
-        );
+        let port = ClosedPort::new();
+        let node = node(port.number());
+        let mut etcd = node.start(ETCD);
+        let mut api_server = node.start(API_SERVER);
+
+        let upgrade = || {
+            etcd.kill().expect("end etcd");
+            etcd.wait().expect("a status");
+            for _ in 0..ENDS_WITHOUT_ETCD {
+                assert!(is_killed(&mut api_server));
+                api_server = node.start(API_SERVER);
+            }
+            etcd = node.start(ETCD);
+            thread::sleep(3 * PAUSE);
+        };
+        host(&node).follow(upgrade, Duration::ZERO);
+
         assert_eq!(api_server.try_wait().expect("a status"), None);
     }
 
@@ -397,48 +392,45 @@ mod tests {
     fn api_server_ends_after_it_has_closed_its_port() {
         // The kernel gives this port to no other test.
         let listener = TcpListener::bind(("127.0.0.1", 61_443)).expect("bind a port");
-        let (_directory, host) = host(61_443);
-        let mut api_server = start(&host, "kube-apiserver.yaml");
-        host.follow(
-            || {
-                let path = host.api_server();
-                let manifest = fs::read_to_string(&path).expect("a manifest");
-                fs::write(path, format!("{manifest}\n# a new version"))
-                    .expect("write the manifest");
-                thread::sleep(2 * host.time_to_answer);
-                assert_eq!(api_server.try_wait().expect("a status"), None, "its port is open");
-                drop(listener);
-                assert!(!api_server.wait().expect("a status").success());
-            },
-            Duration::ZERO,
-        );
+        let node = node(61_443);
+        let host = host(&node);
+        let mut api_server = node.start(API_SERVER);
+
+        let upgrade = || {
+            replace(&node, API_SERVER);
+            thread::sleep(2 * host.time_to_answer);
+            assert_eq!(api_server.try_wait().expect("a status"), None, "its port is open");
+            drop(listener);
+            assert!(is_killed(&mut api_server));
+        };
+        host.follow(upgrade, Duration::ZERO);
     }
 
     #[test]
     fn kubelet_is_restarted_when_replaced_pods_have_ended() {
-        let (_directory, host) = host(1);
+        let port = ClosedPort::new();
+        let node = node(port.number());
         let (restart, restarts) = mpsc::channel();
         let restart_kubelet = Box::new(move || restart.send(()).expect("a receiver"));
-        let host = Host { delays_pods: true, restart_kubelet, ..host };
-        let mut etcd = start(&host, "etcd.yaml");
-        let mut api_server = start(&host, "kube-apiserver.yaml");
-        let replace = |path: PathBuf| {
-            let manifest = fs::read_to_string(&path).expect("a manifest");
-            fs::write(path, format!("{manifest}\n# a new version")).expect("write the manifest");
-        };
+        let host = Host { delays_pods: true, restart_kubelet, ..host(&node) };
+        let mut etcd = node.start(ETCD);
+        let mut api_server = node.start(API_SERVER);
+
         let upgrade = || {
-            replace(host.etcd());
+            replace(&node, ETCD);
             assert!(restarts.recv_timeout(3 * PAUSE).is_err(), "the old etcd still has the data");
             etcd.kill().expect("end etcd");
             etcd.wait().expect("a status");
             restarts.recv_timeout(TIME_TO_START).expect("a restart for etcd");
-            assert!(!api_server.wait().expect("a status").success());
-            api_server = start(&host, "kube-apiserver.yaml");
-            replace(host.api_server());
-            api_server.wait().expect("a status");
+            assert!(is_killed(&mut api_server));
+
+            api_server = node.start(API_SERVER);
+            replace(&node, API_SERVER);
+            assert!(is_killed(&mut api_server));
             restarts.recv_timeout(TIME_TO_START).expect("a restart for the API server");
         };
         host.follow(upgrade, Duration::ZERO);
+
         assert!(restarts.try_recv().is_err());
     }
 
@@ -446,50 +438,54 @@ mod tests {
     fn api_server_ends_when_replaced_etcd_accepts_no_more_clients() {
         // The kernel gives this port to no other test.
         let listener = TcpListener::bind(("127.0.0.1", 62_379)).expect("bind a port");
-        let (_directory, host) = host(1);
-        let host = Host { delays_pods: true, ..host };
-        let manifest = fs::read_to_string(host.etcd()).expect("a manifest");
-        let manifest = manifest.replace("'etcd'", "'--listen-client-urls=https://127.0.0.1:62379'");
-        fs::write(host.etcd(), &manifest).expect("write the manifest");
-        let mut etcd = start(&host, "etcd.yaml");
-        let mut api_server = start(&host, "kube-apiserver.yaml");
+        let port = ClosedPort::new();
+        let node = node(port.number());
+        node.write_manifest(ETCD, "1", &["--listen-client-urls=https://127.0.0.1:62379"]);
+        let mut etcd = node.start(ETCD);
+        let mut api_server = node.start(API_SERVER);
+
         let upgrade = || {
-            fs::write(host.etcd(), format!("{manifest}\n# a new version"))
-                .expect("write the manifest");
+            replace(&node, ETCD);
             thread::sleep(3 * PAUSE);
             assert_eq!(api_server.try_wait().expect("a status"), None, "etcd still answers");
             drop(listener);
-            assert!(!api_server.wait().expect("a status").success());
+            assert!(is_killed(&mut api_server));
         };
-        host.follow(upgrade, Duration::ZERO);
+        Host { delays_pods: true, ..host(&node) }.follow(upgrade, Duration::ZERO);
+
         assert_eq!(etcd.try_wait().expect("a status"), None, "etcd ends by itself");
     }
 
     #[test]
     fn api_server_with_other_members_outlives_its_etcd() {
-        let (_directory, host) = host(1);
-        let manifest = fs::read_to_string(host.api_server()).expect("a manifest");
-        let manifest = manifest.replace("--secure-port=1", "--etcd-servers=https://a,https://b");
-        fs::write(host.api_server(), manifest).expect("write the manifest");
-        let mut etcd = start(&host, "etcd.yaml");
-        let mut api_server = start(&host, "kube-apiserver.yaml");
+        let port = ClosedPort::new();
+        let node = node(port.number());
+        let flags =
+            [&format!("--secure-port={}", port.number()), "--etcd-servers=https://a,https://b"];
+        node.write_manifest(API_SERVER, "1", &flags);
+        let mut etcd = node.start(ETCD);
+        let mut api_server = node.start(API_SERVER);
+
         let upgrade = || {
             etcd.kill().expect("end etcd");
             etcd.wait().expect("a status");
             thread::sleep(5 * PAUSE);
         };
-        host.follow(upgrade, Duration::ZERO);
+        host(&node).follow(upgrade, Duration::ZERO);
+
         assert_eq!(api_server.try_wait().expect("a status"), None);
     }
 
     #[test]
     fn kubelets_server_has_a_port() {
-        let (_directory, host) = host(1);
+        let node = FakeNode::new();
+        let host = host(&node);
         assert!(!host.release_kubelet(), "without its settings");
+
         for (server, port) in [("10.0.0.1:6443", 6443), ("[::1]:8443/", 8443), ("k8s.example", 443)]
         {
             let settings = format!("clusters: [{{cluster: {{server: 'https://{server}'}}}}]");
-            fs::write(host.settings.join("kubelet.conf"), settings).expect("write the settings");
+            node.write(layout::KUBELET_CONF, &settings);
             assert_eq!(host.port_for_kubelet(), Some(port));
         }
     }

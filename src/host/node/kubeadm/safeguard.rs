@@ -2,7 +2,7 @@
 //! they have them, and the cluster has its data; otherwise the previous files are restored.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::mpsc;
 use std::thread;
 use std::time::Instant;
@@ -11,7 +11,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::mark::{Mark, Problem};
-use super::{Kubeadm, kubelet_flags, outage, upgrade_process};
+use super::{Kubeadm, kubelet, kubelet_flags, outage, upgrade_process};
 use crate::format::Format;
 use crate::module_utils::files::write_private;
 use crate::module_utils::{Context, Failure, commands};
@@ -20,7 +20,7 @@ use crate::node::edits::record::{self, APPLIED, FORMAT, PLANNED, PREVIOUS, Recor
 use crate::node::edits::render::{self, Configuration, Renderer, Texts};
 use crate::node::edits::{API_SERVER, ETCD, Edit, KUBELET, Manifest, addons, document, file};
 use crate::node::kubectl::Kubectl;
-use crate::node::layout;
+use crate::node::layout::{self, Root};
 use crate::version::Version;
 
 /// First minor version whose `kubeadm upgrade` has a phase for each add-on.
@@ -43,7 +43,16 @@ struct Previous {
     mark: Option<String>,
 }
 
+/// The files and the processes of the host on which kubeadm runs.
+#[derive(Clone, Copy)]
+struct Host<'a> {
+    root: Root<'a>,
+    kill_kubeadm: &'a (dyn Fn() + Sync),
+    restart_kubelet: &'a dyn Fn(),
+}
+
 pub(super) struct Safeguard<'a> {
+    host: Host<'a>,
     context: &'a Context,
     module: &'a Kubeadm,
     target: Version,
@@ -59,7 +68,21 @@ impl<'a> Safeguard<'a> {
         module: &'a Kubeadm,
         target: Version,
     ) -> Result<Self, Failure> {
-        let live = render::live();
+        let host = Host {
+            root: Root::HOST,
+            kill_kubeadm: &upgrade_process::kill,
+            restart_kubelet: &kubelet::restart,
+        };
+        Self::with_host(host, context, module, target)
+    }
+
+    fn with_host(
+        host: Host<'a>,
+        context: &'a Context,
+        module: &'a Kubeadm,
+        target: Version,
+    ) -> Result<Self, Failure> {
+        let live = render::live(host.root);
         let is_interrupted = |previous: &Previous| {
             let is_new =
                 |name: &String| render::image(&previous.files, name) != render::image(&live, name);
@@ -67,15 +90,15 @@ impl<'a> Safeguard<'a> {
                 && Timestamp::now().duration_since(previous.began) < RESUMABLE
                 && previous.files.keys().any(is_new)
         };
-        let (mut previous, record) =
-            (record::read(PREVIOUS)?.filter(is_interrupted), Record::latest(target)?);
+        let mut previous = record::read(host.root, PREVIOUS)?.filter(is_interrupted);
+        let record = Record::latest(host.root, target)?;
         if let (Some(previous), Some(record)) = (&mut previous, &record)
             && record.files != previous.files
         {
             // A later run has compared the files again.
             previous.expected = record.expected_in(&live)?;
         }
-        Ok(Self { context, module, target, record, previous, warning: None })
+        Ok(Self { host, context, module, target, record, previous, warning: None })
     }
 
     /// Returns the phases to skip: CoreDNS is left to [`Self::finish`], and kubeadm must not replace an edited kube-proxy, even
@@ -107,10 +130,11 @@ impl<'a> Safeguard<'a> {
         let (result, (problem, seen)) = thread::scope(|scope| {
             let (is_running, end) = mpsc::channel();
             let mark = &mark;
+            let kill_kubeadm = self.host.kill_kubeadm;
             let watch = scope.spawn(move || {
                 let watched = mark.watch(&end);
                 if watched.0.is_some() {
-                    upgrade_process::kill();
+                    kill_kubeadm();
                 }
                 watched
             });
@@ -124,7 +148,7 @@ impl<'a> Safeguard<'a> {
         });
         if problem.is_none()
             && result.is_err()
-            && self.previous.as_ref().is_some_and(|it| it.files == render::live())
+            && self.previous.as_ref().is_some_and(|it| it.files == render::live(self.host.root))
         {
             self.forget()?;
         }
@@ -132,7 +156,7 @@ impl<'a> Safeguard<'a> {
     }
 
     fn begin(&mut self) -> Result<(), Failure> {
-        let files = render::live();
+        let files = render::live(self.host.root);
         let expected = match (&self.previous, &self.record) {
             (Some(previous), _) => previous.expected.clone(),
             (None, Some(record)) => record.expected_in(&files)?,
@@ -156,7 +180,8 @@ impl<'a> Safeguard<'a> {
                 }
             }
         }
-        let (version, kubelet_flags) = (self.target.to_string(), kubelet_flags::read());
+        let (version, kubelet_flags) =
+            (self.target.to_string(), kubelet_flags::read(self.host.root));
         let previous = Previous {
             format: FORMAT,
             version,
@@ -166,7 +191,7 @@ impl<'a> Safeguard<'a> {
             expected,
             mark,
         };
-        record::write(PREVIOUS, &previous)?;
+        record::write(self.host.root, PREVIOUS, &previous)?;
         self.previous = Some(previous);
         Ok(())
     }
@@ -237,7 +262,7 @@ impl<'a> Safeguard<'a> {
     /// Checks the result of kubeadm, also that of an interrupted run, and keeps the edits of the add-ons. Returns whether
     /// one of them has changed.
     pub(super) fn finish(&self) -> Result<bool, Failure> {
-        let (files, mut changed) = (render::live(), false);
+        let (files, mut changed) = (render::live(self.host.root), false);
         if let Some(previous) = &self.previous {
             if let Some(problem) = self.mark().and_then(|mark| mark.wait(false).err()) {
                 return Err(self.undo(&Problem::to_string(&problem), None));
@@ -245,14 +270,14 @@ impl<'a> Safeguard<'a> {
             if let Some(lost) = missing(&previous.expected, &files)? {
                 return Err(self.undo(&format!("kubeadm has not written {lost}"), None));
             }
-            kubelet_flags::restore(&previous.kubelet_flags)?;
+            kubelet_flags::restore(self.host.root, &previous.kubelet_flags)?;
         }
         if files.contains_key(API_SERVER) && self.module.upgrades_addons() {
             changed = self.finish_addons()?;
         }
         if let Some(record) = &self.record {
-            record::write(APPLIED, record)?;
-            record::remove(PLANNED)?;
+            record::write(self.host.root, APPLIED, record)?;
+            record::remove(self.host.root, PLANNED)?;
         }
         self.forget()?;
         Ok(changed)
@@ -268,7 +293,7 @@ impl<'a> Safeguard<'a> {
         let mut changed = addons::restore(&kubectl, edits)?;
         changed |= self.skips_proxy() && addons::upgrade_proxy(&kubectl, self.target)?;
         // The stored state also shows a run that was interrupted too long ago to be undone.
-        let stored = record::read::<Previous>(PREVIOUS)?;
+        let stored = record::read::<Previous>(self.host.root, PREVIOUS)?;
         if self.skips_phases() && stored.is_some_and(|it| it.version == self.target.to_string()) {
             addons::await_proxy(&kubectl);
             let mut words =
@@ -286,8 +311,8 @@ impl<'a> Safeguard<'a> {
 
     /// Removes the stored state before the mark, which it would miss. So an interrupted run can leave a mark without a state.
     fn forget(&self) -> Result<(), Failure> {
-        record::remove(PREVIOUS)?;
-        let files = render::live();
+        record::remove(self.host.root, PREVIOUS)?;
+        let files = render::live(self.host.root);
         if files.contains_key(API_SERVER) {
             let _ =
                 Mark::new(self.context, &self.module.kubeconfig, &files, String::new()).delete();
@@ -298,7 +323,7 @@ impl<'a> Safeguard<'a> {
     /// Restores the previous files, and returns the failure of the task. `seen` is when the data were last there.
     fn undo(&self, problem: &str, seen: Option<Instant>) -> Failure {
         let Some(previous) = &self.previous else { return Failure::new(problem) };
-        let (live, began) = (render::live(), Instant::now());
+        let (live, began) = (render::live(self.host.root), Instant::now());
         let [before, after] = [&previous.files, &live].map(data_directory);
         let mut text = format!("stopped the upgrade to v{} on this node: {problem}", self.target);
         if before != after {
@@ -311,11 +336,13 @@ impl<'a> Safeguard<'a> {
         let keeps_etcd = before == after && minor(&previous.files) != minor(&live);
         let files = previous.files.iter().filter(|(name, _)| !(keeps_etcd && *name == ETCD));
         let write = |(name, text): (&String, &String)| {
-            write_private(Path::new(&file(name)), &mut text.as_bytes())
+            write_private(&self.host.root.path(&file(name)), &mut text.as_bytes())
         };
         let restore = || files.clone().try_for_each(write);
         let restored = match previous.files.contains_key(API_SERVER) {
-            true => outage::restart_control_plane(restore),
+            true => {
+                outage::restart_control_plane(self.host.root, self.host.restart_kubelet, restore)
+            }
             false => restore(),
         };
         let recovered = restored.map_err(|failure| failure.msg).and_then(|()| {
@@ -364,4 +391,275 @@ fn missing(expected: &[Edit], files: &Texts) -> Result<Option<String>, Failure> 
 fn data_directory(files: &Texts) -> String {
     let path = files.get(ETCD).and_then(|text| Manifest::parse(ETCD, text).host_path("data-dir"));
     path.unwrap_or_default().display().to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+    use std::time::Duration;
+
+    use serde_json::{Value as Json, json};
+
+    use super::*;
+    use crate::node::testing::{FakeNode, is_killed};
+
+    const TARGET: Version = Version { major: 1, minor: 33, patch: 4 };
+    const FLAGS_FILE: &str = "/var/lib/kubelet/kubeadm-flags.env";
+
+    /// An API server that has the mark, unless a manifest names `/other`.
+    const KUBECTL: &str = r#"case "$*" in
+        *" create "*)
+            [ -e read-only ] && { echo 'Error from server (Forbidden)' >&2; exit 1; }
+            sed -n 's/.*"mark": *"\([0-9a-f]*\)".*/\1/p' | tr -d '\n' | base64 > mark;;
+        *" get --raw "*)
+            grep -q '/other"' etc/kubernetes/manifests/*.yaml || exec cat mark
+            echo 'secrets "kup-play-mark" not found' >&2; exit 1;;
+        *" delete "*) rm -f mark;;
+        esac"#;
+    /// A kubeadm that would write the file `rendered` for the kubelet.
+    const KUBEADM: &str = r#"for root; do :; done
+        case "$*" in
+        version*) echo v1.33.4;;
+        *kubelet-start*) mkdir -p "$root/var/lib/kubelet"; cp rendered "$root/var/lib/kubelet/config.yaml";;
+        esac"#;
+
+    struct Upgrade {
+        node: FakeNode,
+        module: Kubeadm,
+    }
+
+    impl Upgrade {
+        fn new(arguments: Json) -> Self {
+            let node =
+                FakeNode::new().with_program("kubectl", KUBECTL).with_program("kubeadm", KUBEADM);
+            Self { node, module: serde_json::from_value(arguments).expect("arguments") }
+        }
+
+        /// Creates the upgrade of a worker whose kubelet has the edit `maxPods: 250`.
+        fn on_worker() -> Self {
+            let upgrade = Self::new(json!({"command": "node"}));
+            let node = &upgrade.node;
+            node.write(&file(KUBELET), "maxPods: 250\n");
+            node.write("rendered", "maxPods: 250\n");
+
+            let edit = Edit {
+                component: KUBELET.to_owned(),
+                path: vec!["maxPods".to_owned()],
+                value: Some(json!(250)),
+            };
+            let record = Record {
+                format: FORMAT,
+                version: TARGET.to_string(),
+                expected: vec![edit],
+                files: render::live(node.root()),
+                ..Record::default()
+            };
+            record::write(node.root(), PLANNED, &record).expect("write the record");
+            upgrade
+        }
+
+        fn on_control_plane() -> Self {
+            let upgrade = Self::new(json!({"command": "apply"}));
+            upgrade.node.write_manifest(ETCD, "3.5.16-0", &["--data-dir=/data"]);
+            upgrade.node.write_manifest(API_SERVER, "v1.32.3", &[]);
+            upgrade
+        }
+
+        fn host(&self) -> Host<'_> {
+            Host { root: self.node.root(), kill_kubeadm: &|| (), restart_kubelet: &|| () }
+        }
+
+        fn safeguard_on<'a>(&'a self, host: Host<'a>) -> Safeguard<'a> {
+            Safeguard::with_host(host, self.node.context(), &self.module, TARGET)
+                .expect("a safeguard")
+        }
+
+        fn safeguard(&self) -> Safeguard<'_> {
+            self.safeguard_on(self.host())
+        }
+
+        /// Runs a kubeadm that succeeds, and all checks.
+        fn run(&self, kubeadm: impl FnOnce(&FakeNode)) -> Result<bool, Failure> {
+            let mut safeguard = self.safeguard();
+            safeguard.run(|| {
+                kubeadm(&self.node);
+                Ok(())
+            })?;
+            safeguard.finish()
+        }
+
+        fn has_record(&self, name: &str) -> bool {
+            self.node.path(record::DIRECTORY).join(name).exists()
+        }
+
+        fn files(&self) -> Texts {
+            render::live(self.node.root())
+        }
+    }
+
+    #[track_caller]
+    fn assert_reports(failure: &Failure, text: &str) {
+        assert!(failure.msg.contains(text), "{}", failure.msg);
+    }
+
+    #[test]
+    fn kubeadm_is_not_run_when_it_would_lose_an_edit() {
+        let upgrade = Upgrade::on_worker();
+        upgrade.node.write("rendered", "maxPods: 110\n");
+
+        let failure = upgrade.run(|_| panic!("kubeadm must not run")).expect_err("must fail");
+
+        assert_reports(&failure, "it would not write maxPods: 250 for the kubelet");
+        assert!(!failure.changed && !upgrade.has_record(PREVIOUS));
+    }
+
+    #[test]
+    fn record_is_applied_when_the_edits_are_written() {
+        let upgrade = Upgrade::on_worker();
+        let flags = "KUBELET_KUBEADM_ARGS=\"--v=2\"\nHTTPS_PROXY=proxy\n";
+        upgrade.node.write(FLAGS_FILE, flags);
+
+        let finished = upgrade.run(|node| {
+            node.write(&file(KUBELET), "maxPods: 250\nnew: true\n");
+            node.write(FLAGS_FILE, "KUBELET_KUBEADM_ARGS=\"--v=2\"\n");
+        });
+
+        assert_eq!(finished, Ok(false));
+        assert_eq!(
+            [PLANNED, PREVIOUS, APPLIED].map(|name| upgrade.has_record(name)),
+            [false, false, true]
+        );
+        assert_eq!(upgrade.node.read(FLAGS_FILE), flags);
+    }
+
+    #[test]
+    fn files_are_restored_when_kubeadm_loses_an_edit() {
+        let upgrade = Upgrade::on_worker();
+        let before = upgrade.files();
+
+        let finished = upgrade.run(|node| node.write(&file(KUBELET), "maxPods: 110\n"));
+
+        let failure = finished.expect_err("must fail");
+        assert_reports(&failure, "kubeadm has not written maxPods: 250 for the kubelet");
+        assert_eq!(upgrade.files(), before);
+        assert!(failure.changed && upgrade.has_record(PLANNED) && !upgrade.has_record(APPLIED));
+    }
+
+    #[test]
+    fn coredns_is_upgraded_when_the_data_remain() {
+        let upgrade = Upgrade::on_control_plane();
+        assert_eq!(upgrade.safeguard().skipped_phases(), ["addon/coredns"]);
+
+        let finished = upgrade.run(|node| {
+            assert_ne!(node.read("mark").trim(), "");
+            node.write_manifest(API_SERVER, "v1.33.4", &[]);
+        });
+
+        assert_eq!(finished, Ok(false));
+        let commands = upgrade.node.commands();
+        let position =
+            |text: &str| commands.iter().position(|line| line.contains(text)).expect(text);
+        assert!(position("daemonset/kube-proxy") < position("upgrade node phase addon coredns"));
+        assert!(!upgrade.node.path("mark").exists() && !upgrade.has_record(PREVIOUS));
+    }
+
+    #[test]
+    fn addons_are_skipped_when_the_task_leaves_them() {
+        let upgrade = Upgrade::new(json!({"command": "apply", "addons": false}));
+        assert_eq!(upgrade.safeguard().skipped_phases(), ["addon"]);
+
+        let upgrade = Upgrade::new(json!({"command": "apply", "config": "/kubeadm.yaml"}));
+        assert_eq!(upgrade.safeguard().skipped_phases(), [""; 0]);
+    }
+
+    #[test]
+    fn kubeadm_is_killed_when_etcd_has_other_data() {
+        let upgrade = Upgrade::on_control_plane();
+        let before = upgrade.files();
+        let mut api_server = upgrade.node.start(API_SERVER);
+        let (kill, killed) = mpsc::channel();
+        let restarts = Cell::new(0);
+        let host = Host {
+            kill_kubeadm: &|| kill.send(()).expect("a receiver"),
+            restart_kubelet: &|| restarts.set(restarts.get() + 1),
+            ..upgrade.host()
+        };
+
+        let result = upgrade.safeguard_on(host).run(|| {
+            upgrade.node.write_manifest(ETCD, "3.6.4-0", &["--data-dir=/other"]);
+            killed.recv_timeout(Duration::from_secs(600)).expect("a signal");
+            Err::<(), _>(Failure::new("killed"))
+        });
+
+        let failure = result.expect_err("must fail");
+        assert_reports(&failure, "etcd has started with other data");
+        assert_reports(&failure, "from /data to /other; both are kept");
+        assert_reports(&failure, "the data can be read again");
+        assert_eq!((upgrade.files(), restarts.get()), (before, 1));
+        assert!(is_killed(&mut api_server), "its cache can have the other data");
+    }
+
+    #[test]
+    fn new_etcd_stays_when_it_has_converted_the_data() {
+        let upgrade = Upgrade::on_control_plane();
+
+        let finished = upgrade.run(|node| {
+            node.write_manifest(ETCD, "3.6.4-0", &["--data-dir=/data"]);
+            node.write_manifest(API_SERVER, "v1.33.4", &["--etcd-prefix=/other"]);
+        });
+
+        assert_reports(&finished.expect_err("must fail"), "the previous manifests are restored");
+        let images =
+            [ETCD, API_SERVER].map(|name| render::image(&upgrade.files(), name).expect(name));
+        assert_eq!(images, ["etcd:3.6.4-0", "kube-apiserver:v1.32.3"]);
+    }
+
+    #[test]
+    fn interrupted_run_is_undone_only_within_an_hour() {
+        for (age, is_undone) in [(SignedDuration::ZERO, true), (2 * RESUMABLE, false)] {
+            let upgrade = Upgrade::on_control_plane();
+            let before = upgrade.files();
+            let mut interrupted = upgrade.safeguard();
+            interrupted.begin().expect("begin");
+            let mut previous = interrupted.previous.expect("a state");
+            previous.began -= age;
+            record::write(upgrade.node.root(), PREVIOUS, &previous).expect("write the state");
+            upgrade.node.write_manifest(ETCD, "3.5.21-0", &["--data-dir=/other"]);
+
+            let finished = upgrade.safeguard().finish();
+
+            assert_eq!((finished.is_err(), upgrade.files() == before), (is_undone, is_undone));
+            assert!(!upgrade.has_record(PREVIOUS));
+        }
+    }
+
+    #[test]
+    fn state_is_kept_only_when_a_failed_kubeadm_has_changed_files() {
+        for (tag, is_kept) in [("v1.32.3", false), ("v1.33.4", true)] {
+            let upgrade = Upgrade::on_control_plane();
+
+            let result = upgrade.safeguard().run(|| {
+                upgrade.node.write_manifest(API_SERVER, tag, &[]);
+                Err::<(), _>(Failure::new("kubeadm failed"))
+            });
+
+            assert_eq!(result, Err(Failure::new("kubeadm failed")));
+            assert_eq!(
+                [upgrade.has_record(PREVIOUS), upgrade.node.path("mark").exists()],
+                [is_kept; 2]
+            );
+        }
+    }
+
+    #[test]
+    fn kubeadm_runs_with_a_warning_when_the_mark_is_refused() {
+        let upgrade = Upgrade::on_control_plane();
+        upgrade.node.write("read-only", "");
+        let mut safeguard = upgrade.safeguard();
+
+        assert_eq!(safeguard.run(|| Ok("output")), Ok("output"));
+
+        let warning = safeguard.warning.expect("a warning");
+        assert!(warning.contains("not checked") && warning.contains("Forbidden"), "{warning}");
+    }
 }

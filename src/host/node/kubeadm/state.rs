@@ -8,7 +8,7 @@ use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
 use crate::node::edits::{Manifest, document};
 use crate::node::emulation;
-use crate::node::layout;
+use crate::node::layout::{self, Root};
 use crate::node::static_pods;
 use crate::version::Version;
 
@@ -68,7 +68,7 @@ impl ControlPlane {
 /// Returns the images of the control plane's static pods on this host, including stopped ones.
 pub(crate) fn component_images() -> BTreeMap<String, String> {
     let named_image = |name: &str| {
-        let manifest = fs::read_to_string(static_pods::manifest(name)?).ok()?;
+        let manifest = fs::read_to_string(static_pods::manifest(Root::HOST, name)?).ok()?;
         Some((name.to_owned(), Manifest::parse(name, &manifest).image()?.to_owned()))
     };
     layout::COMPONENTS.iter().chain(&["etcd"]).filter_map(|name| named_image(name)).collect()

@@ -10,6 +10,7 @@ use super::kubelet;
 use crate::node::certificate::Parsed;
 use crate::node::edits::{API_SERVER, ETCD, Manifest};
 use crate::node::kubeconfig::Kubeconfig;
+use crate::node::layout::Root;
 use crate::node::{layout, static_pods};
 
 pub const KUBELET_CLIENT: &str = "kubelet-client";
@@ -60,16 +61,17 @@ pub(super) fn admin_conf() -> PathBuf {
 }
 
 /// Returns kubeadm's directory of certificates.
-pub(crate) fn directory() -> PathBuf {
-    let text = static_pods::manifest(API_SERVER).and_then(|path| fs::read_to_string(path).ok());
+pub(crate) fn directory(root: Root) -> PathBuf {
+    let text =
+        static_pods::manifest(root, API_SERVER).and_then(|path| fs::read_to_string(path).ok());
     let key =
         text.and_then(|text| Manifest::parse(API_SERVER, &text).host_path("kubelet-client-key"));
-    key.and_then(|key| Some(key.parent()?.to_owned())).unwrap_or_else(|| layout::PKI.into())
+    key.and_then(|key| Some(key.parent()?.to_owned())).unwrap_or_else(|| root.path(layout::PKI))
 }
 
 /// Returns all certificates but the copies of `admin.conf`.
 pub(super) fn all() -> Vec<Entry> {
-    let pki = directory();
+    let pki = directory(Root::HOST);
     let authorities = AUTHORITIES.into_iter().filter_map(|name| {
         let path = pki.join(format!("{name}.crt"));
         let fate = Fate::Authority(path.with_extension("key").exists());
@@ -85,15 +87,15 @@ pub(super) fn all() -> Vec<Entry> {
 
 /// Returns the certificates that kubeadm renews here.
 pub(super) fn of_kubeadm() -> Vec<Entry> {
-    signed(&directory()).into_iter().filter(|entry| entry.fate == Fate::Renewed).collect()
+    signed(&directory(Root::HOST)).into_iter().filter(|entry| entry.fate == Fate::Renewed).collect()
 }
 
 fn signed(pki: &Path) -> Vec<Entry> {
     // People copy admin.conf to workers.
-    if static_pods::manifest(API_SERVER).is_none() {
+    if static_pods::manifest(Root::HOST, API_SERVER).is_none() {
         return Vec::new();
     }
-    let has_etcd = static_pods::manifest(ETCD).is_some();
+    let has_etcd = static_pods::manifest(Root::HOST, ETCD).is_some();
     let entry = |(name, authority): (&str, &str)| {
         let (path, parsed) = if name.ends_with(".conf") {
             let path = PathBuf::from(layout::file(name));

@@ -22,6 +22,7 @@ use crate::module_utils::files::write_private;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
+use crate::node::layout::Root;
 pub use kubelet::KubeletHost;
 pub(super) use list::directory;
 pub use list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER};
@@ -75,8 +76,11 @@ impl Module for NodeCertificates {
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let user = self.user.as_ref().map(|user| user.0.as_str());
-        let saved =
-            || Ok::<_, Failure>(record::read::<Saved>(CERTIFICATES)?.unwrap_or_default().files);
+        let saved = || {
+            Ok::<_, Failure>(
+                record::read::<Saved>(Root::HOST, CERTIFICATES)?.unwrap_or_default().files,
+            )
+        };
         match self.state {
             State::Listed => {
                 let copies = copies::find(user, None).into_iter().map(|copy| copy.entry());
@@ -89,7 +93,11 @@ impl Module for NodeCertificates {
                 let own = own.flat_map(|path| [path.with_extension("key"), path]);
                 let files =
                     own.filter_map(|path| Some((path.clone(), fs::read_to_string(path).ok()?)));
-                record::write(CERTIFICATES, &Saved { files: files.collect(), ..Saved::default() })?;
+                record::write(
+                    Root::HOST,
+                    CERTIFICATES,
+                    &Saved { files: files.collect(), ..Saved::default() },
+                )?;
                 Ok(Outcome::default().with("path", format!("{}/{CERTIFICATES}", record::DIRECTORY)))
             }
             State::Renewed => {

@@ -9,12 +9,13 @@ use super::list;
 use crate::module_utils::{Failure, Outcome, processes};
 use crate::node::component::{self, Component};
 use crate::node::edits::{API_SERVER, ETCD};
+use crate::node::layout::Root;
 use crate::node::{kubeadm, served};
 
 pub(super) fn run(limit: Duration) -> Result<Outcome, Failure> {
     let times = list::of_kubeadm().into_iter().map(|entry| component::modified(entry.path));
     let Some(since) = times.max() else { return Ok(Outcome::default()) };
-    let components = Component::all();
+    let components = Component::all(Root::HOST);
     let (restarted, outage) = kubeadm::measure_outage(|| {
         // etcd is the last, so that the API server fails no request.
         let old = components.iter().rev().filter_map(|it| it.process_before(since));

@@ -12,6 +12,7 @@ use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Renderer};
 use crate::node::kubeconfig::Kubeconfig;
+use crate::node::layout::Root;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// Fields of the `ClusterConfiguration` that certificates depend on.
@@ -30,10 +31,13 @@ pub(crate) struct Signer<'a> {
 impl<'a> Signer<'a> {
     /// `configuration` is the cluster's `ClusterConfiguration`, if that is known.
     pub(crate) fn new(context: &'a Context, configuration: &Json) -> Result<Self, Failure> {
-        let renderer =
-            Renderer::new(context, &commands::program(context, "kubeadm")?, &render::live())?;
+        let renderer = Renderer::new(
+            context,
+            &commands::program(context, "kubeadm")?,
+            &render::live(Root::HOST),
+        )?;
         let version = render::api_version(renderer.kubeadm);
-        let mut cluster = json!({"apiVersion": version, "kind": "ClusterConfiguration", "certificatesDir": list::directory()});
+        let mut cluster = json!({"apiVersion": version, "kind": "ClusterConfiguration", "certificatesDir": list::directory(Root::HOST)});
         for field in FIELDS.into_iter().filter(|field| !configuration[field].is_null()) {
             cluster[field] = configuration[field].clone();
         }
@@ -78,7 +82,7 @@ impl<'a> Signer<'a> {
 
     /// Returns the key and the certificate of an API server with these further names, each with the path that it replaces.
     pub(crate) fn api_server(&self, names: &[String]) -> Result<Vec<(PathBuf, String)>, Failure> {
-        let (pki, own) = (list::directory(), self.scratch.path());
+        let (pki, own) = (list::directory(Root::HOST), self.scratch.path());
         for file in ["ca.crt", "ca.key"] {
             let linked = std::os::unix::fs::symlink(pki.join(file), own.join(file));
             linked.map_err(|error| cannot("write to", own, &error))?;

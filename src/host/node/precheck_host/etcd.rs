@@ -9,28 +9,28 @@ use super::etcd_disk;
 use super::facts::{Etcd, Member};
 use crate::module_utils::{Context, Failure, bolt};
 use crate::node::etcd_snapshot::{Client, LocalMember};
-use crate::node::layout;
+use crate::node::layout::{self, Root};
 
 /// etcd's default quota in bytes, unless its manifest sets another one.
 const QUOTA: u64 = 2 * 1024 * 1024 * 1024;
 
 /// Returns the status, or `None` on a host without a member. That of an external etcd is returned on control planes
 /// with etcdctl.
-pub fn collect(context: &Context) -> Option<Etcd> {
-    if !fs::exists(layout::ETCD_MANIFEST).unwrap_or(false) {
-        return collect_external(context);
+pub fn collect(context: &Context, root: Root) -> Option<Etcd> {
+    if !fs::exists(root.path(layout::ETCD_MANIFEST)).unwrap_or(false) {
+        return collect_external(context, root);
     }
-    let member = LocalMember::find(context, None, None);
+    let member = LocalMember::find(context, root, None, None);
     let quota = member.quota.filter(|quota| *quota > 0).unwrap_or(QUOTA);
     let asked = Client::find(context, &member).and_then(|client| ask(context, &member, &client));
     Some(match asked {
-        Ok(etcd) => Etcd { quota, disk_latencies: etcd_disk::latencies(), ..etcd },
+        Ok(etcd) => Etcd { quota, disk_latencies: etcd_disk::latencies(root), ..etcd },
         Err(failure) => Etcd { quota, error: Some(failure.msg), ..Etcd::default() },
     })
 }
 
-fn collect_external(context: &Context) -> Option<Etcd> {
-    let member = LocalMember::external(context)?;
+fn collect_external(context: &Context, root: Root) -> Option<Etcd> {
+    let member = LocalMember::external(context, root)?;
     let client = Client::find(context, &member).ok()?;
     let quota = match (member.quota, &member.service) {
         (Some(quota), _) if quota > 0 => quota,

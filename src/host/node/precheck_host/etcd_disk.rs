@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ureq::Agent;
 
-use crate::node::layout::ETCD_MANIFEST;
+use crate::node::layout::{ETCD_MANIFEST, Root};
 
 /// Address of the metrics, unless the manifest sets another one.
 const ADDRESS: &str = "http://127.0.0.1:2381";
@@ -15,8 +15,8 @@ const COMMIT: &str = "etcd_disk_backend_commit_duration_seconds";
 
 /// Returns the time in seconds within which 99 % of the writes to the log were complete, and the same
 /// for the database, since the member has started.
-pub(super) fn latencies() -> Option<(f64, f64)> {
-    let manifest = fs::read_to_string(ETCD_MANIFEST).ok()?;
+pub(super) fn latencies(root: Root) -> Option<(f64, f64)> {
+    let manifest = fs::read_to_string(root.path(ETCD_MANIFEST)).ok()?;
     let flag = "--listen-metrics-urls=";
     let value =
         manifest.lines().find_map(|line| line.trim().strip_prefix("- ")?.strip_prefix(flag));

@@ -25,7 +25,7 @@ use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
-use crate::node::layout;
+use crate::node::layout::{self, Root};
 
 pub use facts::{Certificate, Disk, Etcd, Facts, Manifest, Member, Packages};
 pub use options::feature_gate_option;
@@ -85,8 +85,8 @@ impl Module for PrecheckHost {
             disks: self.disks(context),
             manifests: system::manifests(),
             packages,
-            etcd: etcd::collect(context),
-            lacks_restore_program: LocalMember::from_manifest().is_some_and(|member| {
+            etcd: etcd::collect(context, Root::HOST),
+            lacks_restore_program: LocalMember::from_manifest(Root::HOST).is_some_and(|member| {
                 !super::etcd_snapshot::has_candidates(context, &member.image)
             }),
             images: images::all(context),
@@ -106,7 +106,8 @@ impl Module for PrecheckHost {
 
 impl PrecheckHost {
     fn disks(&self, context: &Context) -> Vec<Disk> {
-        let member = LocalMember::from_manifest().or_else(|| LocalMember::external(context));
+        let member = LocalMember::from_manifest(Root::HOST)
+            .or_else(|| LocalMember::external(context, Root::HOST));
         let etcd = member.map(|member| member.data_dir).filter(|dir| dir.is_absolute());
         let etcd = etcd.unwrap_or_else(|| ETCD_DATA.into());
         let etcd = etcd.as_path();

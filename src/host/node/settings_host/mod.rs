@@ -27,6 +27,7 @@ use crate::module_utils::files::write_private;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
 };
+use crate::node::layout::Root;
 pub use change::Change;
 pub(super) use change::apply;
 pub use names::Names;
@@ -97,7 +98,7 @@ impl Module for SettingsHost {
             .internal();
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
-        let mut unstored = record::read::<Unstored>(SETTINGS)?.unwrap_or_default();
+        let mut unstored = record::read::<Unstored>(Root::HOST, SETTINGS)?.unwrap_or_default();
         if unstored.plan != self.plan {
             (unstored.plan, unstored.files) = (self.plan.clone(), BTreeMap::new());
         }
@@ -110,7 +111,7 @@ impl Module for SettingsHost {
                 let files: Vec<_> = unstored.files.clone().into_iter().collect();
                 self.write(&files, &unstored, |_| SystemTime::UNIX_EPOCH)
             }
-            State::Completed => record::remove(SETTINGS).map(|()| Outcome::default()),
+            State::Completed => record::remove(Root::HOST, SETTINGS).map(|()| Outcome::default()),
         }
     }
 }
@@ -121,7 +122,7 @@ impl SettingsHost {
         let edits: Vec<_> = changes.iter().map(|change| change.edit.clone()).collect();
         let mut files = names.files(context, &self.request.new.cluster)?;
         files.extend(
-            apply(&render::live(), &edits)?
+            apply(&render::live(Root::HOST), &edits)?
                 .into_iter()
                 .map(|(name, text)| (file(&name).into(), text)),
         );
@@ -139,7 +140,7 @@ impl SettingsHost {
                 None => unstored.changes.push(change),
             }
         }
-        record::write(SETTINGS, &unstored)?;
+        record::write(Root::HOST, SETTINGS, &unstored)?;
         self.write(&files, &unstored, |path| component::modified(path))
     }
 
@@ -154,7 +155,7 @@ impl SettingsHost {
         let (written, outage) = kubeadm::shorten_outage(|| {
             replace(files)?;
             let manifest = |it: &Component| PathBuf::from(layout::manifest(it.name));
-            let components = Component::all().into_iter();
+            let components = Component::all(Root::HOST).into_iter();
             // The components after a changed one depend on it.
             for component in components.skip_while(|it| !unstored.files.contains_key(&manifest(it)))
             {
@@ -175,8 +176,10 @@ impl SettingsHost {
 
 /// Writes files. The API server ends before its etcd does, so that it fails no request.
 fn replace(files: &[(PathBuf, String)]) -> Result<(), Failure> {
-    let server =
-        Component::all().iter().find(|it| it.name == API_SERVER).and_then(Component::process);
+    let server = Component::all(Root::HOST)
+        .iter()
+        .find(|it| it.name == API_SERVER)
+        .and_then(Component::process);
     let (etcd, others): (Vec<_>, Vec<_>) =
         files.iter().partition(|(path, _)| path == Path::new(layout::ETCD_MANIFEST));
     let write = |(path, text): &(PathBuf, String)| write_private(path, &mut text.as_bytes());
@@ -188,7 +191,7 @@ fn replace(files: &[(PathBuf, String)]) -> Result<(), Failure> {
 impl Request {
     /// `unstored` are the changes of plans that were not completed.
     fn plan(&self, context: &Context, unstored: &[Change]) -> Result<Plan, Failure> {
-        let live = render::live();
+        let live = render::live(Root::HOST);
         let renderer = Renderer::new(context, &commands::program(context, "kubeadm")?, &live)?;
         let version = running_version(&live, &renderer);
         let known = renderer.unknown_fields(version, &self.old, &Json::Null)?;

@@ -10,6 +10,7 @@ use crate::module_utils::{Context, Failure};
 use crate::node::certificate::Parsed;
 use crate::node::component::Component;
 use crate::node::edits::API_SERVER;
+use crate::node::layout::Root;
 use crate::node::node_certificates::{Signer, directory};
 use crate::node::served;
 
@@ -21,7 +22,7 @@ pub struct Names {
 }
 
 fn certificate() -> PathBuf {
-    directory().join("apiserver.crt")
+    directory(Root::HOST).join("apiserver.crt")
 }
 
 fn configured(cluster: &Json) -> Vec<String> {
@@ -45,7 +46,7 @@ impl Names {
                 .collect(),
             added: new.iter().filter(|it| !present.contains(it)).cloned().collect(),
         };
-        let key = directory().join("ca.key");
+        let key = directory(Root::HOST).join("ca.key");
         let issuer = Parsed::read(&certificate()).map(|it| it.issuer);
         let can_sign =
             key.exists() && issuer == Parsed::read(&key.with_extension("crt")).map(|it| it.subject);
@@ -82,7 +83,7 @@ impl Names {
 /// Waits until the API server serves its certificate, if that is among these files.
 pub(super) fn wait<'a>(mut changed: impl Iterator<Item = &'a PathBuf>) -> Result<(), Failure> {
     let file = certificate();
-    let server = Component::all().into_iter().find(|it| it.name == API_SERVER);
+    let server = Component::all(Root::HOST).into_iter().find(|it| it.name == API_SERVER);
     let server = server.filter(|it| it.manifest.host_path("tls-cert-file").as_ref() == Some(&file));
     match server.filter(|_| changed.any(|path| *path == file)) {
         Some(server) => served::wait(served::of_api_server(&server.manifest), &file),

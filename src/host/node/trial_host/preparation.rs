@@ -15,6 +15,7 @@ use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Renderer};
 use crate::node::edits::{API_SERVER, KUBELET, STATIC_PODS};
 use crate::node::etcd_snapshot::{Client, LocalMember};
+use crate::node::layout::Root;
 use crate::node::settings_host;
 use crate::version::Version;
 
@@ -47,13 +48,13 @@ pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Fail
     let previous =
         (!setup.previous.is_empty()).then(|| Previous::new(&context, &setup)).transpose()?;
     // Without manifests, only the kubelet is tried.
-    let changed = settings_host::apply(&render::live(), &setup.changes)?;
+    let changed = settings_host::apply(&render::live(Root::HOST), &setup.changes)?;
     let has_servers = match &previous {
         Some(previous) => !previous.manifests().is_empty(),
         None => !changed.keys().eq([KUBELET]),
     };
     changed.get(KUBELET).map_or(Ok(()), |text| super::kubelet::replace_configuration(text))?;
-    let member = LocalMember::find(&context, None, None);
+    let member = LocalMember::find(&context, Root::HOST, None, None);
     let client = has_servers.then(|| Client::find(&context, &member)).transpose()?;
     let size = client.as_ref().map_or(Ok(0), |client| client.database_size(&context))?;
     let memory = match memory::limit(size) {
@@ -61,7 +62,7 @@ pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Fail
         Err(reason) => return Ok(Err(Started { skipped: Some(reason), ..Started::default() })),
     };
     setup.group.enter(memory)?;
-    let live = render::live();
+    let live = render::live(Root::HOST);
     if has_servers && !live.contains_key(API_SERVER) {
         return Err(Failure::new(
             "cannot find the manifest of the API server\n\

@@ -10,6 +10,7 @@ use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Texts};
 use crate::node::edits::{ETCD, KUBELET, STATIC_PODS, file};
 use crate::node::host_state::HostState;
+use crate::node::layout::Root;
 
 /// Restored files by path.
 pub(super) struct Previous(BTreeMap<String, String>);
@@ -30,7 +31,9 @@ impl Previous {
         let read =
             |(name, _): &(&str, &str)| Some(((*name).to_owned(), self.0.get(&file(name))?.clone()));
         let mut manifests: Texts = STATIC_PODS.iter().filter_map(read).collect();
-        if let Some((etcd, live)) = manifests.get_mut(ETCD).zip(render::live().remove(ETCD)) {
+        if let Some((etcd, live)) =
+            manifests.get_mut(ETCD).zip(render::live(Root::HOST).remove(ETCD))
+        {
             *etcd = live;
         }
         manifests
