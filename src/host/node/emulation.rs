@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::flags;
 use crate::version::Version;
 
 /// Flag of the API server, the controller manager and the scheduler.
@@ -49,7 +50,8 @@ pub fn parse(value: &str) -> Option<Version> {
 
 /// Returns the version that a command line emulates.
 pub fn of_command(words: &[String]) -> Option<Version> {
-    parse(super::edits::flags::values(super::edits::flags::parse(words).1.get(VERSION)?).last()?)
+    let (_, flags) = flags::parse(words);
+    parse(flags::values(flags.get(VERSION)?).last()?)
 }
 
 /// Formats a version as the flag takes it.

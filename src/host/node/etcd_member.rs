@@ -9,11 +9,11 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::edits::render::Texts;
-use super::edits::{ETCD, Edit};
+use super::edits::{self, Edit};
 use super::etcd_snapshot::{Client, LocalMember, require_free, set_aside};
-use super::layout::Root;
+use super::layout::{ETCD, Root};
 use super::precheck_host::{Etcd, Member, etcd};
-use super::{settings_host, static_pods};
+use super::static_pod;
 use crate::deadline;
 use crate::module_utils::args::{Number, Text, TextList};
 use crate::module_utils::files::{cannot, write_private};
@@ -241,8 +241,7 @@ impl EtcdMember {
     }
 
     fn clear(&self, root: Root, own: &LocalMember) -> Result<Outcome, Failure> {
-        let (Some(path), false) =
-            (static_pods::manifest(root, ETCD), self.initial_cluster.0.is_empty())
+        let (Some(path), false) = (static_pod::path(root, ETCD), self.initial_cluster.0.is_empty())
         else {
             return Err(Failure::new(
                 "state cleared requires initial_cluster, and a manifest of etcd",
@@ -258,8 +257,7 @@ impl EtcdMember {
             [("initial-cluster", &*self.initial_cluster.0), ("initial-cluster-state", "existing")]
                 .map(flag);
         let text = fs::read_to_string(&path).map_err(|error| cannot("read", &path, &error))?;
-        for text in settings_host::apply(&Texts::from([(ETCD.to_owned(), text)]), &flags)?.values()
-        {
+        for text in edits::apply(&Texts::from([(ETCD.to_owned(), text)]), &flags)?.values() {
             write_private(&path, &mut text.as_bytes())?;
         }
         Ok(Outcome::changed(true).with("kept", json!(kept)))
@@ -271,8 +269,8 @@ mod tests {
     use serde_json::Value as Json;
 
     use super::*;
-    use crate::node::edits::Manifest;
     use crate::node::layout;
+    use crate::node::static_pod::Manifest;
     use crate::node::testing::{ClosedPort, FakeNode};
 
     /// Answers queries from files, and writes other commands to `changes`.

@@ -9,11 +9,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::edits::{API_SERVER, render};
 use super::etcd_snapshot::snapshotter;
-use super::layout::Root;
+use super::layout::{API_SERVER, Root};
 use super::precheck_host::images;
-use super::static_pods;
+use super::{kubelet, static_pod};
 use crate::module_utils::args::TextList;
 use crate::module_utils::process::Output;
 use crate::module_utils::{
@@ -112,13 +111,13 @@ pub(super) fn pull_one(context: &Context, image: &str) -> Result<Option<String>,
 fn kubeadm_options(image: &str) -> Option<Vec<String>> {
     let (repository, name) = image.rsplit_once('/')?;
     let version = name.strip_prefix("kube-")?.split_once(':')?.1;
-    static_pods::manifest(Root::HOST, API_SERVER)?;
+    static_pod::path(Root::HOST, API_SERVER)?;
     let options =
         [format!("--image-repository={repository}"), format!("--kubernetes-version={version}")];
     Some(
         options
             .into_iter()
-            .chain(render::runtime().map(|it| format!("--cri-socket={it}")))
+            .chain(kubelet::runtime_endpoint().map(|it| format!("--cri-socket={it}")))
             .collect(),
     )
 }

@@ -13,13 +13,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::changes::files::is_credential;
-use super::component::Component;
-use super::edits::API_SERVER;
 use super::edits::patches::{self, Directory, Patches};
 use super::edits::render::{self, Renderer, Texts};
 use super::etcd_snapshot::{LocalMember, set_aside};
-use super::layout::Root;
-use super::{layout, node_certificates, served};
+use super::layout::{self, API_SERVER, Root};
+use super::static_pod::Component;
+use super::{node_certificates, served};
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::process::stop_requested;
 use crate::module_utils::{
@@ -213,8 +212,9 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
-    use crate::node::edits::{ETCD, document};
+    use crate::node::layout::ETCD;
     use crate::node::testing::FakeNode;
+    use crate::node::tree;
 
     const API_VERSION: &str = "kubeadm.k8s.io/v1beta4";
     /// Copies its input, which is deleted afterwards.
@@ -266,7 +266,7 @@ mod tests {
     }
 
     fn configuration(node: &FakeNode) -> Json {
-        document::read(&node.read("join.yaml")).expect("a configuration")
+        tree::read(&node.read("join.yaml")).expect("a configuration")
     }
 
     #[test]

@@ -4,11 +4,11 @@ use std::fs;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_yaml::Mapping;
 
-use super::kubeadm::at_version;
 use super::layout::Root;
 use super::new_kubeadm::NewKubeadm;
-use super::static_pods;
+use super::static_pod;
 use crate::module_utils::args::{HostPath, Text};
 use crate::module_utils::files::cannot;
 use crate::module_utils::process::Process;
@@ -65,7 +65,7 @@ impl Module for KubeImages {
             let reason = output.stderr.trim();
             return Err(Failure::new(format!("cannot list the images of {version}: {reason}")));
         }
-        let is_control_plane = static_pods::manifest(Root::HOST, "kube-apiserver").is_some();
+        let is_control_plane = static_pod::path(Root::HOST, "kube-apiserver").is_some();
         let images = output.stdout.lines().map(str::trim).filter(|image| {
             let name = image.rsplit('/').next().and_then(|name| name.split(':').next());
             !image.is_empty()
@@ -73,6 +73,20 @@ impl Module for KubeImages {
         });
         Ok(Outcome::default().with("images", images.collect::<Vec<_>>()))
     }
+}
+
+/// Parses the `ClusterConfiguration` in the ConfigMap kubeadm-config, and sets its version, such as `v1.34.9`.
+fn at_version(text: &str, version: &str) -> Result<Mapping, Failure> {
+    let wrong = |reason: &str| {
+        Failure::new(format!("cannot read the ClusterConfiguration in kubeadm-config: {reason}"))
+    };
+    let mut configuration: Mapping =
+        serde_yaml::from_str(text).map_err(|error| wrong(&error.to_string()))?;
+    if !configuration.contains_key("apiVersion") {
+        return Err(wrong("it has no apiVersion"));
+    }
+    configuration.insert("kubernetesVersion".into(), version.into());
+    Ok(configuration)
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value as Json;
 
 use super::certificate::Parsed;
-use super::edits::document;
+use super::tree;
 
 const CERTIFICATE: &str = "client-certificate-data";
 const KEY: &str = "client-key-data";
@@ -28,7 +28,7 @@ pub(super) struct User<'a> {
 
 impl Kubeconfig {
     pub(super) fn parse(text: &str) -> Option<Self> {
-        Some(Self { document: document::read(text).ok()?, text: text.to_owned() })
+        Some(Self { document: tree::read(text).ok()?, text: text.to_owned() })
     }
 
     pub(super) fn read(path: &Path) -> Option<Self> {

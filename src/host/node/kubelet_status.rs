@@ -5,7 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::kubeadm;
+use super::static_pod::outage;
 use crate::module_utils::args::Flag;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, processes,
@@ -33,7 +33,7 @@ impl Module for KubeletStatus {
         let outage = self.settle.0.then(|| {
             let age = youngest().and_then(|age| Duration::try_from_secs_f64(age).ok());
             let left = Duration::from_secs(SETTLED).saturating_sub(age.unwrap_or_default());
-            kubeadm::await_api_server(left)
+            outage::await_api_server(left)
         });
         let seconds = youngest().map(f64::floor);
         Ok(Outcome::default().with("seconds", seconds).with_milestones(outage.flatten()))

@@ -27,10 +27,16 @@ pub const PATCHES: &str = below!("/patches");
 /// Directory with kubeadm's own backups.
 pub const KUBEADM_BACKUPS: &str = below!("/tmp");
 
+/// The file with the `KubeletConfiguration`.
+pub const KUBELET_CONFIGURATION: &str = "/var/lib/kubelet/config.yaml";
+
+pub const ETCD: &str = "etcd";
+pub const API_SERVER: &str = "kube-apiserver";
+pub const KUBELET: &str = "kubelet";
 /// Static pods that have the version of Kubernetes.
-pub const COMPONENTS: [&str; 3] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
+pub const COMPONENTS: [&str; 3] = [API_SERVER, "kube-controller-manager", "kube-scheduler"];
 /// All static pods that kubeadm writes.
-pub const STATIC_PODS: [&str; 4] = ["etcd", COMPONENTS[0], COMPONENTS[1], COMPONENTS[2]];
+pub const STATIC_PODS: [&str; 4] = [ETCD, COMPONENTS[0], COMPONENTS[1], COMPONENTS[2]];
 
 /// The directory below which a node has these paths. Paths that its files name, such as a manifest's volumes, are used as
 /// they are.

@@ -11,7 +11,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, Error, SignatureScheme};
 
-use super::edits::Manifest;
+use super::static_pod::Manifest;
 use crate::module_utils::Failure;
 use crate::module_utils::process::stop_requested;
 

@@ -12,6 +12,7 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use super::layout::{self, Root};
+use super::static_pod::Manifest;
 use crate::module_utils::testing::FakeHost;
 use crate::module_utils::{Context, processes};
 
@@ -74,8 +75,7 @@ impl FakeNode {
 
     /// Starts the command of a manifest. It exits when the child is dropped.
     pub(super) fn start(&self, name: &str) -> Child {
-        let command =
-            super::edits::Manifest::parse(name, &self.read(&layout::manifest(name))).command();
+        let command = Manifest::parse(name, &self.read(&layout::manifest(name))).command();
         let child = Command::new(&command[0]).args(&command[1..]).stdin(Stdio::piped()).spawn();
         let mut child = child.expect("start the command");
 

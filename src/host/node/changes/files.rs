@@ -8,9 +8,10 @@ use serde_json::{Value as Json, json};
 
 use super::{Change, State, Store};
 use crate::module_utils::Failure;
-use crate::node::edits::flags::{self, COMMAND_LISTS};
-use crate::node::edits::{API_SERVER, Manifest, document};
-use crate::node::layout;
+use crate::node::flags::{self, COMMAND_LISTS};
+use crate::node::layout::{self, API_SERVER};
+use crate::node::static_pod::Manifest;
+use crate::node::tree;
 use crate::version::Version;
 
 /// Key of a file's content; the others are `mode`, `uid` and `gid`.
@@ -144,8 +145,8 @@ fn with_previous_keys(previous: &str, manifest: &str) -> Option<String> {
     if keys(previous) == keys(manifest) {
         return None;
     }
-    let mut previous = document::read(previous).ok()?;
-    let mut pod = document::read(manifest).ok()?;
+    let mut previous = tree::read(previous).ok()?;
+    let mut pod = tree::read(manifest).ok()?;
     copy_field(&previous["spec"], pod.get_mut("spec")?, "volumes");
 
     let previous = api_server(&mut previous)?;

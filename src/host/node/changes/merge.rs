@@ -7,8 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use crate::node::edits::document;
-use crate::node::edits::flags::{self, COMMAND_LISTS};
+use crate::node::flags::{self, COMMAND_LISTS};
+use crate::node::tree;
 use crate::{credentials, yaml};
 
 /// Maximum length of a value that a conflict shows.
@@ -208,8 +208,7 @@ fn by_key(list: &[Json]) -> IndexMap<String, &Json> {
     let keyed = list.iter().map(|entry| {
         let flag = entry.as_str().filter(|word| word.starts_with('-'));
         let name = flag.and_then(|flag| flag.split('=').next());
-        let name =
-            name.or_else(|| ["mountPath", "name"].iter().find_map(|key| entry[key].as_str()));
+        let name = name.or_else(|| tree::entry_name(entry));
         let key = name.map_or_else(|| format!("{UNNAMED}{entry}"), str::to_owned);
         let count = counts.entry(key.clone()).and_modify(|count| *count += 1).or_insert(1);
         (if *count > 1 { format!("{key}[{count}]") } else { key }, entry)
@@ -220,7 +219,7 @@ fn by_key(list: &[Json]) -> IndexMap<String, &Json> {
 /// Parses a text that is one document of Kubernetes.
 fn parse(text: &str) -> Option<Json> {
     let is_single = !text.trim_end().trim_end_matches("---").contains("\n---");
-    document::read(text).ok().filter(|document| is_single && document["kind"].is_string())
+    tree::read(text).ok().filter(|document| is_single && document["kind"].is_string())
 }
 
 fn shown(value: Option<&Json>) -> Option<String> {

@@ -105,6 +105,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::node::tree;
 
     fn state<const N: usize>(files: [(&str, &str); N]) -> State {
         let file =
@@ -145,8 +146,7 @@ mod tests {
     }
 
     fn parsed(state: &State) -> Vec<Json> {
-        let read =
-            |file: &Json| crate::node::edits::document::read(files::text(file)).expect("YAML");
+        let read = |file: &Json| tree::read(files::text(file)).expect("YAML");
         state.values().map(read).collect()
     }
 

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json, json};
 
-use super::flags::COMMAND_LISTS;
 use super::{ETCD, KUBELET, defaults, flags, section};
+use crate::node::tree;
+pub use crate::node::tree::read;
 
 /// Documents by component.
 pub type Documents = BTreeMap<String, Json>;
@@ -15,40 +16,6 @@ pub type Documents = BTreeMap<String, Json>;
 pub(super) const FLAGS: &str = "flags";
 /// kubeadm's volume for the data of etcd.
 pub const ETCD_VOLUME: &str = "etcd-data";
-
-/// Returns the field that identifies the entries of a list, as in strategic merge patches.
-pub(super) fn key_of(list: &str) -> Option<&'static str> {
-    match list {
-        "containers" | "initContainers" | "volumes" | "env" => Some("name"),
-        "volumeMounts" => Some("mountPath"),
-        _ => None,
-    }
-}
-
-/// Parses YAML as Kubernetes does: with merge keys, and the last of repeated keys.
-pub fn read(text: &str) -> Result<Json, serde_yaml::Error> {
-    fn merge(value: &mut Json) {
-        match value {
-            Json::Object(map) => {
-                let merged = match map.shift_remove("<<") {
-                    Some(Json::Array(all)) => all,
-                    one => one.into_iter().collect(),
-                };
-                for (key, value) in merged.iter().filter_map(Json::as_object).flatten() {
-                    map.entry(key).or_insert_with(|| value.clone());
-                }
-                map.values_mut().for_each(merge);
-            }
-            Json::Array(list) => list.iter_mut().for_each(merge),
-            _ => {}
-        }
-    }
-    let mut documents = serde_yaml::Deserializer::from_str(text.trim_start_matches('\u{feff}'));
-    let first = documents.next().map(serde::Deserialize::deserialize);
-    let mut value = first.transpose()?.unwrap_or_default();
-    merge(&mut value);
-    Ok(value)
-}
 
 pub fn parse(component: &str, text: &str) -> Result<Json, serde_yaml::Error> {
     Ok(normalize(component, read(text)?))
@@ -90,19 +57,14 @@ fn index_lists(parent: &mut Json, lists: &[&str]) {
     for list in lists {
         let entries = parent.get(*list).and_then(Json::as_array).into_iter().flatten();
         let named = entries.filter_map(|entry| {
-            Some((entry.get(key_of(list)?)?.as_str()?.to_owned(), entry.clone()))
+            Some((entry.get(tree::key_of(list)?)?.as_str()?.to_owned(), entry.clone()))
         });
         parent.insert((*list).to_owned(), Json::Object(named.collect()));
     }
 }
 
-/// Returns the command line of a container.
-pub(super) fn command(container: &Json) -> Vec<String> {
-    COMMAND_LISTS.iter().flat_map(|list| flags::words(&container[list])).collect()
-}
-
 fn split_command(container: &mut Json) {
-    let (others, flags) = flags::parse(&command(container));
+    let (others, flags) = flags::parse(&flags::command_line(container));
     let Some(container) = container.as_object_mut() else { return };
     container.shift_remove("args");
     container.insert("command".to_owned(), json!(others));
@@ -136,7 +98,7 @@ pub fn set(document: &mut Json, path: &[String], value: Option<&Json>) {
         *document = Json::Object(Map::new());
     }
     let Some(map) = document.as_object_mut() else { return };
-    match (key_of(key), rest.split_first()) {
+    match (tree::key_of(key), rest.split_first()) {
         (Some(field), Some((name, rest))) => {
             let Json::Array(list) = map.entry(key).or_insert_with(|| json!([])) else { return };
             if rest.is_empty() && value.is_none() {
@@ -156,13 +118,6 @@ pub fn set(document: &mut Json, path: &[String], value: Option<&Json>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn files_are_read_as_people_save_them() {
-        let text = "\u{feff}---\r\nmaxPods: 110\r\nbase: &b {cpu: 1}\r\nreserved: {<<: *b}\r\nmaxPods: 250\r\n---\r\n";
-        let read = read(text).expect("a document");
-        assert_eq!((&read["maxPods"], &read["reserved"]), (&json!(250), &json!({"cpu": 1})));
-    }
 
     #[test]
     fn only_the_path_on_the_host_locates_the_data_of_etcd() {

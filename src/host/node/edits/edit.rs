@@ -2,14 +2,14 @@
 
 use std::fmt;
 
-use jiff::SignedDuration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::document::{self, Documents, FLAGS};
 use super::{ETCD, KUBELET, flags};
-use crate::{credentials, quantity};
+use crate::credentials;
+use crate::node::tree;
 
 /// Maximum length of a value that is shown.
 const SHOWN: usize = 100;
@@ -58,7 +58,7 @@ impl Edit {
     pub fn equals(&self, other: Option<&Json>) -> bool {
         match (&self.value, other, self.flag()) {
             (Some(own), Some(other), Some(name)) => flags::is_in_effect(name, own, other),
-            (Some(own), Some(other), None) => contains(own, other) && contains(other, own),
+            (Some(own), Some(other), None) => tree::is_equivalent(own, other),
             (own, other, _) => own.is_none() && other.is_none(),
         }
     }
@@ -68,7 +68,7 @@ impl Edit {
         let found = self.found_in(documents);
         match &self.value {
             Some(own) if self.flag().is_none() && self.component != KUBELET => {
-                is_part_of(own, found)
+                tree::is_part_of(own, found)
             }
             _ => self.equals(found),
         }
@@ -155,44 +155,6 @@ impl fmt::Display for Edit {
         };
         f.write_str(&credentials::hide(&text))
     }
-}
-
-/// Returns whether `whole` has all values of `part`.
-fn contains(whole: &Json, part: &Json) -> bool {
-    match (whole, part) {
-        (Json::Object(whole), Json::Object(part)) => {
-            part.iter().all(|(key, part)| whole.get(key).is_some_and(|whole| contains(whole, part)))
-        }
-        (Json::Array(whole), Json::Array(part)) => {
-            whole.len() == part.len() && whole.iter().zip(part).all(|(a, b)| contains(a, b))
-        }
-        _ => is_same_scalar(whole, part),
-    }
-}
-
-/// Like `contains`, where zero values count as omitted.
-fn is_part_of(part: &Json, whole: Option<&Json>) -> bool {
-    match (part, whole) {
-        (Json::Object(part), Some(Json::Object(whole))) => {
-            part.iter().all(|(key, part)| is_part_of(part, whole.get(key)))
-        }
-        (Json::Array(part), Some(Json::Array(whole))) => {
-            part.len() == whole.len() && part.iter().zip(whole).all(|(a, b)| is_part_of(a, Some(b)))
-        }
-        (_, Some(whole)) => is_same_scalar(whole, part),
-        (_, None) => *part == false || *part == 0 || *part == "",
-    }
-}
-
-/// kubeadm writes `5m` as `5m0s`, and `1024Mi` as `1Gi`.
-fn is_same_scalar(a: &Json, b: &Json) -> bool {
-    let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let duration = |value: &Json| value.as_str()?.parse::<SignedDuration>().ok();
-    let amount = |value: &Json| quantity::thousandths(&text(value)).filter(|n| *n < i64::MAX);
-    a == b
-        || a.is_number() && b.is_number() && a.as_f64() == b.as_f64()
-        || duration(a).is_some_and(|a| Some(a) == duration(b))
-        || (a.is_string() || b.is_string()) && amount(a).is_some_and(|a| Some(a) == amount(b))
 }
 
 #[cfg(test)]

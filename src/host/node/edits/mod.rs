@@ -6,24 +6,22 @@
 use crate::node::layout;
 
 pub mod addons;
+mod apply;
 mod defaults;
 pub mod document;
 mod edit;
-pub mod flags;
 pub mod keeping;
-mod manifest;
 pub mod patches;
 pub mod record;
 pub mod render;
 pub mod survey;
 pub mod units;
 
+pub use super::flags;
+pub use super::layout::{API_SERVER, ETCD, KUBELET};
+pub(crate) use apply::apply;
 pub use edit::Edit;
-pub use manifest::Manifest;
 
-pub const ETCD: &str = "etcd";
-pub const API_SERVER: &str = "kube-apiserver";
-pub const KUBELET: &str = "kubelet";
 /// Static pods that kubeadm writes, with their section in the `ClusterConfiguration`.
 pub const STATIC_PODS: [(&str, &str); 4] = [
     (ETCD, "etcd.local"),
@@ -40,7 +38,7 @@ pub fn section(component: &str) -> Option<&'static str> {
 /// Returns the file that kubeadm writes for a static pod or the kubelet.
 pub fn file(component: &str) -> String {
     match component {
-        KUBELET => "/var/lib/kubelet/config.yaml".to_owned(),
+        KUBELET => layout::KUBELET_CONFIGURATION.to_owned(),
         _ => layout::manifest(component),
     }
 }

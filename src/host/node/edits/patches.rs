@@ -16,6 +16,8 @@ use super::render::Texts;
 use super::{Edit, KUBELET, flags, section};
 use crate::module_utils::Failure;
 use crate::module_utils::files::{cannot, write_private};
+use crate::node::static_pod::Manifest;
+use crate::node::tree;
 use crate::yaml;
 
 /// Texts of patches, by the names of their files.
@@ -88,9 +90,9 @@ pub(super) fn store(path: &Path, own: &Patches) -> Result<(), Failure> {
 pub fn common(hosts: &[Patches]) -> Patches {
     let [first, others @ ..] = hosts else { return Patches::new() };
     let reduce = |(name, text): (&String, &String)| {
-        let mut patch = document::read(text).ok()?;
+        let mut patch = tree::read(text).ok()?;
         for other in others {
-            match (&mut patch, document::read(other.get(name)?).ok()?) {
+            match (&mut patch, tree::read(other.get(name)?).ok()?) {
                 (Json::Array(own), Json::Array(other)) => own.retain(|it| other.contains(it)),
                 (Json::Object(own), other) => own.retain(|key, it| other.get(key) == Some(it)),
                 _ => return None,
@@ -155,9 +157,8 @@ pub(super) fn create(
 
 /// The component's container is the first, unless a patch of the user puts another one before it.
 fn container_index(texts: &Texts, component: &str) -> usize {
-    let pod = texts.get(component).and_then(|text| document::read(text).ok()).unwrap_or_default();
-    let mut containers = pod["spec"]["containers"].as_array().into_iter().flatten();
-    containers.position(|container| container["name"] == component).unwrap_or(0)
+    let pod = texts.get(component).and_then(|text| tree::read(text).ok()).unwrap_or_default();
+    Manifest::container_index(component, &pod)
 }
 
 fn add_to_strategic(patch: &mut Json, edit: &Edit) {
@@ -172,7 +173,7 @@ fn add_to_strategic(patch: &mut Json, edit: &Edit) {
             [&edit.path[..edit.path.len() - 1], &[own.to_owned(), "name".to_owned()]].concat();
         document::set(patch, &path, Some(&json!(own)));
     }
-    let value = edit.value.clone().unwrap_or_else(|| match document::key_of(list) {
+    let value = edit.value.clone().unwrap_or_else(|| match tree::key_of(list) {
         Some(field) => json!({field: name, "$patch": "delete"}),
         None => Json::Null,
     });
@@ -196,7 +197,7 @@ mod tests {
         let edits = Edit::all(component, &live, &written[component]);
         let patches = create(&edits.iter().collect::<Vec<_>>(), &texts, &written).expect("patches");
         let patch =
-            |kind| document::read(&patches[&format!("{component}{OWN}{kind}.yaml")]).expect("YAML");
+            |kind| tree::read(&patches[&format!("{component}{OWN}{kind}.yaml")]).expect("YAML");
         let append =
             json!([{"op": "add", "path": "/spec/containers/0/command/-", "value": "--a=2"}]);
         assert_eq!(patch("json"), append);

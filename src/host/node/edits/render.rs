@@ -14,12 +14,13 @@ use serde_json::{Value as Json, json};
 
 use super::document::{self, Documents};
 use super::patches::Patches;
-use super::{API_SERVER, ETCD, KUBELET, Manifest, STATIC_PODS, defaults, file};
+use super::{API_SERVER, ETCD, KUBELET, STATIC_PODS, defaults, file};
 use crate::module_utils::files::cannot;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
-use crate::node::certificate::Parsed;
 use crate::node::layout::Root;
+use crate::node::static_pod::Manifest;
+use crate::node::{kubelet, tree};
 use crate::version::Version;
 use crate::yaml;
 
@@ -191,7 +192,7 @@ impl<'a> Renderer<'a> {
                 let texts = self.once(&words, version, configuration, patches, |root| {
                     Ok([(addon.to_owned(), self.run(root, words.iter().copied())?)].into())
                 })?;
-                let all = texts[addon].split("\n---").filter_map(|text| document::read(text).ok());
+                let all = texts[addon].split("\n---").filter_map(|text| tree::read(text).ok());
                 objects.extend(all.filter(|object| object.get("kind").is_some()));
             }
         }
@@ -378,7 +379,7 @@ impl Node {
     fn read(context: &Context, live: &Texts) -> Self {
         // An upgrade takes the address from this annotation.
         let annotated = || {
-            let pod = document::read(live.get(API_SERVER)?).ok()?;
+            let pod = tree::read(live.get(API_SERVER)?).ok()?;
             let (address, port) =
                 pod["metadata"]["annotations"][ENDPOINT].as_str()?.rsplit_once(':')?;
             Some((address.trim_matches(['[', ']']).to_owned(), port.parse().ok()?))
@@ -390,10 +391,10 @@ impl Node {
         let resolved = ["is-active", "--quiet", "systemd-resolved"];
         let resolved = Process::new("systemctl").args(resolved).in_context(context).run();
         Self {
-            name: node_name(live),
+            name: kubelet::node_name(flag(live, ETCD, "name").as_deref()),
             endpoint: annotated().or_else(flagged),
             has_etcd: live.contains_key(ETCD),
-            runtime: runtime(),
+            runtime: kubelet::runtime_endpoint(),
             has_resolved: resolved.is_ok_and(|output| output.success()),
         }
     }
@@ -402,29 +403,4 @@ impl Node {
 /// Returns the value of a flag in the manifest of a component.
 pub fn flag(texts: &Texts, component: &str, name: &str) -> Option<String> {
     Manifest::parse(component, texts.get(component)?).flag(name).map(str::to_owned)
-}
-
-pub fn node_name(live: &Texts) -> String {
-    let hostname = || rustix::system::uname().nodename().to_string_lossy().to_lowercase();
-    name_of_kubelet().or_else(|| flag(live, ETCD, "name")).unwrap_or_else(hostname)
-}
-
-/// Returns the name of the node in the kubelet's certificate, from where an upgrade takes it.
-fn name_of_kubelet() -> Option<String> {
-    let certificate = Parsed::read(Path::new("/var/lib/kubelet/pki/kubelet-client-current.pem"))?;
-    certificate.common_name.strip_prefix("system:node:").map(str::to_owned)
-}
-
-/// Returns the address of the container runtime in the settings of the kubelet.
-pub fn runtime() -> Option<String> {
-    let text = |path: &str| fs::read_to_string(path).unwrap_or_default();
-    let flags = text("/var/lib/kubelet/kubeadm-flags.env");
-    let flag = flags.split("--container-runtime-endpoint=").nth(1);
-    let flag = flag.and_then(|rest| rest.split(['"', ' ', '\n']).next());
-    let field = |path: &str| {
-        document::read(&text(path)).ok()?["containerRuntimeEndpoint"].as_str().map(str::to_owned)
-    };
-    let files = ["/var/lib/kubelet/instance-config.yaml", "/var/lib/kubelet/config.yaml"];
-    let found = flag.map(str::to_owned).or_else(|| files.into_iter().find_map(field));
-    found.filter(|address| !address.is_empty())
 }

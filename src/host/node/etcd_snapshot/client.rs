@@ -11,8 +11,7 @@ use super::tool::parse_version;
 use crate::module_utils::files::cannot;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
-use crate::node::edits::render;
-use crate::node::layout::Root;
+use crate::node::kubelet;
 
 /// Time limit of a request, in case the container runtime hangs.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -43,7 +42,7 @@ impl Client {
     pub(crate) fn find(context: &Context, member: &Member) -> Result<Self, Failure> {
         // The host's etcdctl may be too old for JSON output; the one in the pod always matches
         // etcd.
-        let place = if has_etcdctl(context) { Location::Host } else { container(context)? };
+        let place = if has_etcdctl(context) { Location::Host } else { container(context, member)? };
         Ok(Self {
             place,
             flags: member.flags()?,
@@ -54,7 +53,7 @@ impl Client {
 
     /// Returns the etcdctl in the static pod, which always has the version of etcd.
     pub(crate) fn in_pod(context: &Context, member: &Member) -> Result<Self, Failure> {
-        let (place, flags) = (container(context)?, member.flags()?);
+        let (place, flags) = (container(context, member)?, member.flags()?);
         Ok(Self {
             place,
             flags,
@@ -171,7 +170,7 @@ fn has_etcdctl(context: &Context) -> bool {
 
 /// Finds the container of etcd's static pod through containerd, or through crictl for other
 /// runtimes.
-fn container(context: &Context) -> Result<Location, Failure> {
+fn container(context: &Context, member: &Member) -> Result<Location, Failure> {
     let ask = |program: &str, words: &[&str]| -> Vec<String> {
         let asked = Process::new(program).in_context(context).args(words);
         let output = asked.timeout(TIMEOUT).run();
@@ -179,7 +178,8 @@ fn container(context: &Context) -> Result<Location, Failure> {
         text.unwrap_or_default().lines().map(|line| line.trim().to_owned()).collect()
     };
     // Applications have containers of this name too.
-    let pod = format!("etcd-{}", render::node_name(&render::live(Root::HOST)));
+    let name = Some(member.name.as_str()).filter(|name| !name.is_empty());
+    let pod = format!("etcd-{}", kubelet::node_name(name));
     let labels = [("container.name", "etcd"), ("pod.namespace", "kube-system"), ("pod.name", &pod)];
     let filter =
         labels.map(|(key, value)| format!("labels.\"io.kubernetes.{key}\"=={value}")).join(",");

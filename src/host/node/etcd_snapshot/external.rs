@@ -11,9 +11,9 @@ use super::member::{Credentials, Member};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::resolve::addresses;
 use crate::module_utils::{Context, shell_words};
-use crate::node::edits::{API_SERVER, Manifest};
-use crate::node::layout::Root;
-use crate::node::static_pods;
+use crate::node::flags;
+use crate::node::layout::{API_SERVER, Root};
+use crate::node::static_pod::{self, Manifest};
 use crate::version::Version;
 
 /// The endpoint of the member that kubeadm would manage.
@@ -27,10 +27,10 @@ impl Member {
     /// Returns the external etcd that the apiserver of this host uses: the member of this host if there is one, or
     /// else the first that accepts connections, of which only its endpoint is known.
     pub(crate) fn external(context: &Context, root: Root) -> Option<Self> {
-        if static_pods::manifest(root, "etcd").is_some() {
+        if static_pod::path(root, "etcd").is_some() {
             return None;
         }
-        let manifest = fs::read_to_string(static_pods::manifest(root, "kube-apiserver")?).ok()?;
+        let manifest = static_pod::manifest(root, API_SERVER)?;
         let (endpoints, client) = used_by_apiserver(&manifest)?;
         if let Some(service) = Service::read(context).and_then(|service| service.member(&endpoints))
         {
@@ -44,8 +44,7 @@ impl Member {
 
 /// Returns the endpoints and the certificates in the apiserver's manifest, unless they are those of a member that
 /// kubeadm manages.
-fn used_by_apiserver(manifest: &str) -> Option<(Vec<String>, Credentials)> {
-    let manifest = Manifest::parse(API_SERVER, manifest);
+fn used_by_apiserver(manifest: &Manifest) -> Option<(Vec<String>, Credentials)> {
     let servers = manifest.flag("etcd-servers")?;
     let file = |name: &str| manifest.host_path(name);
     let client = Credentials {
@@ -129,15 +128,10 @@ fn options(environments: &[String], command: &str) -> BTreeMap<String, String> {
         let name = name.trim().to_ascii_lowercase().replace('_', "-");
         Some((name, value.trim().trim_matches(['"', '\'']).to_owned()))
     });
-    let words: Vec<_> = command.split_whitespace().collect();
-    let flags = words.iter().enumerate().filter_map(|(index, word)| {
-        let flag = word.strip_prefix("--")?;
-        let (name, value) = match flag.split_once('=') {
-            Some(pair) => pair,
-            None => (flag, *words.get(index + 1)?),
-        };
-        Some((name.to_owned(), value.trim_matches(['"', '\'']).to_owned()))
-    });
+    let words: Vec<_> = command.split_whitespace().map(str::to_owned).collect();
+    let flags = flags::occurrences(&words)
+        .into_iter()
+        .map(|flag| (flag.name.to_owned(), flag.value.trim_matches(['"', '\'']).to_owned()));
     variables.chain(flags).collect()
 }
 
@@ -157,7 +151,8 @@ mod tests {
 
     #[test]
     fn external_etcd_is_that_of_the_apiserver() {
-        let (endpoints, client) = used_by_apiserver(APISERVER).expect("an external etcd");
+        let (endpoints, client) =
+            used_by_apiserver(&Manifest::parse(API_SERVER, APISERVER)).expect("an external etcd");
         assert_eq!(endpoints, ["https://10.0.0.1:2379", "https://10.0.0.2:2379"]);
         assert_eq!(client.key, PathBuf::from("/etc/ssl/etcd/ssl/node-cp1-key.pem"));
         let managed = "spec:
@@ -168,7 +163,7 @@ mod tests {
     - --etcd-keyfile=/etc/kubernetes/pki/apiserver-etcd-client.key
     - --etcd-servers=https://127.0.0.1:2379
 ";
-        assert_eq!(used_by_apiserver(managed), None);
+        assert_eq!(used_by_apiserver(&Manifest::parse(API_SERVER, managed)), None);
     }
 
     #[test]
@@ -182,7 +177,8 @@ mod tests {
             options: options(&[file.to_owned()], command),
             version: Version::parse("3.5.16"),
         };
-        let (endpoints, _) = used_by_apiserver(APISERVER).expect("an external etcd");
+        let (endpoints, _) =
+            used_by_apiserver(&Manifest::parse(API_SERVER, APISERVER)).expect("an external etcd");
         let member = service.member(&endpoints).expect("a member");
         assert_eq!((member.name.as_str(), member.image.as_str()), ("etcd2", "etcd:3.5.16"));
         assert_eq!(member.endpoint, "https://10.0.0.2:2379");

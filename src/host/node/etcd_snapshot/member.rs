@@ -1,14 +1,12 @@
 //! The etcd member of this host, as configured in its static pod manifest.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
 use crate::module_utils::{Context, Failure};
-use crate::node::edits::{ETCD, Manifest};
-use crate::node::layout::{self, Root};
-use crate::node::static_pods;
+use crate::node::layout::{self, ETCD, Root};
+use crate::node::static_pod::{self, Manifest};
 
 const DATA: &str = "/var/lib/etcd";
 
@@ -60,7 +58,7 @@ impl Member {
         pki: Option<PathBuf>,
     ) -> Self {
         let found = Self::from_manifest(root).or_else(|| Self::external(context, root));
-        let found = found.unwrap_or_else(|| Self::parse(""));
+        let found = found.unwrap_or_else(|| Self::new(&Manifest::default()));
         Self {
             endpoint: endpoint.unwrap_or(found.endpoint),
             client: found.client.filter(|_| pki.is_none()),
@@ -72,12 +70,10 @@ impl Member {
     /// Returns the member from the manifest, even if its pod is stopped, or `None` without a
     /// manifest.
     pub(crate) fn from_manifest(root: Root) -> Option<Self> {
-        let path = static_pods::manifest(root, "etcd")?;
-        fs::read_to_string(path).ok().map(|manifest| Self::parse(&manifest))
+        static_pod::manifest(root, ETCD).as_ref().map(Self::new)
     }
 
-    fn parse(manifest: &str) -> Self {
-        let manifest = Manifest::parse(ETCD, manifest);
+    fn new(manifest: &Manifest) -> Self {
         let flag = |name: &str| manifest.flag(name).map(str::to_owned);
         let urls = flag("listen-client-urls").unwrap_or_default();
         let local = urls.split(',').find(|url| url.contains("127.0.0.1") || url.contains("[::1]"));
@@ -141,7 +137,7 @@ mod tests {
     #[test]
     fn member_is_read_from_the_manifest() {
         let manifest = "spec:\n  containers:\n  - command:\n    - etcd\n    - --quota-backend-bytes=8589934592\n    - --data-dir=/data/etcd\n    - --initial-advertise-peer-urls=https://10.0.0.1:2380\n    - --listen-client-urls=https://10.0.0.1:2379,https://127.0.0.1:2379\n    - --name=cp1\n    - --trusted-ca-file=/pki/etcd/ca.crt\n    image: k8s.gcr.io/etcd:3.4.13-0\n";
-        let member = Member::parse(manifest);
+        let member = Member::new(&Manifest::parse(ETCD, manifest));
         assert_eq!(
             (member.name.as_str(), member.peer_url.as_str()),
             ("cp1", "https://10.0.0.1:2380")
@@ -154,7 +150,7 @@ mod tests {
 
     #[test]
     fn member_has_kubeadms_defaults_without_a_manifest() {
-        let member = Member::parse("");
+        let member = Member::new(&Manifest::default());
         assert_eq!(member.endpoint, "https://127.0.0.1:2379");
         assert_eq!(member.data_dir, Path::new("/var/lib/etcd"));
     }

@@ -8,8 +8,9 @@ use serde_json::{Value as Json, json};
 
 use crate::module_utils::Failure;
 use crate::node::changes::{State, files};
-use crate::node::edits::{API_SERVER, Manifest, document};
-use crate::node::layout;
+use crate::node::layout::{self, API_SERVER};
+use crate::node::static_pod::Manifest;
+use crate::node::tree;
 
 /// Adds the providers of the unpacked state `saved` to the encryption configuration of the files, after the present ones.
 pub(super) fn add_previous_keys(saved: &Path, state: &mut State) -> Result<(), Failure> {
@@ -19,7 +20,7 @@ pub(super) fn add_previous_keys(saved: &Path, state: &mut State) -> Result<(), F
             .host_path("encryption-provider-config")
     };
     let before = files::read(saved);
-    let read = |path: &Path| document::read(&fs::read_to_string(path).ok()?).ok();
+    let read = |path: &Path| tree::read(&fs::read_to_string(path).ok()?).ok();
     // A file outside of kubeadm's directory is not saved.
     let previous = path(&before)
         .and_then(|path| read(&saved.join(path.strip_prefix("/").ok()?)).or_else(|| read(&path)));

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::changes::Side;
-use super::kubeadm::upgrade_process;
+use super::upgrade_process;
 use crate::module_utils::args::{Flag, HostPath, Text};
 use crate::module_utils::programs::SAVED_STATES;
 use crate::module_utils::{

@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::format::Format;
 use crate::module_utils::packages::{self, Installed, KUBERNETES};
+use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
-use crate::node::kubeadm;
 use crate::node::layout::Root;
 use crate::node::precheck_host::Certificate;
-use crate::node::static_pods;
+use crate::node::{kubelet, static_pod};
 use crate::version::Version;
 
 /// Current versions of a host.
@@ -63,10 +63,10 @@ impl Now {
         Ok(Self {
             packages,
             held,
-            kubeadm: version(kubeadm::program_version(context)),
-            kubelet: version(kubeadm::kubelet_version(context).ok().flatten()),
-            components: kubeadm::component_tags(),
-            stopped: static_pods::stopped(Root::HOST),
+            kubeadm: version(kubeadm_version(context)),
+            kubelet: version(kubelet::version(context).ok().flatten()),
+            components: static_pod::tags(Root::HOST),
+            stopped: static_pod::stopped(Root::HOST),
         })
     }
 
@@ -139,6 +139,12 @@ fn packages(context: &Context) -> Result<(Installed, Vec<String>), Failure> {
     let Some(manager) = packages::of_kubelet(context) else { return Ok(Default::default()) };
     let names = KUBERNETES.map(str::to_owned);
     Ok((manager.installed(context, &names)?, manager.held(context, &names)?))
+}
+
+/// Returns the version of kubeadm, or `None` if it is not installed or does not report it.
+fn kubeadm_version(context: &Context) -> Option<Version> {
+    let asked = Process::new("kubeadm").in_context(context).args(["version", "-o", "short"]).run();
+    Version::parse(asked.ok()?.stdout.trim())
 }
 
 #[cfg(test)]

@@ -14,9 +14,8 @@ use crate::module_utils::args::HostPath;
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::{Context, Diff, Failure, Outcome, packages};
 use crate::node::changes::{self, Store};
-use crate::node::kubeadm;
-use crate::node::layout;
-use crate::node::layout::STOPPED_MANIFESTS;
+use crate::node::layout::{self, Root, STOPPED_MANIFESTS};
+use crate::node::static_pod::{self, outage};
 use crate::version::Version;
 
 /// Order of the parts: files that a pod needs are restored before its manifest.
@@ -35,7 +34,7 @@ impl HostState {
             let run = || restore.run(record, &self.parts);
             let outcome = match self.parts.contains(&Part::Manifests) && !context.check {
                 true => {
-                    let (restored, outage) = kubeadm::replace_manifests(run);
+                    let (restored, outage) = outage::replace_manifests(run);
                     restored?.with_milestones(outage)
                 }
                 false => run()?,
@@ -160,7 +159,7 @@ impl Restore<'_> {
         Ok(outcome
             .with("files", changed)
             .with("packages_cached", previous::are_cached(self.context, &record.host.packages))
-            .with("images", json!(kubeadm::component_images()))
+            .with("images", json!(static_pod::images(Root::HOST)))
             .with("version", record.version.clone())
             .with("path", record.path.clone()))
     }

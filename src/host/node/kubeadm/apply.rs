@@ -3,8 +3,9 @@
 use serde_json::json;
 
 use super::state::{self, ControlPlane};
-use super::{Kubeadm, upgrade, upgrade_process};
+use super::{Kubeadm, upgrade};
 use crate::module_utils::{Context, Failure, Outcome};
+use crate::node::upgrade_process;
 
 impl Kubeadm {
     pub(crate) fn apply(&self, context: &Context) -> Result<Outcome, Failure> {

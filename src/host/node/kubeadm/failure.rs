@@ -2,9 +2,10 @@
 
 use serde_json::json;
 
-use super::{logs, preflight};
+use super::preflight;
 use crate::module_utils::Failure;
 use crate::module_utils::process::Output;
+use crate::node::static_pod::logs;
 
 /// Number of lines of kubeadm's output in a message.
 const LAST_LINES: usize = 15;

@@ -12,9 +12,9 @@ use sha2::{Digest, Sha224};
 
 use crate::module_utils::files::hex;
 use crate::module_utils::{Context, Failure};
-use crate::node::edits::API_SERVER;
 use crate::node::edits::render::{self, Texts};
 use crate::node::kubectl::Kubectl;
+use crate::node::layout::API_SERVER;
 
 const NAME: &str = "kup-play-mark";
 /// Label that identifies the host which has written the mark.

@@ -2,7 +2,6 @@
 
 mod apply;
 mod certs;
-mod configuration;
 mod diff;
 mod dry_run;
 mod failure;
@@ -11,19 +10,13 @@ mod flags;
 mod fuzz;
 pub(crate) mod health_checks;
 mod kubeconfig;
-mod kubelet;
-mod kubelet_flags;
-pub(super) mod logs;
 mod mark;
 mod node;
-mod outage;
 mod plan;
 mod preflight;
-mod readiness;
 mod safeguard;
 mod state;
 mod upgrade;
-pub(super) mod upgrade_process;
 
 use std::time::Duration;
 
@@ -40,14 +33,8 @@ use crate::module_utils::{
 };
 use crate::node::layout::{self, Root};
 pub(super) use crate::version::Version;
-pub(super) use configuration::at_version;
-pub(super) use outage::{
-    await_api_server, measure_outage, replace_manifests, shorten as shorten_outage,
-};
-pub(super) use readiness::Probe;
 use safeguard::Safeguard;
 use state::ControlPlane;
-pub(super) use state::{component_images, component_tags, kubelet_version, program_version};
 
 /// Upgrades and inspects clusters that were created with kubeadm.
 #[derive(Debug, Default, Deserialize, JsonSchema)]

@@ -3,9 +3,10 @@
 use serde_json::json;
 
 use super::state::{self, ControlPlane};
-use super::{Kubeadm, upgrade, upgrade_process};
+use super::{Kubeadm, upgrade};
 use crate::module_utils::{Context, Failure, Outcome};
 use crate::node::emulation::Step;
+use crate::node::{kubelet, upgrade_process};
 
 impl Kubeadm {
     pub(crate) fn node(&self, context: &Context) -> Result<Outcome, Failure> {
@@ -19,7 +20,7 @@ impl Kubeadm {
         }
         // The kubelet's package is upgraded after its configuration, so if it has the target
         // version, the upgrade is complete.
-        let kubelet = state::kubelet_version(context)?;
+        let kubelet = kubelet::version(context)?;
         if pods_are_done && (kubelet == Some(target) || self.step == Step::Soak) {
             return Ok(self.complete(context, target)?.with("kubelet", target.to_string()));
         }

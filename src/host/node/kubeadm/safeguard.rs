@@ -10,17 +10,20 @@ use std::time::Instant;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::Kubeadm;
 use super::mark::{Mark, Problem};
-use super::{Kubeadm, kubelet, kubelet_flags, outage, upgrade_process};
 use crate::format::Format;
 use crate::module_utils::files::write_private;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::patches::Directory;
 use crate::node::edits::record::{self, APPLIED, FORMAT, PLANNED, PREVIOUS, Record};
 use crate::node::edits::render::{self, Configuration, Renderer, Texts};
-use crate::node::edits::{API_SERVER, ETCD, Edit, KUBELET, Manifest, addons, document, file};
+use crate::node::edits::{Edit, addons, file};
 use crate::node::kubectl::Kubectl;
-use crate::node::layout::{self, Root};
+use crate::node::kubelet::{self, flags_file};
+use crate::node::layout::{self, API_SERVER, ETCD, KUBELET, Root};
+use crate::node::static_pod::{Manifest, outage};
+use crate::node::{tree, upgrade_process};
 use crate::version::Version;
 
 /// First minor version whose `kubeadm upgrade` has a phase for each add-on.
@@ -180,8 +183,7 @@ impl<'a> Safeguard<'a> {
                 }
             }
         }
-        let (version, kubelet_flags) =
-            (self.target.to_string(), kubelet_flags::read(self.host.root));
+        let (version, kubelet_flags) = (self.target.to_string(), flags_file::read(self.host.root));
         let previous = Previous {
             format: FORMAT,
             version,
@@ -213,7 +215,7 @@ impl<'a> Safeguard<'a> {
                 &["get", "configmap", map, &format!("--output=jsonpath={{.data.{key}}}")],
                 None,
             );
-            document::read(&output.ok()?.stdout).ok().filter(serde_json::Value::is_object)
+            tree::read(&output.ok()?.stdout).ok().filter(serde_json::Value::is_object)
         };
         let Configuration { cluster, kubelet } = &mut record.configuration;
         for (own, now) in [
@@ -243,7 +245,7 @@ impl<'a> Safeguard<'a> {
         let Some(config) = &self.module.config else {
             return self.module.patches.as_ref().map(PathBuf::from);
         };
-        let config = document::read(&fs::read_to_string(config).ok()?).ok()?;
+        let config = tree::read(&fs::read_to_string(config).ok()?).ok()?;
         let mut sections = ["apply", "node"].into_iter();
         sections
             .find_map(|section| config[section]["patches"]["directory"].as_str().map(PathBuf::from))
@@ -270,7 +272,7 @@ impl<'a> Safeguard<'a> {
             if let Some(lost) = missing(&previous.expected, &files)? {
                 return Err(self.undo(&format!("kubeadm has not written {lost}"), None));
             }
-            kubelet_flags::restore(self.host.root, &previous.kubelet_flags)?;
+            flags_file::restore(self.host.root, &previous.kubelet_flags)?;
         }
         if files.contains_key(API_SERVER) && self.module.upgrades_addons() {
             changed = self.finish_addons()?;

@@ -6,10 +6,8 @@ use std::path::Path;
 
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
-use crate::node::edits::{Manifest, document};
-use crate::node::emulation;
-use crate::node::layout::{self, Root};
-use crate::node::static_pods;
+use crate::node::static_pod::{Manifest, image_tag};
+use crate::node::{emulation, layout, tree};
 use crate::version::Version;
 
 /// Static pods of a control plane, with the tags of their images.
@@ -65,32 +63,6 @@ impl ControlPlane {
     }
 }
 
-/// Returns the images of the control plane's static pods on this host, including stopped ones.
-pub(crate) fn component_images() -> BTreeMap<String, String> {
-    let named_image = |name: &str| {
-        let manifest = fs::read_to_string(static_pods::manifest(Root::HOST, name)?).ok()?;
-        Some((name.to_owned(), Manifest::parse(name, &manifest).image()?.to_owned()))
-    };
-    layout::COMPONENTS.iter().chain(&["etcd"]).filter_map(|name| named_image(name)).collect()
-}
-
-/// Returns the tags of these images.
-pub(crate) fn component_tags() -> BTreeMap<String, String> {
-    let tag = |(name, image): (String, String)| Some((name, image_tag(&image)?.to_owned()));
-    component_images().into_iter().filter_map(tag).collect()
-}
-
-/// Returns the version of kubeadm, or `None` if it is not installed or does not report it.
-pub(crate) fn program_version(context: &Context) -> Option<Version> {
-    let asked = Process::new("kubeadm").in_context(context).args(["version", "-o", "short"]).run();
-    Version::parse(asked.ok()?.stdout.trim())
-}
-
-pub(crate) fn kubelet_version(context: &Context) -> Result<Option<Version>, Failure> {
-    let output = Process::new("kubelet").in_context(context).arg("--version").run()?;
-    Ok(output.stdout.split_whitespace().last().and_then(Version::parse))
-}
-
 /// Returns the version of the whole cluster: that in its configuration, if the addons, which `apply`
 /// upgrades last, belong to it too. Returns `None` during an upgrade, or if the API is unavailable.
 pub(super) fn cluster_version(
@@ -117,7 +89,7 @@ pub(super) fn cluster_version(
     let images = "jsonpath={.spec.template.spec.containers[?(@.name==\"kube-proxy\")].image}";
     let proxy = get(&["daemonset", "kube-proxy", "--ignore-not-found", "-o", images])?;
     let proxy = proxy.trim();
-    let parsed = document::read(&configuration).unwrap_or_default();
+    let parsed = tree::read(&configuration).unwrap_or_default();
     let is_disabled = |addon: &str| parsed[addon]["disabled"] == true;
     if !proxy.is_empty() && !is_disabled("proxy") {
         return (image_tag(proxy).and_then(Version::parse) == Some(version)).then_some(version);
@@ -144,13 +116,6 @@ fn configured_version(configuration: &str) -> Option<Version> {
     lines.find_map(|line| Version::parse(line.trim().strip_prefix("kubernetesVersion:")?))
 }
 
-/// Returns the tag of an image such as `registry:5000/kube-proxy:v1.21.2@sha256:…`.
-fn image_tag(image: &str) -> Option<&str> {
-    let image = image.split('@').next().unwrap_or(image);
-    let (name, tag) = image.rsplit_once(':')?;
-    (!tag.contains('/') && !name.is_empty()).then_some(tag)
-}
-
 /// Returns the files that an upgrade writes, with their contents.
 pub(super) fn files() -> BTreeMap<String, String> {
     let mut files = BTreeMap::new();
@@ -171,13 +136,6 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
-
-    #[test]
-    fn image_tag_ignores_ports_and_digests() {
-        assert_eq!(image_tag("registry:5000/x/kube-apiserver:v1.21.2"), Some("v1.21.2"));
-        assert_eq!(image_tag("r:5000/kube-scheduler:v1.30.2@sha256:00"), Some("v1.30.2"));
-        assert_eq!(image_tag("r:5000/kube-proxy"), None);
-    }
 
     #[test]
     fn cluster_without_kube_proxy_is_judged_by_coredns() {

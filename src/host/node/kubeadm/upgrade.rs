@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::state::{self, ControlPlane};
-use super::{Kubeadm, Safeguard, dry_run, outage, preflight};
+use super::{Kubeadm, Safeguard, dry_run, preflight};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Diff, Failure, Milestone, Outcome};
-use crate::node::changes;
-use crate::node::precheck_host::fail_cgroup_v1;
+use crate::node::static_pod::outage;
+use crate::node::{changes, kubelet};
 use crate::version::Version;
 
 impl Kubeadm {
@@ -95,7 +95,7 @@ impl Kubeadm {
     ) -> Result<Output, Failure> {
         let output = self.run_checked(&process(words))?;
         let findings = preflight::findings(&output.stderr);
-        if !output.success() && preflight::only_cgroup_v1(&findings) && !fail_cgroup_v1() {
+        if !output.success() && preflight::only_cgroup_v1(&findings) && !kubelet::fail_cgroup_v1() {
             let ignored = format!("--ignore-preflight-errors={}", preflight::SYSTEM);
             return self.must(process(&[words, &[ignored]].concat()), what);
         }

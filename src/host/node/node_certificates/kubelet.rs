@@ -14,9 +14,8 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 use crate::node::certificate::Parsed;
-use crate::node::edits::{KUBELET, document, file};
 use crate::node::kubeconfig::Kubeconfig;
-use crate::node::{layout, served};
+use crate::node::{kubelet, layout, served};
 use crate::yaml;
 
 const DIRECTORY: &str = "/var/lib/kubelet/pki";
@@ -85,7 +84,7 @@ impl Module for KubeletHost {
                 Ok(Outcome::changed(true))
             }
             State::Served => {
-                let settings = settings();
+                let settings = kubelet::configuration();
                 let port = settings["port"].as_u64().and_then(|port| port.try_into().ok());
                 let address = served::address(settings["address"].as_str(), port.unwrap_or(10250));
                 own_server
@@ -94,10 +93,6 @@ impl Module for KubeletHost {
             }
         }
     }
-}
-
-fn settings() -> Json {
-    document::read(&fs::read_to_string(file(KUBELET)).unwrap_or_default()).unwrap_or_default()
 }
 
 pub(super) fn entries() -> impl Iterator<Item = Entry> {
@@ -124,7 +119,7 @@ fn client() -> Option<(Entry, Option<Parsed>)> {
 }
 
 fn server() -> Option<Entry> {
-    let (settings, directory) = (settings(), Path::new(DIRECTORY));
+    let (settings, directory) = (kubelet::configuration(), Path::new(DIRECTORY));
     let kept = |reason: &str| Fate::Kept(reason.to_owned());
     let (path, fate) = match settings["tlsCertFile"].as_str() {
         Some(path) => (path.into(), kept("the kubelet's configuration names it")),

@@ -1,6 +1,5 @@
 //! The certificates of a node, and whether they can be renewed here.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
@@ -8,10 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::kubelet;
 use crate::node::certificate::Parsed;
-use crate::node::edits::{API_SERVER, ETCD, Manifest};
 use crate::node::kubeconfig::Kubeconfig;
-use crate::node::layout::Root;
-use crate::node::{layout, static_pods};
+use crate::node::layout::{self, API_SERVER, ETCD, Root};
+use crate::node::static_pod;
 
 pub const KUBELET_CLIENT: &str = "kubelet-client";
 pub const KUBELET_SERVER: &str = "kubelet-server";
@@ -62,10 +60,8 @@ pub(super) fn admin_conf() -> PathBuf {
 
 /// Returns kubeadm's directory of certificates.
 pub(crate) fn directory(root: Root) -> PathBuf {
-    let text =
-        static_pods::manifest(root, API_SERVER).and_then(|path| fs::read_to_string(path).ok());
-    let key =
-        text.and_then(|text| Manifest::parse(API_SERVER, &text).host_path("kubelet-client-key"));
+    let manifest = static_pod::manifest(root, API_SERVER);
+    let key = manifest.and_then(|manifest| manifest.host_path("kubelet-client-key"));
     key.and_then(|key| Some(key.parent()?.to_owned())).unwrap_or_else(|| root.path(layout::PKI))
 }
 
@@ -92,10 +88,10 @@ pub(super) fn of_kubeadm() -> Vec<Entry> {
 
 fn signed(pki: &Path) -> Vec<Entry> {
     // People copy admin.conf to workers.
-    if static_pods::manifest(Root::HOST, API_SERVER).is_none() {
+    if static_pod::path(Root::HOST, API_SERVER).is_none() {
         return Vec::new();
     }
-    let has_etcd = static_pods::manifest(Root::HOST, ETCD).is_some();
+    let has_etcd = static_pod::path(Root::HOST, ETCD).is_some();
     let entry = |(name, authority): (&str, &str)| {
         let (path, parsed) = if name.ends_with(".conf") {
             let path = PathBuf::from(layout::file(name));

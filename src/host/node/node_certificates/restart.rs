@@ -7,25 +7,24 @@ use std::time::Duration;
 
 use super::list;
 use crate::module_utils::{Failure, Outcome, processes};
-use crate::node::component::{self, Component};
-use crate::node::edits::{API_SERVER, ETCD};
-use crate::node::layout::Root;
-use crate::node::{kubeadm, served};
+use crate::node::layout::{API_SERVER, ETCD, Root};
+use crate::node::served;
+use crate::node::static_pod::{Component, component, outage};
 
 pub(super) fn run(limit: Duration) -> Result<Outcome, Failure> {
     let times = list::of_kubeadm().into_iter().map(|entry| component::modified(entry.path));
     let Some(since) = times.max() else { return Ok(Outcome::default()) };
     let components = Component::all(Root::HOST);
-    let (restarted, outage) = kubeadm::measure_outage(|| {
+    let (restarted, outage) = outage::measure_outage(|| {
         // etcd is the last, so that the API server fails no request.
         let old = components.iter().rev().filter_map(|it| it.process_before(since));
-        let changed = old.map(component::end).count() > 0;
+        let changed = old.map(component::terminate).count() > 0;
         components.iter().try_for_each(|component| component.wait(since, limit))?;
         Ok::<_, Failure>(changed)
     });
     let changed = restarted?;
     let is_old = |process: &u32| processes::started(*process).is_some_and(|at| at < since);
-    containers_with_admin_conf().filter(is_old).for_each(component::end);
+    containers_with_admin_conf().filter(is_old).for_each(component::terminate);
     let mut proven = Vec::new();
     for (address, file) in components.iter().flat_map(ports) {
         served::wait(address, &file)?;

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use ureq::Agent;
 
-use crate::node::layout::{ETCD_MANIFEST, Root};
+use crate::node::layout::{ETCD, ETCD_MANIFEST, Root};
+use crate::node::static_pod::Manifest;
 
 /// Address of the metrics, unless the manifest sets another one.
 const ADDRESS: &str = "http://127.0.0.1:2381";
@@ -17,10 +18,10 @@ const COMMIT: &str = "etcd_disk_backend_commit_duration_seconds";
 /// for the database, since the member has started.
 pub(super) fn latencies(root: Root) -> Option<(f64, f64)> {
     let manifest = fs::read_to_string(root.path(ETCD_MANIFEST)).ok()?;
-    let flag = "--listen-metrics-urls=";
-    let value =
-        manifest.lines().find_map(|line| line.trim().strip_prefix("- ")?.strip_prefix(flag));
-    let address = value.map_or(ADDRESS, |all| all.split(',').next().unwrap_or(all));
+    let manifest = Manifest::parse(ETCD, &manifest);
+    let urls = manifest.flag("listen-metrics-urls").unwrap_or(ADDRESS);
+    let address = urls.split(',').next().unwrap_or(urls);
+
     let config = Agent::config_builder().proxy(None).timeout_global(Some(TIMEOUT)).build();
     let answer = Agent::from(config).get(format!("{address}/metrics")).call();
     let metrics = answer.ok()?.body_mut().read_to_string().ok()?;

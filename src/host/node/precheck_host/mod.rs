@@ -6,7 +6,6 @@ pub mod etcd;
 mod etcd_disk;
 mod facts;
 pub mod images;
-pub(super) mod options;
 mod packages;
 mod runtime;
 mod system;
@@ -20,6 +19,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::etcd_snapshot::LocalMember;
+use super::kubelet::{self, options};
 use crate::module_utils::args::Text;
 use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{
@@ -27,11 +27,10 @@ use crate::module_utils::{
 };
 use crate::node::layout::{self, Root};
 
+pub use super::kubelet::options::feature_gate_option;
 pub use facts::{Certificate, Disk, Etcd, Facts, Manifest, Member, Packages};
-pub use options::feature_gate_option;
 pub(super) use packages::offered_versions;
 pub use system::disk;
-pub(super) use system::fail_cgroup_v1;
 
 /// Default data directory of etcd.
 const ETCD_DATA: &str = "/var/lib/etcd";
@@ -78,7 +77,7 @@ impl Module for PrecheckHost {
             swap: system::swap(),
             fail_swap_on: system::fail_swap_on(),
             cgroup_v1: !Path::new("/sys/fs/cgroup/cgroup.controllers").exists(),
-            fail_cgroup_v1: system::fail_cgroup_v1(),
+            fail_cgroup_v1: kubelet::fail_cgroup_v1(),
             options: options::all(Path::new("/")),
             kubelet_server: system::kubelet_server(),
             certificates: certificates::all(Path::new("/")),

@@ -8,9 +8,7 @@ use serde_json::Value as Json;
 
 use super::facts::{Disk, Manifest};
 use crate::node::kubeconfig::Kubeconfig;
-use crate::node::layout;
-
-const KUBELET_CONFIG: &str = "/var/lib/kubelet/config.yaml";
+use crate::node::{kubelet, layout};
 
 /// Returns the active swap devices and files, from the first column of `/proc/swaps`.
 pub(super) fn swap() -> Vec<String> {
@@ -38,17 +36,7 @@ pub(super) fn fail_swap_on() -> bool {
     if KUBELET_FLAGS.iter().any(allows) {
         return false;
     }
-    kubelet_config().get("failSwapOn").and_then(Json::as_bool).unwrap_or(true)
-}
-
-/// Returns whether a kubelet from 1.35 on refuses version 1 of control groups.
-pub(in crate::node) fn fail_cgroup_v1() -> bool {
-    kubelet_config().get("failCgroupV1").and_then(Json::as_bool).unwrap_or(true)
-}
-
-fn kubelet_config() -> Json {
-    let text = fs::read_to_string(KUBELET_CONFIG).unwrap_or_default();
-    serde_yaml::from_str(&text).unwrap_or(Json::Null)
+    kubelet::configuration().get("failSwapOn").and_then(Json::as_bool).unwrap_or(true)
 }
 
 /// Returns the server in the kubelet's kubeconfig.
@@ -84,7 +72,7 @@ pub(super) fn dir_size(dir: &Path) -> u64 {
 /// Returns the files that the kubelet reads as static pod manifests: all whose names do not begin
 /// with a dot.
 pub(super) fn manifests() -> Vec<Manifest> {
-    let named = kubelet_config();
+    let named = kubelet::configuration();
     let dir = named.get("staticPodPath").and_then(Json::as_str).unwrap_or(layout::MANIFESTS);
     in_dir(Path::new(dir))
 }

@@ -3,13 +3,10 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
-use crate::module_utils::Failure;
-use crate::node::edits::document::{self, Documents};
-use crate::node::edits::render::Texts;
-use crate::node::edits::{Edit, file, flags};
-use crate::yaml;
+use crate::node::edits::Edit;
+use crate::node::edits::document::Documents;
 
 /// A new value, with the one that the host has.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -54,55 +51,11 @@ pub(super) fn all(
     missing.map(|edit| Change { before: edit.found_in(live).cloned(), edit }).collect()
 }
 
-/// Returns the files that these edits change, by component.
-pub(crate) fn apply(files: &Texts, edits: &[Edit]) -> Result<Texts, Failure> {
-    let mut changed = Texts::new();
-    for (component, text) in
-        files.iter().filter(|(name, _)| edits.iter().any(|it| it.component == **name))
-    {
-        let failed = |error: serde_yaml::Error| {
-            Failure::new(format!("cannot change {}: {error}", file(component)))
-        };
-        let mut whole = document::read(text).map_err(failed)?;
-        for edit in edits.iter().filter(|edit| edit.component == *component) {
-            match edit.flag() {
-                Some(name) => set_flag(&mut whole, component, name, edit.value.as_ref()),
-                None => document::set(&mut whole, &edit.path, edit.value.as_ref()),
-            }
-        }
-        changed.insert(component.clone(), yaml::to_string(&whole).map_err(failed)?);
-    }
-    Ok(changed)
-}
-
-/// Replaces all occurrences of a flag in the command line of a pod.
-fn set_flag(pod: &mut Json, component: &str, name: &str, value: Option<&Json>) {
-    let containers = pod.pointer_mut("/spec/containers").and_then(Json::as_array_mut);
-    let Some(container) = containers.into_iter().flatten().find(|it| it["name"] == component)
-    else {
-        return;
-    };
-    let last = if container["args"].is_array() { "args" } else { "command" };
-    for list in ["command", "args"] {
-        let Some(Json::Array(words)) = container.get_mut(list) else { continue };
-        let mut has_value = false;
-        words.retain(|word| {
-            let flag = word
-                .as_str()
-                .filter(|word| word.starts_with('-'))
-                .map(|it| it.trim_start_matches('-'));
-            let is_value = std::mem::replace(&mut has_value, flag == Some(name)) && flag.is_none();
-            !is_value && flag.and_then(|flag| flag.split('=').next()) != Some(name)
-        });
-        let values = value.into_iter().flat_map(flags::values).filter(|_| list == last);
-        words.extend(values.map(|value| json!(format!("--{name}={value}"))));
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::edits::render::documents;
+    use crate::node::edits::apply;
+    use crate::node::edits::render::{Texts, documents};
 
     fn files(flags: &str, kubelet: &str) -> Texts {
         let pod = format!("spec: {{containers: [{{name: etcd, command: [etcd, {flags}]}}]}}");

@@ -15,13 +15,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use super::component::{self, Component};
 use super::edits::patches::Directory;
 use super::edits::record::{self, SETTINGS};
 use super::edits::render::{self, Configuration, Renderer};
 use super::edits::survey::running_version;
-use super::edits::{API_SERVER, Edit, file};
-use super::{kubeadm, layout};
+use super::edits::{self, Edit, file};
+use super::layout::{self, API_SERVER};
+use super::static_pod::{Component, component, outage};
 use crate::format::Format;
 use crate::module_utils::files::write_private;
 use crate::module_utils::{
@@ -29,7 +29,6 @@ use crate::module_utils::{
 };
 use crate::node::layout::Root;
 pub use change::Change;
-pub(super) use change::apply;
 pub use names::Names;
 
 /// Plans, applies or undoes a change of the settings on this host.
@@ -122,7 +121,7 @@ impl SettingsHost {
         let edits: Vec<_> = changes.iter().map(|change| change.edit.clone()).collect();
         let mut files = names.files(context, &self.request.new.cluster)?;
         files.extend(
-            apply(&render::live(Root::HOST), &edits)?
+            edits::apply(&render::live(Root::HOST), &edits)?
                 .into_iter()
                 .map(|(name, text)| (file(&name).into(), text)),
         );
@@ -152,7 +151,7 @@ impl SettingsHost {
         unstored: &Unstored,
         since: impl Fn(&Path) -> SystemTime,
     ) -> Result<Outcome, Failure> {
-        let (written, outage) = kubeadm::shorten_outage(|| {
+        let (written, outage) = outage::shorten(|| {
             replace(files)?;
             let manifest = |it: &Component| PathBuf::from(layout::manifest(it.name));
             let components = Component::all(Root::HOST).into_iter();
@@ -184,7 +183,7 @@ fn replace(files: &[(PathBuf, String)]) -> Result<(), Failure> {
         files.iter().partition(|(path, _)| path == Path::new(layout::ETCD_MANIFEST));
     let write = |(path, text): &(PathBuf, String)| write_private(path, &mut text.as_bytes());
     others.into_iter().try_for_each(write)?;
-    server.filter(|_| !etcd.is_empty()).into_iter().for_each(component::end);
+    server.filter(|_| !etcd.is_empty()).into_iter().for_each(component::terminate);
     etcd.into_iter().try_for_each(write)
 }
 

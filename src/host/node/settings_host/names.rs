@@ -8,11 +8,10 @@ use serde_json::Value as Json;
 
 use crate::module_utils::{Context, Failure};
 use crate::node::certificate::Parsed;
-use crate::node::component::Component;
-use crate::node::edits::API_SERVER;
-use crate::node::layout::Root;
+use crate::node::layout::{API_SERVER, Root};
 use crate::node::node_certificates::{Signer, directory};
 use crate::node::served;
+use crate::node::static_pod::Component;
 
 /// Changes of the names. Those that were added by hand stay.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

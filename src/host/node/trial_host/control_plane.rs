@@ -14,7 +14,7 @@ use super::root::{Root, Running, must};
 use super::{Refusal, Started, images, kubelet, memory, reason};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, commands};
-use crate::node::kubeadm::Probe;
+use crate::node::static_pod::Probe;
 
 /// Time for a component to accept connections.
 const TIMEOUT: Duration = Duration::from_secs(180);

@@ -5,15 +5,16 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::Refusal;
 use super::isolation::FILES;
 use super::manifest::{Component, Flags};
-use super::reason;
 use super::root::Root;
+use super::{Refusal, reason};
 use crate::module_utils::files::cannot;
 use crate::module_utils::{Failure, processes};
-use crate::node::edits::{KUBELET, document, file};
-use crate::node::precheck_host::options;
+use crate::node::edits::file;
+use crate::node::kubelet::options;
+use crate::node::layout::KUBELET;
+use crate::node::tree;
 
 /// User without privileges, so that the kubelet ends before it changes anything.
 const NOBODY: u32 = 65534;
@@ -87,7 +88,7 @@ fn copy_configuration(root: &Root) -> Result<(), Failure> {
     let mut files: Vec<_> =
         flags.get("config").map(PathBuf::from).into_iter().chain(entries).collect();
     let authorities = files.iter().filter_map(|file| {
-        let configuration = document::read(&fs::read_to_string(file).ok()?).ok()?;
+        let configuration = tree::read(&fs::read_to_string(file).ok()?).ok()?;
         let path = configuration["authentication"]["x509"]["clientCAFile"].as_str()?;
         Some(file.parent()?.join(path))
     });

@@ -1,11 +1,12 @@
 //! Static pods: their images, commands and volumes.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
 use crate::module_utils::Failure;
+use crate::node::static_pod::{Manifest, Mount};
+use crate::node::{flags, tree};
 
 /// The parts of a static pod that a trial needs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -19,123 +20,48 @@ pub(super) struct Component {
     pub environment: BTreeMap<String, String>,
 }
 
-/// A file or directory of the host in the container.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Mount {
-    pub from: PathBuf,
-    pub to: PathBuf,
-}
-
-#[derive(Deserialize)]
-struct Pod {
-    spec: Spec,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Spec {
-    containers: Vec<Container>,
-    #[serde(default)]
-    volumes: Vec<Volume>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Container {
-    name: String,
-    image: String,
-    #[serde(default)]
-    command: Vec<String>,
-    #[serde(default)]
-    args: Vec<String>,
-    #[serde(default)]
-    env: Vec<Variable>,
-    #[serde(default)]
-    volume_mounts: Vec<VolumeMount>,
-}
-
-#[derive(Deserialize)]
-struct Variable {
-    name: String,
-    #[serde(default)]
-    value: String,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct VolumeMount {
-    name: String,
-    mount_path: PathBuf,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Volume {
-    name: String,
-    host_path: Option<HostPath>,
-}
-
-#[derive(Deserialize)]
-struct HostPath {
-    path: PathBuf,
-}
-
 impl Component {
     /// Parses the manifest of a component.
     pub(super) fn parse(name: &str, manifest: &str) -> Result<Self, Failure> {
         let wrong = |reason: &str| {
             Failure::new(format!("cannot read the new manifest of {name}: {reason}"))
         };
-        let Pod { spec } =
-            serde_yaml::from_str(manifest).map_err(|error| wrong(&error.to_string()))?;
-        let container = spec.containers.into_iter().find(|container| container.name == name);
-        let container = container.ok_or_else(|| wrong("it has no container of this name"))?;
-        let mut words = container.command.into_iter().chain(container.args);
+        let pod = tree::read(manifest).map_err(|error| wrong(&error.to_string()))?;
+        let manifest = Manifest::new(name, &pod);
+        if manifest.container_name() != Some(name) {
+            return Err(wrong("it has no container of this name"));
+        }
+
+        let mut words = manifest.command().into_iter();
         let program = words.next().ok_or_else(|| wrong("it has no command"))?;
-        let from = |mount: &VolumeMount| {
-            let volume = spec.volumes.iter().find(|volume| volume.name == mount.name)?;
-            Some(volume.host_path.as_ref()?.path.clone())
-        };
-        let mounts = container.volume_mounts.iter();
         Ok(Self {
             name: name.to_owned(),
-            image: container.image,
+            image: manifest.image().ok_or_else(|| wrong("it has no image"))?.to_owned(),
             program: program.rsplit('/').next().unwrap_or_default().to_owned(),
             flags: Flags(words.collect()),
-            mounts: mounts
-                .filter_map(|mount| {
-                    Some(Mount { from: from(mount)?, to: mount.mount_path.clone() })
-                })
-                .collect(),
-            environment: container.env.into_iter().map(|one| (one.name, one.value)).collect(),
+            mounts: manifest.mounts().collect(),
+            environment: manifest.environment(),
         })
     }
 }
 
-/// Flags of a component, each `--NAME=VALUE`.
+/// The command line of a component, without its program.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Flags(pub Vec<String>);
 
 impl Flags {
     pub(super) fn get(&self, name: &str) -> Option<&str> {
-        self.0.iter().rev().find_map(|flag| match flag_of(flag) {
-            (found, value) if found == name => Some(value),
-            _ => None,
-        })
+        flags::last_value(&self.0, name)
     }
 
     pub(super) fn remove(&mut self, is_removed: impl Fn(&str) -> bool) {
-        self.0.retain(|flag| !is_removed(flag_of(flag).0));
+        self.0 = flags::without(&self.0, is_removed);
     }
 
     pub(super) fn set(&mut self, name: &str, value: &str) {
         self.remove(|known| known == name);
         self.0.push(format!("--{name}={value}"));
     }
-}
-
-fn flag_of(flag: &str) -> (&str, &str) {
-    flag.trim_start_matches('-').split_once('=').unwrap_or((flag.trim_start_matches('-'), ""))
 }
 
 /// Plugins that call webhooks.
@@ -222,7 +148,8 @@ spec:
     - --enable-admission-plugins=NodeRestriction,MutatingAdmissionWebhook
     - --etcd-servers=https://10.0.0.1:2379
     - --etcd-servers-overrides=/events#https://10.0.0.1:2382
-    - --bind-address=10.0.0.1
+    - --bind-address
+    - 10.0.0.1
     - --secure-port=6443
     image: registry.k8s.io/kube-apiserver:v1.34.9
     name: kube-apiserver

@@ -13,10 +13,9 @@ use super::{Refusal, Setup, Started, memory, new_files};
 use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Renderer};
-use crate::node::edits::{API_SERVER, KUBELET, STATIC_PODS};
+use crate::node::edits::{self, STATIC_PODS};
 use crate::node::etcd_snapshot::{Client, LocalMember};
-use crate::node::layout::Root;
-use crate::node::settings_host;
+use crate::node::layout::{API_SERVER, KUBELET, Root};
 use crate::version::Version;
 
 /// Files and settings of a trial.
@@ -48,7 +47,7 @@ pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Fail
     let previous =
         (!setup.previous.is_empty()).then(|| Previous::new(&context, &setup)).transpose()?;
     // Without manifests, only the kubelet is tried.
-    let changed = settings_host::apply(&render::live(Root::HOST), &setup.changes)?;
+    let changed = edits::apply(&render::live(Root::HOST), &setup.changes)?;
     let has_servers = match &previous {
         Some(previous) => !previous.manifests().is_empty(),
         None => !changed.keys().eq([KUBELET]),

@@ -8,9 +8,9 @@ use serde::Deserialize;
 use super::{Setup, new_files};
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Texts};
-use crate::node::edits::{ETCD, KUBELET, STATIC_PODS, file};
+use crate::node::edits::{STATIC_PODS, file};
 use crate::node::host_state::HostState;
-use crate::node::layout::Root;
+use crate::node::layout::{ETCD, KUBELET, Root};
 
 /// Restored files by path.
 pub(super) struct Previous(BTreeMap<String, String>);

@@ -20,22 +20,20 @@
 //! answers it. An API server that also uses other members of etcd does not need its own, and is not ended with it.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
-use serde_json::Value as Json;
 
-use super::kubelet;
+use super::Manifest;
 use super::readiness::{self, Probe};
 use crate::module_utils::{Milestone, connections, processes};
-use crate::node::edits::{self, STATIC_PODS};
 use crate::node::kubeconfig::Kubeconfig;
-use crate::node::layout::{self, Root};
+use crate::node::kubelet;
+use crate::node::layout::{self, API_SERVER, ETCD, Root};
 
-const API_SERVER: &str = "manifests/kube-apiserver.yaml";
 const PAUSE: Duration = Duration::from_millis(100);
 /// Each further end would double the time after which the kubelet starts the API server again.
 const ENDS_WITHOUT_ETCD: usize = 2;
@@ -54,7 +52,7 @@ pub(crate) fn shorten<T>(upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) 
 
 /// Runs a function, and also returns how long the API server was away.
 pub(crate) fn measure_outage<T>(work: impl FnOnce() -> T) -> (T, Option<Milestone>) {
-    let manifest = fs::read_to_string(Path::new(layout::CONFIGURATION).join(API_SERVER));
+    let manifest = fs::read_to_string(layout::manifest(API_SERVER));
     measure(manifest.ok().as_deref().and_then(probe), work)
 }
 
@@ -77,14 +75,13 @@ pub(crate) fn replace_manifests<T>(replace: impl FnOnce() -> T) -> (T, Option<Mi
 
 /// Replaces manifests, and ends all components of the control plane at once, also those that stay the same: their caches
 /// can be from other data.
-pub(super) fn restart_control_plane<T>(
+pub(crate) fn restart_control_plane<T>(
     root: Root,
     restart_kubelet: &dyn Fn(),
     replace: impl FnOnce() -> T,
 ) -> T {
-    let manifests = STATIC_PODS.iter().map(|(name, _)| root.path(&edits::file(name)));
-    let (etcd, others): (Vec<_>, Vec<_>) =
-        manifests.filter_map(Pod::read).partition(|pod| pod.path.ends_with("etcd.yaml"));
+    let pods = layout::STATIC_PODS.into_iter().filter_map(|name| Pod::read(root, name));
+    let (etcd, others): (Vec<_>, Vec<_>) = pods.partition(|pod| pod.path.ends_with("etcd.yaml"));
     let replaced = replace();
     for pod in others.iter().chain(etcd.iter().filter(|etcd| etcd.is_replaced())) {
         pod.kill();
@@ -96,8 +93,7 @@ pub(super) fn restart_control_plane<T>(
 /// Waits until the API server of this host is ready after a time in which a new kubelet can restart it, or until that takes
 /// too long. Returns how long it was away.
 pub(crate) fn await_api_server(time: Duration) -> Option<Milestone> {
-    let probe =
-        probe(&fs::read_to_string(Path::new(layout::CONFIGURATION).join(API_SERVER)).ok()?)?;
+    let probe = probe(&fs::read_to_string(layout::manifest(API_SERVER)).ok()?)?;
     let earliest = Instant::now() + time;
     milestone(readiness::wait(|| probe.is_ready(), earliest, earliest + TIME_TO_START))
 }
@@ -106,9 +102,8 @@ fn milestone(outage: Duration) -> Option<Milestone> {
     (!outage.is_zero()).then_some(Milestone::ApiOutage { seconds: outage.as_secs_f64() })
 }
 
-struct Host {
-    /// Directory of the settings that kubeadm writes.
-    settings: PathBuf,
+struct Host<'a> {
+    root: Root<'a>,
     /// How long the kubelet can wait for an answer without etcd. After each closed connection, it waits longer
     /// before it watches its pods again.
     time_to_ask: Duration,
@@ -120,10 +115,10 @@ struct Host {
     restart_kubelet: Box<dyn Fn() + Sync>,
 }
 
-impl Host {
+impl Host<'_> {
     fn new() -> Self {
         Self {
-            settings: PathBuf::from(layout::CONFIGURATION),
+            root: Root::HOST,
             time_to_ask: Duration::from_secs(3),
             time_to_answer: Duration::from_secs(5),
             delays_pods: kubelet::delays_pods(),
@@ -133,7 +128,7 @@ impl Host {
 
     /// `patience` is the time to wait for an API server that has been replaced.
     fn follow<T>(&self, upgrade: impl FnOnce() -> T, patience: Duration) -> (T, Option<Milestone>) {
-        let (etcd, api_server) = (Pod::read(self.etcd()), Pod::read(self.api_server()));
+        let (etcd, api_server) = (Pod::read(self.root, ETCD), Pod::read(self.root, API_SERVER));
         let etcd = etcd.filter(|_| !api_server.as_ref().is_some_and(Pod::has_other_etcd));
         let before = fs::read_to_string(self.api_server()).ok();
         measure(before.as_deref().and_then(probe), || {
@@ -175,7 +170,7 @@ impl Host {
                 {
                     ended.extend(api_server.kill());
                 }
-            } else if let Some(new) = Pod::read(self.etcd()) {
+            } else if let Some(new) = Pod::read(self.root, ETCD) {
                 etcd = Some(new);
             } else if can_restart && etcd.as_ref().is_some_and(Pod::is_replaced) {
                 ended.extend(api_server.kill());
@@ -198,7 +193,7 @@ impl Host {
 
     /// Restarts the kubelet after the end of this host's API server, unless another one answers it. Returns whether it has.
     fn hurry_kubelet(&self) -> bool {
-        let server = Kubeconfig::server(&self.settings.join("kubelet.conf"));
+        let server = Kubeconfig::server(&self.root.path(layout::KUBELET_CONF));
         let own = fs::read_to_string(self.api_server()).ok().and_then(|text| probe(&text));
         let is_served =
             own.zip(server).is_some_and(|(probe, server)| probe.finds_server_at(&server));
@@ -217,7 +212,7 @@ impl Host {
 
     /// Returns the port of the API servers, or of their load balancer.
     fn port_for_kubelet(&self) -> Option<u16> {
-        let server = Kubeconfig::server(&self.settings.join("kubelet.conf"))?;
+        let server = Kubeconfig::server(&self.root.path(layout::KUBELET_CONF))?;
         let port = server.trim_end_matches('/').rsplit(':').next()?;
         Some(port.parse().unwrap_or(443))
     }
@@ -256,44 +251,43 @@ impl Host {
         }
     }
 
-    fn etcd(&self) -> PathBuf {
-        self.settings.join("manifests/etcd.yaml")
-    }
-
     fn api_server(&self) -> PathBuf {
-        self.settings.join(API_SERVER)
+        self.root.path(&layout::manifest(API_SERVER))
     }
 }
 
 /// A static pod that ran when its manifest was read.
 struct Pod {
     path: PathBuf,
-    manifest: String,
+    text: String,
+    manifest: Manifest,
     command: Vec<String>,
     process: Pid,
 }
 
 impl Pod {
-    fn read(path: PathBuf) -> Option<Self> {
-        let manifest = fs::read_to_string(&path).ok()?;
-        let command = command(&manifest)?;
-        Some(Self { process: find(&command)?, path, manifest, command })
+    fn read(root: Root, name: &str) -> Option<Self> {
+        let path = root.path(&layout::manifest(name));
+        let text = fs::read_to_string(&path).ok()?;
+        let manifest = Manifest::parse(name, &text);
+        let command = manifest.command();
+        Some(Self { process: find(&command)?, path, text, manifest, command })
     }
 
     fn is_replaced(&self) -> bool {
-        fs::read_to_string(&self.path).is_ok_and(|new| new != self.manifest)
+        fs::read_to_string(&self.path).is_ok_and(|new| new != self.text)
     }
 
     /// Returns whether this is an etcd that was replaced, and accepts no more clients.
     fn is_stopping_etcd(&self) -> bool {
-        let urls = self.command.iter().find_map(|word| word.strip_prefix("--listen-client-urls="));
+        let urls = self.manifest.flag("listen-client-urls");
         let port = urls.and_then(|urls| urls.rsplit(':').next()?.parse().ok());
         self.is_replaced() && port.is_some_and(|port| !connections::is_listening(port))
     }
 
     /// Returns whether this is an API server with several members of etcd.
     fn has_other_etcd(&self) -> bool {
-        self.command.iter().any(|word| word.starts_with("--etcd-servers=") && word.contains(','))
+        self.manifest.flag("etcd-servers").is_some_and(|servers| servers.contains(','))
     }
 
     /// Ends the pod's current process, which the kubelet may have started again, and returns it.
@@ -304,27 +298,15 @@ impl Pod {
     }
 
     fn port(&self) -> u16 {
-        let port = self.command.iter().rev().find_map(|word| word.strip_prefix("--secure-port="));
+        let port = self.manifest.flag("secure-port");
         port.and_then(|port| port.parse().ok()).unwrap_or(6443)
     }
 }
 
-/// Returns the command line in the manifest of a static pod.
-fn command(manifest: &str) -> Option<Vec<String>> {
-    let pod: Json = serde_yaml::from_str(manifest).ok()?;
-    let container = pod.pointer("/spec/containers/0")?;
-    let words = ["command", "args"].into_iter().filter_map(|key| container.get(key)?.as_array());
-    Some(words.flatten().filter_map(|word| word.as_str().map(str::to_owned)).collect())
-}
-
 /// Returns the probe for the API server of a manifest.
-fn probe(manifest: &str) -> Option<Probe> {
-    let command = command(manifest)?;
-    let flag = |name: &str| {
-        let flags = command.iter().filter_map(|word| word.strip_prefix("--")?.split_once('='));
-        flags.into_iter().rfind(|(known, _)| *known == name).map(|(_, value)| value)
-    };
-    Some(Probe::new(flag))
+fn probe(text: &str) -> Option<Probe> {
+    let manifest = Manifest::parse(API_SERVER, text);
+    manifest.has_container().then(|| Probe::new(|name| manifest.flag(name)))
 }
 
 fn find(command: &[String]) -> Option<Pid> {
@@ -340,7 +322,6 @@ mod tests {
     use std::net::TcpListener;
 
     use super::*;
-    use crate::node::edits::{API_SERVER, ETCD};
     use crate::node::testing::{ClosedPort, FakeNode, is_killed};
 
     fn node(port: u16) -> FakeNode {
@@ -350,9 +331,9 @@ mod tests {
         node
     }
 
-    fn host(node: &FakeNode) -> Host {
+    fn host(node: &FakeNode) -> Host<'_> {
         Host {
-            settings: node.path(layout::CONFIGURATION),
+            root: node.root(),
             time_to_ask: PAUSE,
             time_to_answer: Duration::from_millis(300),
             delays_pods: false,

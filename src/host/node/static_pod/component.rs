@@ -6,13 +6,12 @@ use std::time::{Duration, Instant, SystemTime};
 
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
-use super::edits::{API_SERVER, Manifest};
-use super::kubeadm::{Probe, logs};
-use super::layout::{self, Root};
+use super::{Manifest, Probe, logs};
 use crate::deadline;
 use crate::module_utils::http::{self, Request};
 use crate::module_utils::process::stop_requested;
 use crate::module_utils::{Context, Failure, processes};
+use crate::node::layout::{self, API_SERVER, Root};
 
 const PAUSE: Duration = Duration::from_millis(200);
 /// Time for a component to answer its last requests. It would wait much longer for its clients' watches.
@@ -22,14 +21,14 @@ const STEADY: Duration = Duration::from_secs(2);
 /// Number of restarts of a container after which it is not waited for.
 const CRASHES: u32 = 2;
 
-pub(super) struct Component {
+pub(crate) struct Component {
     pub name: &'static str,
     pub manifest: Manifest,
 }
 
 impl Component {
     /// Returns the components that have a manifest, etcd first.
-    pub(super) fn all(root: Root) -> Vec<Self> {
+    pub(crate) fn all(root: Root) -> Vec<Self> {
         let read = |name: &'static str| {
             let text = fs::read_to_string(root.path(&layout::manifest(name))).ok()?;
             Some(Self { name, manifest: Manifest::parse(name, &text) })
@@ -37,12 +36,12 @@ impl Component {
         layout::STATIC_PODS.into_iter().filter_map(read).collect()
     }
 
-    pub(super) fn process(&self) -> Option<u32> {
+    pub(crate) fn process(&self) -> Option<u32> {
         processes::by_command(&self.manifest.command())
     }
 
     /// Returns the process if it has started before this time.
-    pub(super) fn process_before(&self, time: SystemTime) -> Option<u32> {
+    pub(crate) fn process_before(&self, time: SystemTime) -> Option<u32> {
         self.process().filter(|process| processes::started(*process).is_some_and(|at| at < time))
     }
 
@@ -64,7 +63,7 @@ impl Component {
     }
 
     /// Waits until a process that has started after `since` is healthy. Fails early if its container keeps ending.
-    pub(super) fn wait(&self, since: SystemTime, limit: Duration) -> Result<(), Failure> {
+    pub(crate) fn wait(&self, since: SystemTime, limit: Duration) -> Result<(), Failure> {
         let (end, mut healthy, mut first) = (deadline::after(limit), None, None);
         loop {
             let process = self.process().filter(|_| self.process_before(since).is_none());
@@ -97,7 +96,7 @@ impl Component {
 }
 
 /// Ends the process of a container, which the kubelet then starts again.
-pub(super) fn end(process: u32) {
+pub(crate) fn terminate(process: u32) {
     let Some(process) = i32::try_from(process).ok().and_then(Pid::from_raw) else { return };
     for signal in [Signal::TERM, Signal::KILL] {
         let (began, _) = (Instant::now(), kill_process(process, signal));
@@ -111,6 +110,6 @@ pub(super) fn end(process: u32) {
 }
 
 /// Returns the time of a file's last change, or the earliest time if it is missing.
-pub(super) fn modified(path: impl AsRef<std::path::Path>) -> SystemTime {
+pub(crate) fn modified(path: impl AsRef<std::path::Path>) -> SystemTime {
     fs::metadata(path).and_then(|it| it.modified()).unwrap_or(SystemTime::UNIX_EPOCH)
 }

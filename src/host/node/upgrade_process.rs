@@ -27,7 +27,7 @@ pub(crate) fn wait(seconds: i64) -> Result<(), Failure> {
 }
 
 /// Ends the upgrade that runs on this host.
-pub(super) fn kill() {
+pub(crate) fn kill() {
     if let Some(process) = find().and_then(|number| Pid::from_raw(i32::try_from(number).ok()?)) {
         let _ = kill_process(process, Signal::KILL);
     }

@@ -1,21 +1,22 @@
 //! Options of the kubelet and of the control plane's components, from the files that set them.
 
-use crate::node::layout;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
+use crate::node::layout;
+
 /// Files with the kubelet's flags, and directories of its systemd unit.
 const FILES: [&str; 3] =
     ["etc/default/kubelet", "etc/sysconfig/kubelet", "var/lib/kubelet/kubeadm-flags.env"];
 const UNITS: [&str; 3] = ["etc/systemd/system", "usr/lib/systemd/system", "lib/systemd/system"];
-const CONFIG: &str = "var/lib/kubelet/config.yaml";
+const CONFIG: &str = layout::relative(layout::KUBELET_CONFIGURATION);
 const MANIFESTS: &str = layout::relative(layout::MANIFESTS);
 
 /// Returns the options below `root`, each as `--NAME=VALUE`, by file.
-pub(super) fn all(root: &Path) -> BTreeMap<String, Vec<String>> {
+pub(crate) fn all(root: &Path) -> BTreeMap<String, Vec<String>> {
     let mut files: Vec<PathBuf> = FILES.iter().map(|file| root.join(file)).collect();
     for unit in UNITS.map(|unit| root.join(unit)) {
         // On most systems, /lib is a link to /usr/lib.
@@ -42,7 +43,7 @@ pub(super) fn all(root: &Path) -> BTreeMap<String, Vec<String>> {
 }
 
 /// Returns the file below `root` with a flag or a feature gate of the kubelet that a message names.
-pub(in crate::node) fn kubelet_file_with(root: &Path, message: &str) -> Option<String> {
+pub(crate) fn kubelet_file_with(root: &Path, message: &str) -> Option<String> {
     let words: Vec<_> = message.split(|c: char| !c.is_alphanumeric() && c != '-').collect();
     let is_named = |option: &String| {
         let (name, value) = option.split_once('=').unwrap_or((option, ""));

@@ -1,4 +1,4 @@
-//! Flags of the control plane's components.
+//! Flags of the kubelet and of the control plane's components.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -87,6 +87,11 @@ pub(crate) fn parse(words: &[String]) -> (Vec<String>, Map<String, Json>) {
     (without(words, |_| true), flags)
 }
 
+/// Returns the last value of a flag in a command line.
+pub(crate) fn last_value<'a>(words: &'a [String], name: &str) -> Option<&'a str> {
+    occurrences(words).into_iter().rfind(|flag| flag.name == name).map(|flag| flag.value)
+}
+
 /// Returns a command line without the flags of some names, and without their values.
 pub(crate) fn without(words: &[String], is_removed: impl Fn(&str) -> bool) -> Vec<String> {
     let mut rest = words.to_vec();
@@ -94,6 +99,11 @@ pub(crate) fn without(words: &[String], is_removed: impl Fn(&str) -> bool) -> Ve
         rest.drain(flag.positions);
     }
     rest
+}
+
+/// Returns the command line of a container.
+pub(crate) fn command_line(container: &Json) -> Vec<String> {
+    COMMAND_LISTS.iter().flat_map(|list| words(&container[list])).collect()
 }
 
 /// Returns the words of a container's `command` or `args`.
@@ -124,7 +134,7 @@ fn items(flag: &Json) -> impl Iterator<Item = &str> {
 }
 
 /// Returns whether a flag with the values `found` has the effect of one with the values `wanted`.
-pub(super) fn is_in_effect(name: &str, wanted: &Json, found: &Json) -> bool {
+pub(crate) fn is_in_effect(name: &str, wanted: &Json, found: &Json) -> bool {
     if SETS.contains(&name) {
         return items(wanted).collect::<BTreeSet<_>>() == items(found).collect();
     }
@@ -133,13 +143,13 @@ pub(super) fn is_in_effect(name: &str, wanted: &Json, found: &Json) -> bool {
 }
 
 /// Returns the values of a flag that follow its default and override it.
-pub(super) fn after(name: &str, flag: &Json, default: &Json) -> Option<Json> {
+pub(crate) fn after(name: &str, flag: &Json, default: &Json) -> Option<Json> {
     let rest = flag.as_array()?.strip_prefix(default.as_array()?.as_slice())?;
     (!rest.is_empty() && !REPEATED.contains(&name)).then(|| json!(rest))
 }
 
 /// Returns the values to append to a command line that has `found`, for the effect of `wanted`.
-pub(super) fn missing(name: &str, wanted: &Json, found: Option<&Json>) -> Vec<String> {
+pub(crate) fn missing(name: &str, wanted: &Json, found: Option<&Json>) -> Vec<String> {
     let found = found.unwrap_or(&Json::Null);
     if is_list(name) {
         let missing = items(wanted).filter(|item| items(found).all(|known| known != *item));

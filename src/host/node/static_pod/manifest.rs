@@ -1,25 +1,37 @@
 //! Values in the manifest of a static pod, however it is formatted.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
-use super::{document, flags};
+use crate::node::{flags, tree};
 
 /// A manifest that cannot be parsed has no values.
-#[derive(Debug)]
-pub struct Manifest {
+#[derive(Debug, Default)]
+pub(crate) struct Manifest {
     volumes: Json,
     container: Json,
     flags: Map<String, Json>,
 }
 
+/// A file or directory of the host in the container.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Mount {
+    pub from: PathBuf,
+    pub to: PathBuf,
+}
+
 impl Manifest {
     /// Reads the container with the name of the component, or else the first.
-    pub fn parse(component: &str, text: &str) -> Self {
-        let pod = document::read(text).unwrap_or_default();
-        let container = pod["spec"]["containers"][Self::container_index(component, &pod)].clone();
-        let flags = flags::parse(&document::command(&container)).1;
+    pub(crate) fn parse(component: &str, text: &str) -> Self {
+        Self::new(component, &tree::read(text).unwrap_or_default())
+    }
+
+    pub(crate) fn new(component: &str, pod: &Json) -> Self {
+        let container = pod["spec"]["containers"][Self::container_index(component, pod)].clone();
+        let flags = flags::parse(&flags::command_line(&container)).1;
         Self { volumes: pod["spec"]["volumes"].clone(), container, flags }
     }
 
@@ -29,28 +41,55 @@ impl Manifest {
         containers.position(|container| container["name"] == component).unwrap_or(0)
     }
 
-    pub fn image(&self) -> Option<&str> {
+    pub(crate) fn has_container(&self) -> bool {
+        !self.container.is_null()
+    }
+
+    pub(crate) fn container_name(&self) -> Option<&str> {
+        self.container["name"].as_str()
+    }
+
+    pub(crate) fn image(&self) -> Option<&str> {
         self.container["image"].as_str()
     }
 
-    pub fn command(&self) -> Vec<String> {
-        document::command(&self.container)
+    pub(crate) fn command(&self) -> Vec<String> {
+        flags::command_line(&self.container)
     }
 
-    pub fn flag_names(&self) -> impl Iterator<Item = &str> {
+    /// Returns the variables of the container. Those that the kubelet takes from elsewhere are empty.
+    pub(crate) fn environment(&self) -> BTreeMap<String, String> {
+        let variables = entries(&self.container["env"]).filter_map(|variable| {
+            let value = variable["value"].as_str().unwrap_or_default();
+            Some((variable["name"].as_str()?.to_owned(), value.to_owned()))
+        });
+        variables.collect()
+    }
+
+    /// Returns the files and directories of the host that the container mounts.
+    pub(crate) fn mounts(&self) -> impl Iterator<Item = Mount> {
+        entries(&self.container["volumeMounts"]).filter_map(|mount| {
+            let volume = entries(&self.volumes).find(|volume| volume["name"] == mount["name"])?;
+            let mut from = PathBuf::from(volume["hostPath"]["path"].as_str()?);
+            from.extend(mount["subPath"].as_str().filter(|path| !path.is_empty()));
+            Some(Mount { from, to: mount["mountPath"].as_str()?.into() })
+        })
+    }
+
+    pub(crate) fn flag_names(&self) -> impl Iterator<Item = &str> {
         self.flags.keys().map(String::as_str)
     }
 
     /// Returns the URL at which the kubelet asks whether the container is ready, or else whether it is alive.
-    pub fn probe_url(&self) -> Option<String> {
+    pub(crate) fn probe_url(&self) -> Option<String> {
         let get = ["readinessProbe", "livenessProbe"]
             .iter()
-            .find_map(|it| self.container[it].get("httpGet"))?;
+            .find_map(|probe| self.container[probe].get("httpGet"))?;
         let named = entries(&self.container["ports"]).find(|port| port["name"] == get["port"]);
         let port = named.map_or(&get["port"], |port| &port["containerPort"]).as_u64()?;
-        let (scheme, host) =
-            (get["scheme"].as_str().unwrap_or("http").to_lowercase(), get["host"].as_str());
-        let host = match host.unwrap_or("127.0.0.1") {
+
+        let scheme = get["scheme"].as_str().unwrap_or("http").to_lowercase();
+        let host = match get["host"].as_str().unwrap_or("127.0.0.1") {
             host if host.contains(':') => format!("[{host}]"),
             host => host.to_owned(),
         };
@@ -58,19 +97,16 @@ impl Manifest {
     }
 
     /// Returns the last value of a flag, which is the one in effect.
-    pub fn flag(&self, name: &str) -> Option<&str> {
+    pub(crate) fn flag(&self, name: &str) -> Option<&str> {
         flags::values(self.flags.get(name)?).last()
     }
 
     /// Returns the path on the host of the file or directory in a flag.
-    pub fn host_path(&self, flag: &str) -> Option<PathBuf> {
+    pub(crate) fn host_path(&self, flag: &str) -> Option<PathBuf> {
         let inside = Path::new(self.flag(flag)?);
-        let mounted = entries(&self.container["volumeMounts"]).filter_map(|mount| {
-            let rest = inside.strip_prefix(mount["mountPath"].as_str()?).ok()?;
-            let volume = entries(&self.volumes).find(|volume| volume["name"] == mount["name"])?;
-            let root = Path::new(volume["hostPath"]["path"].as_str()?)
-                .join(mount["subPath"].as_str().unwrap_or(""));
-            Some((rest.components().count(), root.join(rest).components().collect()))
+        let mounted = self.mounts().filter_map(|mount| {
+            let rest = inside.strip_prefix(&mount.to).ok()?;
+            Some((rest.components().count(), mount.from.join(rest).components().collect()))
         });
         Some(mounted.min().map_or_else(|| inside.to_owned(), |(_, path)| path))
     }

@@ -10,14 +10,14 @@ use crate::module_utils::Failure;
 use crate::module_utils::files::write_private;
 use crate::node::layout::Root;
 
-const FILE: &str = "/var/lib/kubelet/kubeadm-flags.env";
+pub(super) const FILE: &str = "/var/lib/kubelet/kubeadm-flags.env";
 
-pub(super) fn read(root: Root) -> String {
+pub(crate) fn read(root: Root) -> String {
     fs::read_to_string(root.path(FILE)).unwrap_or_default()
 }
 
 /// Restores everything but the flags that kubeadm has removed on purpose.
-pub(super) fn restore(root: Root, before: &str) -> Result<(), Failure> {
+pub(crate) fn restore(root: Root, before: &str) -> Result<(), Failure> {
     match restored(before, &read(root)) {
         Some(text) => write_private(&root.path(FILE), &mut text.as_bytes()),
         None => Ok(()),
