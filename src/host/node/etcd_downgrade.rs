@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::etcd_snapshot::{Client, LocalMember};
+use super::etcd::{Client, LocalMember};
 use super::layout::Root;
 use crate::module_utils::args::{Number, Text};
 use crate::module_utils::process::stop_requested;

@@ -10,9 +10,9 @@ use serde_json::json;
 
 use super::edits::render::Texts;
 use super::edits::{self, Edit};
-use super::etcd_snapshot::{Client, LocalMember, require_free, set_aside};
+use super::etcd::data::{require_free, set_aside};
+use super::etcd::{self, Client, Etcd, LocalMember, Member};
 use super::layout::{ETCD, Root};
-use super::precheck_host::{Etcd, Member, etcd};
 use super::static_pod;
 use crate::deadline;
 use crate::module_utils::args::{Number, Text, TextList};
@@ -122,7 +122,7 @@ impl EtcdMember {
         let seconds = self.timeout.map_or(300, |it| it.0.try_into().unwrap_or(0));
         let end = deadline::after(Duration::from_secs(seconds));
         let attempt = || {
-            let etcd = etcd::collect(context, root)
+            let etcd = etcd::status(context, root)
                 .ok_or_else(|| Failure::new("this host has no member of etcd"))?;
             match &etcd.error {
                 Some(error) => Err(Failure::new(error)),

@@ -4,9 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::etcd_snapshot::LocalMember;
+use super::etcd::{self, LocalMember};
 use super::layout::Root;
-use super::precheck_host::etcd;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
@@ -27,7 +26,7 @@ impl Module for EtcdStatus {
         let service =
             LocalMember::external(context, Root::HOST).filter(|member| member.service.is_some());
         Ok(Outcome::default()
-            .with("etcd", json(etcd::collect(context, Root::HOST))?)
+            .with("etcd", json(etcd::status(context, Root::HOST))?)
             .with("member", json(LocalMember::from_manifest(Root::HOST))?)
             .with("service", json(service)?))
     }

@@ -15,10 +15,11 @@ use serde_json::{Value as Json, json};
 use super::changes::files::is_credential;
 use super::edits::patches::{self, Directory, Patches};
 use super::edits::render::{self, Renderer, Texts};
-use super::etcd_snapshot::{LocalMember, set_aside};
+use super::etcd::LocalMember;
+use super::etcd::data::set_aside;
 use super::layout::{self, API_SERVER, Root};
 use super::static_pod::Component;
-use super::{node_certificates, served};
+use super::{pki, served};
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::process::stop_requested;
 use crate::module_utils::{
@@ -119,7 +120,7 @@ impl JoinHost {
         let read =
             |path: &Path| fs::read_to_string(path).map_err(|error| cannot("read", path, &error));
         let mut files = BTreeMap::new();
-        for path in SHARED.map(|name| node_certificates::directory(root).join(name)) {
+        for path in SHARED.map(|name| pki::directory(root).join(name)) {
             files.insert(path.clone(), read(&path)?);
         }
         // Such as the keys of Secrets and the audit policy. Flags that end with `path` name logs.

@@ -19,7 +19,7 @@ use crate::version::Version;
 
 /// Values of `address` for the repository that is configured, with another minor version or as it is.
 const SWITCH: &str = "switch";
-pub(super) const KEEP: &str = "keep";
+const KEEP: &str = "keep";
 
 /// Points the package repository of Kubernetes to the minor version of `version`, and updates only its
 /// package lists. Changes nothing if one repository has all minor versions. If the repository does not
@@ -121,6 +121,26 @@ pub(super) fn available_next(
         true => Ok(Available::new()),
         false => manager.available_from(context, &sources, names),
     }
+}
+
+/// Returns the versions of kubeadm that the configured repositories have and, if `repository` is not
+/// `keep`, the one that the module would configure for `target`.
+pub(super) fn offered_versions(
+    context: &Context,
+    repository: &str,
+    target: Version,
+) -> Result<Vec<String>, Failure> {
+    let manager = packages::of_kubelet(context).ok_or_else(|| {
+        Failure::new("cannot list the available packages: unknown package manager")
+    })?;
+    let kubeadm = ["kubeadm".to_owned()];
+    let mut available = manager.available(context, &kubeadm)?;
+    let mut versions = available.remove("kubeadm").unwrap_or_default();
+    if repository != KEEP {
+        let next = available_next(context, manager, repository, target, &kubeadm)?;
+        versions.extend(next.into_values().flatten());
+    }
+    Ok(versions)
 }
 
 impl Host<'_> {

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Map;
 
-use super::precheck_host::offered_versions;
+use super::kube_repository::offered_versions;
 use crate::module_utils::args::{Number, Text};
 use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{

@@ -1,13 +1,9 @@
 //! `etcd_snapshot`, the part that runs on the host: saves and verifies snapshots of etcd, and
 //! restores a member from one.
 
-mod client;
-mod external;
-mod member;
 mod restore;
 mod revision;
 mod status;
-mod tool;
 mod verify;
 
 use std::fs;
@@ -24,15 +20,12 @@ use crate::module_utils::files::cannot;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
 };
+use crate::node::etcd::data::free_space;
+use crate::node::etcd::tool::Tool;
+use crate::node::etcd::{Client, LocalMember};
 use crate::node::layout::Root;
-pub(super) use client::Client;
-pub(super) use member::Member as LocalMember;
-use member::Member;
-pub(super) use restore::set_aside;
 use restore::{Restore, cluster_text};
 use status::Status;
-use tool::Tool;
-pub(super) use tool::{can_restore, has_candidates, snapshotter};
 
 /// Prefix of snapshot names.
 const PREFIX: &str = "etcd-snapshot-";
@@ -114,8 +107,8 @@ impl Module for EtcdSnapshot {
 }
 
 impl EtcdSnapshot {
-    fn member(&self, context: &Context) -> Member {
-        Member::find(context, Root::HOST, self.endpoint.clone(), self.pki.clone())
+    fn member(&self, context: &Context) -> LocalMember {
+        LocalMember::find(context, Root::HOST, self.endpoint.clone(), self.pki.clone())
     }
 
     fn path(&self) -> Result<&Path, Failure> {
@@ -247,27 +240,6 @@ fn describe_snapshot(outcome: Outcome, path: &Path) -> Result<Outcome, Failure> 
         .with("revision", status.revision)
         .with("total_keys", status.total_keys)
         .with("size", size))
-}
-
-/// Returns the free space of the file system that holds the directory, or that will hold it, and a path on it.
-fn free_space(dir: &Path) -> Result<(u64, &Path), Failure> {
-    let existing = dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("/"));
-    let stat = rustix::fs::statvfs(existing)
-        .map_err(|error| Failure::new(format!("{}: {error}", existing.display())))?;
-    Ok((stat.f_bavail * stat.f_frsize, existing))
-}
-
-/// Checks that a directory has space for this many more bytes.
-pub(super) fn require_free(dir: &Path, bytes: u64) -> Result<(), Failure> {
-    match free_space(dir)? {
-        (free, _) if free > bytes => Ok(()),
-        (free, existing) => Err(Failure::new(format!(
-            "not enough space in {}: {} MB free, but {} MB are needed",
-            existing.display(),
-            free >> 20,
-            bytes >> 20
-        ))),
-    }
 }
 
 /// Checks that a directory has space for a snapshot.

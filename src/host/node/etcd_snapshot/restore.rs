@@ -4,19 +4,18 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::FlockOperation;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::member::Member;
 use super::status::Status;
-use super::tool::{NewMember, Tool};
 use super::{require_space, verify};
 use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, Outcome};
 use crate::modules::mount::mounts::Mounts;
-use crate::node::layout::STOPPED_MANIFESTS;
-use crate::node::layout::{self, Root};
+use crate::node::etcd::LocalMember;
+use crate::node::etcd::data::fail_if_running;
+use crate::node::etcd::tool::{NewMember, Tool};
+use crate::node::layout;
 
 /// File in the member's directory that records the restore. It is written before the directory is
 /// moved into place, so its presence proves that the restore is complete.
@@ -28,7 +27,7 @@ pub(super) struct Restore<'a> {
     pub snapshot: &'a Path,
     /// Expected SHA-256 of the snapshot file.
     pub sha256: Option<&'a str>,
-    pub member: &'a Member,
+    pub member: &'a LocalMember,
     /// All members as `name=url`, separated by commas.
     pub cluster: &'a str,
     pub token: &'a str,
@@ -158,7 +157,7 @@ impl Restore<'_> {
 
     /// Checks the arguments that etcd would reject when it starts, before anything is changed.
     fn check_arguments(&self) -> Result<(), Failure> {
-        let Member { name, peer_url, wal_dir, .. } = self.member;
+        let LocalMember { name, peer_url, wal_dir, .. } = self.member;
         if name.is_empty() || peer_url.is_empty() {
             return Err(Failure::new(
                 "cannot determine the member's name and peer URL: this host has neither a manifest \
@@ -231,45 +230,8 @@ impl Restore<'_> {
     }
 }
 
-/// Moves the data of a stopped member aside, within their directories, which can be mount points. Returns their new paths.
-pub(crate) fn set_aside(root: Root, member: &Member) -> Result<Vec<PathBuf>, Failure> {
-    let data = member.data_dir.join("member");
-    fail_if_running(&data, &root.path(layout::ETCD_MANIFEST))?;
-    let suffix = jiff::Timestamp::now().strftime(".failed-%Y%m%dT%H%M%SZ").to_string();
-    let mut moved = Vec::new();
-    for path in std::iter::once(&data).chain(&member.wal_dir).filter(|path| path.exists()) {
-        let kept = PathBuf::from(format!("{}{suffix}", path.display()));
-        fs::rename(path, &kept).map_err(|error| cannot("move", path, &error))?;
-        moved.push(kept);
-    }
-    Ok(moved)
-}
-
 fn read_marker(member: &Path) -> Option<Restored> {
     serde_json::from_str(&fs::read_to_string(member.join(MARKER)).ok()?).ok()
-}
-
-/// Fails if etcd is running. It locks its database while it runs, also in a container.
-fn fail_if_running(member: &Path, manifest: &Path) -> Result<(), Failure> {
-    if manifest.exists() {
-        return Err(Failure::new(format!(
-            "cannot restore while {} exists, because the kubelet would start etcd\n\
-             hint: run 'static_pods: {{names: [etcd], state: stopped}}' first, which moves it to \
-             {STOPPED_MANIFESTS}",
-            manifest.display()
-        )));
-    }
-    let Ok(database) = fs::File::open(member.join("snap/db")) else {
-        return Ok(());
-    };
-    match rustix::fs::flock(&database, FlockOperation::NonBlockingLockExclusive) {
-        Err(rustix::io::Errno::WOULDBLOCK) => Err(Failure::new(format!(
-            "cannot replace the data in {}: etcd is running",
-            member.display()
-        ))),
-        // Some file systems do not support locks.
-        _ => Ok(()),
-    }
 }
 
 /// Sets the owner of a directory recursively, and syncs its contents to disk.
@@ -338,12 +300,12 @@ mod tests {
 
     use super::*;
 
-    fn member(data_dir: &Path) -> Member {
-        Member {
+    fn member(data_dir: &Path) -> LocalMember {
+        LocalMember {
             name: "cp1".to_owned(),
             peer_url: "https://10.0.0.1:2380".to_owned(),
             data_dir: data_dir.to_owned(),
-            ..Member::default()
+            ..LocalMember::default()
         }
     }
 
@@ -365,22 +327,6 @@ mod tests {
         );
         assert!(restore("cp2=https://10.0.0.2:2380").check_arguments().is_err());
         assert!(restore("cp1=https://10.0.0.9:2380").check_arguments().is_err());
-    }
-
-    #[test]
-    fn restore_fails_while_etcd_runs() {
-        let dir = tempfile::tempdir().expect("create temporary directory");
-        let (member, manifest) = (dir.path().join("member"), dir.path().join("etcd.yaml"));
-        fs::create_dir_all(member.join("snap")).expect("create");
-        fs::write(member.join("snap/db"), "data").expect("write file");
-        assert!(fail_if_running(&member, &manifest).is_ok());
-        let etcd = fs::File::open(member.join("snap/db")).expect("open");
-        rustix::fs::flock(&etcd, FlockOperation::LockExclusive).expect("lock");
-        let failure = fail_if_running(&member, &manifest).expect_err("etcd is running");
-        assert!(failure.msg.contains("etcd is running"), "{}", failure.msg);
-        drop(etcd);
-        fs::write(&manifest, "a pod").expect("write file");
-        assert!(fail_if_running(&member, &manifest).is_err());
     }
 
     #[test]

@@ -18,9 +18,9 @@ use serde_json::{Value as Json, json};
 use ureq::Agent;
 use ureq::tls::{Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, parse_pem};
 
-use super::member::{Credentials, Member};
 use crate::module_utils::process::stop_requested;
 use crate::module_utils::{Context, Failure, Outcome};
+use crate::node::etcd::{Credentials, LocalMember};
 
 /// Written outside of `/registry`, which holds the apiserver's keys.
 const KEY: &str = "/kup-play/revision";
@@ -32,7 +32,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Writes until the store is past `revision`.
 pub(super) fn advance(
-    member: &Member,
+    member: &LocalMember,
     revision: i64,
     context: &Context,
 ) -> Result<Outcome, Failure> {
@@ -68,7 +68,7 @@ struct Etcd {
 }
 
 impl Etcd {
-    fn new(member: &Member) -> Result<Self, Failure> {
+    fn new(member: &LocalMember) -> Result<Self, Failure> {
         let Credentials { ca, certificate, key } = member.credentials()?;
         let key = read(&key)?;
         let key = PrivateKey::from_pem(&key).map_err(|error| Failure::new(error.to_string()))?;

@@ -11,7 +11,7 @@ use crate::module_utils::files::{cannot, digest_of, hex};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
 use crate::node::layout::{self, STOPPED_MANIFESTS};
-use crate::node::precheck_host::{Certificate, certificates};
+use crate::node::pki::{self, Certificate};
 
 const KUBERNETES: &str = layout::relative(layout::CONFIGURATION);
 const MANIFESTS: &str = layout::relative(layout::MANIFESTS);
@@ -67,7 +67,7 @@ pub(super) fn all(root: &Path, sources: &[PathBuf]) -> Vec<PathBuf> {
 
 /// Returns the certificates among the saved files.
 pub(super) fn certificates(root: &Path) -> Vec<Certificate> {
-    let mut all = certificates::all(root);
+    let mut all = pki::certificates(root);
     all.retain(|certificate| Path::new(&certificate.path).starts_with(root.join(KUBERNETES)));
     all
 }

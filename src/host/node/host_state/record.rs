@@ -9,7 +9,7 @@ use crate::module_utils::packages::{self, Installed, KUBERNETES};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
 use crate::node::layout::Root;
-use crate::node::precheck_host::Certificate;
+use crate::node::pki::Certificate;
 use crate::node::{kubelet, static_pod};
 use crate::version::Version;
 

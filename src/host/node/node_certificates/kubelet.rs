@@ -8,13 +8,13 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER};
-use super::signer::Signer;
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 use crate::node::certificate::Parsed;
 use crate::node::kubeconfig::Kubeconfig;
+use crate::node::pki::Signer;
 use crate::node::{kubelet, layout, served};
 use crate::yaml;
 

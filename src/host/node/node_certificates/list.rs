@@ -9,6 +9,7 @@ use super::kubelet;
 use crate::node::certificate::Parsed;
 use crate::node::kubeconfig::Kubeconfig;
 use crate::node::layout::{self, API_SERVER, ETCD, Root};
+use crate::node::pki::directory;
 use crate::node::static_pod;
 
 pub const KUBELET_CLIENT: &str = "kubelet-client";
@@ -56,13 +57,6 @@ pub enum Fate {
 
 pub(super) fn admin_conf() -> PathBuf {
     layout::ADMIN_CONF.into()
-}
-
-/// Returns kubeadm's directory of certificates.
-pub(crate) fn directory(root: Root) -> PathBuf {
-    let manifest = static_pod::manifest(root, API_SERVER);
-    let key = manifest.and_then(|manifest| manifest.host_path("kubelet-client-key"));
-    key.and_then(|key| Some(key.parent()?.to_owned())).unwrap_or_else(|| root.path(layout::PKI))
 }
 
 /// Returns all certificates but the copies of `admin.conf`.

@@ -4,7 +4,6 @@ mod copies;
 mod kubelet;
 mod list;
 mod restart;
-mod signer;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::edits::record::{self, CERTIFICATES};
+pub use super::pki::FIELDS;
 use crate::format::Format;
 use crate::module_utils::args::{Number, Text};
 use crate::module_utils::files::write_private;
@@ -23,11 +23,9 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 use crate::node::layout::Root;
+use crate::node::pki::Signer;
 pub use kubelet::KubeletHost;
-pub(super) use list::directory;
 pub use list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER};
-pub use signer::FIELDS;
-pub(super) use signer::Signer;
 
 /// Lists or renews the certificates of a control plane node that kubeadm signs, and the copies of `admin.conf` in home
 /// directories. It needs no API.

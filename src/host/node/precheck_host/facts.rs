@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::node::etcd::Etcd;
+use crate::node::pki::Certificate;
+
 /// The state of a host. Lists that could not be read are empty, with the reasons in `unread`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -42,17 +45,6 @@ pub struct Facts {
     /// Set if the kubelet may be able to pull them nevertheless.
     pub kubelet_may_pull: bool,
     pub unread: Vec<String>,
-}
-
-/// A file with certificates. Private keys never leave the host.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Certificate {
-    pub path: String,
-    /// The certificates in PEM format.
-    pub pem: Vec<String>,
-    /// Reason why the file could not be read.
-    pub error: Option<String>,
 }
 
 /// The file system of an existing or future path.
@@ -101,49 +93,4 @@ pub struct Packages {
     pub broken: Option<String>,
     /// Keys of the repositories that have expired, or do so within a month.
     pub keys: Vec<crate::module_utils::packages::Expiry>,
-}
-
-/// Status of the etcd cluster, as seen by the member of this host.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Etcd {
-    /// Set if kubeadm does not manage it, and therefore does not upgrade it.
-    pub external: bool,
-    /// Reason why etcd did not respond.
-    pub error: Option<String>,
-    pub members: Vec<Member>,
-    /// Active alarms, such as `NOSPACE of member 1234…`.
-    pub alarms: Vec<String>,
-    /// Maximum size of the database in bytes.
-    pub quota: u64,
-    /// Differences between the members and those that the database of this host's member lists, which
-    /// etcd uses from 3.6 on: `removed member cp4`, `cp2 as a learner`. `None` if it was not readable.
-    pub stale_members: Option<Vec<String>>,
-    /// Seconds within which 99 % of the writes to the log and to the database of this host's member
-    /// were complete.
-    pub disk_latencies: Option<(f64, f64)>,
-}
-
-/// A member of the etcd cluster.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Member {
-    pub name: String,
-    pub endpoint: String,
-    pub healthy: bool,
-    /// Reason if it is not healthy.
-    pub error: String,
-    pub learner: bool,
-    pub version: String,
-    pub database: u64,
-    /// Revision of its store; equal on all members while nothing is written.
-    pub revision: i64,
-    /// Its ID in hexadecimal, as etcdctl takes it.
-    pub id: String,
-    pub peer_urls: Vec<String>,
-    /// Set if it answers and knows a leader. An alarm makes it unhealthy nevertheless.
-    pub responds: bool,
-    pub leader: bool,
-    /// Bytes of the database that have data.
-    pub in_use: u64,
 }

@@ -1,11 +1,7 @@
 //! `precheck_host`: collects all data that a precheck needs from a host in one request. Changes
 //! nothing.
 
-pub mod certificates;
-pub mod etcd;
-mod etcd_disk;
 mod facts;
-pub mod images;
 mod packages;
 mod runtime;
 mod system;
@@ -18,18 +14,21 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::etcd_snapshot::LocalMember;
+use super::etcd::LocalMember;
 use super::kubelet::{self, options};
+use super::pki;
 use crate::module_utils::args::Text;
 use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 use crate::node::layout::{self, Root};
+use crate::node::{etcd, images};
 
+pub use super::etcd::{Etcd, Member};
 pub use super::kubelet::options::feature_gate_option;
-pub use facts::{Certificate, Disk, Etcd, Facts, Manifest, Member, Packages};
-pub(super) use packages::offered_versions;
+pub use super::pki::Certificate;
+pub use facts::{Disk, Facts, Manifest, Packages};
 pub use system::disk;
 
 /// Default data directory of etcd.
@@ -80,18 +79,17 @@ impl Module for PrecheckHost {
             fail_cgroup_v1: kubelet::fail_cgroup_v1(),
             options: options::all(Path::new("/")),
             kubelet_server: system::kubelet_server(),
-            certificates: certificates::all(Path::new("/")),
+            certificates: pki::certificates(Path::new("/")),
             disks: self.disks(context),
             manifests: system::manifests(),
             packages,
-            etcd: etcd::collect(context, Root::HOST),
-            lacks_restore_program: LocalMember::from_manifest(Root::HOST).is_some_and(|member| {
-                !super::etcd_snapshot::has_candidates(context, &member.image)
-            }),
+            etcd: etcd::status(context, Root::HOST),
+            lacks_restore_program: LocalMember::from_manifest(Root::HOST)
+                .is_some_and(|member| !etcd::tool::has_candidates(context, &member.image)),
             images: images::all(context),
             runtime_deprecations: runtime::deprecations(context),
             refused_images: BTreeMap::new(),
-            kubelet_may_pull: super::image_pull::kubelet_may_pull(context),
+            kubelet_may_pull: images::pull::kubelet_may_pull(context),
             unread,
             took: begun.elapsed().as_secs_f64(),
         };

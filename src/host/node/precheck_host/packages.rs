@@ -114,23 +114,3 @@ fn with_previous(
     let missing = host_state::missing_packages(states, context)?;
     Ok(Packages { not_restorable: missing.packages, previous_unread: missing.reason, ..packages })
 }
-
-/// Returns the versions of kubeadm that the configured repositories have and, if `repository` is not
-/// `keep`, the one that `kube_repository` would configure for `target`.
-pub(in crate::node) fn offered_versions(
-    context: &Context,
-    repository: &str,
-    target: Version,
-) -> Result<Vec<String>, Failure> {
-    let manager = packages::of_kubelet(context).ok_or_else(|| {
-        Failure::new("cannot list the available packages: unknown package manager")
-    })?;
-    let kubeadm = ["kubeadm".to_owned()];
-    let mut available = manager.available(context, &kubeadm)?;
-    let mut versions = available.remove("kubeadm").unwrap_or_default();
-    if repository != kube_repository::KEEP {
-        let next = kube_repository::available_next(context, manager, repository, target, &kubeadm)?;
-        versions.extend(next.into_values().flatten());
-    }
-    Ok(versions)
-}

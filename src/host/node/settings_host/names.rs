@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use crate::module_utils::{Context, Failure};
 use crate::node::certificate::Parsed;
 use crate::node::layout::{API_SERVER, Root};
-use crate::node::node_certificates::{Signer, directory};
+use crate::node::pki::{Signer, directory};
 use crate::node::served;
 use crate::node::static_pod::Component;
 

@@ -6,22 +6,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
-
 use super::isolation::FILES;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure, commands};
-use crate::node::etcd_snapshot::snapshotter;
-use crate::node::image_pull;
-use crate::node::precheck_host::images;
+use crate::node::images::{self, crio, pull, snapshotter};
 
 /// Time limit of a request to the runtime.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// Directories with programs in images.
-const DIRECTORIES: [&str; 4] = ["usr/local/bin", "usr/bin", "bin", ""];
-/// Directory in which CRI-O stores images.
-const STORAGE: &str = "/var/lib/containers/storage";
 
 /// Held while containerd has a snapshot for the trial.
 static SNAPSHOT: Mutex<()> = Mutex::new(());
@@ -44,7 +35,7 @@ pub(super) fn program(
         return Ok(Some(program));
     }
     if !images::all(context).unwrap_or_default().iter().any(|known| known == image) {
-        let refused = image_pull::pull_one(context, image)?;
+        let refused = pull::pull_one(context, image)?;
         if let Some(reason) = refused {
             return Err(Failure::new(format!("cannot pull {image}: {reason}")));
         }
@@ -58,7 +49,7 @@ pub(super) fn program(
         let view = View::mount(context, image)?;
         bind(std::slice::from_ref(&view.directory), name, &program)
     } else {
-        layers(Path::new(STORAGE), image).and_then(|layers| bind(&layers, name, &program))
+        crio::layers(image).and_then(|layers| bind(&layers, name, &program))
     };
     if is_found.map_err(&failed)? {
         return Ok(Some(program));
@@ -69,21 +60,9 @@ pub(super) fn program(
 
 /// Makes the program visible at `path`, from the first of the directories that has it.
 fn bind(roots: &[PathBuf], name: &str, path: &Path) -> io::Result<bool> {
-    let Some(file) = find(roots, name) else { return Ok(false) };
+    let Some(file) = images::find_program(roots, name) else { return Ok(false) };
     crate::system::bind(&file, path)?;
     Ok(true)
-}
-
-fn find(roots: &[PathBuf], name: &str) -> Option<PathBuf> {
-    let mut files = roots
-        .iter()
-        .flat_map(|root| DIRECTORIES.iter().map(move |directory| root.join(directory).join(name)));
-    files.find(|file| file.is_file())
-}
-
-/// Returns the path of a program in an image of CRI-O.
-pub(crate) fn crio_program(image: &str, name: &str) -> Option<PathBuf> {
-    find(&layers(Path::new(STORAGE), image).ok()?, name)
 }
 
 /// The files of an image in containerd, mounted in the trial.
@@ -129,61 +108,5 @@ impl Drop for View<'_> {
         let _ = self.run(&["snapshots"], &["rm", &directory]);
         let lease = Process::new("ctr").args(["-n", "k8s.io", "leases", "rm", &directory]);
         let _ = lease.in_context(self.context).timeout(TIMEOUT).run();
-    }
-}
-
-#[derive(Deserialize)]
-struct Image {
-    #[serde(default)]
-    names: Vec<String>,
-    layer: String,
-}
-
-#[derive(Deserialize)]
-struct Layer {
-    id: String,
-    parent: Option<String>,
-}
-
-/// Returns the directories with the layers of an image, the last one first.
-fn layers(storage: &Path, image: &str) -> io::Result<Vec<PathBuf>> {
-    fn read<T: DeserializeOwned>(path: &Path) -> io::Result<Vec<T>> {
-        Ok(serde_json::from_slice(&fs::read(path)?)?)
-    }
-    let images: Vec<Image> = read(&storage.join("overlay-images/images.json"))?;
-    let layers: Vec<Layer> = read(&storage.join("overlay-layers/layers.json"))?;
-    let image = images.into_iter().find(|one| one.names.iter().any(|name| name == image));
-    let mut next = image.map(|image| image.layer);
-    let mut directories = Vec::new();
-    while let Some(id) = next {
-        directories.push(storage.join("overlay").join(&id).join("diff"));
-        next = layers.iter().find(|layer| layer.id == id).and_then(|layer| layer.parent.clone());
-    }
-    Ok(directories)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn layers_of_an_image_are_found_in_the_storage() {
-        let storage = tempfile::tempdir().expect("create temporary directory");
-        let write = |path: &str, text: &str| {
-            let path = storage.path().join(path);
-            fs::create_dir_all(path.parent().expect("a parent")).expect("create");
-            fs::write(path, text).expect("write file");
-        };
-        let name = "registry.k8s.io/etcd:3.6.8-0";
-        write(
-            "overlay-images/images.json",
-            &format!(r#"[{{"id": "1"}}, {{"id": "2", "names": ["{name}"], "layer": "b"}}]"#)
-                .replace(r#"{"id": "1"}"#, r#"{"id": "1", "layer": "c"}"#),
-        );
-        write("overlay-layers/layers.json", r#"[{"id": "a"}, {"id": "b", "parent": "a"}]"#);
-        let found = layers(storage.path(), name).expect("layers");
-        let expected = ["overlay/b/diff", "overlay/a/diff"].map(|path| storage.path().join(path));
-        assert_eq!(found, expected);
-        assert!(layers(storage.path(), "other").expect("none").is_empty());
     }
 }

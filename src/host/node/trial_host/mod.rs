@@ -33,7 +33,6 @@ use crate::module_utils::programs::Source;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
-pub(super) use images::crio_program;
 pub use launcher::{COMMAND, run};
 pub use memory::Usage;
 

@@ -14,7 +14,7 @@ use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Renderer};
 use crate::node::edits::{self, STATIC_PODS};
-use crate::node::etcd_snapshot::{Client, LocalMember};
+use crate::node::etcd::{Client, LocalMember};
 use crate::node::layout::{API_SERVER, KUBELET, Root};
 use crate::version::Version;
 

@@ -8,7 +8,7 @@ use super::root::must;
 use crate::module_utils::files::cannot;
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, commands};
-use crate::node::etcd_snapshot::can_restore;
+use crate::node::etcd::tool::can_restore;
 
 /// Creates the data of the new etcd from a snapshot.
 pub(super) struct Restore<'a> {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
-use super::list;
+use super::directory;
 use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Renderer};
@@ -37,7 +37,7 @@ impl<'a> Signer<'a> {
             &render::live(Root::HOST),
         )?;
         let version = render::api_version(renderer.kubeadm);
-        let mut cluster = json!({"apiVersion": version, "kind": "ClusterConfiguration", "certificatesDir": list::directory(Root::HOST)});
+        let mut cluster = json!({"apiVersion": version, "kind": "ClusterConfiguration", "certificatesDir": directory(Root::HOST)});
         for field in FIELDS.into_iter().filter(|field| !configuration[field].is_null()) {
             cluster[field] = configuration[field].clone();
         }
@@ -66,12 +66,12 @@ impl<'a> Signer<'a> {
         }
     }
 
-    pub(super) fn renew(&self, name: &str) -> Result<(), Failure> {
+    pub(crate) fn renew(&self, name: &str) -> Result<(), Failure> {
         self.run(&["certs", "renew", name], &self.cluster).map(drop)
     }
 
     /// Returns a certificate for the kubelet of a node, and its key.
-    pub(super) fn kubelet(&self, node: &str) -> Result<String, Failure> {
+    pub(crate) fn kubelet(&self, node: &str) -> Result<String, Failure> {
         let name = format!("--client-name=system:node:{node}");
         let words = ["alpha", "kubeconfig", "user", "--org=system:nodes", &name];
         let first = usize::from(self.renderer.kubeadm.minor >= KUBECONFIG_USER);
@@ -82,7 +82,7 @@ impl<'a> Signer<'a> {
 
     /// Returns the key and the certificate of an API server with these further names, each with the path that it replaces.
     pub(crate) fn api_server(&self, names: &[String]) -> Result<Vec<(PathBuf, String)>, Failure> {
-        let (pki, own) = (list::directory(Root::HOST), self.scratch.path());
+        let (pki, own) = (directory(Root::HOST), self.scratch.path());
         for file in ["ca.crt", "ca.key"] {
             let linked = std::os::unix::fs::symlink(pki.join(file), own.join(file));
             linked.map_err(|error| cannot("write to", own, &error))?;

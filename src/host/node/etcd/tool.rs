@@ -4,11 +4,9 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use serde_json::Value as Json;
-
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure, commands};
-use crate::node::trial_host::crio_program;
+use crate::node::images::{crio, snapshotter};
 use crate::version::Version;
 
 /// Name of the container in which a program of the image runs.
@@ -22,7 +20,7 @@ const BUMP: &str = "1000000000";
 
 /// A program that can restore snapshots.
 #[derive(Debug)]
-pub(super) struct Tool {
+pub(crate) struct Tool {
     program: Program,
     /// Set if it can raise the revision, so that clients watching the API notice the restore.
     pub bumps: bool,
@@ -40,7 +38,7 @@ enum Program {
 }
 
 /// Configuration of the restored member.
-pub(super) struct NewMember<'a> {
+pub(crate) struct NewMember<'a> {
     pub name: &'a str,
     pub peer_url: &'a str,
     /// All members as `name=url`, separated by commas.
@@ -52,7 +50,7 @@ pub(super) struct NewMember<'a> {
 impl Tool {
     /// Finds a program of etcd's own minor version, preferably one that can raise the revision.
     /// With the data that another minor version writes, etcd may not start.
-    pub(super) fn find(context: &Context, image: &str) -> Result<Self, Failure> {
+    pub(crate) fn find(context: &Context, image: &str) -> Result<Self, Failure> {
         let etcd = image.rsplit_once(':').and_then(|(_, tag)| Version::parse(tag));
         let minor = |version: Version| (version.major, version.minor);
         let mut first = None;
@@ -99,7 +97,7 @@ impl Tool {
         Some((Self { program, bumps }, version))
     }
 
-    pub(super) fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         match &self.program {
             Program::Host(path) => path.display().to_string(),
             Program::Image { name, image, .. } => format!("{name} of {image}"),
@@ -107,7 +105,7 @@ impl Tool {
     }
 
     /// Creates the data directory of the restored member.
-    pub(super) fn restore(
+    pub(crate) fn restore(
         &self,
         context: &Context,
         snapshot: &Path,
@@ -216,7 +214,7 @@ fn candidates(context: &Context, image: &str, etcd: Option<Version>) -> Vec<Prog
         }));
     }
     let on_host = names.into_iter().filter(|name| commands::find(context, name).is_some());
-    let of_crio = names.into_iter().filter_map(|name| crio_program(image, name));
+    let of_crio = names.into_iter().filter_map(|name| crio::program(image, name));
     all.extend(of_crio.chain(on_host.map(PathBuf::from)).map(Program::Host));
     all
 }
@@ -244,18 +242,6 @@ fn images(context: &Context, image: &str, etcd: Option<Version>) -> Vec<String> 
     let own = lines().filter(|line| *line == image);
     let others = lines().filter(|line| *line != image).filter(is_similar);
     own.chain(others).map(str::to_owned).collect()
-}
-
-/// Returns the snapshotter of the kubelet's containers; `ctr run` would use its own default.
-pub(crate) fn snapshotter(context: &Context) -> Option<String> {
-    let ask = |words: &[&str]| {
-        let output = ctr().args(words).in_context(context).timeout(TIMEOUT).run().ok();
-        output.filter(Output::success).map(|output| output.stdout)
-    };
-    let listed = ask(&["containers", "list", "-q"])?;
-    let id = listed.lines().find(|line| !line.trim().is_empty())?;
-    let info: Json = serde_json::from_str(&ask(&["containers", "info", id.trim()])?).ok()?;
-    info.get("Snapshotter")?.as_str().filter(|name| !name.is_empty()).map(str::to_owned)
 }
 
 #[cfg(test)]

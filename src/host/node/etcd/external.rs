@@ -7,7 +7,7 @@ use std::net::TcpStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::member::{Credentials, Member};
+use super::member::{Credentials, LocalMember};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::resolve::addresses;
 use crate::module_utils::{Context, shell_words};
@@ -23,7 +23,7 @@ const SERVICE: &str = "etcd";
 /// Time to wait for a connection to an endpoint.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-impl Member {
+impl LocalMember {
     /// Returns the external etcd that the apiserver of this host uses: the member of this host if there is one, or
     /// else the first that accepts connections, of which only its endpoint is known.
     pub(crate) fn external(context: &Context, root: Root) -> Option<Self> {
@@ -98,7 +98,7 @@ impl Service {
     }
 
     /// Returns the member, if it belongs to the cluster with these endpoints.
-    fn member(&self, endpoints: &[String]) -> Option<Member> {
+    fn member(&self, endpoints: &[String]) -> Option<LocalMember> {
         let option = |name: &str| self.options.get(name).cloned();
         let urls = option("advertise-client-urls")?;
         let mut urls = urls.split(',').map(|url| url.trim_end_matches('/'));
@@ -107,7 +107,7 @@ impl Service {
         let endpoint = urls.find(is_used)?.to_owned();
         let peers = option("initial-advertise-peer-urls").unwrap_or_default();
         let version = self.version.map_or_else(String::new, |version| format!("etcd:{version}"));
-        Some(Member {
+        Some(LocalMember {
             name: option("name").unwrap_or_else(|| "default".to_owned()),
             endpoint,
             peer_url: peers.split(',').next().unwrap_or_default().to_owned(),
@@ -116,7 +116,7 @@ impl Service {
             image: version,
             quota: option("quota-backend-bytes").and_then(|bytes| bytes.parse().ok()),
             service: Some(SERVICE.to_owned()),
-            ..Member::default()
+            ..LocalMember::default()
         })
     }
 }

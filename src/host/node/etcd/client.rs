@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::member::Member;
+use super::member::LocalMember;
 use super::tool::parse_version;
 use crate::module_utils::files::cannot;
 use crate::module_utils::process::{Output, Process};
@@ -39,7 +39,7 @@ enum Location {
 }
 
 impl Client {
-    pub(crate) fn find(context: &Context, member: &Member) -> Result<Self, Failure> {
+    pub(crate) fn find(context: &Context, member: &LocalMember) -> Result<Self, Failure> {
         // The host's etcdctl may be too old for JSON output; the one in the pod always matches
         // etcd.
         let place = if has_etcdctl(context) { Location::Host } else { container(context, member)? };
@@ -52,7 +52,7 @@ impl Client {
     }
 
     /// Returns the etcdctl in the static pod, which always has the version of etcd.
-    pub(crate) fn in_pod(context: &Context, member: &Member) -> Result<Self, Failure> {
+    pub(crate) fn in_pod(context: &Context, member: &LocalMember) -> Result<Self, Failure> {
         let (place, flags) = (container(context, member)?, member.flags()?);
         Ok(Self {
             place,
@@ -170,7 +170,7 @@ fn has_etcdctl(context: &Context) -> bool {
 
 /// Finds the container of etcd's static pod through containerd, or through crictl for other
 /// runtimes.
-fn container(context: &Context, member: &Member) -> Result<Location, Failure> {
+fn container(context: &Context, member: &LocalMember) -> Result<Location, Failure> {
     let ask = |program: &str, words: &[&str]| -> Vec<String> {
         let asked = Process::new(program).in_context(context).args(words);
         let output = asked.timeout(TIMEOUT).run();

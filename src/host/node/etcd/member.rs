@@ -12,7 +12,7 @@ const DATA: &str = "/var/lib/etcd";
 
 /// Endpoint, certificates and directories of an etcd member.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub(crate) struct Member {
+pub(crate) struct LocalMember {
     /// Empty if there is no manifest.
     pub name: String,
     pub endpoint: String,
@@ -48,7 +48,7 @@ pub(crate) struct Credentials {
     pub key: PathBuf,
 }
 
-impl Member {
+impl LocalMember {
     /// Returns the member of this host, or an external one. Arguments of the task take precedence over
     /// the configuration of the host, and kubeadm's defaults apply otherwise.
     pub(crate) fn find(
@@ -96,7 +96,7 @@ impl Member {
     }
 
     /// Returns the credentials for clients.
-    pub(super) fn credentials(&self) -> Result<Credentials, Failure> {
+    pub(crate) fn credentials(&self) -> Result<Credentials, Failure> {
         if let Some(client) = &self.client {
             return Ok(client.clone());
         }
@@ -137,7 +137,7 @@ mod tests {
     #[test]
     fn member_is_read_from_the_manifest() {
         let manifest = "spec:\n  containers:\n  - command:\n    - etcd\n    - --quota-backend-bytes=8589934592\n    - --data-dir=/data/etcd\n    - --initial-advertise-peer-urls=https://10.0.0.1:2380\n    - --listen-client-urls=https://10.0.0.1:2379,https://127.0.0.1:2379\n    - --name=cp1\n    - --trusted-ca-file=/pki/etcd/ca.crt\n    image: k8s.gcr.io/etcd:3.4.13-0\n";
-        let member = Member::new(&Manifest::parse(ETCD, manifest));
+        let member = LocalMember::new(&Manifest::parse(ETCD, manifest));
         assert_eq!(
             (member.name.as_str(), member.peer_url.as_str()),
             ("cp1", "https://10.0.0.1:2380")
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn member_has_kubeadms_defaults_without_a_manifest() {
-        let member = Member::new(&Manifest::default());
+        let member = LocalMember::new(&Manifest::default());
         assert_eq!(member.endpoint, "https://127.0.0.1:2379");
         assert_eq!(member.data_dir, Path::new("/var/lib/etcd"));
     }

@@ -1,5 +1,9 @@
 //! Images in the container runtime.
 
+pub(crate) mod crio;
+pub(crate) mod pull;
+
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde_json::Value as Json;
@@ -9,9 +13,13 @@ use crate::module_utils::process::{Output, Process};
 
 /// Time limit of a request to the runtime.
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// Time limit of the requests that find the snapshotter.
+const SNAPSHOTTER_TIMEOUT: Duration = Duration::from_secs(120);
+/// Directories with programs in images.
+const DIRECTORIES: [&str; 4] = ["usr/local/bin", "usr/bin", "bin", ""];
 
 /// Returns the names of all images, or `None` if no runtime responds.
-pub fn all(context: &Context) -> Option<Vec<String>> {
+pub(crate) fn all(context: &Context) -> Option<Vec<String>> {
     let ask = |program: &str, words: &[&str]| {
         let asked = Process::new(program).in_context(context).args(words).timeout(TIMEOUT);
         let output = asked.run().ok();
@@ -30,6 +38,27 @@ fn parse_crictl(text: &str) -> Option<Vec<String>> {
     let images = answer.get("images")?.as_array()?;
     let tags = images.iter().filter_map(|image| image.get("repoTags")?.as_array()).flatten();
     Some(tags.filter_map(Json::as_str).map(str::to_owned).collect())
+}
+
+/// Returns the snapshotter of the kubelet's containers; `ctr run` would use its own default.
+pub(crate) fn snapshotter(context: &Context) -> Option<String> {
+    let ask = |words: &[&str]| {
+        let ctr = Process::new("ctr").args(["-n", "k8s.io"]).args(words);
+        let output = ctr.in_context(context).timeout(SNAPSHOTTER_TIMEOUT).run().ok();
+        output.filter(Output::success).map(|output| output.stdout)
+    };
+    let listed = ask(&["containers", "list", "-q"])?;
+    let id = listed.lines().find(|line| !line.trim().is_empty())?;
+    let info: Json = serde_json::from_str(&ask(&["containers", "info", id.trim()])?).ok()?;
+    info.get("Snapshotter")?.as_str().filter(|name| !name.is_empty()).map(str::to_owned)
+}
+
+/// Returns the path of a program in the first of an image's layers that has it.
+pub(crate) fn find_program(roots: &[PathBuf], name: &str) -> Option<PathBuf> {
+    let mut files = roots
+        .iter()
+        .flat_map(|root| DIRECTORIES.iter().map(move |directory| root.join(directory).join(name)));
+    files.find(|file| file.is_file())
 }
 
 #[cfg(test)]

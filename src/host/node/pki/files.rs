@@ -3,7 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::facts::Certificate;
+use serde::{Deserialize, Serialize};
+
 use crate::node::kubeconfig::Kubeconfig;
 use crate::node::layout;
 
@@ -13,8 +14,19 @@ const KUBECONFIGS: [&str; 5] =
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
 
+/// A file with certificates. Private keys never leave the host.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Certificate {
+    pub path: String,
+    /// The certificates in PEM format.
+    pub pem: Vec<String>,
+    /// Reason why the file could not be read.
+    pub error: Option<String>,
+}
+
 /// Returns all certificates below `root`.
-pub fn all(root: &Path) -> Vec<Certificate> {
+pub(crate) fn certificates(root: &Path) -> Vec<Certificate> {
     let below = |path: &str| root.join(path.trim_start_matches('/'));
     let mut found = Vec::new();
     for dir in DIRS {
@@ -99,7 +111,7 @@ mod tests {
         );
         fs::write(at("etc/kubernetes/admin.conf"), config).expect("write file");
         fs::write(at("etc/kubernetes/scheduler.conf"), "{ broken").expect("write file");
-        let found = all(root.path());
+        let found = certificates(root.path());
         assert_eq!(found.len(), 4, "{found:?}");
         assert!(found.iter().take(3).all(|certificate| certificate.pem == [pem.clone()]));
         assert!(found[3].error.is_some());

@@ -3,33 +3,77 @@
 use std::fs;
 use std::path::Path;
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::etcd_disk;
-use super::facts::{Etcd, Member};
+use super::{Client, LocalMember, metrics};
 use crate::module_utils::{Context, Failure, bolt};
-use crate::node::etcd_snapshot::{Client, LocalMember};
 use crate::node::layout::{self, Root};
 
 /// etcd's default quota in bytes, unless its manifest sets another one.
 const QUOTA: u64 = 2 * 1024 * 1024 * 1024;
 
+/// Status of the etcd cluster, as seen by the member of this host.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Etcd {
+    /// Set if kubeadm does not manage it, and therefore does not upgrade it.
+    pub external: bool,
+    /// Reason why etcd did not respond.
+    pub error: Option<String>,
+    pub members: Vec<Member>,
+    /// Active alarms, such as `NOSPACE of member 1234…`.
+    pub alarms: Vec<String>,
+    /// Maximum size of the database in bytes.
+    pub quota: u64,
+    /// Differences between the members and those that the database of this host's member lists, which
+    /// etcd uses from 3.6 on: `removed member cp4`, `cp2 as a learner`. `None` if it was not readable.
+    pub stale_members: Option<Vec<String>>,
+    /// Seconds within which 99 % of the writes to the log and to the database of this host's member
+    /// were complete.
+    pub disk_latencies: Option<(f64, f64)>,
+}
+
+/// A member of the etcd cluster.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Member {
+    pub name: String,
+    pub endpoint: String,
+    pub healthy: bool,
+    /// Reason if it is not healthy.
+    pub error: String,
+    pub learner: bool,
+    pub version: String,
+    pub database: u64,
+    /// Revision of its store; equal on all members while nothing is written.
+    pub revision: i64,
+    /// Its ID in hexadecimal, as etcdctl takes it.
+    pub id: String,
+    pub peer_urls: Vec<String>,
+    /// Set if it answers and knows a leader. An alarm makes it unhealthy nevertheless.
+    pub responds: bool,
+    pub leader: bool,
+    /// Bytes of the database that have data.
+    pub in_use: u64,
+}
+
 /// Returns the status, or `None` on a host without a member. That of an external etcd is returned on control planes
 /// with etcdctl.
-pub fn collect(context: &Context, root: Root) -> Option<Etcd> {
+pub(crate) fn status(context: &Context, root: Root) -> Option<Etcd> {
     if !fs::exists(root.path(layout::ETCD_MANIFEST)).unwrap_or(false) {
-        return collect_external(context, root);
+        return external_status(context, root);
     }
     let member = LocalMember::find(context, root, None, None);
     let quota = member.quota.filter(|quota| *quota > 0).unwrap_or(QUOTA);
     let asked = Client::find(context, &member).and_then(|client| ask(context, &member, &client));
     Some(match asked {
-        Ok(etcd) => Etcd { quota, disk_latencies: etcd_disk::latencies(root), ..etcd },
+        Ok(etcd) => Etcd { quota, disk_latencies: metrics::latencies(root), ..etcd },
         Err(failure) => Etcd { quota, error: Some(failure.msg), ..Etcd::default() },
     })
 }
 
-fn collect_external(context: &Context, root: Root) -> Option<Etcd> {
+fn external_status(context: &Context, root: Root) -> Option<Etcd> {
     let member = LocalMember::external(context, root)?;
     let client = Client::find(context, &member).ok()?;
     let quota = match (member.quota, &member.service) {

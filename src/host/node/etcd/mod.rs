@@ -1,0 +1,17 @@
+//! The etcd of a cluster, as a control plane node reaches it.
+//!
+//! [`LocalMember`] has the settings of this host's member, [`Client`] runs etcdctl with them, and [`status`] lists all
+//! members. While etcd is stopped, [`tool`] restores a snapshot, and [`data`] moves the previous data aside.
+
+mod client;
+mod cluster;
+pub(crate) mod data;
+mod external;
+mod member;
+mod metrics;
+pub(crate) mod tool;
+
+pub(crate) use client::Client;
+pub(crate) use cluster::status;
+pub use cluster::{Etcd, Member};
+pub(crate) use member::{Credentials, LocalMember};
