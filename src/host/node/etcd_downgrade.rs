@@ -1,7 +1,6 @@
 //! `etcd_downgrade`: prepares a running etcd for its previous minor version, without losing data.
 
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -9,12 +8,12 @@ use serde_json::Value as Json;
 
 use super::etcd::{Client, LocalMember};
 use super::layout::Root;
+use super::wait::{self, Limit};
 use crate::module_utils::args::{Number, Text};
-use crate::module_utils::process::stop_requested;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
-use crate::{deadline, version::Version};
+use crate::version::Version;
 
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -55,20 +54,17 @@ impl Module for EtcdDowngrade {
         if context.check {
             return Ok(Outcome::changed(true));
         }
-        let deadline = deadline::after(Duration::from_secs(self.timeout.0.try_into().unwrap_or(0)));
-        loop {
+
+        let time = Duration::from_secs(self.timeout.0.try_into().unwrap_or(0));
+        wait::retry(Limit::new(time, PAUSE), || {
             // A kubelet that was just replaced restarts etcd once more.
             let waiting = match convert(context, version, target) {
                 Ok(members) if members.is_empty() => return Ok(Outcome::changed(true)),
                 Ok(members) => format!("waiting for {}", members.join(", ")),
                 Err(failure) => failure.msg,
             };
-            if Instant::now() >= deadline || stop_requested() {
-                let msg = format!("cannot convert the data of etcd to {version}: {waiting}");
-                return Err(Failure::new(msg));
-            }
-            thread::sleep(PAUSE);
-        }
+            Err(Failure::new(format!("cannot convert the data of etcd to {version}: {waiting}")))
+        })
     }
 }
 

@@ -1,8 +1,7 @@
 //! `etcd_member`: the steps that defragment or replace a member of etcd.
 
 use std::fs;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -14,10 +13,9 @@ use super::etcd::data::{require_free, set_aside};
 use super::etcd::{self, Client, Etcd, LocalMember, Member};
 use super::layout::{ETCD, Root};
 use super::static_pod;
-use crate::deadline;
+use super::wait::{self, Limit};
 use crate::module_utils::args::{Number, Text, TextList};
 use crate::module_utils::files::{cannot, write_private};
-use crate::module_utils::process::stop_requested;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
@@ -119,8 +117,7 @@ impl EtcdMember {
         what: &str,
         step: impl Fn(&Etcd, &Client) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        let seconds = self.timeout.map_or(300, |it| it.0.try_into().unwrap_or(0));
-        let end = deadline::after(Duration::from_secs(seconds));
+        let seconds = self.timeout.map_or(300, |timeout| timeout.0.try_into().unwrap_or(0));
         let attempt = || {
             let etcd = etcd::status(context, root)
                 .ok_or_else(|| Failure::new("this host has no member of etcd"))?;
@@ -132,14 +129,9 @@ impl EtcdMember {
                 ),
             }
         };
-        loop {
-            match attempt() {
-                Err(_) if Instant::now() < end && !stop_requested() => thread::sleep(PAUSE),
-                result => {
-                    return result.map_err(|it| Failure::new(format!("cannot {what}: {}", it.msg)));
-                }
-            }
-        }
+
+        wait::retry(Limit::new(Duration::from_secs(seconds), PAUSE), attempt)
+            .map_err(|failure| Failure::new(format!("cannot {what}: {}", failure.msg)))
     }
 
     fn defragment(

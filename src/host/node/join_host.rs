@@ -5,7 +5,6 @@ use std::fs;
 use std::net::{IpAddr, UdpSocket};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -19,9 +18,9 @@ use super::etcd::LocalMember;
 use super::etcd::data::set_aside;
 use super::layout::{self, API_SERVER, Root};
 use super::static_pod::Component;
+use super::wait::{self, Limit};
 use super::{pki, served};
 use crate::module_utils::files::{cannot, write_private};
-use crate::module_utils::process::stop_requested;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
     processes,
@@ -203,9 +202,8 @@ impl JoinHost {
 
 /// Waits for the kubeadm of a run that was killed, which continues.
 fn wait_for_kubeadm() {
-    while processes::outside_of_containers("kubeadm").next().is_some() && !stop_requested() {
-        thread::sleep(Duration::from_secs(1));
-    }
+    let limit = Limit::unlimited(Duration::from_secs(1));
+    wait::until(limit, || processes::outside_of_containers("kubeadm").next().is_none());
 }
 
 #[cfg(test)]

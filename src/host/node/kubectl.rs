@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::thread;
 use std::time::Duration;
 
 use serde_json::Value as Json;
@@ -11,6 +10,7 @@ use crate::module_utils::args::{HostPath, Text};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
 use crate::node::layout;
+use crate::node::wait::{self, Attempt, Limit};
 
 /// Variables with which kubernetes.core selects a cluster or an account without a kubeconfig.
 const UNSUPPORTED_VARIABLES: [&str; 8] = [
@@ -99,19 +99,21 @@ impl<'a> Kubectl<'a> {
 
     /// Returns the output of a command, which is repeated while the server restarts.
     pub fn must(&self, words: &[&str], object: Option<&Json>) -> Result<String, Failure> {
-        let mut attempt = 0;
-        loop {
-            let output = self.run(words, object)?;
-            if output.success() {
-                return Ok(output.stdout);
-            }
-            attempt += 1;
+        wait::poll(Limit::from_attempts(Self::ATTEMPTS, Self::PAUSE).uninterrupted(), || {
+            let output = match self.run(words, object) {
+                Ok(output) if output.success() => return Attempt::Final(Ok(output.stdout)),
+                Ok(output) => output,
+                Err(failure) => return Attempt::Final(Err(failure)),
+            };
+
+            let verb = words.first().unwrap_or(&"");
+            let reason = output.stderr.trim();
+            let failure = Failure::new(format!("kubectl {verb} failed: {reason}"));
             let passing = ["refused", "Unable to connect", "ServiceUnavailable", "Timeout", "EOF"];
-            if attempt == Self::ATTEMPTS || !passing.iter().any(|it| output.stderr.contains(it)) {
-                let (verb, reason) = (words.first().unwrap_or(&""), output.stderr.trim());
-                return Err(Failure::new(format!("kubectl {verb} failed: {reason}")));
+            match passing.iter().any(|text| reason.contains(text)) {
+                true => Attempt::Pending(Err(failure)),
+                false => Attempt::Final(Err(failure)),
             }
-            thread::sleep(Self::PAUSE);
-        }
+        })
     }
 }

@@ -44,6 +44,7 @@ mod testing;
 mod tree;
 pub mod trial_host;
 mod upgrade_process;
+mod wait;
 
 use crate::module_utils::Spec;
 use crate::modules::{OnHost, spec};

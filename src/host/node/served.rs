@@ -4,20 +4,20 @@ use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpStream};
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, Error, SignatureScheme};
 
 use super::static_pod::Manifest;
+use super::wait::{self, Limit};
 use crate::module_utils::Failure;
-use crate::module_utils::process::stop_requested;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// Old API servers look once a minute for a new certificate.
 const TIME_TO_LOAD: Duration = Duration::from_secs(90);
+const PAUSE: Duration = Duration::from_millis(250);
 
 /// Keeps the server's certificate, and ends the handshake.
 #[derive(Debug, Default)]
@@ -98,21 +98,15 @@ pub(super) fn of_urls(urls: &str) -> Option<SocketAddr> {
 
 /// Waits until an address serves the certificate in a file.
 pub(super) fn wait(address: SocketAddr, file: &Path) -> Result<(), Failure> {
-    let began = Instant::now();
-    loop {
+    wait::retry(Limit::new(TIME_TO_LOAD, PAUSE), || {
         let pem = fs::read(file).unwrap_or_default();
         let wanted = x509_parser::pem::parse_x509_pem(&pem).ok().map(|(_, pem)| pem.contents);
+
         let reason = match certificate(address) {
             None => "it does not answer",
             served if served == wanted => return Ok(()),
             Some(_) => "it has another certificate",
         };
-        if began.elapsed() >= TIME_TO_LOAD || stop_requested() {
-            return Err(Failure::new(format!(
-                "{address} does not serve {}: {reason}",
-                file.display()
-            )));
-        }
-        thread::sleep(Duration::from_millis(250));
-    }
+        Err(Failure::new(format!("{address} does not serve {}: {reason}", file.display())))
+    })
 }

@@ -1,20 +1,21 @@
 //! `static_pods`: stops static pods of the control plane on this host by moving their manifests
 //! away from the kubelet's directory, and starts them by moving the manifests back.
 
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::static_pod;
-use crate::deadline;
+use super::wait::{self, Limit};
 use crate::module_utils::args::{Number, TextList};
-use crate::module_utils::process::{Process, stop_requested};
+use crate::module_utils::process::Process;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
 };
 use crate::node::layout::Root;
+
+const PAUSE: Duration = Duration::from_millis(250);
 
 /// Stops or starts static pods, and waits until they have stopped or started.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -76,15 +77,12 @@ impl StaticPods {
     /// runtime.
     fn wait(&self, name: &str, context: &Context) -> Result<(), Failure> {
         let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
-        let deadline = deadline::after(Duration::from_secs(seconds));
+        let limit = Limit::new(Duration::from_secs(seconds), PAUSE);
         let wanted = self.state == State::Started;
-        while static_pod::is_running(name) != wanted {
-            if Instant::now() >= deadline || stop_requested() {
-                return Err(timeout_failure(name, self.state, seconds, context));
-            }
-            thread::sleep(Duration::from_millis(250));
+        match wait::until(limit, || static_pod::is_running(name) == wanted) {
+            true => Ok(()),
+            false => Err(timeout_failure(name, self.state, seconds, context)),
         }
-        Ok(())
     }
 }
 

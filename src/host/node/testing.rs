@@ -5,7 +5,6 @@ use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::thread;
 use std::time::Duration;
 
 use rustix::process::Signal;
@@ -13,6 +12,7 @@ use serde_json::json;
 
 use super::layout::{self, Root};
 use super::static_pod::Manifest;
+use super::wait::{self, Limit};
 use crate::module_utils::testing::FakeHost;
 use crate::module_utils::{Context, processes};
 
@@ -80,9 +80,9 @@ impl FakeNode {
         let mut child = child.expect("start the command");
 
         // The new process has its command line only after it has started the program, and can be killed at once.
-        while processes::by_command(&command).is_none() && matches!(child.try_wait(), Ok(None)) {
-            thread::sleep(Duration::from_millis(5));
-        }
+        wait::until(Limit::unlimited(Duration::from_millis(5)).uninterrupted(), || {
+            processes::by_command(&command).is_some() || !matches!(child.try_wait(), Ok(None))
+        });
         child
     }
 

@@ -1,29 +1,25 @@
 //! Detects an upgrade that is already running, for example one that outlived its kup-play process.
 
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::deadline;
 use crate::module_utils::Failure;
-use crate::module_utils::process::stop_requested;
 use crate::module_utils::processes::{self, is_program};
+use crate::node::wait::{self, Limit};
+
+const PAUSE: Duration = Duration::from_millis(500);
 
 /// Waits until no `kubeadm upgrade apply` or `node` is running on this host.
 pub(crate) fn wait(seconds: i64) -> Result<(), Failure> {
-    let limit = Duration::from_secs(u64::try_from(seconds).unwrap_or(0));
-    let deadline = deadline::after(limit);
-    while let Some(process) = find() {
-        if stop_requested() || Instant::now() >= deadline {
-            return Err(Failure::new(format!(
-                "kubeadm upgrade is already running on this host (PID {process})\n\
-                 hint: wait until it has finished"
-            )));
-        }
-        thread::sleep(Duration::from_millis(500));
-    }
-    Ok(())
+    let time = Duration::from_secs(u64::try_from(seconds).unwrap_or(0));
+    wait::retry(Limit::new(time, PAUSE), || match find() {
+        None => Ok(()),
+        Some(process) => Err(Failure::new(format!(
+            "kubeadm upgrade is already running on this host (PID {process})\n\
+             hint: wait until it has finished"
+        ))),
+    })
 }
 
 /// Ends the upgrade that runs on this host.

@@ -9,8 +9,8 @@ use serde_json::{Value as Json, json};
 use super::Edit;
 use super::document::{self, Documents};
 use crate::module_utils::Failure;
-use crate::module_utils::process::stop_requested;
 use crate::node::kubectl::Kubectl;
+use crate::node::wait::{self, Limit};
 use crate::version::Version;
 
 const PROXY: &str = "daemonset/kube-proxy";
@@ -84,22 +84,24 @@ pub fn restore(kubectl: &Kubectl, edits: &[Edit]) -> Result<bool, Failure> {
 
 /// Waits until kube-proxy is rolled out, or its rollout has stalled.
 pub fn await_proxy(kubectl: &Kubectl) {
-    let (mut seen, mut since) = (HashSet::new(), Instant::now());
-    while since.elapsed() < STALLED && !stop_requested() {
-        let Ok(Some(proxy)) = read(kubectl, PROXY) else { return };
+    let mut seen = HashSet::new();
+    let mut progressed = Instant::now();
+    wait::until(Limit::unlimited(Duration::from_secs(1)), || {
+        if progressed.elapsed() >= STALLED {
+            return true;
+        }
+        let Ok(Some(proxy)) = read(kubectl, PROXY) else { return true };
+
         let count = |name: &str| proxy["status"][name].as_i64().unwrap_or(0);
         let counts = [count("updatedNumberScheduled"), count("numberReady")];
         let is_seen = proxy["status"]["observedGeneration"] == proxy["metadata"]["generation"];
-        if is_seen && counts == [count("desiredNumberScheduled"); 2]
-            || proxy["spec"]["updateStrategy"]["type"] == "OnDelete"
-        {
-            return;
-        }
         if seen.insert((is_seen, counts)) {
-            since = Instant::now();
+            progressed = Instant::now();
         }
-        std::thread::sleep(Duration::from_secs(1));
-    }
+
+        is_seen && counts == [count("desiredNumberScheduled"); 2]
+            || proxy["spec"]["updateStrategy"]["type"] == "OnDelete"
+    });
 }
 
 /// Changes only the version of kube-proxy, once all API servers have it. Returns whether it has changed.

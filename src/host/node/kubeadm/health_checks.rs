@@ -1,12 +1,11 @@
 //! Repetition of kubeadm's health checks, which start a Job in the cluster.
 
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::preflight;
-use crate::deadline;
 use crate::module_utils::Failure;
 use crate::module_utils::process::{Output, Process};
+use crate::node::wait::{self, Attempt, Limit};
 
 /// Number of times that health checks are repeated.
 const REPETITIONS: u32 = 3;
@@ -15,16 +14,12 @@ const PAUSE: Duration = Duration::from_secs(10);
 
 /// Runs kubeadm like [`run`], and for this time again while a control plane node that is not Ready is its only error.
 pub(super) fn run_when_ready(process: &Process, time: Duration) -> Result<Output, Failure> {
-    let (began, end) = (Instant::now(), deadline::after(time));
-    loop {
-        let output = run(process)?;
-        if !preflight::only_unready_nodes(&preflight::findings(&output.stderr))
-            || Instant::now() >= end
-        {
-            return Ok(output);
+    wait::poll(Limit::new(time, PAUSE).with_backoff().uninterrupted(), || match run(process) {
+        Ok(output) if preflight::only_unready_nodes(&preflight::findings(&output.stderr)) => {
+            Attempt::Pending(Ok(output))
         }
-        thread::sleep(deadline::pause(began, PAUSE));
-    }
+        result => Attempt::Final(result),
+    })
 }
 
 /// Runs kubeadm. It runs again if the Job of its check was deleted by somebody else, such as the end of an earlier check,

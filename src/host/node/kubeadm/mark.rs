@@ -2,7 +2,6 @@
 //! server has lost the keys of Secrets.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use base64::Engine;
@@ -15,6 +14,7 @@ use crate::module_utils::{Context, Failure};
 use crate::node::edits::render::{self, Texts};
 use crate::node::kubectl::Kubectl;
 use crate::node::layout::API_SERVER;
+use crate::node::wait::{self, Attempt, Limit};
 
 const NAME: &str = "kup-play-mark";
 /// Label that identifies the host which has written the mark.
@@ -137,18 +137,14 @@ impl<'a> Mark<'a> {
 
     /// Waits until the mark can be read. With `is_patient`, also after a final problem.
     pub(super) fn wait(&self, is_patient: bool) -> Result<(), Problem> {
-        let (deadline, mut answered) = (Instant::now() + TIME_TO_START, None);
-        loop {
+        let mut answered = None;
+        wait::poll(Limit::new(TIME_TO_START, PAUSE).uninterrupted(), || {
             match self.poll(&mut answered) {
-                Ok(()) => return Ok(()),
-                Err((problem, is_final))
-                    if is_final && !is_patient || Instant::now() > deadline =>
-                {
-                    return Err(problem);
-                }
-                Err(_) => thread::sleep(PAUSE),
+                Ok(()) => Attempt::Final(Ok(())),
+                Err((problem, true)) if !is_patient => Attempt::Final(Err(problem)),
+                Err((problem, _)) => Attempt::Pending(Err(problem)),
             }
-        }
+        })
     }
 
     /// Returns the problem that shows at once, if waiting does not help.

@@ -33,6 +33,7 @@ use crate::module_utils::{Milestone, connections, processes};
 use crate::node::kubeconfig::Kubeconfig;
 use crate::node::kubelet;
 use crate::node::layout::{self, API_SERVER, ETCD, Root};
+use crate::node::wait::{self, Limit};
 
 const PAUSE: Duration = Duration::from_millis(100);
 /// Each further end would double the time after which the kubelet starts the API server again.
@@ -141,10 +142,9 @@ impl Host<'_> {
                 });
                 let result = upgrade();
                 if fs::read_to_string(self.api_server()).ok() != before {
-                    let deadline = Instant::now() + patience;
-                    while Instant::now() < deadline && !watch.is_finished() {
-                        thread::sleep(PAUSE);
-                    }
+                    wait::until(Limit::new(patience, PAUSE).uninterrupted(), || {
+                        watch.is_finished()
+                    });
                 }
                 drop(upgrade_is_running);
                 result

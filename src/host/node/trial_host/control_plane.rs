@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, TcpStream};
 use std::path::Path;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::access::forward;
 use super::isolation::in_network;
@@ -15,6 +15,7 @@ use super::{Refusal, Started, images, kubelet, memory, reason};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::static_pod::Probe;
+use crate::node::wait::{self, Limit};
 
 /// Time for a component to accept connections.
 const TIMEOUT: Duration = Duration::from_secs(180);
@@ -160,22 +161,19 @@ fn external_etcd(context: &Context, preparation: &Preparation) -> Result<Root, F
 
 /// Waits until the last of the components works. Returns the reason if one of them ends before, or if it takes too long.
 fn wait(running: &mut [(&str, Running)], works: impl Fn() -> bool + Sync) -> Option<Refusal> {
-    let deadline = Instant::now() + TIMEOUT;
-    loop {
-        for (name, process) in &mut *running {
-            if let Some(messages) = process.ended() {
-                return Some(refusal(name, reason::find(&messages)));
-            }
-        }
-        if in_network(&works).unwrap_or(false) {
-            return None;
-        }
-        if Instant::now() > deadline {
-            let (name, process) = running.last()?;
-            let last = reason::find(&process.messages());
-            let seconds = TIMEOUT.as_secs();
-            return Some(refusal(name, format!("it is not ready after {seconds} seconds: {last}")));
-        }
-        thread::sleep(PAUSE);
+    let mut ended = None;
+    let is_settled = wait::until(Limit::new(TIMEOUT, PAUSE).uninterrupted(), || {
+        ended = running
+            .iter_mut()
+            .find_map(|(name, process)| Some(refusal(name, reason::find(&process.ended()?))));
+        ended.is_some() || in_network(&works).unwrap_or(false)
+    });
+    if is_settled {
+        return ended;
     }
+
+    let (name, process) = running.last()?;
+    let last = reason::find(&process.messages());
+    let seconds = TIMEOUT.as_secs();
+    Some(refusal(name, format!("it is not ready after {seconds} seconds: {last}")))
 }

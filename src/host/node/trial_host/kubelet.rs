@@ -2,8 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::isolation::FILES;
 use super::manifest::{Component, Flags};
@@ -15,6 +14,7 @@ use crate::node::edits::file;
 use crate::node::kubelet::options;
 use crate::node::layout::KUBELET;
 use crate::node::tree;
+use crate::node::wait::{self, Limit};
 
 /// User without privileges, so that the kubelet ends before it changes anything.
 const NOBODY: u32 = 65534;
@@ -61,17 +61,12 @@ pub(super) fn check(program: &Path, arguments: &[String]) -> Result<Option<Refus
     let root = Root::new(component, program)?;
     copy_configuration(&root)?;
     let mut running = root.start(Some(NOBODY), &root.component.flags)?;
-    let deadline = Instant::now() + TIMEOUT;
-    let messages = loop {
-        if let Some(messages) = running.ended() {
-            break messages;
-        }
-        if Instant::now() > deadline {
-            running.stop();
-            return Ok(None);
-        }
-        thread::sleep(PAUSE);
+    let limit = Limit::new(TIMEOUT, PAUSE).uninterrupted();
+    let Ok(messages) = wait::retry(limit, || running.ended().ok_or(())) else {
+        running.stop();
+        return Ok(None);
     };
+
     Ok(refusal(&messages).map(|message| {
         let file = options::kubelet_file_with(Path::new("/"), &message);
         Refusal { component: "kubelet".to_owned(), message, file }

@@ -9,7 +9,7 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::{FdFlags, fcntl_setfd};
@@ -19,6 +19,7 @@ use super::memory::{Group, Usage};
 use super::{Setup, Started, control_plane, images, isolation, preparation};
 use crate::module_utils::process::stop_requested;
 use crate::module_utils::{Failure, Outcome, Reply};
+use crate::node::wait::{self, Limit};
 
 /// The argument that starts the program as a trial.
 pub const COMMAND: &str = "agent-trial";
@@ -45,14 +46,10 @@ fn current() -> MutexGuard<'static, Option<Trial>> {
 impl Drop for Trial {
     fn drop(&mut self) {
         drop(self.input.take());
-        let deadline = Instant::now() + GRACE;
-        while matches!(self.process.try_wait(), Ok(None)) {
-            if Instant::now() > deadline {
-                let _ = self.process.kill();
-                let _ = self.process.wait();
-                break;
-            }
-            thread::sleep(PAUSE);
+        let limit = Limit::new(GRACE, PAUSE).uninterrupted();
+        if !wait::until(limit, || !matches!(self.process.try_wait(), Ok(None))) {
+            let _ = self.process.kill();
+            let _ = self.process.wait();
         }
         self.group.remove();
     }

@@ -3,12 +3,12 @@
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::module_utils::{Failure, processes};
+use crate::node::wait::{self, Limit};
 
 const PREFIX: &str = "kup-play-trial-";
 /// Memory that the new programs need, in bytes.
@@ -134,12 +134,10 @@ impl Group {
 
     /// Removes the group, whose processes are ending.
     pub(super) fn remove(&self) {
-        for _ in 0..100 {
-            match fs::remove_dir(&self.directory) {
-                Err(error) if error.kind() == io::ErrorKind::ResourceBusy => thread::sleep(PAUSE),
-                _ => break,
-            }
-        }
+        wait::until(Limit::from_attempts(100, PAUSE).uninterrupted(), || {
+            let removed = fs::remove_dir(&self.directory);
+            !removed.is_err_and(|error| error.kind() == io::ErrorKind::ResourceBusy)
+        });
     }
 }
 
