@@ -36,6 +36,7 @@ pub mod precheck_host;
 mod rpm_hold;
 mod served;
 pub mod settings_host;
+mod signal;
 mod static_pod;
 mod static_pods;
 mod stored_files;

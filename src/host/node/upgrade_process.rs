@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
-
+use super::signal;
 use crate::module_utils::Failure;
 use crate::module_utils::processes::{self, is_program};
 use crate::node::wait::{self, Limit};
@@ -24,8 +23,8 @@ pub(crate) fn wait(seconds: i64) -> Result<(), Failure> {
 
 /// Ends the upgrade that runs on this host.
 pub(crate) fn kill() {
-    if let Some(process) = find().and_then(|number| Pid::from_raw(i32::try_from(number).ok()?)) {
-        let _ = kill_process(process, Signal::KILL);
+    if let Some(process) = find() {
+        signal::kill(process);
     }
 }
 

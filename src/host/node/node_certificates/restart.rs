@@ -8,8 +8,8 @@ use std::time::Duration;
 use super::list;
 use crate::module_utils::{Failure, Outcome, processes};
 use crate::node::layout::{API_SERVER, ETCD, Root};
-use crate::node::served;
 use crate::node::static_pod::{Component, component, outage};
+use crate::node::{served, signal};
 
 pub(super) fn run(limit: Duration) -> Result<Outcome, Failure> {
     let times = list::of_kubeadm().into_iter().map(|entry| component::modified(entry.path));
@@ -18,13 +18,13 @@ pub(super) fn run(limit: Duration) -> Result<Outcome, Failure> {
     let (restarted, outage) = outage::measure_outage(|| {
         // etcd is the last, so that the API server fails no request.
         let old = components.iter().rev().filter_map(|it| it.process_before(since));
-        let changed = old.map(component::terminate).count() > 0;
+        let changed = old.map(signal::terminate).count() > 0;
         components.iter().try_for_each(|component| component.wait(since, limit))?;
         Ok::<_, Failure>(changed)
     });
     let changed = restarted?;
     let is_old = |process: &u32| processes::started(*process).is_some_and(|at| at < since);
-    containers_with_admin_conf().filter(is_old).for_each(component::terminate);
+    containers_with_admin_conf().filter(is_old).for_each(signal::terminate);
     let mut proven = Vec::new();
     for (address, file) in components.iter().flat_map(ports) {
         served::wait(address, &file)?;

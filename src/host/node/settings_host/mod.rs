@@ -21,6 +21,7 @@ use super::edits::render::{self, Configuration, Renderer};
 use super::edits::survey::running_version;
 use super::edits::{self, Edit, file};
 use super::layout::{self, API_SERVER};
+use super::signal;
 use super::static_pod::{Component, component, outage};
 use crate::format::Format;
 use crate::module_utils::files::write_private;
@@ -183,7 +184,7 @@ fn replace(files: &[(PathBuf, String)]) -> Result<(), Failure> {
         files.iter().partition(|(path, _)| path == Path::new(layout::ETCD_MANIFEST));
     let write = |(path, text): &(PathBuf, String)| write_private(path, &mut text.as_bytes());
     others.into_iter().try_for_each(write)?;
-    server.filter(|_| !etcd.is_empty()).into_iter().for_each(component::terminate);
+    server.filter(|_| !etcd.is_empty()).into_iter().for_each(signal::terminate);
     etcd.into_iter().try_for_each(write)
 }
 

@@ -1,21 +1,16 @@
-//! A static pod of the control plane on this host: its process, its health, and its restart.
+//! A static pod of the control plane on this host: its process and its health.
 
 use std::fs;
-use std::thread;
+use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 
-use rustix::process::{Pid, Signal, kill_process, test_kill_process};
-
 use super::{Manifest, Probe, logs};
-use crate::deadline;
 use crate::module_utils::http::{self, Request};
-use crate::module_utils::process::stop_requested;
 use crate::module_utils::{Context, Failure, processes};
 use crate::node::layout::{self, API_SERVER, Root};
+use crate::node::wait::{self, Attempt, Limit};
 
 const PAUSE: Duration = Duration::from_millis(200);
-/// Time for a component to answer its last requests. It would wait much longer for its clients' watches.
-const TIME_TO_END: Duration = Duration::from_secs(5);
 /// Time for which a component has to stay healthy.
 const STEADY: Duration = Duration::from_secs(2);
 /// Number of restarts of a container after which it is not waited for.
@@ -36,6 +31,7 @@ impl Component {
         layout::STATIC_PODS.into_iter().filter_map(read).collect()
     }
 
+    /// Returns the process with the command line of the manifest.
     pub(crate) fn process(&self) -> Option<u32> {
         processes::by_command(&self.manifest.command())
     }
@@ -51,6 +47,7 @@ impl Component {
         if self.name == API_SERVER && self.manifest.flag("bind-address").is_none_or(is_local) {
             return Probe::new(|name| self.manifest.flag(name)).is_ready();
         }
+
         self.manifest.probe_url().is_none_or(|url| {
             let request = Request {
                 validate_certs: false,
@@ -62,54 +59,107 @@ impl Component {
         })
     }
 
-    /// Waits until a process that has started after `since` is healthy. Fails early if its container keeps ending.
+    /// Waits until a process that has started after `since` is healthy. Fails early if its container crash-loops.
     pub(crate) fn wait(&self, since: SystemTime, limit: Duration) -> Result<(), Failure> {
-        let (end, mut healthy, mut first) = (deadline::after(limit), None, None);
-        loop {
+        let seconds = limit.as_secs();
+        let mut health = Health::default();
+        let mut restarts = Restarts::default();
+
+        let waited = wait::poll(Limit::new(limit, PAUSE), || {
             let process = self.process().filter(|_| self.process_before(since).is_none());
-            healthy = process.filter(|_| self.is_healthy()).map(|process| {
-                healthy.filter(|(known, _)| *known == process).unwrap_or((process, Instant::now()))
-            });
-            if healthy.is_some_and(|(_, at)| at.elapsed() >= STEADY) {
-                return Ok(());
+            let healthy = process.filter(|_| self.is_healthy());
+            if health.observe(healthy, Instant::now()) >= STEADY {
+                return Attempt::Final(Ok(()));
             }
-            let restarts = logs::restarts(self.name);
-            // A new manifest has a new pod, whose count begins at 0.
-            first = first.filter(|first| Some(*first) <= restarts).or(restarts);
-            let crashes = first.zip(restarts).is_some_and(|(first, now)| now - first >= CRASHES);
-            let reason = match process {
-                None if crashes => "keeps ending".to_owned(),
-                _ if Instant::now() < end && !stop_requested() => {
-                    thread::sleep(PAUSE);
-                    continue;
-                }
-                None => format!("has not started after {} seconds", limit.as_secs()),
-                Some(_) => format!("is not healthy after {} seconds", limit.as_secs()),
-            };
-            let log = logs::last_lines(self.name);
-            let last =
-                log.iter().rev().find(|line| line.to_lowercase().contains("err")).or(log.last());
-            let last = last.map_or("it has no log", String::as_str);
-            return Err(Failure::new(format!("{} {reason}: {last}", self.name)).with("log", log));
+
+            let is_crashing = restarts.observe(logs::restarts(self.name)) >= CRASHES;
+            match process {
+                None if is_crashing => Attempt::Final(Err("keeps ending".to_owned())),
+                None => Attempt::Pending(Err(format!("has not started after {seconds} seconds"))),
+                Some(_) => Attempt::Pending(Err(format!("is not healthy after {seconds} seconds"))),
+            }
+        });
+        waited.map_err(|reason| self.failure(&reason))
+    }
+
+    /// Returns a failure with the last error in the component's log, or else with its last line.
+    fn failure(&self, reason: &str) -> Failure {
+        let log = logs::last_lines(self.name);
+        let error = log.iter().rev().find(|line| line.to_lowercase().contains("err"));
+        let line = error.or(log.last()).map_or("it has no log", String::as_str);
+
+        Failure::new(format!("{} {reason}: {line}", self.name)).with("log", log)
+    }
+}
+
+/// Measures for how long one process has been healthy without interruption.
+#[derive(Default)]
+struct Health {
+    /// The healthy process, and the time since which it is.
+    since: Option<(u32, Instant)>,
+}
+
+impl Health {
+    /// Takes the process that is healthy now, and returns for how long it has been.
+    fn observe(&mut self, healthy: Option<u32>, now: Instant) -> Duration {
+        match self.since {
+            Some((process, since)) if healthy == Some(process) => now - since,
+            _ => {
+                self.since = healthy.map(|process| (process, now));
+                Duration::ZERO
+            }
         }
     }
 }
 
-/// Ends the process of a container, which the kubelet then starts again.
-pub(crate) fn terminate(process: u32) {
-    let Some(process) = i32::try_from(process).ok().and_then(Pid::from_raw) else { return };
-    for signal in [Signal::TERM, Signal::KILL] {
-        let (began, _) = (Instant::now(), kill_process(process, signal));
-        while began.elapsed() < TIME_TO_END {
-            if test_kill_process(process).is_err() {
-                return;
+/// Counts the restarts of a container during a wait.
+#[derive(Default)]
+struct Restarts {
+    /// The count of the present pod when it was first seen.
+    first: Option<u32>,
+}
+
+impl Restarts {
+    /// Takes the count of the latest pod, if it has one, and returns by how much that has risen.
+    fn observe(&mut self, count: Option<u32>) -> u32 {
+        match (self.first, count) {
+            (Some(first), Some(count)) if count >= first => count - first,
+            // A new manifest has a new pod, whose count begins at 0.
+            _ => {
+                self.first = count;
+                0
             }
-            thread::sleep(PAUSE / 4);
         }
     }
 }
 
 /// Returns the time of a file's last change, or the earliest time if it is missing.
-pub(crate) fn modified(path: impl AsRef<std::path::Path>) -> SystemTime {
-    fs::metadata(path).and_then(|it| it.modified()).unwrap_or(SystemTime::UNIX_EPOCH)
+pub(crate) fn modified(path: impl AsRef<Path>) -> SystemTime {
+    fs::metadata(path).and_then(|metadata| metadata.modified()).unwrap_or(SystemTime::UNIX_EPOCH)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn health_begins_anew_after_a_failure_or_restart() {
+        let mut health = Health::default();
+        let began = Instant::now();
+        let processes = [Some(7), Some(7), Some(7), None, Some(7), Some(7), Some(8), Some(8)];
+
+        let seconds = processes.into_iter().zip(0..).map(|(process, second)| {
+            health.observe(process, began + Duration::from_secs(second)).as_secs()
+        });
+
+        assert_eq!(seconds.collect::<Vec<_>>(), [0, 1, 2, 0, 0, 1, 0, 1]);
+    }
+
+    #[test]
+    fn restarts_are_counted_anew_for_a_new_pod() {
+        let mut restarts = Restarts::default();
+        let counts = [Some(5), Some(6), Some(0), Some(2), None, Some(3), Some(4)];
+
+        assert_eq!(counts.map(|count| restarts.observe(count)), [0, 1, 0, 2, 0, 0, 1]);
+    }
 }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | read a manifest | [`Manifest`] |
 //! | stop a pod until it is started | [`stop`] and [`start`], which move the manifest; then wait with [`is_running`] |
-//! | restart a pod with the same manifest | [`component::terminate`] |
+//! | restart a pod with the same manifest | [`terminate`](super::signal::terminate) with [`Component::process`]; the kubelet starts it again |
 //! | replace a manifest, or let kubeadm do that | [`outage`] |
 //! | wait until a new process is healthy | [`Component::wait`] |
 

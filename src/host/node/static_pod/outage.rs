@@ -25,15 +25,13 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process, test_kill_process};
-
 use super::Manifest;
 use super::readiness::{self, Probe};
 use crate::module_utils::{Milestone, connections, processes};
 use crate::node::kubeconfig::Kubeconfig;
-use crate::node::kubelet;
 use crate::node::layout::{self, API_SERVER, ETCD, Root};
 use crate::node::wait::{self, Limit};
+use crate::node::{kubelet, signal};
 
 const PAUSE: Duration = Duration::from_millis(100);
 /// Each further end would double the time after which the kubelet starts the API server again.
@@ -83,7 +81,9 @@ pub(crate) fn restart_control_plane<T>(
 ) -> T {
     let pods = layout::STATIC_PODS.into_iter().filter_map(|name| Pod::read(root, name));
     let (etcd, others): (Vec<_>, Vec<_>) = pods.partition(|pod| pod.path.ends_with("etcd.yaml"));
+
     let replaced = replace();
+
     for pod in others.iter().chain(etcd.iter().filter(|etcd| etcd.is_replaced())) {
         pod.kill();
     }
@@ -103,6 +103,7 @@ fn milestone(outage: Duration) -> Option<Milestone> {
     (!outage.is_zero()).then_some(Milestone::ApiOutage { seconds: outage.as_secs_f64() })
 }
 
+/// The host whose pods are replaced, with the times that its kubelet needs.
 struct Host<'a> {
     root: Root<'a>,
     /// How long the kubelet can wait for an answer without etcd. After each closed connection, it waits longer
@@ -127,11 +128,14 @@ impl Host<'_> {
         }
     }
 
-    /// `patience` is the time to wait for an API server that has been replaced.
+    /// Runs an upgrade while another thread watches the pods. `patience` is the time to wait for an
+    /// API server that has been replaced.
     fn follow<T>(&self, upgrade: impl FnOnce() -> T, patience: Duration) -> (T, Option<Milestone>) {
-        let (etcd, api_server) = (Pod::read(self.root, ETCD), Pod::read(self.root, API_SERVER));
+        let etcd = Pod::read(self.root, ETCD);
+        let api_server = Pod::read(self.root, API_SERVER);
         let etcd = etcd.filter(|_| !api_server.as_ref().is_some_and(Pod::has_other_etcd));
         let before = fs::read_to_string(self.api_server()).ok();
+
         measure(before.as_deref().and_then(probe), || {
             thread::scope(|scope| {
                 let (upgrade_is_running, end) = mpsc::channel();
@@ -140,7 +144,9 @@ impl Host<'_> {
                         self.watch(etcd, &api_server, &end);
                     }
                 });
+
                 let result = upgrade();
+
                 if fs::read_to_string(self.api_server()).ok() != before {
                     wait::until(Limit::new(patience, PAUSE).uninterrupted(), || {
                         watch.is_finished()
@@ -152,43 +158,27 @@ impl Host<'_> {
         })
     }
 
-    fn watch(&self, mut etcd: Option<Pod>, api_server: &Pod, end: &Receiver<()>) {
-        let (mut releases, mut ended, mut asked) = (0, Vec::new(), Instant::now());
-        let mut can_restart = self.delays_pods;
-        while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
+    /// Follows the replacement of etcd, and then that of the API server, until the channel closes.
+    fn watch(&self, etcd: Option<Pod>, api_server: &Pod, end: &Receiver<()>) {
+        let mut watch = etcd.map(|etcd| EtcdWatch::new(self, etcd, api_server));
+        while pause(end) {
             if api_server.is_replaced() {
-                if self.end_stopping(api_server, etcd.as_ref(), end) && self.delays_pods {
-                    self.hurry_kubelet();
-                }
-                return self.reconnect_kubelet(end);
+                let etcd = watch.as_ref().map(|watch| &watch.etcd);
+                return self.follow_api_server(api_server, etcd, end);
             }
-            if etcd.as_ref().is_none_or(|etcd| is_running(etcd.process)) {
-                asked = Instant::now();
-                if can_restart
-                    && ended.is_empty()
-                    && etcd.as_ref().is_some_and(Pod::is_stopping_etcd)
-                {
-                    ended.extend(api_server.kill());
-                }
-            } else if let Some(new) = Pod::read(self.root, ETCD) {
-                etcd = Some(new);
-            } else if can_restart && etcd.as_ref().is_some_and(Pod::is_replaced) {
-                ended.extend(api_server.kill());
-                let time = if self.hurry_kubelet() { TIME_TO_RESTART } else { Duration::ZERO };
-                (can_restart, asked) = (false, Instant::now() + time);
-            } else if releases < RELEASES && asked.elapsed() >= self.time_to_ask {
-                if self.release_kubelet() {
-                    releases += 1;
-                } else if ended.len() < ENDS_WITHOUT_ETCD
-                    && let Some(process) = find(&api_server.command)
-                    && !ended.contains(&process)
-                {
-                    let _ = kill_process(process, Signal::KILL);
-                    ended.push(process);
-                }
-                asked = Instant::now();
+            if let Some(watch) = &mut watch {
+                watch.step();
             }
         }
+    }
+
+    /// Ends an API server whose manifest was replaced, and lets the kubelet start and use the next one early.
+    fn follow_api_server(&self, api_server: &Pod, etcd: Option<&Pod>, end: &Receiver<()>) {
+        let has_ended = self.end_stopping(api_server, etcd, end);
+        if has_ended && self.delays_pods {
+            self.hurry_kubelet();
+        }
+        self.reconnect_kubelet(end);
     }
 
     /// Restarts the kubelet after the end of this host's API server, unless another one answers it. Returns whether it has.
@@ -207,6 +197,7 @@ impl Host<'_> {
     fn release_kubelet(&self) -> bool {
         let Some(port) = self.port_for_kubelet() else { return false };
         let kubelets = processes::by_program("kubelet");
+        // Unlike `any`, this closes the connections of all of them.
         kubelets.iter().filter(|process| connections::close(**process, port)).count() > 0
     }
 
@@ -220,28 +211,30 @@ impl Host<'_> {
     /// Ends an API server whose manifest was replaced, some time after it has stopped answering. Returns whether it has ended.
     fn end_stopping(&self, api_server: &Pod, etcd: Option<&Pod>, end: &Receiver<()>) -> bool {
         // The next one can have the same command line.
-        let Some(process) = find(&api_server.command) else { return true };
+        let Some(process) = api_server.current_process() else { return true };
+
         let mut answered = Instant::now();
-        while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) && is_running(process) {
+        while pause(end) && signal::exists(process) {
             // A rollback replaces both at once. Without etcd, the API server keeps its port open.
-            let has_etcd = etcd.is_none_or(|etcd| is_running(etcd.process));
+            let has_etcd = etcd.is_none_or(Pod::is_running);
             if has_etcd && connections::is_listening(api_server.port()) {
                 answered = Instant::now();
             } else if answered.elapsed() >= self.time_to_answer {
-                let _ = kill_process(process, Signal::KILL);
+                signal::kill(process);
             }
         }
-        !is_running(process)
+        !signal::exists(process)
     }
 
     /// Restarts the kubelet when the new API server is ready, unless it is connected to one by then.
     fn reconnect_kubelet(&self, end: &Receiver<()>) {
         let manifest = fs::read_to_string(self.api_server()).unwrap_or_default();
         let Some(probe) = probe(&manifest) else { return };
-        while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
+        while pause(end) {
             if !probe.is_ready() {
                 continue;
             }
+
             let port = self.port_for_kubelet().unwrap_or(probe.port);
             let kubelets = processes::by_program("kubelet");
             if !kubelets.into_iter().any(|process| connections::is_connected(process, port)) {
@@ -256,13 +249,96 @@ impl Host<'_> {
     }
 }
 
+/// Pauses, and returns whether the upgrade is still running.
+fn pause(end: &Receiver<()>) -> bool {
+    end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout)
+}
+
+/// Keeps the kubelet from waiting for an API server that has lost its etcd.
+struct EtcdWatch<'a> {
+    host: &'a Host<'a>,
+    api_server: &'a Pod,
+    /// The latest etcd that was seen running.
+    etcd: Pod,
+    /// Whether a restart of the kubelet would start the next etcd earlier. That is tried once.
+    can_hurry_kubelet: bool,
+    /// Time from which the kubelet counts as waiting for an answer. After its restart, this is in the future.
+    waiting_since: Instant,
+    /// Number of times that the kubelet's connections were closed.
+    releases: usize,
+    /// Processes of the API server that were killed.
+    killed: Vec<u32>,
+}
+
+impl<'a> EtcdWatch<'a> {
+    fn new(host: &'a Host<'a>, etcd: Pod, api_server: &'a Pod) -> Self {
+        Self {
+            host,
+            api_server,
+            etcd,
+            can_hurry_kubelet: host.delays_pods,
+            waiting_since: Instant::now(),
+            releases: 0,
+            killed: Vec::new(),
+        }
+    }
+
+    /// Looks at etcd once, and reacts to its state.
+    fn step(&mut self) {
+        if self.etcd.is_running() {
+            self.waiting_since = Instant::now();
+            self.let_etcd_stop();
+        } else if let Some(next) = Pod::read(self.host.root, ETCD) {
+            self.etcd = next;
+        } else if self.can_hurry_kubelet && self.etcd.is_replaced() {
+            self.start_next_etcd();
+        } else if self.releases < RELEASES && self.waiting_since.elapsed() >= self.host.time_to_ask
+        {
+            self.end_kubelets_requests();
+            self.waiting_since = Instant::now();
+        }
+    }
+
+    /// Kills the API server once if etcd is stopping, which would wait for this client.
+    fn let_etcd_stop(&mut self) {
+        if self.can_hurry_kubelet && self.killed.is_empty() && self.etcd.is_stopping_etcd() {
+            self.killed.extend(self.api_server.kill());
+        }
+    }
+
+    /// Kills the API server, which would name the old mirror pod, and restarts the kubelet.
+    fn start_next_etcd(&mut self) {
+        self.killed.extend(self.api_server.kill());
+        let is_restarted = self.host.hurry_kubelet();
+
+        self.can_hurry_kubelet = false;
+        self.waiting_since = Instant::now();
+        if is_restarted {
+            self.waiting_since += TIME_TO_RESTART;
+        }
+    }
+
+    /// Closes the kubelet's connections, or else kills the API server at their other end.
+    fn end_kubelets_requests(&mut self) {
+        if self.host.release_kubelet() {
+            self.releases += 1;
+        } else if self.killed.len() < ENDS_WITHOUT_ETCD
+            && let Some(process) = self.api_server.current_process()
+            && !self.killed.contains(&process)
+        {
+            signal::kill(process);
+            self.killed.push(process);
+        }
+    }
+}
+
 /// A static pod that ran when its manifest was read.
 struct Pod {
     path: PathBuf,
     text: String,
     manifest: Manifest,
     command: Vec<String>,
-    process: Pid,
+    process: u32,
 }
 
 impl Pod {
@@ -271,7 +347,17 @@ impl Pod {
         let text = fs::read_to_string(&path).ok()?;
         let manifest = Manifest::parse(name, &text);
         let command = manifest.command();
-        Some(Self { process: find(&command)?, path, text, manifest, command })
+        Some(Self { process: processes::by_command(&command)?, path, text, manifest, command })
+    }
+
+    /// Returns whether the process from that time still exists.
+    fn is_running(&self) -> bool {
+        signal::exists(self.process)
+    }
+
+    /// Returns the process with the pod's command line, which the kubelet may have started again.
+    fn current_process(&self) -> Option<u32> {
+        processes::by_command(&self.command)
     }
 
     fn is_replaced(&self) -> bool {
@@ -290,11 +376,9 @@ impl Pod {
         self.manifest.flag("etcd-servers").is_some_and(|servers| servers.contains(','))
     }
 
-    /// Ends the pod's current process, which the kubelet may have started again, and returns it.
-    fn kill(&self) -> Option<Pid> {
-        find(&self.command).inspect(|process| {
-            let _ = kill_process(*process, Signal::KILL);
-        })
+    /// Kills the pod's current process, and returns it.
+    fn kill(&self) -> Option<u32> {
+        self.current_process().inspect(|process| signal::kill(*process))
     }
 
     fn port(&self) -> u16 {
@@ -307,14 +391,6 @@ impl Pod {
 fn probe(text: &str) -> Option<Probe> {
     let manifest = Manifest::parse(API_SERVER, text);
     manifest.has_container().then(|| Probe::new(|name| manifest.flag(name)))
-}
-
-fn find(command: &[String]) -> Option<Pid> {
-    Pid::from_raw(i32::try_from(processes::by_command(command)?).ok()?)
-}
-
-fn is_running(process: Pid) -> bool {
-    test_kill_process(process).is_ok()
 }
 
 #[cfg(test)]
