@@ -48,6 +48,7 @@ fn list_playbooks() -> io::Result<()> {
             ["meta", "argument_specs.yml"] | ["procedures", _, "settings.yml"] => {
                 settings.push(entry);
             }
+            ["meta", "format.yml"] => files.push(entry),
             ["meta", ..] => {}
             _ => files.push(entry),
         }

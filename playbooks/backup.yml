@@ -18,35 +18,31 @@
     - name: Set the backup directory
       backup_directory:
         path: "{{ backup_dir }}"
-      register: backup_place
-      when: upgrade_needed | default(true)
-
-    - name: Record the start time
-      set_fact:
-        backup_began: "{{ '%s' | strftime | int }}"
+      register: kup_backup_place
+      when: kup.has_work
 
     # upgrade.yml has done that already.
     - name: Record what works unless that is known
       include_tasks: tasks/baseline.yml
-      when: health_before is not defined
+      when: kup.baseline is none
       run_once: true
 
     - name: Back up the host
-      when: upgrade_needed | default(true)
+      when: kup.has_work
       block:
         # A host in the middle of an upgrade keeps the state that was saved before it began.
         - name: Save configuration, certificates, package sources and versions
           host_state:
             state: saved
             folder: "{{ host_backup_dir }}"
-            backup: "{{ backup_place.location }}"
+            backup: "{{ kup_backup_place.location }}"
             # Unless an interrupted upgrade to this version is completed.
-            control_plane: "{{ upgrade_path.current if upgrade_path.current | default(kube_version) != kube_version else omit }}"
-          register: saved
+            control_plane: "{{ kup.path.current if kup.path.current | default(kube_version) != kube_version else omit }}"
+          register: kup_saved
 
         - name: Fetch the saved state
           fetch:
-            src: "{{ saved.archive }}"
+            src: "{{ kup_saved.archive }}"
             dest: "{{ backup_dir }}/{{ inventory_hostname }}/state.tar.gz"
             flat: true
 
@@ -56,20 +52,20 @@
   gather_facts: false
   tasks:
     - name: Back up etcd and all resources
-      when: upgrade_needed | default(true)
+      when: kup.has_work
       block:
         # With an external etcd, this needs etcdctl on the host.
         - name: Check whether this node runs an etcd member
           etcd_status:
-          register: backup_etcd
+          register: kup_backup_etcd
 
         - name: Take a snapshot of etcd
           etcd_snapshot:
             state: copied
             dest: "{{ backup_dir }}/etcd-snapshot.db"
             keep: "{{ backup_keep }}"
-          register: snapshot
-          when: backup_etcd.member is not none or backup_etcd.etcd is not none
+          register: kup_snapshot
+          when: kup_backup_etcd.member is not none or kup_backup_etcd.etcd is not none
 
         - name: Export all resources
           k8s_export:
@@ -78,7 +74,7 @@
         - name: Check that the backup is readable
           backup_check:
             path: "{{ backup_dir }}"
-          register: backup_checked
+          register: kup_backup_checked
           when: not ansible_check_mode
 
         - name: Write the rollback plan
@@ -86,6 +82,9 @@
             src: rollback-plan.md.j2
             dest: "{{ backup_dir }}/rollback-plan.md"
             mode: "0600"
+          vars:
+            kup_checked: "{{ kup_backup_checked }}"
+            kup_states: "{{ dict(groups['all'] | zip(groups['all'] | map('extract', hostvars) | map(attribute='kup_saved', default={}))) }}"
           delegate_to: localhost
           become: false
           changed_when: false
@@ -99,7 +98,7 @@
 
         - name: Read the versions of the cluster
           k8s_versions:
-          register: kept_versions
+          register: kup_kept_versions
           when: backups_keep > 0
 
         # Not in the middle of an upgrade: a rollback needs a backup from before it.
@@ -109,10 +108,10 @@
             keep: "{{ backups_keep | int }}"
           when:
             - backups_keep > 0
-            - kept_versions.components | selectattr('name', 'in', ['kube-apiserver', 'kubelet']) | map(attribute='version') | unique | length == 1
+            - kup_kept_versions.components | selectattr('name', 'in', ['kube-apiserver', 'kubelet']) | map(attribute='version') | unique | length == 1
 
         - name: Show where the backup is
           debug:
             msg: >-
-              backup in {{ backup_dir }}: {{ 'no snapshot, because etcd is external and this host has no etcdctl' if snapshot is skipped else
-              'etcd revision ' ~ snapshot.revision | default('unknown') ~ ', sha256 ' ~ snapshot.sha256 | default('unknown') }}
+              backup in {{ backup_dir }}: {{ 'no snapshot, because etcd is external and this host has no etcdctl' if kup_snapshot is skipped else
+              'etcd revision ' ~ kup_snapshot.revision | default('unknown') ~ ', sha256 ' ~ kup_snapshot.sha256 | default('unknown') }}

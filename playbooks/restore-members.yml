@@ -7,7 +7,6 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
-  vars_files: vars/main.yml
   tasks:
     - import_tasks: tasks/restore-check.yml
 
@@ -26,13 +25,13 @@
       static_pods:
         names: [etcd]
         state: stopped
-      when: inventory_hostname not in restore_plan.services
+      when: inventory_hostname not in kup.restore.services
 
     - name: Stop the service of etcd
       systemd:
-        name: "{{ restore_plan.services[inventory_hostname] }}"
+        name: "{{ kup.restore.services[inventory_hostname] }}"
         state: stopped
-      when: inventory_hostname in restore_plan.services
+      when: inventory_hostname in kup.restore.services
 
 - name: Restore the members
   hosts: kube_control_plane
@@ -42,44 +41,43 @@
   tasks:
     # For rollback.yml only. Manifests of stopped pods are restored to where the stopped ones are.
     - name: Restore the saved configuration
-      host_state: {parts: [pki, config, kubelet, manifests], keep: "{{ restore_keep }}", snapshot: true}
-      # Copies of rollback.yml from version 0.1.0 pass the path of the state.
-      args: "{{ {'state': 'restored', 'path': restore_state} if restore_state is string else restore_state }}"
-      when: restore_state | default('') | length > 0
+      host_state: {parts: [pki, config, kubelet, manifests], keep: "{{ kup.node.rollback.keep }}", snapshot: true}
+      args: "{{ kup.node.rollback.restore }}"
+      when: kup.node.rollback.restore is not none
 
     - name: Restore the snapshot
       etcd_snapshot:
         state: restored
         path: "{{ restore_folder }}/restore.db"
-        sha256: "{{ restore_file.stat.checksum }}"
-        initial_cluster: "{{ restore_plan.peers }}"
-        initial_cluster_token: "{{ restore_plan.token }}"
-      register: restored
+        sha256: "{{ kup.snapshot_sha256 }}"
+        initial_cluster: "{{ kup.restore.peers }}"
+        initial_cluster_token: "{{ kup.restore.token }}"
+      register: kup_restored
       when: not ansible_check_mode
 
     - name: Start etcd
       static_pods:
         names: [etcd]
         state: started
-      when: inventory_hostname not in restore_plan.services
+      when: inventory_hostname not in kup.restore.services
 
     # It is ready when it has reached the other members, which start at the same time.
     - name: Start the service of etcd
       systemd:
-        name: "{{ restore_plan.services[inventory_hostname] }}"
+        name: "{{ kup.restore.services[inventory_hostname] }}"
         state: started
-      when: inventory_hostname in restore_plan.services
+      when: inventory_hostname in kup.restore.services
 
     - name: Wait until all members are healthy at the same revision
       etcd_status:
-      register: etcd_after
+      register: kup_etcd_after
       until:
-        - etcd_after is succeeded
-        - members | length == groups['kube_control_plane'] | length
-        - members | selectattr('healthy') | list | length == members | length
-        - members | map(attribute='revision') | unique | list | length == 1
+        - kup_etcd_after is succeeded
+        - kup_members | length == groups['kube_control_plane'] | length
+        - kup_members | selectattr('healthy') | list | length == kup_members | length
+        - kup_members | map(attribute='revision') | unique | list | length == 1
       vars:
-        members: "{{ (etcd_after.etcd | default({}, true)).members | default([]) }}"
+        kup_members: "{{ (kup_etcd_after.etcd | default({}, true)).members | default([]) }}"
       retries: "{{ (ready_timeout | int / 2) | int }}"
       delay: 2
       when: not ansible_check_mode
@@ -88,9 +86,9 @@
     - name: Raise the revision above the previous one
       etcd_snapshot:
         state: advanced
-        revision: "{{ ansible_play_hosts | map('extract', hostvars, ['restored', 'revision_before']) | map('int') | union([restore_plan.revision]) | max }}"
+        revision: "{{ ansible_play_hosts | map('extract', hostvars, ['kup_restored', 'revision_before']) | map('int') | union([kup.restore.revision]) | max }}"
       run_once: true
-      when: not ansible_check_mode and not restored.bumped
+      when: not ansible_check_mode and not kup_restored.bumped
 
 - name: Start the control plane
   hosts: kube_control_plane
@@ -107,8 +105,8 @@
       k8s_info:
         kind: Namespace
         name: kube-system
-      register: api_answers
-      until: api_answers is succeeded
+      register: kup_api_answers
+      until: kup_api_answers is succeeded
       retries: 10
       delay: 5
       when: not ansible_check_mode
@@ -120,7 +118,7 @@
     - name: Delete the controller manager's Lease from the snapshot
       k8s: &lease {api_version: coordination.k8s.io/v1, kind: Lease, namespace: kube-system, name: kube-controller-manager}
       args: {state: absent}
-      register: restored_lease
+      register: kup_restored_lease
       run_once: true
       when: not ansible_check_mode
 
@@ -135,7 +133,7 @@
       args: {wait: true, wait_timeout: 60}
       failed_when: false
       run_once: true
-      when: restored_lease is changed
+      when: kup_restored_lease is changed
 
 - name: Restart the kubelets
   hosts: kube_control_plane:kube_node
@@ -143,7 +141,7 @@
   gather_facts: false
   tasks:
     - meta: end_host
-      when: inventory_hostname in rollback.left | default([])
+      when: inventory_hostname in kup.rollback.left | default([])
 
     - name: Restart the kubelet
       systemd:
@@ -152,7 +150,7 @@
         daemon_reload: true
 
     - name: Wait until the node is Ready
-      node_ready: {timeout: "{{ ready_timeout }}"}
+      node_ready:
 
 - name: Verify the restore
   hosts: kube_control_plane
@@ -165,7 +163,7 @@
           apiVersion: v1
           kind: ConfigMap
           metadata: {name: kup-play-restored, namespace: kube-system}
-          data: {token: "{{ restore_plan.token }}"}
+          data: {token: "{{ kup.restore.token }}"}
       changed_when: false
       run_once: true
 
@@ -174,12 +172,12 @@
         kind: ConfigMap
         namespace: kube-system
         name: kup-play-restored
-      register: written
+      register: kup_written
       run_once: true
 
     - name: Check the test object
       assert:
-        that: written.resources[0].data.token == restore_plan.token
+        that: kup_written.resources[0].data.token == kup.restore.token
         quiet: true
       run_once: true
       when: not ansible_check_mode
@@ -200,7 +198,7 @@
         name: "{{ item }}-{{ inventory_hostname }}"
         wait: true
         wait_timeout: "{{ ready_timeout }}"
-      loop: "{{ ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] | reject('equalto', 'etcd' if inventory_hostname in restore_plan.services else '') | list }}"
+      loop: "{{ ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] | reject('equalto', 'etcd' if inventory_hostname in kup.restore.services else '') | list }}"
       when: not ansible_check_mode
 
     - import_tasks: tasks/dns.yml
@@ -214,10 +212,10 @@
     - name: Report what was lost
       debug:
         msg: >-
-          {{ inventory_hostname }}: etcd is at the snapshot's revision {{ restored.revision }} (sha256
-          {{ restored.sha256 }}), restored with {{ restored.tool }}; it was at revision {{ before }}, so
-          {{ [before - restored.revision, 0] | max }} writes since the snapshot are lost. The previous data directory:
-          {{ restored.kept | default('none', true) }}.
+          {{ inventory_hostname }}: etcd is at the snapshot's revision {{ kup_restored.revision }} (sha256
+          {{ kup_restored.sha256 }}), restored with {{ kup_restored.tool }}; it was at revision {{ kup_before }}, so
+          {{ [kup_before - kup_restored.revision, 0] | max }} writes since the snapshot are lost. The previous data directory:
+          {{ kup_restored.kept | default('none', true) }}.
       vars:
-        before: "{{ [restored.revision_before | default(0, true) | int, restore_plan.revision] | max }}"
+        kup_before: "{{ [kup_restored.revision_before | default(0, true) | int, kup.restore.revision] | max }}"
       when: not ansible_check_mode

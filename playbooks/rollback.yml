@@ -13,9 +13,9 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
-  vars_files: vars/main.yml
   vars:
-    is_confirmed: "{{ rollback_confirm | bool or rollback_confirmed | default(false) and rollback.case != 'C' }}"
+    # The answer for the first of several versions also counts for the others, unless data are lost.
+    kup_is_confirmed: "{{ rollback_confirm | bool or 'rollback_confirm' in kup.confirmed and kup.rollback.case != 'C' }}"
   tasks:
     - name: Lock the cluster until the end of the run
       lock_cluster:
@@ -27,74 +27,58 @@
 
     - name: Gather facts about the hosts that are still nodes
       setup:
-      when: inventory_hostname not in rollback.left
+      when: inventory_hostname not in kup.rollback.left
 
     - name: Check that the cluster can be rolled back
       fail:
-        msg: "{{ rollback.msg }}"
-      when: rollback.problems is defined
+        msg: "{{ kup.rollback.msg }}"
+      when: kup.rollback.problems is defined
       run_once: true
 
     - name: Plan the drains
       drain_plan:
-        nodes: "{{ rollback.hosts | dict2items | selectattr('value.kubelet') | map(attribute='key') | list }}"
+        nodes: "{{ kup.rollback.hosts | dict2items | selectattr('value.kubelet') | map(attribute='key') | list }}"
         repair: true
-      args: "{{ drain_plan_arguments }}"
       register: drains
       # The rollback works without it.
       failed_when: false
-      when: rollback.case != 'nothing' and rollback.api
+      when: kup.rollback.case != 'nothing' and kup.rollback.api
 
     - name: Show the plan
       debug:
-        msg: "{{ [rollback.msg] + rollback.steps + rollback.lines + drains.lines | default([]) }}"
+        msg: "{{ [kup.rollback.msg] + kup.rollback.steps + kup.rollback.lines + kup.drains.lines }}"
       run_once: true
 
     # An upgrade that rolls back by itself has nobody to ask.
     - name: Check that no conflict is decided unseen
       fail:
         msg: |-
-          cannot roll back: the upgrade and somebody else have changed {{ rollback.conflicts | join('; ') }}
+          cannot roll back: the upgrade and somebody else have changed {{ kup.rollback.conflicts | join('; ') }}
           hint: add --prefer previous or --prefer current
-      when: rollback.conflicts | length > 0 and is_confirmed and not (rollback_prefer or is_rolling_back)
+      when: kup.rollback.conflicts | length > 0 and kup_is_confirmed and not (rollback_prefer or kup.is_rolling_back)
       run_once: true
 
     # restore-members.yml restores the decrypted snapshot.
     - name: Decrypt the backup until the run ends
       backup_encryption:
         state: opened
-        path: "{{ rollback.backup }}"
+        path: "{{ kup.rollback.backup }}"
       check_mode: false
-      register: opened_backup
-      when: rollback.backup is not none and (rollback.case == 'C' or rollback.case == 'B' and not rollback.recorded)
+      when: kup.rollback.backup is not none and (kup.rollback.case == 'C' or kup.rollback.case == 'B' and not kup.rollback.recorded)
 
     - name: Ask before changing anything
       include_tasks: tasks/confirm.yml
       vars:
-        confirmed: "{{ is_confirmed }}"
-        answer_with: rollback_confirm
-        question: >-
-          Case {{ rollback.case }}: the cluster will be rolled back to {{ rollback.version }}
-          {{ ('and then to ' ~ rollback.then | join(', ') ~ ' ') if rollback.then else '' }}
-          {{- 'and lose everything written since the snapshot ' if rollback.case == 'C' else '' }}as shown above.
-      when: rollback.case != 'nothing'
-
-    # The variable of a host remains when the playbook is repeated for the next version.
-    - name: Remember the confirmation
-      add_host:
-        name: "{{ inventory_hostname }}"
-        rollback_confirmed: true
-      changed_when: false
-      when: rollback.then | length > 0
+        kup_confirmed: "{{ kup_is_confirmed }}"
+        kup_answer_with: rollback_confirm
+        kup_question: >-
+          Case {{ kup.rollback.case }}: the cluster will be rolled back to {{ kup.rollback.version }}
+          {{ ('and then to ' ~ kup.rollback.then | join(', ') ~ ' ') if kup.rollback.then else '' }}
+          {{- 'and lose everything written since the snapshot ' if kup.rollback.case == 'C' else '' }}as shown above.
+      when: kup.rollback.case != 'nothing'
 
     - import_tasks: tasks/rollback-trial.yml
-      when: trial and rollback.case != 'nothing'
-
-    - name: Show the findings of the trial
-      debug:
-        msg: "{{ tried_rollback.lines }}"
-      when: tried_rollback.lines | default([]) | length > 0
-      run_once: true
+      when: trial and kup.rollback.case != 'nothing'
 
 # Before the first drain. restore-members.yml checks again before it stops anything.
 - name: Check that the snapshot can be restored
@@ -102,15 +86,9 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
-  vars_files: vars/main.yml
-  vars: &restore
-    restore_snapshot: "{{ rollback.snapshot }}"
-    restore_state: "{{ rollback.hosts[inventory_hostname].restore | default({}, true) }}"
-    restore_keep: "{{ rollback.hosts[inventory_hostname].keep | default([]) }}"
-    restore_etcd_tag: "{{ rollback.hosts[inventory_hostname].components.etcd | default('') }}"
   tasks:
     - import_tasks: tasks/restore-check.yml
-      when: rollback.case == 'C'
+      when: kup.rollback.case == 'C'
 
 # Also on hosts where nothing else was changed yet. A node is then out of service only for its restart, and if a download
 # fails, nothing was rolled back.
@@ -119,15 +97,17 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
-  vars_files: vars/main.yml
+  vars: &packages_exist
+    # With --check, the package sources are not restored, so that they do not have the versions.
+    kup_has_packages: "{{ not (ansible_check_mode and (kup_sources is changed or kup.node.rollback.joined)) }}"
   tasks:
     - name: Check that the saved versions are available
-      when: rollback.case != 'nothing' and back.restores
+      when: kup.rollback.case != 'nothing' and kup.node.rollback.restores
       block:
         - name: Restore the package sources
           host_state: {parts: [sources]}
-          args: "{{ back.restore_kubelet }}"
-          register: sources
+          args: "{{ kup.node.rollback.restore_kubelet }}"
+          register: kup_sources
 
         # The saved key can have expired since.
         - name: Renew the key of the package repository
@@ -139,18 +119,18 @@
         # then switched to the previous one.
         - name: Check that the previous version is available
           kube_repository:
-            version: "{{ rollback.kubelet_version }}"
+            version: "{{ kup.rollback.kubelet_version }}"
             address: "{{ 'keep' if kube_repository == 'keep' else 'switch' }}"
-          register: previous_repository
-          failed_when: previous_repository is failed and not sources.packages_cached
+          register: kup_previous_repository
+          failed_when: kup_previous_repository is failed and not kup_sources.packages_cached
           when: not ansible_check_mode
 
         # The kubelet can have deleted them since.
         - name: Pull the images of the static pods
-          image_pull: {images: "{{ back.images }}"}
-          register: pulled
-          failed_when: pulled.refused | default({}) | length > 0 and not pulled.kubelet_may_pull
-          when: back.images | length > 0
+          image_pull: {images: "{{ kup.node.rollback.images }}"}
+          register: kup_pulled
+          failed_when: kup_pulled.refused | default({}) | length > 0 and not kup_pulled.kubelet_may_pull
+          when: kup.node.rollback.images | length > 0
 
         - name: Download the saved versions
           kube_packages:
@@ -158,42 +138,40 @@
             version: "{{ item.value }}"
             state: downloaded
             allow_downgrade: true
-          args: "{{ program_arguments }}"
-          loop: "{{ back.packages | dict2items }}"
+            repository: null
+          loop: "{{ kup.node.rollback.packages | dict2items }}"
           loop_control:
             label: "{{ item.key }} {{ item.value }}"
-          # With --check, the package sources are not restored, so that they do not have the versions.
-          when: back.changes | default({}) | length > 0 and not (ansible_check_mode and (sources is changed or back.joined))
+          when: kup.node.rollback.changes | length > 0 and kup_has_packages
 
 # A kubelet must not be newer than its API server, so all kubelets are rolled back first: those of the workers, then those of
 # the control plane nodes. If a node fails, the run ends.
 - name: Roll back the workers' packages
-  hosts: "{{ planned_workers }}"
+  hosts: "{{ kup.drains.workers }}"
   serial: 1
   become: true
   gather_facts: false
-  vars_files: vars/main.yml
+  vars: *packages_exist
   tasks:
     - name: Let evicted pods prefer restored nodes
-      awaiting_nodes: {version: "{{ rollback.kubelet_version }}"}
+      awaiting_nodes: {version: "{{ kup.rollback.kubelet_version }}"}
       # The rollback works without it.
       failed_when: false
-      when: rollback.case != 'nothing' and rollback.api and back.kubelet
+      when: kup.rollback.case != 'nothing' and kup.rollback.api and kup.node.rollback.kubelet
 
     # The next play has the same block.
     - &packages
       name: Roll back the packages
-      when: rollback.case != 'nothing' and back.restores
+      when: kup.rollback.case != 'nothing' and kup.node.rollback.restores
       block:
         - import_tasks: tasks/node.yml
           vars:
             node_procedure: rollback
             node_steps: ../kubeadm/rollback-kubelet.yml
-            node_version: "{{ rollback.kubelet_version }}"
-          when: back.kubelet
+          when: kup.node.rollback.kubelet
 
         - import_tasks: kubeadm/rollback-kubelet.yml
-          when: not back.kubelet and back.changes | length > 0
+          when: not kup.node.rollback.kubelet and kup.node.rollback.changes | length > 0
       rescue:
         - import_tasks: tasks/optional-hook.yml
           vars: {moment: on_failure}
@@ -205,7 +183,7 @@
   serial: 1
   become: true
   gather_facts: false
-  vars_files: vars/main.yml
+  vars: *packages_exist
   tasks:
     - *packages
 
@@ -216,15 +194,15 @@
   gather_facts: false
   tasks:
     - name: Convert the data of etcd
-      when: rollback.etcd_downgrade is not none
+      when: kup.rollback.etcd_downgrade is not none
       block:
+        # The upgrade that is rolled back can be the cause of alerts.
         - name: Wait until etcd is healthy
-          upgrade_guard:
-            timeout: "{{ guard_timeout }}"
+          upgrade_guard: &components {prometheus_url: "", max_unavailable: ""}
 
         - name: Convert the data
           etcd_downgrade:
-            version: "{{ rollback.etcd_downgrade }}"
+            version: "{{ kup.rollback.etcd_downgrade }}"
 
 - name: Roll back the static pods
   hosts: kube_control_plane
@@ -232,28 +210,26 @@
   serial: 1
   become: true
   gather_facts: false
-  vars_files: vars/main.yml
   tasks:
     - name: Roll back the control plane
-      when: rollback.case in ['A', 'B'] and back.pods | length > 0
+      when: kup.rollback.case in ['A', 'B'] and kup.node.rollback.pods | length > 0
       block:
         # Skipped if the API was not healthy when the plan was made: the upgrade that is being
         # rolled back may be the cause.
         - name: Wait until this control plane node can be taken down
-          upgrade_guard:
-            timeout: "{{ guard_timeout }}"
-          when: rollback.api
+          upgrade_guard: *components
+          when: kup.rollback.api
 
         - name: Restore the saved configuration
-          host_state: {parts: [pki, config, manifests], keep: "{{ back.keep }}"}
-          args: "{{ back.restore }}"
-          register: configured
+          host_state: {parts: [pki, config, manifests], keep: "{{ kup.node.rollback.keep }}"}
+          args: "{{ kup.node.rollback.restore }}"
+          register: kup_configured
 
         - name: Restart the kubelet with its restored kubeconfig
           systemd:
             name: kubelet
             state: restarted
-          when: "'/etc/kubernetes/kubelet.conf' in configured.files"
+          when: "'/etc/kubernetes/kubelet.conf' in kup_configured.files"
 
         - name: Wait until the control plane runs the saved version
           k8s_info:
@@ -268,7 +244,7 @@
                 containers:
                   - name: "{{ item.key }}"
                     image: "{{ item.value }}"
-          loop: "{{ configured.images | dict2items }}"
+          loop: "{{ kup_configured.images | dict2items }}"
           loop_control:
             label: "{{ item.key }}"
           when: not ansible_check_mode
@@ -278,15 +254,15 @@
   become: true
   gather_facts: false
   vars:
-    dns_objects: "{{ rollback_objects | select('search', 'coredns$') | list }}"
+    kup_dns_objects: "{{ rollback_objects | select('search', 'coredns$') | list }}"
   tasks:
     - name: Restore the objects that the upgrade changed
       import_tasks: tasks/rollback-objects.yml
       vars:
-        patterns: "{{ rollback_objects }}"
+        kup_patterns: "{{ rollback_objects }}"
         # The binding is created by the upgrade to 1.29. The kubeconfig of this run may depend on it.
-        left_out: "{{ ['_cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:cluster-admins'] + dns_objects }}"
-      when: rollback.case == 'B'
+        kup_left_out: "{{ ['_cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:cluster-admins'] + kup_dns_objects }}"
+      when: kup.rollback.case == 'B'
 
     - name: Check whether the cluster runs kube-proxy
       k8s_info:
@@ -294,8 +270,8 @@
         kind: DaemonSet
         namespace: kube-system
         name: kube-proxy
-      register: proxies
-      when: rollback.case == 'B'
+      register: kup_proxies
+      when: kup.rollback.case == 'B'
 
     # Every node has to run the previous version before the rollback counts as complete.
     - name: Wait until every node runs the restored kube-proxy
@@ -306,20 +282,19 @@
         name: kube-proxy
         wait: true
         wait_timeout: "{{ ready_timeout }}"
-      when: rollback.case == 'B' and not ansible_check_mode and proxies.resources | length > 0
+      when: kup.rollback.case == 'B' and not ansible_check_mode and kup_proxies.resources | length > 0
 
     # A node without its kube-proxy would send lookups to pods that have ended.
     - name: Restore CoreDNS
       import_tasks: tasks/rollback-objects.yml
-      vars: {patterns: "{{ dns_objects }}", left_out: []}
-      when: rollback.case == 'B'
+      vars: {kup_patterns: "{{ kup_dns_objects }}", kup_left_out: []}
+      when: kup.rollback.case == 'B'
 
     - import_tasks: tasks/dns.yml
-      when: rollback.case == 'B' and not ansible_check_mode
+      when: kup.rollback.case == 'B' and not ansible_check_mode
 
 - import_playbook: restore-members.yml
-  vars: *restore
-  when: rollback.case == 'C'
+  when: kup.rollback.case == 'C'
 
 - name: Forget the upgrade
   hosts: kube_control_plane[0]
@@ -327,19 +302,16 @@
   gather_facts: false
   tasks:
     - name: Delete the record of its changes
-      cluster_changes: {state: forgotten, version: "{{ rollback.version }}"}
-      when: rollback.case != 'nothing'
+      cluster_changes: {state: forgotten, version: "{{ kup.rollback.version }}"}
+      when: kup.rollback.case != 'nothing'
 
     # A rollback must not fail for it.
     - name: Delete the Secret that an interrupted kubeadm task has left
       k8s: {state: absent, kind: Secret, namespace: kube-system, name: kup-play-mark}
       failed_when: false
-      when: rollback.case != 'nothing' and not ansible_check_mode
+      when: kup.rollback.case != 'nothing' and not ansible_check_mode
 
 - import_playbook: verify.yml
-  vars:
-    verify_version: "{{ rollback.version }}"
-    verify_kubelet_version: "{{ rollback.kubelet_version }}"
 
 # For the summary of a run that rolls back by itself.
 - name: Record the result
@@ -348,10 +320,10 @@
   tasks:
     - name: Record that the rollback is complete
       set_fact:
-        restored_version: "{{ rollback.version }}"
-      when: not ansible_check_mode and rollback.then | length == 0
+        restored_version: "{{ kup.rollback.version }}"
+      when: not ansible_check_mode and kup.rollback.then | length == 0
 
     # upgrade.yml would upgrade the cluster again.
     - name: Continue with the version before it
       meta: repeat_playbook
-      when: rollback.then | length > 0 and rollback_reasons | default([]) | length == 0 and not ansible_check_mode
+      when: kup.rollback.then | length > 0 and not kup.is_rolling_back and not ansible_check_mode

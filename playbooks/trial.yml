@@ -6,12 +6,12 @@
   become: true
   gather_facts: false
   tasks:
-    - when: trial and upgrade_needed | default(true)
+    - when: trial and kup.has_work
       block:
-        - name: Run the trial, unless it ran during the downloads
-          include_tasks: tasks/trial.yml
-          when: tried.target | default('') != kube_version
+        # Unless it ran during the downloads.
+        - import_tasks: tasks/trial.yml
+          when: kup.trial is none
 
         - name: Show the findings of the trial
           debug:
-            msg: "{{ tried.lines | default(tried.msg, true) }}"
+            msg: "{{ kup.trial or 'the trial downloads images, which check mode does not' }}"

@@ -1,60 +1,74 @@
 # kup-play: upgrade-worker.yml
 - import_playbook: edits.yml
 
+# All workers at once: nothing restarts yet.
 - name: Prepare the workers
-  hosts: "{{ workers_in_order }}"
+  hosts: "{{ kup.drains.workers }}"
   become: true
   max_fail_percentage: 0
-  vars_files: vars/main.yml
   tasks:
-    - &decision {name: Decide whether to roll back, rollback_decision: {}, args: "{{ decision_arguments }}"}
-    - when: not is_rolling_back
+    - name: Decide whether to roll back
+      rollback_decision:
+
+    - when: kup.node.needs_kubeadm and not kup.is_rolling_back
       block:
+        # No worker is taken down here, so alerts and the limit on unavailable workers do not apply.
         - name: Wait until the API servers run the version
-          upgrade_guard: {conditions: components, kubelet_version: "{{ kube_version }}", timeout: "{{ guard_timeout }}"}
+          upgrade_guard:
+            conditions: components
+            kubelet_version: "{{ kube_version }}"
+            max_unavailable: ""
+            prometheus_url: ""
 
         - name: Switch the package repository to this minor version
-          kube_repository: {version: "{{ kube_version }}", address: "{{ kube_repository }}"}
+          kube_repository:
           when: kube_repository != 'keep'
 
+        # kubectl needs no drain, so it is installed ahead of the kubelet.
         - name: Install kubeadm
-          kube_packages: {packages: "{{ tool_packages }}"}
-          args: "{{ package_arguments }}"
-
-        - name: Find the nodes whose kubelet is outdated
-          outdated_nodes: {version: "{{ kube_version }}", containerd_version: "{{ containerd_version }}"}
-          register: outdated_now
+          kube_packages:
+            packages: "{{ ['kubeadm', 'kubectl'] if kup.upgrades_kubelets else ['kubeadm'] }}"
 
         - name: Prepare the kubelet's package
           kube_packages: {packages: [kubelet], state: prepared}
-          args: "{{ package_arguments }}"
-          when: is_drained
-      rescue: [{import_tasks: tasks/failure.yml}]
+          when: kup.node.needs_drain
+      rescue:
+        - import_tasks: tasks/failure.yml
       rescued_when: rollback_automatically
 
 - name: Upgrade the workers
-  hosts: "{{ workers_in_order }}"
-  serial: "{{ worker_batches }}"
+  hosts: "{{ kup.drains.workers }}"
+  serial: "{{ kup.drains.serial or worker_serial }}"
   become: true
   max_fail_percentage: 0
-  vars_files: vars/main.yml
   tasks:
-    - *decision
-    - {meta: end_host, when: is_rolling_back or upgrade_failed is defined}
+    - name: Decide whether to roll back
+      rollback_decision:
+
+    - meta: end_host
+      when: not kup.node.needs_kubeadm or kup.is_rolling_back or kup.node.has_failed
+
     - block:
-        - name: Upgrade the kubelet's configuration
+        # The kubelet skips this version, or has it already.
+        - name: Upgrade the configuration of a kubelet that stays
           kubeadm: {command: node}
-          args: "{{ kubeadm_arguments }}"
-        - {meta: end_host, when: not is_drained}
+          when: not kup.node.needs_drain
+
+        - meta: end_host
+          when: not kup.node.needs_drain
 
         - name: Let evicted pods prefer upgraded nodes
           awaiting_nodes: {version: "{{ kube_version }}"}
 
+        # The window, the gate and the drain; then kubeadm and the kubelet; then the uncordon.
         - import_tasks: tasks/node.yml
-          vars: {node_procedure: upgrade, node_steps: ../kubeadm/kubelet.yml, node_version: "{{ kube_version }}"}
+          vars:
+            node_procedure: upgrade
+            node_steps: ../kubeadm/worker-kubelet.yml
 
         - name: Wait before the next batch
           pause: {seconds: "{{ soak_seconds }}"}
-          when: soak_seconds > 0 and not (is_last_batch or ansible_check_mode)
-      rescue: [{import_tasks: tasks/failure.yml}]
+          when: soak_seconds > 0 and not (kup.node.is_in_last_batch or ansible_check_mode)
+      rescue:
+        - import_tasks: tasks/failure.yml
       rescued_when: rollback_automatically

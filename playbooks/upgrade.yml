@@ -29,7 +29,7 @@
   tags: backup
 
 - import_playbook: download.yml
-  vars: {is_followed_by_trial: true}
+  vars: {kup_is_followed_by_trial: true}
   tags: download
 
 - import_playbook: trial.yml
@@ -39,13 +39,12 @@
   hosts: kube_control_plane[0]
   become: true
   gather_facts: false
-  vars_files: vars/main.yml
   tags: upgrade-cp
   tasks:
     - name: Run your own tasks before the upgrade
-      include_tasks: "{{ hook_file }}"
+      include_tasks: "{{ kup.hook }}"
       vars: {moment: before_upgrade}
-      when: upgrade_needed | default(true) and hook_file is file
+      when: kup.has_work and kup.hook is not none
 
 - import_playbook: upgrade-cp.yml
   tags: upgrade-cp
@@ -61,29 +60,27 @@
   hosts: kube_control_plane[0]
   become: true
   gather_facts: false
-  vars_files: vars/main.yml
   tags: always
   tasks:
     - name: Decide whether to roll back
       rollback_decision: {began: null}
-      args: "{{ decision_arguments }}"
 
     - name: Show why the cluster is rolled back
       debug:
-        msg: "{{ rollback_reasons }}"
-      when: is_rolling_back
+        msg: "{{ kup.decision.reasons }}"
+      when: kup.is_rolling_back
 
     # Hosts that failed have run it already.
     - name: Run your own tasks after the time limit
       import_tasks: tasks/optional-hook.yml
       vars: {moment: on_failure}
-      when: is_rolling_back and failed_steps | length == 0
+      when: kup.is_rolling_back and kup.decision.failures | length == 0
 
 - import_playbook: rollback.yml
-  when: rollback_reasons | default([]) | length > 0
+  when: kup.is_rolling_back
   vars:
     # rollback_on confirms the rollback, but not the loss of data written since the backup.
-    rollback_confirm: "{{ rollback.case != 'C' or rollback_may_restore }}"
+    rollback_confirm: "{{ kup.rollback.case != 'C' or rollback_may_restore }}"
     verify_pod: false
 
 - name: Report the outcome
@@ -92,21 +89,22 @@
   tasks:
     - name: Check that the upgrade was not rolled back
       fail:
-        msg: "the cluster was rolled back to {{ rollback.version }}: {{ rollback_reasons | join('; ') }}"
-      when: rollback_reasons | default([]) | length > 0 and rollback.version is defined
+        msg: "the cluster was rolled back to {{ kup.rollback.version }}: {{ kup.decision.reasons | join('; ') }}"
+      when: kup.is_rolling_back and kup.rollback is not none
       tags: always
 
     - name: Check that nothing else failed
       fail:
         msg: >-
-          the cluster was not rolled back, as {{ 'the tags leave that out' if rollback_reasons else 'no condition in rollback_on applies' }},
-          but the upgrade is not complete: {{ (failed_steps or rollback_reasons) | join('; ') }}; run upgrade.yml to continue
-      when: failed_steps | default([]) | length > 0 or rollback_reasons | default([]) | length > 0
+          the cluster was not rolled back, as {{ 'the tags leave that out' if kup.is_rolling_back else 'no condition in rollback_on applies' }},
+          but the upgrade is not complete: {{ (kup.decision.failures | map(attribute='message') | list or kup.decision.reasons) | join('; ') }};
+          run upgrade.yml to continue
+      when: kup.decision.failures | length > 0 or kup.is_rolling_back
       tags: always
 
     # Upgrades over several minor versions take one at a time, each with its own backup and checks. Without the
     # verification, it is unknown whether the cluster has reached the version.
     - name: Run this playbook again
       meta: repeat_playbook
-      when: upgrade_path.steps | default([]) | length > 1 and not ansible_check_mode
+      when: kup.path.steps | default([]) | length > 1 and not ansible_check_mode
       tags: verify

@@ -4,34 +4,30 @@
   hosts: kube_control_plane[0]
   become: true
   gather_facts: false
-  vars_files: vars/main.yml
-  vars:
-    is_upgrade: "{{ upgrade_needed | default(false) and rollback is not defined }}"
   tasks:
     # An upgrade that has reached every node is not rolled back for its duration.
     - name: Decide whether to roll back
       rollback_decision: {began: null}
-      args: "{{ decision_arguments }}"
-      when: is_upgrade
+      when: kup.is_upgrading
 
-    - when: not (is_upgrade and is_rolling_back)
+    - when: not (kup.is_upgrading and kup.is_rolling_back)
       block:
         - name: Check that nodes and control plane components are Ready with the expected version
           verify_versions:
-            version: "{{ verify_version }}"
-            kubelet_version: "{{ verify_kubelet_version | default(omit) }}"
-            kubelets: "{{ upgrades_kubelets }}"
-            timeout: "{{ ready_timeout }}"
-          register: verified
+            version: "{{ kup.rollback.version | default(verify_version) }}"
+            kubelet_version: "{{ kup.rollback.kubelet_version | default(omit) }}"
+            any_kubelet: "{{ kup.rollback.unchanged | default([]) }}"
+            kubelets: "{{ kup.upgrades_kubelets }}"
+          register: kup_verified
 
         # Between two steps, the cluster has to be as healthy as before the first.
         - name: Read what worked before the upgrade
-          cluster_changes: {state: listed, version: "{{ verified.emulates }}"}
-          register: before_soak
-          when: verified.emulates | default(none) is string and health_before is not defined
+          cluster_changes: {state: listed, version: "{{ kup_verified.emulates }}"}
+          register: kup_before_soak
+          when: kup_verified.emulates | default(none) is string and kup.baseline is none
 
         - import_tasks: tasks/data.yml
-          when: is_upgrade
+          when: kup.is_upgrading
 
         - name: Check that a pod can start
           include_tasks: tasks/test-pod.yml
@@ -39,25 +35,28 @@
 
         # The next version replaces kube-proxy again.
         - name: Check that everything works that worked before
-          k8s_health: {accept_rollouts: "{{ not upgrades_kubelets }}", report: true}
-          args: "{{ health_arguments }}"
-          register: health_after
+          k8s_health:
+            before: "{{ kup.baseline or kup_before_soak.health | default({}, true) }}"
+            timeout: "{{ 0 if ansible_check_mode else ready_timeout }}"
+            accept_rollouts: "{{ not kup.upgrades_kubelets }}"
+            report: true
+          register: kup_health_after
 
         - name: Show what does not work
           debug:
-            msg: "{{ health_after.lines }}"
-          when: health_after.unhealthy | length > 0
+            msg: "{{ kup_health_after.lines }}"
+          when: kup_health_after.unhealthy | length > 0
 
         - name: Check your applications
           import_tasks: tasks/app-checks.yml
-          vars: {checks: "{{ app_checks }}"}
+          vars: {kup_checks: "{{ app_checks }}"}
       rescue:
         - import_tasks: tasks/failure.yml
-          vars: {failure_variable: verify_failed}
-          when: is_upgrade
-      rescued_when: rollback_automatically and is_upgrade
+          vars: {kup_is_verification: true}
+          when: kup.is_upgrading
+      rescued_when: rollback_automatically and kup.is_upgrading
 
     - name: Run your own tasks after the upgrade
-      include_tasks: "{{ hook_file }}"
+      include_tasks: "{{ kup.hook }}"
       vars: {moment: after_upgrade}
-      when: is_upgrade and not (is_rolling_back or failed_steps | default([]) or verify_failed is defined) and hook_file is file
+      when: kup.is_upgrading and not (kup.is_rolling_back or kup.decision.failures) and kup.hook is not none

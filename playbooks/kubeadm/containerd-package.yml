@@ -1,22 +1,25 @@
+# kup-play: kubeadm/containerd-package.yml
 # Installs containerd_version, or only downloads it.
-#   download_only: whether to do only that
+#   kup_download_only: whether to do only that
 - name: Read the installed packages
   package_facts:
 
 # Docker's repository calls it containerd.io.
 - name: Determine the package of containerd
   set_fact:
-    containerd_package: "{{ ['containerd.io', 'containerd'] | select('in', ansible_facts.packages) | first | default('') }}"
+    kup_containerd_package: "{{ ['containerd.io', 'containerd'] | select('in', ansible_facts.packages) | first | default('') }}"
 
 - name: Check that containerd comes from a package
   assert:
-    that: containerd_package | length > 0
+    that: kup_containerd_package | length > 0
     fail_msg: "cannot upgrade containerd: no package has installed it; upgrade it by hand, without containerd_version"
     quiet: true
 
-- name: "{{ 'Download' if download_only else 'Install' }} containerd {{ containerd_version }}"
+- name: "{{ 'Download' if kup_download_only else 'Install' }} containerd {{ containerd_version }}"
   kube_packages:
-    packages: ["{{ containerd_package }}"]
+    packages: ["{{ kup_containerd_package }}"]
     version: "{{ containerd_version }}[-~+.]*"
-    state: "{{ 'downloaded' if download_only else 'installed' }}"
+    state: "{{ 'downloaded' if kup_download_only else 'installed' }}"
     hold: false
+    # It is not in the repository of Kubernetes.
+    repository: null

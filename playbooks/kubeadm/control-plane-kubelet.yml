@@ -1,7 +1,7 @@
+# kup-play: kubeadm/control-plane-kubelet.yml
 # Steps on a drained control plane node.
 - name: Upgrade the kubelet's kubeconfig
   kubeadm: {command: kubeconfig}
-  args: "{{ kubeadm_arguments }}"
 
 - import_tasks: kubelet.yml
 

@@ -1,8 +1,8 @@
+# kup-play: kubeadm/start-pod.yml
 # Starts a pod on this node, although it is cordoned, and deletes it.
-#   pause_image: image that is on the host
 - name: Start and delete a pod
   vars:
-    pod_name: "kup-play-{{ inventory_hostname | lower | regex_replace('[^a-z0-9]', '-') }}"
+    kup_pod_name: "kup-play-{{ inventory_hostname | lower | regex_replace('[^a-z0-9]', '-') }}"
   block:
     - name: Start a pod on this node
       k8s:
@@ -11,7 +11,7 @@
           apiVersion: v1
           kind: Pod
           metadata:
-            name: "{{ pod_name }}"
+            name: "{{ kup_pod_name }}"
             namespace: kube-system
           spec:
             nodeName: "{{ inventory_hostname }}"
@@ -20,7 +20,7 @@
             tolerations: [{operator: Exists}]
             containers:
               - name: pause
-                image: "{{ pause_image }}"
+                image: "{{ kup.node.pause_image }}"
                 imagePullPolicy: IfNotPresent
         wait: true
         wait_timeout: "{{ ready_timeout }}"
@@ -32,5 +32,5 @@
         api_version: v1
         kind: Pod
         namespace: kube-system
-        name: "{{ pod_name }}"
+        name: "{{ kup_pod_name }}"
       changed_when: false

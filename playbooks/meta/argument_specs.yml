@@ -5,6 +5,8 @@
 #
 # Additions to Ansible's form: a mapping with `elements: dict` has the same `options` for each of its values, and
 # values of a setting with `no_log` are never shown. `placeholders` has those of a string, and whether they are required.
+# `feeds` lists the arguments of modules that get the value in the playbooks, unless a task has them. Those in
+# `feeds_when_set` get it only if the user has set it, and those in `enables_when_unset` are true if the user has not.
 argument_specs:
   version:
     short_description: Version
@@ -12,6 +14,17 @@ argument_specs:
       kube_version:
         type: str
         default: ""
+        feeds:
+          - upgrade_path.version
+          - upgrade_plan.version
+          - precheck.version
+          - trial.version
+          - keep_edits.version
+          - cluster_changes.version
+          - kube_repository.version
+          - kube_packages.repository.version
+          - kube_images.version
+          - kubeadm.version
         description: >-
           Version to upgrade to: `1.34.9`, `1.34` for its newest patch version, or `patch` or `minor` for the newest patch
           version of the current or the next minor version. A target several minor versions ahead is reached one minor
@@ -19,11 +32,24 @@ argument_specs:
       kube_package_version:
         type: str
         default: "{{ kube_version }}-*"
+        feeds:
+          - precheck.package_version
+          - trial.package_version
+          - keep_edits.package_version
+          - kube_packages.version
+          - kube_images.package_version
         description: >-
           Package version, as a pattern: the part after the dash differs between repositories (`1.21.2-00`, `1.30.2-1.1`).
       kube_repository:
         type: str
         default: switch
+        feeds:
+          - upgrade_path.repository
+          - precheck.repository
+          - trial.repository
+          - rollback_trial.repository
+          - kube_repository.address
+          - kube_packages.repository.address
         description: >-
           Package repository. Since 1.24, each minor version has its own: `switch` replaces its `/v1.N/` on each host before
           kubeadm is installed, `keep` changes nothing, and an address replaces the configured one, such as
@@ -31,12 +57,21 @@ argument_specs:
       renew_repository_key:
         type: bool
         default: true
+        feeds: [precheck.renew_repository_key]
         description: >-
           Renew the key of apt's repository if it expires within a month: from the repository's own address, only the key with
           the same fingerprint.
       kube_programs:
         type: dict
         default: {}
+        feeds:
+          - upgrade_path.programs
+          - precheck.programs
+          - trial.programs
+          - keep_edits.programs
+          - rollback_trial.programs
+          - kube_packages.programs
+          - kube_images.programs
         description: >-
           Source of kubeadm, kubelet and kubectl on hosts that have them as plain binaries instead of packages.
         options:
@@ -55,6 +90,7 @@ argument_specs:
       containerd_version:
         type: str
         default: ""
+        feeds: [precheck.containerd_version, upgrade_plan.containerd_version]
         description: >-
           Version of containerd that each node gets while it is drained, such as `2.1.4`, or `2.1` for its newest patch
           version. Empty: containerd is not changed. A rollback keeps the new version.
@@ -151,6 +187,7 @@ argument_specs:
       keep_edits:
         type: bool
         default: true
+        feeds: [precheck.keep_edits, trial.keep_edits, keep_edits.keep]
         description: >-
           Keep edits in manifests, in the kubelet's configuration and in add-ons. Without it, the precheck lists what is
           lost, and stops at edits that protect the cluster or its data.
@@ -158,10 +195,12 @@ argument_specs:
         type: list
         elements: str
         default: []
+        feeds: [precheck.drop_edits, trial.drop_edits, keep_edits.drop]
         description: Edits to give up, as patterns of `COMPONENT:NAME`, such as `kube-apiserver:--v` or `kubelet:*`.
       kubeadm_patches:
         type: str
         default: /etc/kubernetes/patches
+        feeds: [precheck.patches, trial.patches, keep_edits.patches, control_plane_join.patches]
         description: Directory on the hosts with patches for kubeadm. The patches that keep edits are added to it.
 
   checks:
@@ -211,11 +250,19 @@ argument_specs:
         type: list
         elements: str
         default: []
+        feeds: [precheck.health_ignore, drain_plan.health_ignore, upgrade_guard.health_ignore, k8s_health.ignore]
         description: Patterns (`NAMESPACE/KIND.GROUP/NAME`) of objects whose health does not matter, such as `test/*`.
       precheck_ignore:
         type: list
         elements: str
         default: []
+        feeds:
+          - precheck.ignore
+          - trial.ignore
+          - keep_edits.ignore
+          - drain_plan.ignore
+          - upgrade_guard.ignore
+          - rollback_trial.ignore
         description: "Findings to ignore: an id, or `ID:OBJECT` for one object, such as `budget-blocks-drain:shop/web`. `*` matches any text."
       trial:
         type: bool
@@ -226,14 +273,17 @@ argument_specs:
       precheck_certificate_days:
         type: int
         default: 30
+        feeds: [precheck.certificate_days]
         description: Days for which every certificate must still be valid.
       precheck_require_images:
         type: bool
         default: false
+        feeds: [precheck.require_images]
         description: Require the images of `kube_version` to be on the hosts already, for sites without a registry.
       precheck_pull_images:
         type: bool
         default: false
+        feeds: [precheck.pull_images]
         description: Pull missing images during the precheck, to find out before the upgrade whether that works.
       precheck_settle:
         type: int
@@ -243,6 +293,7 @@ argument_specs:
         type: dict
         elements: dict
         default: {}
+        feeds: [precheck.addons]
         description: >-
           Versions of Kubernetes that releases of add-ons support, in addition to [those that the precheck
           knows](precheck.md#add-ons), such as `{Calico: {releases: {v3.34: 1.36-1.38}}}`.
@@ -277,6 +328,7 @@ argument_specs:
       worker_serial:
         type: raw
         default: [1, "25%"]
+        feeds: [precheck.serial]
         description: >-
           Workers that are upgraded at the same time: a number, a percentage, or a list with the size of each batch. The last
           size applies to all further batches. `100%` takes all workers at once. Workers whose pods
@@ -285,15 +337,18 @@ argument_specs:
         type: str
         choices: [room, inventory]
         default: room
+        feeds: [precheck.order]
         description: >-
           Order of the workers: those with the most free room first, so that fewer pods move twice, or that of the inventory.
       worker_canary:
         type: str
         default: ""
+        feeds: [precheck.canary]
         description: Worker that is upgraded first, whatever the order is.
       worker_max_unavailable:
         type: str
         default: ""
+        feeds: [upgrade_guard.max_unavailable]
         description: >-
           Number or percentage (`25%`) of workers that may be unavailable at the same time, including those that are not
           Ready. Empty: only those of the batch.
@@ -301,6 +356,7 @@ argument_specs:
         type: str
         choices: [whole, soak, finish]
         default: whole
+        feeds: [upgrade_path.step, upgrade_plan.step, precheck.step, trial.step, keep_edits.step, kubeadm.step]
         description: >-
           Part of the upgrade, as `--soak` and `--finish` set it. `soak` upgrades only the components of the control plane,
           which emulate the current version. `finish` ends that, and upgrades everything else to their version.
@@ -319,6 +375,8 @@ argument_specs:
       guard_timeout:
         type: int
         default: 300
+        feeds: [upgrade_guard.timeout]
+        enables_when_unset: [upgrade_guard.extend_timeout]
         description: >-
           Seconds to wait for [the gate](guard.md#before-each-node-the-gate) before a node is taken down. Unless you set it, they
           count from the last progress, and databases and storage have an hour.
@@ -326,6 +384,7 @@ argument_specs:
         type: list
         elements: dict
         default: []
+        feeds: [precheck.wait_for_objects, drain_plan.wait_for_objects, upgrade_guard.wait_for_objects]
         description: >-
           [Conditions](../guides/databases.md#your-own-conditions) that have to hold before each drain, such as
           `[{kind: Job, namespace: batch, until: "not status.active | default(0)"}]`.
@@ -363,6 +422,7 @@ argument_specs:
       stateful_operators:
         type: dict
         default: {}
+        feeds: [precheck.operators, drain_plan.operators, upgrade_guard.operators, kubectl_drain.operators]
         description: >-
           [Operators of databases and storage](../guides/databases.md#your-own-operator) by name, in addition to the known ones. An
           entry replaces that of the same name.
@@ -370,16 +430,21 @@ argument_specs:
         type: str
         default: ""
         no_log: true
+        feeds: [upgrade_guard.prometheus_url]
         description: >-
           Address of Prometheus, as the control plane nodes use it. No node is taken down while `prometheus_query` has a
           result. Empty: alerts are not checked.
       prometheus_query:
         type: str
         default: 'ALERTS{alertstate="firing", severity="critical"}'
+        feeds: [upgrade_guard.prometheus_query]
         description: Query that must have no result.
       ready_timeout:
         type: int
         default: 300
+        feeds: [kubeadm.ready_timeout, node_ready.timeout, verify_versions.timeout]
+        feeds_when_set: [upgrade_guard.health_timeout]
+        enables_when_unset: [k8s_health.extend_timeout]
         description: >-
           Seconds to wait for a node to be Ready with the new version, and for objects to be healthy again. Unless you set it,
           those for objects count from the last progress.
@@ -393,6 +458,7 @@ argument_specs:
         type: list
         elements: str
         default: []
+        feeds: [kubeadm.ignore_preflight_errors, control_plane_join.ignore_preflight_errors]
         description: kubeadm preflight checks to ignore, by name.
       kubeadm_backups_keep:
         type: int
@@ -405,46 +471,56 @@ argument_specs:
       drain_timeout:
         type: int
         default: 300
+        feeds: [kubectl_drain.timeout]
+        enables_when_unset: [kubectl_drain.extend_timeout]
         description: >-
           Seconds until a drain fails. Unless you set it, they count from the last progress, and pods of databases and storage
           have an hour.
       drain_replace_first:
         type: bool
         default: true
+        feeds: [precheck.replace_first, drain_plan.replace_first, kubectl_drain.replace_first]
         description: >-
           [Start the replacement](guard.md#the-last-pod-of-a-service) of a Service's last ready pod before its eviction. The
           annotation `kup-play.dev/replace-first: "false"` switches that off for one Deployment.
       drain_replacement_timeout:
         type: int
         default: 180
+        feeds: [precheck.replacement_timeout, drain_plan.replacement_timeout, kubectl_drain.replacement_timeout]
         description: "Seconds for which the last ready pod of a Service waits for another one; 0: all pods are evicted at once."
       drain_grace_period:
         type: int
         default: -1
+        feeds: [kubectl_drain.grace_period]
         description: "Grace period of pods in seconds; -1: that of each pod."
       drain_delete_emptydir_data:
         type: bool
         default: true
+        feeds: [precheck.delete_emptydir_data, kubectl_drain.delete_emptydir_data]
         description: Evict pods with emptyDir volumes, whose data is lost.
       drain_force:
         type: bool
         default: false
+        feeds: [precheck.force, kubectl_drain.force]
         description: Also evict pods without a controller, which are lost.
       drain_budget_policy:
         type: str
         choices: [wait, skip, force]
         default: wait
+        feeds: [precheck.budget_policy, drain_plan.budget_policy, kubectl_drain.budget_policy]
         description: >-
           Action when a PodDisruptionBudget has blocked an eviction for `drain_budget_timeout` seconds: `wait` until
           `drain_timeout`, `skip` (uncordon the node and keep its kubelet), or `force` (delete the pod).
       drain_budget_timeout:
         type: int
         default: 120
+        feeds: [kubectl_drain.budget_timeout]
         description: Seconds after which `drain_budget_policy` applies.
       drain_budget_policies:
         type: dict
         elements: dict
         default: {}
+        feeds: [precheck.budget_policies, drain_plan.budget_policies, kubectl_drain.budget_policies]
         description: "Exceptions by namespace, or by budget (`NAMESPACE/NAME`), such as `{batch: {policy: force, timeout: 60}}`."
         options:
           policy:
@@ -459,6 +535,7 @@ argument_specs:
         type: list
         elements: dict
         default: []
+        feeds: [kubectl_drain.order]
         description: >-
           Groups of pods that are evicted one after another, such as `[{labels: {app: web}}, {max_priority: 1000}]`. Pods in
           none of them are evicted last. Empty: all at once.
@@ -477,6 +554,7 @@ argument_specs:
         type: list
         elements: dict
         default: []
+        feeds: [kubectl_drain.wait_for]
         description: >-
           Pods that are not evicted, such as `[{labels: {kind: report}}]` for jobs: the drain begins when they have finished.
           `drain_timeout` includes this time.
@@ -494,6 +572,7 @@ argument_specs:
       drain_volume_timeout:
         type: int
         default: 60
+        feeds: [kubectl_drain.volume_timeout]
         description: >-
           Seconds to wait until the volumes of evicted pods are detached from the node. A warning names those that stay
           attached.
@@ -504,6 +583,7 @@ argument_specs:
       backup_root:
         type: path
         default: "{{ inventory_dir | default(kup_play_dir) }}/backups"
+        feeds: [precheck.backup_dir, rollback_plan.backups]
         description: Directory of the backups on this machine; each run has a subdirectory.
       backup_dir:
         type: path
@@ -526,6 +606,15 @@ argument_specs:
       host_backup_dir:
         type: path
         default: /var/lib/kup-play/backup
+        feeds:
+          - upgrade_plan.folder
+          - precheck.backup_folder
+          - trial.folder
+          - keep_edits.folder
+          - rollback_plan.folder
+          - rollback_trial.folder
+          - kube_packages.folder
+          - kube_images.folder
         description: Directory on each host with the state that `rollback.yml` restores.
 
   rollback:
@@ -534,10 +623,12 @@ argument_specs:
       rollback_backup:
         type: path
         default: ""
+        feeds: [rollback_plan.backup]
         description: "Backup directory. Default: the newest that matches."
       rollback_version:
         type: str
         default: ""
+        feeds: [rollback_plan.version]
         description: "Version to restore. Default: the newest that matches."
       rollback_case:
         type: str
@@ -581,16 +672,19 @@ argument_specs:
           - _cluster/clusterroles.rbac.authorization.k8s.io/system:coredns
           - _cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:*
           - _cluster/clusterrolebindings.rbac.authorization.k8s.io/system:coredns
+        feeds: [rollback_plan.objects, cluster_changes.include]
         description: >-
           Objects that kubeadm changes during an upgrade. A rollback undoes these changes, and deletes the objects that
           the upgrade has created.
       rollback_automatically:
         type: bool
         default: false
+        feeds: [rollback_decision.enabled]
         description: Roll back a failed upgrade, under the conditions in `rollback_on`. `upgrade-or-rollback.yml` sets it.
       rollback_on:
         type: dict
         default: {verify_failed: true, nodes_failed: 1, minutes: 0}
+        feeds: [rollback_decision.conditions]
         description: Conditions of an automatic rollback. A failed control plane always suffices.
         options:
           verify_failed:

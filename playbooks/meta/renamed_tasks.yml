@@ -6,14 +6,10 @@ Choose the version:
   - Check the target version
 Show the findings:
   - Show what was found
-Determine whether an upgrade is needed:
-  - Note whether there is something to upgrade
 Back up the hosts:
   - Save each host's state
 Set the backup directory:
   - Name the folder of this backup
-Record the start time:
-  - Note when it began
 Back up the host:
   - Save the state of the host
 Save configuration, certificates, package sources and versions:
@@ -172,7 +168,8 @@ Download the packages:
   - Download kubeadm, kubelet and kubectl
 Install kubeadm:
   - Install {{ packages | default([]) | join(', ') }} {{ kube_version }}
-'{{ ''Download'' if download_only else ''Install'' }} containerd {{ containerd_version }}':
+'{{ ''Download'' if kup_download_only else ''Install'' }} containerd {{ containerd_version }}':
+  - '{{ ''Download'' if download_only else ''Install'' }} containerd {{ containerd_version }}'
   - '{{ ''Download'' if download_only else ''Install'' }} containerd {{ containerd_version }} with dnf or zypper'
 Look for updates of packages:
   - Update the lists of packages
@@ -209,12 +206,6 @@ Wait until the node is Ready:
   - Wait until it is heard of again
   - Wait until the node is Ready with the new version
   - Wait until the node is Ready with the saved version
-Find the nodes whose kubelet is outdated:
-  - Read the node
-  - Upgrade the kubelet
-  - Upgrade the kubelet unless it has the version
-  - Upgrade the control plane's kubelet
-  - Wait until an upgraded node is Ready
 Decide whether to roll back:
   - Record that the time limit has passed
   - Note that the time is over
@@ -255,3 +246,20 @@ Share the certificates with the other control plane nodes:
   - Share the certificates with the other control planes
 Roll back the control plane's packages:
   - Roll back the control planes' packages
+Record what works:
+  - Determine whether an upgrade is needed
+  - Note whether there is something to upgrade
+Record what works unless that is known:
+  - Record the start time
+  - Note when it began
+Start the previous version with today's settings:
+  - Remember the confirmation
+Prepare the kubelet's package:
+  - Find the nodes whose kubelet is outdated
+  - Read the node
+  - Upgrade the kubelet
+  - Upgrade the kubelet unless it has the version
+  - Upgrade the control plane's kubelet
+  - Wait until an upgraded node is Ready
+Start the new version on a copy of the cluster:
+  - Run the trial, unless it ran during the downloads

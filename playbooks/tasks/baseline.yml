@@ -1,6 +1,7 @@
-# Later checks fail for objects that were healthy now.
+# kup-play: tasks/baseline.yml
+# Later checks fail for objects that are healthy now: `kup.baseline`.
 - name: Record what works
-  k8s_health: {ignore: "{{ health_ignore }}"}
+  k8s_health:
   register: health_before
   run_once: true
 

@@ -1,21 +1,15 @@
+# kup-play: tasks/confirm-upgrade.yml
 # Shows the plan of the upgrade and asks the user to confirm it.
 - name: Show the plan
   debug:
-    msg: "{{ precheck.plan }}"
+    msg: "{{ kup.drains.lines }}"
 
 - name: Ask before changing anything
   include_tasks: confirm.yml
   vars:
-    confirmed: false
-    answer_with: upgrade_confirm
-    question: >-
-      The cluster will be upgraded to {{ upgrade_path.steps | default([kube_version]) | join(', then ') }}
-      {{- ', and emulate ' ~ upgrade_path.emulates ~ ' until you finish the upgrade' if upgrade_step == 'soak'
-          else '' if upgrade_path.kubelets | default(true) else '. Each node is drained once, for ' ~ upgrade_path.kubelet_steps | first }}.
-
-# The variable of a host remains when the playbook is repeated for the next minor version.
-- name: Remember the confirmation
-  add_host:
-    name: "{{ inventory_hostname }}"
-    upgrade_confirmed: true
-  changed_when: false
+    kup_confirmed: false
+    kup_answer_with: upgrade_confirm
+    kup_question: >-
+      The cluster will be upgraded to {{ kup.path.steps | default([kube_version]) | join(', then ') }}
+      {{- ', and emulate ' ~ kup.path.emulates ~ ' until you finish the upgrade' if upgrade_step == 'soak'
+          else '' if kup.upgrades_kubelets else '. Each node is drained once, for ' ~ kup.path.kubelet_steps | first }}.

@@ -1,45 +1,48 @@
 # kup-play: tasks/node.yml
-# Takes nodes out of service for a `node_procedure`, runs the file `node_steps`, and waits for the kubelet `node_version`.
+# Takes nodes out of service for a `node_procedure`, and runs the file `node_steps` on them. Its parameters count only in
+# `vars` of the import; `kup.node` has their values.
 - name: Wait for the maintenance window
   maintenance_window: {wait: true}
   args: "{{ maintenance_window }}"
-  when: maintenance_window | length > 0 and not is_repair
+  when: maintenance_window | length > 0 and not kup.node.is_repair
 
 - name: Wait until these nodes can be taken down
-  upgrade_guard: {conditions: "{{ gate_conditions }}", kubelet_version: "{{ node_version }}"}
-  args: "{{ guard_arguments }}"
-  when: has_api
+  upgrade_guard: {conditions: "{{ kup.node.gate }}", kubelet_version: "{{ kup.node.kubelet_version }}"}
+  when: kup.node.has_api
 
 - name: Run your own tasks before the node is drained
-  include_tasks: "{{ node_hook }}"
+  include_tasks: &hook "{{ 'optional-hook.yml' if kup.node.is_repair else kup.hook }}"
   vars: {moment: before_node}
-  when: hook_file is file
+  when: kup.hook is not none
 
 - block:
     - name: Drain the node
-      kubectl_drain: {state: drained}
-      args: "{{ drain_arguments }}"
-      register: drained
-      when: has_drain
+      kubectl_drain:
+        state: drained
+        restart_kubelet: true
+        # A node that a rollback skips would keep a kubelet that is newer than its API server.
+        budget_policy: "{{ 'wait' if kup.node.procedure == 'rollback' and drain_budget_policy == 'skip' else drain_budget_policy }}"
+      register: kup_drained
+      when: kup.node.has_drain
 
-    - when: not drained.node_skipped | default(false)
+    - when: not kup_drained.node_skipped | default(false)
       block:
         - import_tasks: "{{ node_steps }}"
 
         - name: Wait until the node is Ready
-          node_ready: {kubelet_version: "{{ node_version }}", timeout: "{{ ready_timeout }}"}
-          when: has_api
+          node_ready: {kubelet_version: "{{ kup.node.kubelet_version }}"}
+          when: kup.node.has_api
 
         - name: Run your own tasks before the node is uncordoned
-          include_tasks: "{{ node_hook }}"
+          include_tasks: *hook
           vars: {moment: before_uncordon}
-          when: hook_file is file
+          when: kup.hook is not none
   always:
     - name: Restore the node's scheduling state
       kubectl_drain: {state: restored}
-      when: has_drain
+      when: kup.node.has_drain
 
 - name: Run your own tasks after the node is back
-  include_tasks: "{{ node_hook }}"
+  include_tasks: *hook
   vars: {moment: after_node}
-  when: hook_file is file
+  when: kup.hook is not none

@@ -1,8 +1,9 @@
+# kup-play: tasks/optional-hook.yml
 # Runs the hook for a `moment` at which its failure must not stop the run: after another failure, and in a rollback or repair.
-- when: hook_file is file
+- when: kup.hook is not none
   block:
     - name: Run the hook {{ moment }}
-      include_tasks: "{{ hook_file }}"
+      include_tasks: "{{ kup.hook }}"
   rescue:
     - name: Report that the hook failed
       debug:

@@ -1,3 +1,4 @@
+# kup-play: tasks/restart-kubelet.yml
 - name: Restart the kubelet
   systemd: {name: kubelet, state: restarted}
 
@@ -8,11 +9,11 @@
 
 - name: Read how long the kubelet has been running
   kubelet_status:
-  register: restarted_kubelet
+  register: kup_restarted_kubelet
 
 - name: Check that the kubelet has kept running
   assert:
-    that: restarted_kubelet.seconds | default(0, true) >= 4
+    that: kup_restarted_kubelet.seconds | default(0, true) >= 4
     fail_msg: "the kubelet keeps ending: read 'journalctl -u kubelet' on {{ inventory_hostname }}"
     quiet: true
   when: not ansible_check_mode

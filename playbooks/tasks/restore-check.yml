@@ -1,43 +1,51 @@
-# Copies `restore_snapshot` to the control plane nodes, and checks that each of them can restore it.
+# kup-play: tasks/restore-check.yml
+# Copies the snapshot of the rollback, or else `restore_snapshot`, to the control plane nodes,
+# and checks that each of them can restore it.
 - name: Read the etcd members
   restore_plan:
-  register: restore_plan
+
+# A path is relative to the current directory, not to the playbook. An encrypted backup was decrypted in another one.
+- name: Find the snapshot
+  set_fact:
+    kup_snapshot_file: "{{ (kup.opened_backup ~ '/' ~ kup_named | basename if kup.opened_backup else kup_named) | realpath }}"
+  vars:
+    kup_named: "{{ kup.rollback.snapshot | default(restore_snapshot) }}"
 
 - name: Compute the snapshot's checksum
   stat:
-    path: "{{ snapshot_file }}"
+    path: "{{ kup_snapshot_file }}"
     checksum_algorithm: sha256
   delegate_to: localhost
   become: false
   run_once: true
-  register: restore_file
+  register: kup_restore_file
 
 - name: Check the snapshot against its recorded checksum
   assert:
     that:
-      - restore_file.stat.exists
-      - noted_sum == '' or noted_sum.split()[0] == restore_file.stat.checksum
-    fail_msg: "{{ snapshot_file }} does not exist, or does not match the checksum in {{ snapshot_file }}.sha256"
+      - kup_restore_file.stat.exists
+      - kup_noted_sum == '' or kup_noted_sum.split()[0] == kup_restore_file.stat.checksum
+    fail_msg: "{{ kup_snapshot_file }} does not exist, or does not match the checksum in {{ kup_snapshot_file }}.sha256"
     quiet: true
   vars:
-    noted_sum: "{{ lookup('file', snapshot_file ~ '.sha256', errors='ignore') or '' }}"
+    kup_noted_sum: "{{ lookup('file', kup_snapshot_file ~ '.sha256', errors='ignore') or '' }}"
   run_once: true
 
 - name: Look for the directory for the snapshot
   stat:
     path: "{{ restore_folder }}"
-  register: restore_folder_before
+  register: kup_restore_folder_before
 
 # A directory with other files keeps its mode.
 - name: Create the directory for the snapshot
   file:
     path: "{{ restore_folder }}"
     state: directory
-    mode: "{{ omit if restore_folder_before.stat.exists else '0700' }}"
+    mode: "{{ omit if kup_restore_folder_before.stat.exists else '0700' }}"
 
 - name: Copy the snapshot
   copy:
-    src: "{{ snapshot_file }}"
+    src: "{{ kup_snapshot_file }}"
     dest: "{{ restore_folder }}/restore.db"
     mode: "0600"
 
@@ -45,14 +53,14 @@
   etcd_snapshot:
     state: checked
     path: "{{ restore_folder }}/restore.db"
-    image_tag: "{{ restore_etcd_tag | default('') }}"
-    sha256: "{{ restore_file.stat.checksum }}"
-  register: restore_checked
+    image_tag: "{{ kup.node.rollback.components.etcd | default('') }}"
+    sha256: "{{ kup_restore_file.stat.checksum }}"
+  register: kup_restore_checked
   when: not ansible_check_mode
 
 - name: Check that API watchers will notice the restore
   restore_check:
-    snapshots: "{{ dict(ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, 'restore_checked'))) }}"
-    revision: "{{ restore_plan.revision }}"
+    snapshots: "{{ dict(ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, 'kup_restore_checked'))) }}"
+    revision: "{{ kup.restore.revision }}"
     far: "{{ restore_far }}"
   when: not ansible_check_mode

@@ -1,18 +1,19 @@
-# Rolls back the objects that match `patterns`, except for those that match `left_out`.
+# kup-play: tasks/rollback-objects.yml
+# Rolls back the objects that match `kup_patterns`, except for those that match `kup_left_out`.
 - name: Undo the upgrade's changes of the objects
   cluster_changes:
     state: undone
-    version: "{{ rollback.version }}"
-    include: "{{ patterns }}"
-    exclude: "{{ left_out }}"
+    version: "{{ kup.rollback.version }}"
+    include: "{{ kup_patterns }}"
+    exclude: "{{ kup_left_out }}"
     prefer: "{{ rollback_prefer | default('previous', true) }}"
-  when: rollback.recorded and patterns | length > 0
+  when: kup.rollback.recorded and kup_patterns | length > 0
 
 - name: Restore the objects from the backup
   k8s_restore:
-    src: "{{ opened_backup.path }}/resources"
-    include: "{{ patterns }}"
-    exclude: "{{ left_out }}"
+    src: "{{ kup.opened_backup }}/resources"
+    include: "{{ kup_patterns }}"
+    exclude: "{{ kup_left_out }}"
     replace: true
     prune: true
-  when: not rollback.recorded and patterns | length > 0
+  when: not kup.rollback.recorded and kup_patterns | length > 0

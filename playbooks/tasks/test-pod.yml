@@ -1,7 +1,8 @@
+# kup-play: tasks/test-pod.yml
 # Starts a pod with the image verify_image, and deletes it.
 - name: Read the nodes
   k8s_info: {api_version: v1, kind: Node}
-  register: nodes
+  register: kup_nodes
 
 - block:
     # It would have ended by now, and never be ready again.
@@ -23,7 +24,7 @@
             terminationGracePeriodSeconds: 1
             # The cluster's own taints, but not those of nodes that do not work or are cordoned.
             tolerations: >-
-              {{ nodes.resources | map(attribute='spec') | selectattr('taints', 'defined') | map(attribute='taints')
+              {{ kup_nodes.resources | map(attribute='spec') | selectattr('taints', 'defined') | map(attribute='taints')
                  | flatten | rejectattr('key', 'search', '^node\.([a-z]+\.)?kubernetes\.io/') | unique | list }}
             containers:
               - name: sleep

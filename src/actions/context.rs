@@ -57,6 +57,8 @@ pub(crate) enum Effect {
     Facts(Map<String, Json>),
     /// Values that replace extra variables until the playbook is repeated.
     Chosen(Map<String, Json>),
+    /// A change of the state that the run's supervisor keeps.
+    State(Json),
     AddHost {
         name: String,
         groups: Vec<String>,
@@ -73,9 +75,11 @@ impl Effect {
     pub(crate) fn variables(&self) -> Vec<(String, Variable)> {
         match self {
             Self::Included(variables) | Self::Variables(variables) => variables.clone(),
-            Self::Facts(_) | Self::Chosen(_) | Self::AddHost { .. } | Self::GroupBy { .. } => {
-                Vec::new()
-            }
+            Self::Facts(_)
+            | Self::Chosen(_)
+            | Self::State(_)
+            | Self::AddHost { .. }
+            | Self::GroupBy { .. } => Vec::new(),
         }
     }
 }

@@ -22,6 +22,7 @@ pub(crate) mod k8s;
 mod keyboard;
 pub(crate) mod lock;
 mod lock_cluster;
+pub(crate) mod output;
 mod pause;
 mod raw;
 mod reboot;

@@ -10,6 +10,7 @@ mod result;
 mod resume;
 mod services;
 mod settings;
+mod supervisor;
 mod task;
 
 pub use load::play::{check_hosts, play_hosts, play_title, required_hosts, run_variable};
@@ -17,3 +18,4 @@ pub use load::tags::Selection;
 pub use load::{LoadError, Prepared};
 pub use play::run::run;
 pub use settings::{FormerNames, Gathering, Settings, UsedSettings};
+pub use supervisor::{Call, Omission, Supervisor};

@@ -1,9 +1,10 @@
 //! Settings of a run.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::supervisor::Supervisor;
 use crate::actions::Registry;
 use crate::actions::lock::BreakLock;
 use crate::inventory::Pattern;
@@ -30,6 +31,8 @@ pub struct Settings {
     /// Settings of the built-in playbooks that the run uses: they have defaults, and their values are checked.
     /// None for other playbooks.
     pub used_settings: Option<UsedSettings>,
+    /// Keeps the state of the run, if its playbooks are built in or a current copy.
+    pub supervisor: Option<Arc<dyn Supervisor>>,
     /// Files with the user's own plays in a run that also has built-in ones or copies of them.
     pub unrelated_playbooks: BTreeSet<PathBuf>,
     /// The program was called by one of Ansible's names.
@@ -124,6 +127,11 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// Returns the supervisor of the run if it follows the tasks in a file.
+    pub fn supervisor_of(&self, file: &Path) -> Option<&dyn Supervisor> {
+        self.supervisor.as_deref().filter(|supervisor| supervisor.supervises(file))
+    }
+
     /// Returns whether everything that Ansible runs is run. An upgrade does not begin with a task that would fail.
     pub(super) fn is_lenient(&self) -> bool {
         self.is_ansible && self.used_settings.is_none()

@@ -149,6 +149,9 @@ pub enum Record {
         /// Extra variables that the task has replaced.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         chosen: Option<Map<String, Json>>,
+        /// Changes of the state of the run.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        state: Vec<Json>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         delegated_to: Option<String>,
         /// True if a part of the result is secret and was not stored.

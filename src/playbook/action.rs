@@ -109,6 +109,9 @@ impl Loader<'_> {
         split_free_form(&mut action, &module)?;
         let own = task.get("module_defaults").map(parse_defaults).transpose()?.unwrap_or_default();
         add_defaults(&mut action, context.keywords.module_defaults.iter().chain(&own));
+        if let Some(fed) = self.names.default_arguments(task.span.path(), &action.module) {
+            action.default_arguments.insert(0, fed);
+        }
         if let Some(arguments) = &mut action.arguments {
             arguments.keep_written(module.declaration.quirks.keeps_written);
         }

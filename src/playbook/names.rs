@@ -19,6 +19,11 @@ pub trait Names: Sync {
         false
     }
 
+    /// Returns arguments that the tasks in a file pass to a module, below those of `module_defaults`.
+    fn default_arguments(&self, _file: &Path, _module: &str) -> Option<Node> {
+        None
+    }
+
     /// Returns the names of all modules, for suggestions.
     fn modules(&self) -> Vec<String>;
 

@@ -1,19 +1,21 @@
 //! The upgrade of a cluster and the other procedures: their playbooks, settings and actions. The host modules
 //! that they call are in `kup_host::node`.
 //!
-//! Imports go one way: `playbooks`, `procedures`, `settings`, the phases, `precheck`, `edits`.
+//! Imports go one way: `settings`, `state`, `playbooks`, `procedures`, the phases, `precheck`, `edits`, `plan`.
 
 mod backup;
 mod edits;
 pub(crate) mod guard;
 mod keep_edits;
 pub(crate) mod path;
+mod plan;
 pub(crate) mod playbooks;
 pub(crate) mod precheck;
 pub(crate) mod procedures;
 pub(crate) mod repair;
 mod rollback;
 pub(crate) mod settings;
+pub(crate) mod state;
 mod trial;
 mod verify;
 
@@ -40,6 +42,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<guard::maintenance_window::MaintenanceWindow>(),
     spec::<path::UpgradePath>(),
     spec::<path::outdated_nodes::OutdatedNodes>(),
+    spec::<plan::action::UpgradePlan>(),
     spec::<precheck::action::Precheck>(),
     spec::<precheck::convert::K8sConvert>(),
     spec::<precheck::drain_plan::DrainPlan>(),

@@ -86,15 +86,18 @@ impl Procedure {
         format!("{}.yml", self.name)
     }
 
+    fn all() -> impl Iterator<Item = &'static Self> {
+        PROCEDURES.iter().chain([&UPGRADE, &ROLLBACK, &RECONFIGURE, &DEFRAGMENT, &REPLACE_MEMBER])
+    }
+
+    /// Returns whether `--yes` of a command sets a setting.
+    pub(super) fn is_confirmation(setting: &str) -> bool {
+        Self::all().any(|procedure| procedure.confirmation == Some(setting))
+    }
+
     /// Returns the setting that answers the prompt of a playbook.
     pub(super) fn prompt_setting(playbook: &str) -> Option<&'static str> {
-        let mut all = PROCEDURES.iter().chain([
-            &UPGRADE,
-            &ROLLBACK,
-            &RECONFIGURE,
-            &DEFRAGMENT,
-            &REPLACE_MEMBER,
-        ]);
+        let mut all = Self::all();
         all.find(|procedure| procedure.prompts && procedure.playbook() == playbook)?.confirmation
     }
 }

@@ -38,6 +38,15 @@ pub struct Argument {
     pub description: String,
     #[serde(default)]
     pub default: Json,
+    /// Arguments that get the value of a setting, each as `MODULE.ARGUMENT`.
+    #[serde(default)]
+    pub feeds: Vec<String>,
+    /// Arguments that get it only if the user has set it.
+    #[serde(default)]
+    pub feeds_when_set: Vec<String>,
+    /// Boolean arguments that are true unless the user has set it.
+    #[serde(default)]
+    pub enables_when_unset: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]

@@ -7,7 +7,7 @@ use indexmap::IndexSet;
 
 use super::manager::NO_HOST;
 use super::scope::TaskScope;
-use super::{ConnectionVars, Manager, TaskLayers};
+use super::{ConnectionVars, Manager, STATE, TaskLayers};
 use crate::inventory::{self, short_name};
 use crate::template::{Scope, Value, Variable};
 use kup_host::modules::setup::FACT_PREFIX;
@@ -97,6 +97,15 @@ pub(super) fn names() -> impl Iterator<Item = String> {
     NAMES.iter().map(|name| (*name).to_owned())
 }
 
+/// Returns whether the program itself may define a variable: a magic one, a fact, or one of a
+/// connection or a failure.
+pub fn is_magic(name: &str) -> bool {
+    NAMES.contains(&name)
+        || ["omit", "environment"].contains(&name)
+        || name.starts_with(FACT_PREFIX)
+        || name.starts_with("kup_play_")
+}
+
 /// Returns whether a magic variable describes the play.
 fn is_of_play(name: &str) -> bool {
     matches!(
@@ -160,6 +169,7 @@ pub(super) fn lookup(scope: &TaskScope, name: &str) -> Option<Value> {
         "inventory_dir" => Value::from(manager.inventory().source_dir(host)?),
         "inventory_file" => Value::from(manager.inventory().source_file(host)?),
         // Not in NAMES, because Ansible has no such variables.
+        STATE => manager.state()?.value(scope),
         "kup_play_dir" => {
             Value::from(run.own_directory.as_deref().unwrap_or(top_of_copy(&batch.playbook_dir)))
         }

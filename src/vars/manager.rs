@@ -8,7 +8,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use serde_json::{Map, Value as Json};
 
 use super::scope::TaskPlace;
-use super::{BatchVars, Declarations, FactCache, Layer, RunVars, TaskScope};
+use super::{BatchVars, Declarations, FactCache, Layer, RunVars, StateVariable, TaskScope};
 use crate::inventory::Inventory;
 use crate::playbook::{Keywords, Role};
 use crate::template::{self, Templar, Value, Variable};
@@ -29,6 +29,7 @@ pub struct Manager {
     extra: Arc<Layer>,
     /// Defaults of the built-in playbooks' variables, if the run needs them.
     defaults: Option<Arc<Layer>>,
+    state: Option<Arc<dyn StateVariable>>,
     /// Values that tasks have chosen for extra variables.
     chosen: RwLock<Arc<Layer>>,
     hosts: RwLock<HashMap<String, HostVariables>>,
@@ -86,6 +87,7 @@ impl Manager {
             run,
             extra: Arc::new(extra),
             defaults: None,
+            state: None,
             chosen: RwLock::default(),
             hosts: RwLock::default(),
             changes: AtomicUsize::new(0),
@@ -98,6 +100,15 @@ impl Manager {
     /// these variables their types.
     pub fn with_declarations(self) -> Self {
         Self { defaults: Some(Declarations::get().defaults.clone()), ..self }
+    }
+
+    /// Adds the variable with the state of the run.
+    pub fn with_state(self, state: Arc<dyn StateVariable>) -> Self {
+        Self { state: Some(state), ..self }
+    }
+
+    pub(super) fn state(&self) -> Option<&dyn StateVariable> {
+        self.state.as_deref()
     }
 
     /// Returns whether the variables of the built-in playbooks have types.
@@ -246,8 +257,13 @@ impl Manager {
         stack.extend(role.iter().flat_map(|role| role.default_layers()));
         stack.extend(layers.roles.iter().rev().flat_map(|role| role.default_layers()));
         stack.extend(self.defaults.clone());
+        stack.extend(self.state().map(StateVariable::aliases));
         stack.retain(|layer| !layer.is_empty());
+
+        // Only the state reads them.
+        let parameters = self.state.iter().flat_map(|_| layers.task.iter().chain(&layers.include));
         let place = TaskPlace {
+            parameters: parameters.cloned().collect(),
             role: role.cloned(),
             search: layers.search.clone(),
             keywords: layers.keywords.clone(),

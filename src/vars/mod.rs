@@ -4,9 +4,11 @@
 mod cache;
 mod connection;
 mod declarations;
+mod feeds;
 mod magic;
 mod manager;
 mod scope;
+mod state;
 mod typed;
 
 pub use crate::template::{Layer, layer_of};
@@ -15,7 +17,8 @@ pub use cache::FactCache;
 pub use connection::ConnectionVars;
 pub(crate) use connection::NAMES as CONNECTION_VARIABLES;
 pub use declarations::{Argument, Declarations, Kind};
-pub use magic::{BatchVars, RunVars};
+pub use magic::{BatchVars, RunVars, is_magic};
 pub use manager::{Manager, SharedInventory, TaskLayers};
 pub use scope::TaskScope;
+pub use state::{STATE, StateVariable};
 pub use typed::{error_at, node_of};

@@ -38,6 +38,8 @@ pub(crate) struct TaskPlace {
     pub search: Vec<PathBuf>,
     /// `None` outside of tasks.
     pub keywords: Option<Arc<Keywords>>,
+    /// Variables of the task, and of the blocks, imports and includes around it, innermost first.
+    pub parameters: Vec<Arc<Layer>>,
 }
 
 impl TaskScope {
@@ -117,7 +119,7 @@ impl TaskScope {
     /// Returns a copy of the scope without the connection variables of the task.
     pub(crate) fn outside_task(&self) -> Self {
         let role = self.place.role.clone();
-        let place = TaskPlace { role, search: self.place.search.clone(), keywords: None };
+        let place = TaskPlace { role, search: self.place.search.clone(), ..TaskPlace::default() };
         Self { place: Arc::new(place), ..self.clone() }
     }
 
@@ -129,6 +131,11 @@ impl TaskScope {
                 (Some(Variable::Source(value)), Variable::Source(default)) if Arc::ptr_eq(value, default))
         });
         unset.map(|(name, _)| name.as_str())
+    }
+
+    /// Returns a variable as the playbook passes it to the task, whatever takes precedence.
+    pub(crate) fn parameter(&self, name: &str) -> Option<Variable> {
+        self.place.parameters.iter().find_map(|layer| layer.get(name)).cloned()
     }
 
     /// Returns the value of a variable that is set explicitly.

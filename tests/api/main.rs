@@ -19,3 +19,4 @@ mod restore;
 mod services;
 #[path = "../support/mod.rs"]
 mod support;
+mod upgrades;

@@ -205,7 +205,7 @@ fn resume_leaves_out_what_a_later_run_has_completed() {
 fn question_names_the_cluster() {
     let confirm = Path::new(env!("CARGO_MANIFEST_DIR")).join("playbooks/tasks/confirm.yml");
     let playbook = format!(
-        "- hosts: all\n  gather_facts: false\n  vars: {{confirmed: false, answer_with: x, question: It will restart.}}\n  \
+        "- hosts: all\n  gather_facts: false\n  vars: {{kup_confirmed: false, kup_answer_with: x, kup_question: It will restart.}}\n  \
          tasks: [import_tasks: {}]\n",
         confirm.display()
     );
@@ -224,16 +224,19 @@ fn question_names_the_cluster() {
 
 #[test]
 fn clean_deletes_only_stored_files_and_asks() {
-    let clean = Path::new(env!("CARGO_MANIFEST_DIR")).join("playbooks/clean.yml");
     let test = Test::new()
         .file("states/1.20.2/state.json", "{}")
         .file("states/1.20.2/state.tar.gz", "")
         .file("data/restore.db", "")
         .file("data/customer/db", "precious");
-    // The directories in the playbook itself belong to this machine.
+    // The directory in the playbook itself belongs to this machine.
+    test.args("init copy").run();
+    let main = "copy/procedures/clean/main.yml";
+    let test = test.file(main, test.read(main).replace("['/var/backups/kup-play', ", "["));
+    assert!(!test.read(main).contains("/var/backups"));
     let variables = json!({"clean_backups": true, "host_backup_dir": test.path("states"),
-        "snapshot_dirs": [test.path("data")], "ansible_become": false});
-    let run = test.arg(clean).args("--tags backups -i a, -c local -e").arg(variables.to_string());
+        "restore_folder": test.path("data"), "ansible_become": false});
+    let run = test.args("copy/clean.yml --tags backups -i a, -c local -e").arg(variables.to_string());
     let check = run.arg("--check").run();
     assert!(check.contains("data/restore.db") && !check.contains("customer"), "{check}");
     let refused = run.code(2).run();

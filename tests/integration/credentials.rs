@@ -57,7 +57,7 @@ fn application_check_is_shown_without_password() {
     let tasks = Path::new(env!("CARGO_MANIFEST_DIR")).join("playbooks/tasks/app-checks.yml");
     let run = |check: &str, code: i32| {
         let playbook = format!(
-            "- hosts: a\n  gather_facts: false\n  vars: {{checks: [{check}]}}\n  tasks:\n    - import_tasks: {}\n",
+            "- hosts: a\n  gather_facts: false\n  vars: {{kup_checks: [{check}]}}\n  tasks:\n    - import_tasks: {}\n",
             tasks.display()
         );
         let test = Test::new().playbook(&playbook).args("-i a, -c local --journal -vvv");

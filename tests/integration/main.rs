@@ -51,6 +51,7 @@ mod python_plugins;
 mod retries;
 mod retry_files;
 mod run_command;
+mod run_state;
 mod secret_arguments;
 mod setting_readers;
 mod settings;

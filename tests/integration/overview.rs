@@ -58,7 +58,7 @@ fn own_tasks_are_visible_when_they_fail_or_print() {
 fn unconfirmed_run_leaves_no_journal() {
     let confirm = Path::new(env!("CARGO_MANIFEST_DIR")).join("playbooks/tasks/confirm.yml");
     let playbook = format!(
-        "- hosts: all\n  gather_facts: false\n  vars: {{confirmed: false, answer_with: x, question: It will restart.}}\n  \
+        "- hosts: all\n  gather_facts: false\n  vars: {{kup_confirmed: false, kup_answer_with: x, kup_question: It will restart.}}\n  \
          tasks: [import_tasks: {}]\n",
         confirm.display()
     );

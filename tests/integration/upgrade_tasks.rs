@@ -20,8 +20,8 @@ fn tasks(test: &Test, name: &str, variables: &str) -> Test {
 fn hook(test: &Test, variables: &str) -> Test {
     let playbooks = concat!(env!("CARGO_MANIFEST_DIR"), "/playbooks");
     let playbook = format!(
-        "# kup-play: upgrade.yml\n- hosts: all\n  gather_facts: false\n  vars: {variables}\n  \
-         vars_files: {playbooks}/vars/main.yml\n  tasks:\n    - import_tasks: {playbooks}/tasks/optional-hook.yml\n"
+        "- hosts: all\n  gather_facts: false\n  tasks:\n    \
+         - {{import_tasks: {playbooks}/tasks/optional-hook.yml, vars: {variables}}}\n"
     );
     test.file("hosts", "a ansible_connection=local\n").playbook(&playbook).args("-i hosts")
 }
@@ -115,10 +115,11 @@ fn application_checks_use_commands_and_ports() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("an address");
     let test = Test::new();
-    let checks = format!("{{checks: [{{tcp: '{address}'}}, {{name: test, command: echo fine}}]}}");
+    let checks =
+        format!("{{kup_checks: [{{tcp: '{address}'}}, {{name: test, command: echo fine}}]}}");
     let run = tasks(&test, "app-checks.yml", &checks).run();
     assert!(run.contains(&format!("(item={address})")) && run.contains("(item=test)"), "{run}");
-    let wrong = tasks(&test, "app-checks.yml", "{checks: [{url: 'http://localhost'}]}");
+    let wrong = tasks(&test, "app-checks.yml", "{kup_checks: [{url: 'http://localhost'}]}");
     wrong.code(2).stdout_contains("each check needs http, tcp or command").run();
 }
 

@@ -10,6 +10,7 @@ pub(crate) mod hooks;
 pub(crate) mod journal;
 pub(crate) mod objects;
 pub(crate) mod pages;
+pub(crate) mod released;
 pub(crate) mod run;
 pub(crate) mod terminal;
 pub(crate) mod test;

@@ -10,10 +10,10 @@
   gather_facts: false
   vars:
     required_groups: ["{{ bluegreen_from }}", "{{ bluegreen_to }}"]
-    blue: "group:{{ bluegreen_from }}"
-    green: "group:{{ bluegreen_to }}"
-    exported: "{{ bluegreen_dir }}/{{ bluegreen_from }}"
-    by_choice: >-
+    kup_blue: "group:{{ bluegreen_from }}"
+    kup_green: "group:{{ bluegreen_to }}"
+    kup_exported: "{{ bluegreen_dir }}/{{ bluegreen_from }}"
+    kup_by_choice: >-
       {{ ([] if bluegreen_secrets | bool else ['*/secrets/*'])
          + ([] if bluegreen_volumes | bool else ['*/persistentvolumeclaims/*', '_cluster/persistentvolumes/*']) }}
   tasks:
@@ -27,72 +27,72 @@
 
     - name: Read the version of the new cluster
       k8s_cluster_info:
-        kubeconfig: "{{ green }}"
-      register: green_cluster
+        kubeconfig: "{{ kup_green }}"
+      register: kup_green_cluster
 
     - name: Export the objects of the old cluster
       k8s_export:
-        dest: "{{ exported }}"
+        dest: "{{ kup_exported }}"
         secrets: "{{ bluegreen_secrets }}"
-        kubeconfig: "{{ blue }}"
+        kubeconfig: "{{ kup_blue }}"
       check_mode: false
       changed_when: false
 
     - name: Convert what the new version no longer serves
       k8s_convert:
-        path: "{{ exported }}"
-        version: "{{ green_cluster.version.server.kubernetes.gitVersion }}"
-        exclude: "{{ bluegreen_system + by_choice + bluegreen_exclude }}"
-      register: converted
+        path: "{{ kup_exported }}"
+        version: "{{ kup_green_cluster.version.server.kubernetes.gitVersion }}"
+        exclude: "{{ bluegreen_system + kup_by_choice + bluegreen_exclude }}"
+      register: kup_converted
       check_mode: false
 
     - name: Check that everything could be converted
       assert:
-        that: converted.left | length == 0
-        fail_msg: "change these objects in {{ exported }}, or leave them out with bluegreen_exclude: {{ converted.left | join('; ') }}"
+        that: kup_converted.left | length == 0
+        fail_msg: "change these objects in {{ kup_exported }}, or leave them out with bluegreen_exclude: {{ kup_converted.left | join('; ') }}"
         quiet: true
 
     - name: Compare the clusters
       k8s_restore: &copy
-        src: "{{ exported }}"
+        src: "{{ kup_exported }}"
         include: "{{ bluegreen_include }}"
-        exclude: "{{ bluegreen_system + by_choice + bluegreen_exclude }}"
+        exclude: "{{ bluegreen_system + kup_by_choice + bluegreen_exclude }}"
         other_cluster: true
-        kubeconfig: "{{ green }}"
+        kubeconfig: "{{ kup_green }}"
       check_mode: true
       changed_when: false
-      register: missing
+      register: kup_missing
 
     - name: Ask before changing anything
       include_tasks: ../../tasks/confirm.yml
       vars:
-        confirmed: "{{ bluegreen_confirm }}"
-        answer_with: bluegreen_confirm
-        question: "{{ missing.restored | length }} objects will be created or changed in {{ green }}."
-      when: missing.restored | length > 0
+        kup_confirmed: "{{ bluegreen_confirm }}"
+        kup_answer_with: bluegreen_confirm
+        kup_question: "{{ kup_missing.restored | length }} objects will be created or changed in {{ kup_green }}."
+      when: kup_missing.restored | length > 0
 
     - name: Apply the objects in the order of their dependencies
       k8s_restore: *copy
-      register: copied
+      register: kup_copied
 
     - name: Report what was left out
       debug:
-        msg: "{{ copied.msg }}"
+        msg: "{{ kup_copied.msg }}"
 
     - name: Read what works in the old cluster
       k8s_health:
-        kubeconfig: "{{ blue }}"
+        kubeconfig: "{{ kup_blue }}"
         ignore: "{{ health_ignore }}"
-      register: blue_health
+      register: kup_blue_health
 
     - name: Wait until the same works in the new cluster
       k8s_health:
-        kubeconfig: "{{ green }}"
-        ignore: "{{ health_ignore + by_choice }}"
-      register: green_health
+        kubeconfig: "{{ kup_green }}"
+        ignore: "{{ health_ignore + kup_by_choice }}"
+      register: kup_green_health
       until: >-
-        green_health is succeeded and green_health.unhealthy | map(attribute='object')
-        | difference(blue_health.unhealthy | map(attribute='object') | list) | list | length == 0
+        kup_green_health is succeeded and kup_green_health.unhealthy | map(attribute='object')
+        | difference(kup_blue_health.unhealthy | map(attribute='object') | list) | list | length == 0
       retries: "{{ (ready_timeout | int / 5) | int }}"
       delay: 5
       when: not ansible_check_mode
@@ -101,19 +101,19 @@
       k8s_restore: *copy
       check_mode: true
       changed_when: false
-      register: differences
+      register: kup_differences
 
     - name: Check that no object differs
       assert:
-        that: differences.restored | length == 0
-        fail_msg: "these objects differ from those in {{ blue }}: {{ differences.restored | join(', ') }}"
+        that: kup_differences.restored | length == 0
+        fail_msg: "these objects differ from those in {{ kup_blue }}: {{ kup_differences.restored | join(', ') }}"
         quiet: true
       when: not ansible_check_mode
 
     - name: Check the applications in the new cluster
       include_tasks: ../../tasks/app-checks.yml
       vars:
-        checks: "{{ bluegreen_checks }}"
+        kup_checks: "{{ bluegreen_checks }}"
 
 # The old cluster's host switches the traffic back if the new one's, or one that a check runs on, is lost.
 - name: Switch the traffic
@@ -121,26 +121,26 @@
   become: true
   gather_facts: false
   vars:
-    new_host: "{{ groups[bluegreen_to][0] }}"
+    kup_new_host: "{{ groups[bluegreen_to][0] }}"
   tasks:
     - name: Say that the traffic has to be switched by hand
       debug:
         msg: "the applications run in both clusters; set bluegreen_switch to a file of tasks that switches the traffic"
-      when: bluegreen_switch | length == 0 and inventory_hostname == new_host
+      when: bluegreen_switch | length == 0 and inventory_hostname == kup_new_host
 
     # A check that cannot succeed would switch the traffic there and back.
     - name: Check the applications before the switch
       include_tasks: ../../tasks/app-checks.yml
       vars:
-        checks: "{{ app_checks }}"
-      when: bluegreen_switch | length > 0 and inventory_hostname == new_host
+        kup_checks: "{{ app_checks }}"
+      when: bluegreen_switch | length > 0 and inventory_hostname == kup_new_host
 
     - name: Switch to the new cluster, and back if the applications fail
-      when: bluegreen_switch | length > 0 and inventory_hostname == new_host
+      when: bluegreen_switch | length > 0 and inventory_hostname == kup_new_host
       block:
         - name: Remember that the traffic is being switched
           set_fact:
-            traffic_unchecked: true
+            kup_traffic_unchecked: true
 
         - name: Switch the traffic to the new cluster
           include_tasks: "{{ [kup_play_dir, bluegreen_switch] | path_join }}"
@@ -150,7 +150,7 @@
         - name: Watch the applications
           include_tasks: ../../tasks/app-checks.yml
           vars:
-            checks: "{{ app_checks }}"
+            kup_checks: "{{ app_checks }}"
           loop: "{{ range(0, [bluegreen_watch | int, 1] | max, 10) | list }}"
           loop_control:
             loop_var: bluegreen_second
@@ -158,7 +158,7 @@
 
         - name: Remember that the applications work
           set_fact:
-            traffic_unchecked: false
+            kup_traffic_unchecked: false
       rescue:
         - name: Switch the traffic back
           include_tasks: "{{ [kup_play_dir, bluegreen_switch] | path_join }}"
@@ -167,7 +167,7 @@
 
         - name: Remember that the traffic was switched back
           set_fact:
-            traffic_unchecked: false
+            kup_traffic_unchecked: false
 
         - name: Report the failure
           fail:
@@ -175,7 +175,7 @@
 
     # An unreachable host is not rescued.
     - name: Switch back after the loss of a host
-      when: inventory_hostname != new_host and hostvars[new_host].traffic_unchecked | default(false)
+      when: inventory_hostname != kup_new_host and hostvars[kup_new_host].kup_traffic_unchecked | default(false)
       block:
         - name: Switch the traffic back to the old cluster
           include_tasks: "{{ [kup_play_dir, bluegreen_switch] | path_join }}"
@@ -184,7 +184,7 @@
 
         - name: Report the lost host
           fail:
-            msg: "the traffic was switched back: {{ new_host }}, or the host of a check, is unreachable"
+            msg: "the traffic was switched back: {{ kup_new_host }}, or the host of a check, is unreachable"
 
 - name: Switch the traffic back
   hosts: "{{ bluegreen_from }}[0]"

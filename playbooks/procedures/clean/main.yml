@@ -7,51 +7,51 @@
   become: true
   tags: backups
   vars:
-    snapshot_dirs: "{{ ['/var/backups/kup-play', restore_folder] | unique }}"
+    kup_snapshot_dirs: "{{ ['/var/backups/kup-play', restore_folder] | unique }}"
   tasks:
     - name: Find saved states and snapshots
       stored_files:
         state: listed
         states: "{{ host_backup_dir }}"
-        snapshots: "{{ snapshot_dirs }}"
-      register: stored
+        snapshots: "{{ kup_snapshot_dirs }}"
+      register: kup_stored
       when: clean_backups
 
     - name: Show what would be deleted
       debug:
-        msg: "{{ stored.files }}"
-      when: stored.files | default([]) | length > 0
+        msg: "{{ kup_stored.files }}"
+      when: kup_stored.files | default([]) | length > 0
 
     - name: Ask before deleting anything
       include_tasks: ../../tasks/confirm.yml
       vars:
-        confirmed: "{{ clean_confirm }}"
-        answer_with: clean_confirm
-        question: "The files shown above will be deleted. Upgrades cannot be rolled back without them."
-      when: ansible_play_hosts | map('extract', hostvars) | map(attribute='stored.files', default=[]) | flatten | length > 0
+        kup_confirmed: "{{ clean_confirm }}"
+        kup_answer_with: clean_confirm
+        kup_question: "The files shown above will be deleted. Upgrades cannot be rolled back without them."
+      when: ansible_play_hosts | map('extract', hostvars) | map(attribute='kup_stored.files', default=[]) | flatten | length > 0
 
     - name: Delete the files
       stored_files:
         state: absent
         states: "{{ host_backup_dir }}"
-        snapshots: "{{ snapshot_dirs }}"
-      when: stored.files | default([]) | length > 0
+        snapshots: "{{ kup_snapshot_dirs }}"
+      when: kup_stored.files | default([]) | length > 0
 
 - name: Clean the hosts
   hosts: all
   gather_facts: false
   vars:
     # Without the agent, which `raw` does not need.
-    delete_agent: >-
+    kup_delete_agent: >-
       u=$(id -u);
       for d in "$HOME/.cache/kup-play" /var/tmp/kup-play-$u /tmp/kup-play-$u /run/user/$u/kup-play /dev/shm/kup-play-$u;
       do [ -d "$d" ] && [ ! -h "$d" ] && [ -O "$d" ] || continue;
       rm -f "$d"/agent-* "$d"/proved-* "$d"/.new.* "$d"/probe "$d"/probe.*; rm -rf "$d"/scratch.*; rmdir "$d"; done; true
   tasks:
     - name: Delete the agent of the login user
-      raw: "{{ delete_agent }}"
+      raw: "{{ kup_delete_agent }}"
       become: false
 
     - name: Delete root's agent
-      raw: "{{ delete_agent }}"
+      raw: "{{ kup_delete_agent }}"
       become: true

@@ -6,37 +6,34 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
-  vars_files: ../../vars/main.yml
   tasks:
     - import_tasks: ../../tasks/etcd-plan.yml
-      vars: {etcd_work: {purpose: replace, host: "{{ etcd_replace_host }}"}}
+      vars: {kup_etcd_work: {purpose: replace, host: "{{ etcd_replace_host }}"}}
 
     - name: Check that the host can join
-      control_plane_join: {state: checked}
-      args: "{{ join_arguments }}"
-      register: joining
-      when: etcd.joins
+      control_plane_join: {state: checked, source: "{{ kup.etcd.source }}", peer_url: "{{ kup.etcd.peer_url }}"}
+      register: kup_joining
+      when: kup.etcd.joins
 
     - name: Ask before changing anything
       include_tasks: ../../tasks/confirm.yml
       vars:
-        confirmed: "{{ etcd_replace_confirm }}"
-        answer_with: etcd_replace_confirm
-        question: The member of {{ etcd_replace_host }} will be replaced.
+        kup_confirmed: "{{ etcd_replace_confirm }}"
+        kup_answer_with: etcd_replace_confirm
+        kup_question: The member of {{ etcd_replace_host }} will be replaced.
 
     - import_tasks: ../../tasks/etcd-snapshot.yml
 
     # kubeadm writes the new node's manifests from the configuration, which has to have the edits of the others.
     - name: Keep the edits in the configuration
-      keep_edits: {version: "{{ joining.version }}", keep: "{{ keep_edits }}", patches: "{{ kubeadm_patches }}", ignore: "{{ precheck_ignore }}"}
-      when: etcd.joins
+      keep_edits: {version: "{{ kup_joining.version }}", package_version: null, step: whole, drop: []}
+      when: kup.etcd.joins
 
 - name: Replace the member
   hosts: kube_control_plane
   serial: 1
   become: true
   gather_facts: false
-  vars_files: ../../vars/main.yml
   tasks:
     - meta: end_host
       when: inventory_hostname != etcd_replace_host
@@ -46,7 +43,6 @@
       vars:
         node_procedure: etcd-replace-member
         node_steps: ../procedures/etcd-replace-member/steps.yml
-        node_version: ""
         node_has_api: false
 
 - name: Verify the replacement
@@ -60,7 +56,7 @@
       when: inventory_hostname == etcd_replace_host and not ansible_check_mode
 
     - name: Wait until the node is Ready
-      node_ready: {timeout: "{{ ready_timeout }}"}
+      node_ready:
       when: inventory_hostname == etcd_replace_host
 
     - import_tasks: ../../tasks/etcd-report.yml

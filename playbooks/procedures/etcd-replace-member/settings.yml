@@ -5,6 +5,7 @@ argument_specs:
       etcd_replace_host:
         type: str
         default: ""
+        feeds: [control_plane_join.host]
         description: Control plane node whose member is replaced.
       etcd_replace_confirm:
         type: bool

@@ -6,11 +6,10 @@
   hosts: kube_control_plane:kube_node
   become: true
   gather_facts: false
-  vars_files: ../../vars/main.yml
   vars:
-    in_order: >-
-      {{ (groups['kube_control_plane'] | default([]) + drains.workers | default(ansible_play_hosts)) | unique | select('in', ansible_play_hosts) }}
-    planned: "{{ in_order | map('extract', hostvars) | selectattr('maintenance_work') | list }}"
+    kup_in_order: >-
+      {{ (groups['kube_control_plane'] | default([]) + (kup.drains.workers if kup.drains.nodes else ansible_play_hosts)) | unique | select('in', ansible_play_hosts) }}
+    kup_planned: "{{ kup_in_order | map('extract', hostvars) | selectattr('kup_maintenance_work') | list }}"
   tasks:
     # Nothing is written before the run holds the lock, also if another person starts at the same time.
     - name: Lock the cluster until the end of the run
@@ -18,61 +17,58 @@
 
     - name: Look for updates of packages
       host_updates: {state: "{{ 'listed' if maintenance_packages else 'ignored' }}"}
-      register: updates
+      register: kup_updates
 
     - name: Determine what the node has to do
       set_fact:
-        maintenance_work: >-
-          {{ ['update packages' if updates.available else '', 'run ' ~ node_tasks if node_tasks else '', reboot] | select | join(', ') }}
+        kup_maintenance_work: >-
+          {{ ['update packages' if kup_updates.available else '', 'run ' ~ node_tasks if node_tasks else '', kup_reboot] | select | join(', ') }}
       vars:
-        reboot: >-
-          {{ 'reboot' if maintenance_reboot == 'always' or maintenance_reboot == 'required' and updates.reboot_required else
-             'reboot if required' if maintenance_reboot == 'required' and (updates.available or node_tasks) else '' }}
+        kup_reboot: >-
+          {{ 'reboot' if maintenance_reboot == 'always' or maintenance_reboot == 'required' and kup_updates.reboot_required else
+             'reboot if required' if maintenance_reboot == 'required' and (kup_updates.available or node_tasks) else '' }}
 
     - name: Plan the drains
       drain_plan:
-        nodes: "{{ planned | map(attribute='inventory_hostname') | list }}"
+        nodes: "{{ kup_planned | map(attribute='inventory_hostname') | list }}"
         serial: "{{ worker_serial }}"
         settle: "{{ precheck_settle }}"
-      args: "{{ drain_plan_arguments }}"
       register: drains
-      when: planned | length > 0
+      when: kup_planned | length > 0
 
     - name: Show the plan
       debug:
         msg: >-
-          {{ ['These nodes are drained, in this order:' if planned else 'No node has anything to do.']
-             + planned | map(attribute='inventory_hostname') | zip(planned | map(attribute='maintenance_work')) | map('join', ': ') | list
-             + drains.lines | default([]) }}
+          {{ ['These nodes are drained, in this order:' if kup_planned else 'No node has anything to do.']
+             + kup_planned | map(attribute='inventory_hostname') | zip(kup_planned | map(attribute='kup_maintenance_work')) | map('join', ': ') | list
+             + kup.drains.lines }}
       run_once: true
 
     - import_tasks: ../../tasks/baseline.yml
 
     - name: Check your applications
       include_tasks: ../../tasks/app-checks.yml
-      vars: {checks: "{{ app_checks }}"}
+      vars: {kup_checks: "{{ app_checks }}"}
       when: app_checks | length > 0
       run_once: true
 
     - name: Leave time for Ctrl-C
       confirm:
         question: The maintenance will start.
-        confirmed: "{{ maintenance_confirm or planned | length == 0 }}"
+        confirmed: "{{ maintenance_confirm or kup_planned | length == 0 }}"
         countdown: 10
 
 - name: Maintain the control plane nodes
   hosts: kube_control_plane
   serial: 1
   become: true
-  vars_files: ../../vars/main.yml
   tasks:
     - import_tasks: batch.yml
 
 - name: Maintain the workers
-  hosts: "{{ planned_workers }}"
-  serial: "{{ planned_drains.serial | default(worker_serial, true) }}"
+  hosts: "{{ kup.drains.workers }}"
+  serial: "{{ kup.drains.serial or worker_serial }}"
   become: true
   max_fail_percentage: 0
-  vars_files: ../../vars/main.yml
   tasks:
     - import_tasks: batch.yml

@@ -6,7 +6,6 @@
   become: true
   gather_facts: false
   any_errors_fatal: true
-  vars_files: ../../vars/main.yml
   tasks:
     - name: Check that there is something to change
       assert:
@@ -25,72 +24,68 @@
 
     - name: Compare the settings with those of the nodes
       cluster_settings: {state: planned, file: "{{ reconfigure_file }}", drop: "{{ drop_edits }}", patches: "{{ kubeadm_patches }}"}
-      register: settings
 
     - name: Show the plan
       debug:
-        msg: "{{ settings.lines }}"
+        msg: "{{ kup.reconfiguration.lines }}"
       run_once: true
 
-    - when: settings.has_changes
+    - when: kup.reconfiguration.has_changes
       block:
         - name: Try the settings on a copy of the cluster
-          cluster_settings: {state: tried, plan: "{{ settings }}"}
+          cluster_settings: {state: tried, plan: "{{ kup.reconfiguration }}"}
           when: trial
 
         - name: Ask before changing anything
           include_tasks: ../../tasks/confirm.yml
           vars:
-            confirmed: "{{ reconfigure_confirm }}"
-            answer_with: reconfigure_confirm
-            question: The settings will be changed as shown above.
+            kup_confirmed: "{{ reconfigure_confirm }}"
+            kup_answer_with: reconfigure_confirm
+            kup_question: The settings will be changed as shown above.
 
         - import_tasks: ../../tasks/baseline.yml
 
         - name: Save the previous settings
-          cluster_settings: {state: exported, file: "{{ repair_backup }}-settings.yml"}
-          register: previous_settings
+          cluster_settings: {state: exported, file: "{{ backup_dir }}-{{ kup.backup_suffix }}-settings.yml"}
+          register: kup_previous_settings
 
         - name: Store the configuration of kube-proxy
-          cluster_settings: {state: begun, plan: "{{ settings }}"}
-          when: settings.proxy
+          cluster_settings: {state: begun, plan: "{{ kup.reconfiguration }}"}
+          when: kup.reconfiguration.proxy
 
 - name: Change the nodes
   hosts: kube_control_plane:kube_node
   serial: 1
   become: true
   gather_facts: false
-  vars_files: ../../vars/main.yml
-  vars:
-    own: "{{ settings.nodes[inventory_hostname] }}"
   tasks:
-    - when: inventory_hostname in settings.nodes and (own.files or settings.proxy)
+    - when: inventory_hostname in kup.reconfiguration.nodes and (kup.node.reconfiguration.files or kup.reconfiguration.proxy)
       block:
         - name: Check whether the restart of the kubelet needs a drain
-          kubelet_restart: {drain: "{{ own.drain }}"}
-          register: restart
-          when: own.kubelet or own.drain
+          kubelet_restart: {drain: "{{ kup.node.reconfiguration.drain }}"}
+          register: kup_restart
+          when: kup.node.reconfiguration.kubelet or kup.node.reconfiguration.drain
 
         - import_tasks: ../../tasks/node.yml
           vars:
             node_procedure: reconfigure
             node_steps: ../procedures/reconfigure/steps.yml
-            node_version: ""
-            node_drain: "{{ restart.drain | default(false) }}"
+            node_drain: "{{ kup_restart.drain | default(false) }}"
+            kup_previous_file: "{{ kup_previous_settings.path }}"
 
 - name: Store the settings
   hosts: kube_control_plane:kube_node
   become: true
   gather_facts: false
   tasks:
-    - when: settings.has_changes
+    - when: kup.reconfiguration.has_changes
       block:
         - name: Store the settings in the cluster
-          cluster_settings: {state: stored, plan: "{{ settings }}"}
-          when: settings.is_whole
+          cluster_settings: {state: stored, plan: "{{ kup.reconfiguration }}"}
+          when: kup.reconfiguration.is_whole
 
         - name: Show how to undo the change
           debug:
-            msg: "to restore the previous settings: kup-play reconfigure {{ previous_settings.path | quote }} {{ kup_play_options }}"
+            msg: "to restore the previous settings: kup-play reconfigure {{ kup_previous_settings.path | quote }} {{ kup_play_options }}"
           run_once: true
           when: not ansible_check_mode

@@ -1,9 +1,10 @@
-# Gives a node the settings that are `applied` or `restored`, as `settings_state` says.
+# kup-play: procedures/reconfigure/restart.yml
+# Gives a node the settings that are `applied` or `restored`, as `kup_settings_state` says.
 - name: Write the files, and wait for the control plane
-  node_settings: {state: "{{ settings_state }}", part: files, plan: "{{ settings }}", timeout: "{{ reconfigure_timeout }}"}
-  when: own.files
+  node_settings: {state: "{{ kup_settings_state }}", part: files, plan: "{{ kup.reconfiguration }}", timeout: "{{ reconfigure_timeout }}"}
+  when: kup.node.reconfiguration.files
 
-- when: own.checkpoints
+- when: kup.node.reconfiguration.checkpoints
   block:
     - name: Stop the kubelet
       systemd: {name: kubelet, state: stopped}
@@ -12,7 +13,7 @@
       file: {path: "/var/lib/kubelet/{{ item }}_manager_state", state: absent}
       loop: [cpu, memory]
 
-- when: own.kubelet
+- when: kup.node.reconfiguration.kubelet
   block:
     - import_tasks: ../../tasks/restart-kubelet.yml
 
@@ -20,5 +21,5 @@
       node_ready: {timeout: "{{ reconfigure_timeout }}"}
 
 - name: Restart kube-proxy
-  node_settings: {state: "{{ settings_state }}", part: proxy, plan: "{{ settings }}", timeout: "{{ reconfigure_timeout }}"}
-  when: settings.proxy
+  node_settings: {state: "{{ kup_settings_state }}", part: proxy, plan: "{{ kup.reconfiguration }}", timeout: "{{ reconfigure_timeout }}"}
+  when: kup.reconfiguration.proxy

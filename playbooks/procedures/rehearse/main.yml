@@ -19,11 +19,11 @@
       backup_cluster:
         path: "{{ rehearse_backup }}"
         kubeconfig: group:kube_control_plane
-      register: saved_cluster
+      register: kup_saved_cluster
 
     - name: Check that the original cluster is not deleted
       assert:
-        that: saved_cluster.is_same != true or rehearse_replaces_original
+        that: kup_saved_cluster.is_same != true or rehearse_replaces_original
         fail_msg: |-
           cannot rehearse on {{ ansible_play_hosts_all | join(', ') }}: the cluster of the backup runs on these hosts
           hint: use the inventory of other hosts, or set rehearse_replaces_original to true to delete the cluster
@@ -33,27 +33,25 @@
     - name: Ask before changing anything
       include_tasks: ../../tasks/confirm.yml
       vars:
-        confirmed: "{{ rehearse_confirm }}"
-        answer_with: rehearse_confirm
-        question: "Kubernetes on {{ ansible_play_hosts_all | join(', ') }} will be deleted and created again."
+        kup_confirmed: "{{ rehearse_confirm }}"
+        kup_answer_with: rehearse_confirm
+        kup_question: "Kubernetes on {{ ansible_play_hosts_all | join(', ') }} will be deleted and created again."
       run_once: true
 
     - name: Read the version of the cluster
       set_fact:
-        rehearsed_version: "{{ (lookup('file', rehearse_backup ~ '/resources/cluster.json') | from_json).version | regex_replace('^v', '') }}"
+        kup_rehearsed_version: "{{ (lookup('file', rehearse_backup ~ '/resources/cluster.json') | from_json).version | regex_replace('^v', '') }}"
 
     - name: Switch the package repository to this version
       kube_repository:
-        version: "{{ rehearsed_version }}"
-        address: "{{ kube_repository }}"
+        version: "{{ kup_rehearsed_version }}"
       when: kube_repository != 'keep'
 
     - name: Install Kubernetes
       kube_packages:
         packages: [kubelet, kubeadm, kubectl]
-        version: "{{ rehearsed_version }}-*"
-        programs: "{{ kube_programs }}"
-        folder: "{{ host_backup_dir }}"
+        version: "{{ kup_rehearsed_version }}-*"
+        repository: null
         allow_downgrade: true
 
     # Without access to the cluster, kubeadm removes no etcd members one by one, which would wait for a quorum.
@@ -64,7 +62,7 @@
 
     # In 1.20 and 1.21, etcd requests storage. A kubelet that has just started may refuse it for good.
     - name: Remove etcd's request for storage
-      when: rehearsed_version is version('1.20', '>=') and rehearsed_version is version('1.22', '<')
+      when: kup_rehearsed_version is version('1.20', '>=') and kup_rehearsed_version is version('1.22', '<')
       block:
         - name: Create the directory of kubeadm's patches
           file:
@@ -78,7 +76,7 @@
 
         - name: Let kubeadm use it
           set_fact:
-            patches: --experimental-patches=/etc/kubernetes/patches
+            kup_patches: --experimental-patches=/etc/kubernetes/patches
 
 - name: Create the cluster
   hosts: kube_control_plane[0]
@@ -91,16 +89,16 @@
         mode: "0600"
 
     - name: Create the first control plane node
-      command: "kubeadm init --config /root/kup-play-rehearsal.yaml --skip-token-print {{ patches | default('') }} {{ rehearse_options }} {{ rehearse_init_options }}"
+      command: "kubeadm init --config /root/kup-play-rehearsal.yaml --skip-token-print {{ kup_patches | default('') }} {{ rehearse_options }} {{ rehearse_init_options }}"
 
     - name: Create the credentials for the other nodes
       command: kubeadm token create --print-join-command
-      register: join_command
+      register: kup_join_command
       no_log: true
 
     - name: Share the certificates with the other control plane nodes
       command: kubeadm init phase upload-certs --upload-certs
-      register: certificate_key
+      register: kup_certificate_key
       no_log: true
       when: groups['kube_control_plane'] | length > 1
 
@@ -111,11 +109,11 @@
   tasks:
     - name: Add the node
       command: >-
-        {{ first.join_command.stdout_lines | last }} --node-name {{ inventory_hostname }} {{ patches | default('') }} {{ rehearse_options }}
-        {{ '--control-plane --certificate-key ' ~ first.certificate_key.stdout_lines | last ~ ' --apiserver-advertise-address ' ~ ansible_default_ipv4.address
+        {{ kup_first.kup_join_command.stdout_lines | last }} --node-name {{ inventory_hostname }} {{ kup_patches | default('') }} {{ rehearse_options }}
+        {{ '--control-plane --certificate-key ' ~ kup_first.kup_certificate_key.stdout_lines | last ~ ' --apiserver-advertise-address ' ~ ansible_default_ipv4.address
            if inventory_hostname in groups['kube_control_plane'] else '' }}
       vars:
-        first: "{{ hostvars[groups['kube_control_plane'][0]] }}"
+        kup_first: "{{ hostvars[groups['kube_control_plane'][0]] }}"
       no_log: true
 
 - name: Restore the objects
@@ -149,8 +147,8 @@
     # The checks of the upgrade report pods that never run, because a volume is missing for example.
     - name: Wait until the applications run
       k8s_health:
-      register: rehearsed_health
-      until: rehearsed_health.unhealthy | default([]) | length == 0
+      register: kup_rehearsed_health
+      until: kup_rehearsed_health.unhealthy | default([]) | length == 0
       retries: 12
       delay: 5
       failed_when: false
@@ -163,4 +161,4 @@
   tasks:
     - name: Report the result
       debug:
-        msg: "the upgrade from {{ rehearsed_version }} succeeded on {{ groups['kube_control_plane'] | union(groups['kube_node']) | length }} hosts"
+        msg: "the upgrade from {{ kup_rehearsed_version }} succeeded on {{ groups['kube_control_plane'] | union(groups['kube_node']) | length }} hosts"

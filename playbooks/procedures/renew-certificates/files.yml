@@ -1,6 +1,7 @@
+# kup-play: procedures/renew-certificates/files.yml
 # Nothing restarts yet.
 - name: Save the certificates
   node_certificates: {state: saved}
 
 - name: Renew the certificates and the copies of admin.conf
-  node_certificates: {state: renewed, configuration: "{{ renewal.configuration }}", user: "{{ ansible_user | default(omit) }}"}
+  node_certificates: {state: renewed, configuration: "{{ kup.renewal.configuration }}", user: "{{ ansible_user | default(omit) }}"}

@@ -1,6 +1,7 @@
+# kup-play: procedures/renew-certificates/kubelet.yml
 # Steps on a node whose kubelet can restart.
 - name: Renew the kubelet's certificates
-  kubelet_certificates: {state: renewed, signer: "{{ renewal.signer }}", configuration: "{{ renewal.configuration }}"}
+  kubelet_certificates: {state: renewed, signer: "{{ kup.renewal.signer }}", configuration: "{{ kup.renewal.configuration }}"}
 
 - import_tasks: ../../tasks/restart-kubelet.yml
 

@@ -15,19 +15,18 @@
 
     - name: Read the certificates
       certificate_plan: {kubelets: "{{ renew_kubelets }}", user: "{{ ansible_user | default(omit) }}"}
-      register: renewal
 
     - name: Show the plan
       debug:
-        msg: "{{ renewal.lines }}"
+        msg: "{{ kup.renewal.lines }}"
       run_once: true
 
     - name: Ask before changing anything
       include_tasks: ../../tasks/confirm.yml
       vars:
-        confirmed: "{{ renew_confirm }}"
-        answer_with: renew_confirm
-        question: The certificates will be renewed unless they are marked as kept, and the components restarted.
+        kup_confirmed: "{{ renew_confirm }}"
+        kup_answer_with: renew_confirm
+        kup_question: The certificates will be renewed unless they are marked as kept, and the components restarted.
 
 # There is no gate for hosts that are down, and etcd needs most of its members at once.
 - name: Bring back the hosts with expired certificates
@@ -39,59 +38,60 @@
       watch_services:
 
     - import_tasks: files.yml
-      when: inventory_hostname in renewal.expired
+      when: inventory_hostname in kup.renewal.expired
 
     # The restart also ends the pauses between the starts of crashing pods.
     - import_tasks: kubelet.yml
-      when: inventory_hostname in renewal.kubelets + renewal.servers
+      when: inventory_hostname in kup.renewal.kubelets + kup.renewal.servers
 
     - name: Restart the components
       node_certificates: {state: served, timeout: "{{ ready_timeout }}"}
-      when: inventory_hostname in renewal.servers
+      when: inventory_hostname in kup.renewal.servers
 
     - name: Lock the cluster through its API too
       lock_cluster: {restored: true}
-      when: not renewal.api and renewal.expired | length > 0
+      when: not kup.renewal.api and kup.renewal.expired | length > 0
 
 - name: Renew the control plane's certificates
   hosts: kube_control_plane
   serial: 1
   become: true
   gather_facts: false
-  vars_files: ../../vars/main.yml
-  vars: &repair
-    node_procedure: renew-certificates
-    node_version: ""
-    node_has_api: "{{ renewal.api or renewal.expired | length > 0 and not ansible_check_mode }}"
   tasks:
     - import_tasks: ../../tasks/node.yml
-      vars: {node_steps: ../procedures/renew-certificates/control-plane.yml, node_gate: components, node_drain: false}
-      when: inventory_hostname not in renewal.servers
+      vars:
+        node_procedure: renew-certificates
+        node_steps: ../procedures/renew-certificates/control-plane.yml
+        node_gate: components
+        node_drain: false
+        node_has_api: &has_api "{{ kup.renewal.api or kup.renewal.expired | length > 0 and not ansible_check_mode }}"
+      when: inventory_hostname not in kup.renewal.servers
 
 - name: Renew the kubelets' certificates
   hosts: kube_control_plane:kube_node
   serial: 1
   become: true
   gather_facts: false
-  vars_files: ../../vars/main.yml
-  vars: *repair
   tasks:
     - name: Wait until the node is Ready again
-      node_ready: {timeout: "{{ ready_timeout }}"}
-      when: inventory_hostname in renewal.kubelets + renewal.servers
+      node_ready:
+      when: inventory_hostname in kup.renewal.kubelets + kup.renewal.servers
 
-    - when: renew_kubelets and inventory_hostname not in renewal.kubelets + renewal.servers
+    - when: renew_kubelets and inventory_hostname not in kup.renewal.kubelets + kup.renewal.servers
+      vars:
+        node_has_api: *has_api
       block:
         - name: Check whether the restart needs a drain
           kubelet_restart:
-          register: restart
-          when: has_api
+          register: kup_restart
+          when: kup.node.has_api
 
         - import_tasks: ../../tasks/node.yml
           vars:
+            node_procedure: renew-certificates
             node_steps: ../procedures/renew-certificates/kubelet.yml
-            node_drain: "{{ restart.drain | default(false) }}"
-            node_gate: "{{ 'drain' if node_drain else 'data' }}"
+            node_drain: "{{ kup_restart.drain | default(false) }}"
+            node_gate: "{{ 'drain' if kup_restart.drain | default(false) else 'data' }}"
 
 - name: Report the renewal
   hosts: kube_control_plane:kube_node
@@ -100,11 +100,11 @@
   tasks:
     - name: Read the new certificates
       certificate_plan: {kubelets: "{{ renew_kubelets }}", user: "{{ ansible_user | default(omit) }}"}
-      register: renewed
+      register: kup_renewed
       when: not ansible_check_mode
 
     - name: Show the new dates
       debug:
-        msg: "{{ renewed.lines + ['Copies of admin.conf on other machines are not renewed: fetch it again.'] }}"
+        msg: "{{ kup_renewed.lines + ['Copies of admin.conf on other machines are not renewed: fetch it again.'] }}"
       run_once: true
       when: not ansible_check_mode

@@ -25,19 +25,18 @@
         state: opened
         path: "{{ restore_snapshot | realpath | dirname }}"
       check_mode: false
-      register: opened_backup
 
     - name: Compare the cluster with that of the snapshot
       backup_cluster:
-        path: "{{ opened_backup.path }}"
+        path: "{{ kup.opened_backup }}"
         kubeconfig: group:kube_control_plane
-      register: saved_cluster
+      register: kup_saved_cluster
 
     - name: Check that the snapshot is of this cluster
       assert:
-        that: saved_cluster.is_same != false or restore_other_cluster
+        that: kup_saved_cluster.is_same != false or restore_other_cluster
         fail_msg: |-
-          cannot restore {{ restore_snapshot }}: it is of another cluster: {{ saved_cluster.description }}
+          cannot restore {{ restore_snapshot }}: it is of another cluster: {{ kup_saved_cluster.description }}
           hint: choose a backup of this cluster, or set restore_other_cluster to true
         quiet: true
       run_once: true
@@ -45,12 +44,12 @@
     - name: Ask before changing anything
       include_tasks: ../../tasks/confirm.yml
       vars:
-        confirmed: "{{ restore_confirm }}"
-        answer_with: restore_confirm
-        question: >-
+        kup_confirmed: "{{ restore_confirm }}"
+        kup_answer_with: restore_confirm
+        kup_question: >-
           etcd on {{ ansible_play_hosts_all | join(', ') }} will be restored from {{ restore_snapshot }}
-          ({{ saved_cluster.description }}).
-          {{ {'True': '', 'False': 'This is ANOTHER cluster.'}[saved_cluster.is_same | string]
+          ({{ kup_saved_cluster.description }}).
+          {{ {'True': '', 'False': 'This is ANOTHER cluster.'}[kup_saved_cluster.is_same | string]
              | default('It is not known whether this is the same cluster.') }}
           Everything written to the cluster since then will be lost, and the API will be unavailable
           during the restore.

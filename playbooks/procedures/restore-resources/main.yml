@@ -30,50 +30,49 @@
         state: opened
         path: "{{ restore_resources | realpath | dirname }}"
       check_mode: false
-      register: opened_backup
 
     - name: Compare the cluster with that of the export
       backup_cluster:
-        path: "{{ opened_backup.path }}/{{ restore_resources | realpath | basename }}"
-      register: saved_cluster
+        path: "{{ kup.opened_backup }}/{{ restore_resources | realpath | basename }}"
+      register: kup_saved_cluster
 
     - name: Check that the export is of this cluster
       assert:
-        that: saved_cluster.is_same != false or restore_other_cluster
+        that: kup_saved_cluster.is_same != false or restore_other_cluster
         fail_msg: |-
-          cannot restore {{ restore_resources }}: it is of another cluster: {{ saved_cluster.description }}
+          cannot restore {{ restore_resources }}: it is of another cluster: {{ kup_saved_cluster.description }}
           hint: choose a backup of this cluster, or set restore_other_cluster to true
         quiet: true
 
     - name: Compare the objects
       k8s_restore: &objects
-        src: "{{ opened_backup.path }}/{{ restore_resources | realpath | basename }}"
+        src: "{{ kup.opened_backup }}/{{ restore_resources | realpath | basename }}"
         include: "{{ restore_include }}"
         exclude: "{{ restore_exclude }}"
         replace: true
-        other_cluster: "{{ saved_cluster.is_same == false }}"
+        other_cluster: "{{ kup_saved_cluster.is_same == false }}"
       check_mode: true
       changed_when: false
-      register: differs
+      register: kup_differs
 
     - name: Show the differences
       debug:
-        msg: "{{ differs.restored }}"
+        msg: "{{ kup_differs.restored }}"
 
     - name: Ask before changing anything
       include_tasks: ../../tasks/confirm.yml
       vars:
-        confirmed: "{{ restore_confirm }}"
-        answer_with: restore_confirm
-        question: >-
-          {{ differs.restored | length }} objects will be restored from {{ restore_resources }}
-          ({{ saved_cluster.description }}{{ ', ANOTHER cluster' if saved_cluster.is_same == false else '' }}).
-      when: differs.restored | length > 0
+        kup_confirmed: "{{ restore_confirm }}"
+        kup_answer_with: restore_confirm
+        kup_question: >-
+          {{ kup_differs.restored | length }} objects will be restored from {{ restore_resources }}
+          ({{ kup_saved_cluster.description }}{{ ', ANOTHER cluster' if kup_saved_cluster.is_same == false else '' }}).
+      when: kup_differs.restored | length > 0
 
     - name: Restore the objects
       k8s_restore: *objects
-      register: objects
+      register: kup_objects
 
     - name: Report what was left out
       debug:
-        msg: "{{ objects.msg }}"
+        msg: "{{ kup_objects.msg }}"

@@ -8,8 +8,8 @@
   become: true
   gather_facts: false
   vars:
-    new_tag: "{{ etcd_image | split(':') | last }}"
-    old_tag: "{{ etcd_before.member.image | split(':') | last }}"
+    kup_new_tag: "{{ etcd_image | split(':') | last }}"
+    kup_old_tag: "{{ kup_etcd_before.member.image | split(':') | last }}"
   tasks:
     - name: Check that an image is given
       assert:
@@ -19,35 +19,34 @@
 
     - name: Read the etcd member
       etcd_status:
-      register: etcd_before
+      register: kup_etcd_before
 
     - name: Check that the image is a later patch version
       assert:
         that:
-          - etcd_before.member is not none
-          - new_tag | regex_search('[0-9]+[.][0-9]+') == old_tag | regex_search('[0-9]+[.][0-9]+')
-          - new_tag | regex_replace('^v', '') is version(old_tag | regex_replace('^v', ''), '>=')
+          - kup_etcd_before.member is not none
+          - kup_new_tag | regex_search('[0-9]+[.][0-9]+') == kup_old_tag | regex_search('[0-9]+[.][0-9]+')
+          - kup_new_tag | regex_replace('^v', '') is version(kup_old_tag | regex_replace('^v', ''), '>=')
         fail_msg: >-
-          {{ inventory_hostname }} runs {{ etcd_before.member.image | default('no etcd') }}, which this
+          {{ inventory_hostname }} runs {{ kup_etcd_before.member.image | default('no etcd') }}, which this
           playbook cannot replace with {{ etcd_image }}
         quiet: true
 
     - name: Pull the image
       image_pull:
         images: ["{{ etcd_image }}"]
-      register: pulled
-      failed_when: pulled.refused | default({}) | length > 0
+      register: kup_pulled
+      failed_when: kup_pulled.refused | default({}) | length > 0
 
     - name: Wait until this control plane node can be taken down
-      upgrade_guard:
-        timeout: "{{ guard_timeout }}"
-      when: etcd_before.member.image != etcd_image
+      upgrade_guard: {prometheus_url: "", max_unavailable: ""}
+      when: kup_etcd_before.member.image != etcd_image
 
     # The next upgrade of Kubernetes writes the manifest anew, unless the etcd that belongs to it is older.
     - name: Change the image in the manifest
       replace:
         path: /etc/kubernetes/manifests/etcd.yaml
-        regexp: "{{ 'image: ' ~ etcd_before.member.image | regex_escape }}$"
+        regexp: "{{ 'image: ' ~ kup_etcd_before.member.image | regex_escape }}$"
         replace: "image: {{ etcd_image }}"
 
     - name: Wait until the member runs the new version

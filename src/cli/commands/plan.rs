@@ -107,9 +107,8 @@ fn text(report: &Report, last: Option<&RunReport>) -> String {
             let _ = writeln!(text, "   {load}");
         }
     }
-    for (index, line) in
-        report.forecast.outages.iter().chain(&report.forecast.replacements()).enumerate()
-    {
+    let notes = [report.forecast.replacements(), report.no_rollback()];
+    for (index, line) in report.forecast.outages.iter().chain(notes.iter().flatten()).enumerate() {
         let _ = writeln!(text, "{}{line}", if index == 0 { "\n" } else { "" });
     }
     if report.errors > 0 {

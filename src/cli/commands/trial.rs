@@ -59,8 +59,8 @@ struct Summary {
 /// Runs the command; returns the exit code: 2 if something does not work, or if there was no trial.
 pub(super) fn run(options: Options) -> u8 {
     let mut variables = options.target.variables();
-    variables.push(("trial_manifests", json!(options.manifests)));
-    variables.push(("trial_keep", json!(options.keep)));
+    variables.push(("kup_trial_manifests", json!(options.manifests)));
+    variables.push(("kup_trial_keep", json!(options.keep)));
     answer(&QUESTION, &options.common, variables, options.format)
 }
 

@@ -75,12 +75,12 @@ fn is_alias(alias: &str, name: &str, validate: fn(Json) -> Result<(), String>) -
     })
 }
 
-fn description(schema: &Json) -> String {
+pub(super) fn description(schema: &Json) -> String {
     schema["description"].as_str().unwrap_or_default().replace('\n', " ")
 }
 
 /// Returns the type in words, and the meaning of its values.
-fn kind(schema: &Json, definitions: &Json) -> (String, Vec<String>) {
+pub(super) fn kind(schema: &Json, definitions: &Json) -> (String, Vec<String>) {
     if let Some(name) = schema["$ref"].as_str().and_then(|name| name.rsplit('/').next()) {
         return kind(&definitions[name], definitions);
     }

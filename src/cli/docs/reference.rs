@@ -7,7 +7,8 @@ use super::module_lists;
 use crate::settings::{Config, Kind, unused};
 use crate::upgrade::MODULES;
 use crate::upgrade::precheck::Id;
-use crate::vars::{Argument, Declarations, Kind as VariableKind};
+use crate::upgrade::state::{fed_arguments, schema};
+use crate::vars::{Argument, Declarations, Kind as VariableKind, STATE};
 use pages::update;
 
 #[path = "../../../tests/support/pages.rs"]
@@ -92,6 +93,36 @@ fn findings_page_matches_the_ids() {
         text += &format!("| {} |\n", cells.join(" | "));
     }
     update_generated("reference/findings.md", &text);
+}
+
+#[test]
+fn run_state_page_matches_the_schema() {
+    let mut text = state_section(STATE, &schema::SCHEMA);
+
+    text += "## Arguments that the settings feed\n\n| Module | Argument | Value |\n|---|---|---|\n";
+    for (module, arguments) in fed_arguments() {
+        for (argument, template) in arguments {
+            let value = template.as_str().map_or_else(|| template.to_string(), str::to_owned);
+            text += &format!("| `{module}` | `{argument}` | `{value}` |\n");
+        }
+    }
+    update_generated("reference/run-state.md", &text);
+}
+
+/// Returns the table of a part of the run's state, followed by those of its parts.
+fn state_section(path: &str, part: &serde_json::Value) -> String {
+    let Some(keys) = schema::keys(part) else { return String::new() };
+    let mut text = format!("## {path}\n\n| Key | Type | Description |\n|---|---|---|\n");
+    let mut sections = String::new();
+    for (key, part) in keys {
+        let (kind, _) = module_docs::kind(part, &schema::SCHEMA["$defs"]);
+        let description = module_docs::description(part);
+        assert!(!description.is_empty(), "{path}.{key} has no comment");
+
+        text += &format!("| `{key}` | {kind} | {description} |\n");
+        sections += &state_section(&format!("{path}.{key}"), part);
+    }
+    format!("{text}\n{sections}")
 }
 
 #[test]

@@ -32,7 +32,7 @@ pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Summary> {
     if let Some(id) = running.filter(|_| all.is_empty()) {
         bail!("nothing to resume: run {id} has not ended yet");
     }
-    // A run that another one kept from starting is not what the user wants to continue.
+    // A run that was refused, by a check or by the lock of another run, is not what the user wants to continue.
     if !all.iter().all(was_refused) {
         all.retain(|run| !was_refused(run));
     }
@@ -105,12 +105,13 @@ fn is_partial(options: &Json) -> bool {
     })
 }
 
-/// Returns whether a run ended before it could lock its cluster or change anything.
+/// Returns whether a run has changed nothing, and has failed or could not lock its cluster.
 fn was_refused(run: &Summary) -> bool {
     run.history.as_ref().is_ok_and(|history| {
-        history.code == Some(exit_code::PARSE)
-            && history.clusters.is_empty()
-            && !RunReport::new(run, history).has_changes
+        let is_locked_out = history.code == Some(exit_code::PARSE) && history.clusters.is_empty();
+        let report = RunReport::new(run, history);
+        let has_failed = history.code == Some(exit_code::FAILED) && report.changes_versions();
+        (is_locked_out || has_failed) && !report.has_changes
     })
 }
 

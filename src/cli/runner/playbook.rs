@@ -17,7 +17,9 @@ use crate::report::{Callback, OutputOptions};
 use crate::settings::Config;
 use crate::source::suggest;
 use crate::upgrade;
-use crate::upgrade::playbooks::{builtin, copies};
+use crate::upgrade::playbooks::builtin;
+use crate::upgrade::playbooks::copies::{self, Copy};
+use crate::upgrade::state::RunSupervisor;
 
 /// Last line of a command that has only checked something, or ended before its first task.
 const NOTHING: &str = "Nothing was changed";
@@ -92,10 +94,11 @@ pub(crate) fn run_with_journal(
             false => options.common.passwords(&config)?,
         };
         options.common.vault.install(&config, options.is_listing())?;
-        let settings = settings(options, &config, passwords)?;
+        let copy = Copy::read(&options.playbooks);
+        let settings = settings(options, copy.as_ref(), &config, passwords)?;
         let extra = extra_vars::parse(&options.common.extra_vars)?;
         let mut prepared = engine::Prepared::load(&options.playbooks, settings, extra)?;
-        upgrade::settings::check(&mut prepared)?;
+        upgrade::settings::check(&mut prepared, copy.as_ref())?;
         if prepared.settings.used_settings.is_some() {
             let mut files: BTreeSet<_> =
                 prepared.plays().map(|play| play.span.path().to_owned()).collect();
@@ -182,6 +185,7 @@ fn suggestion(options: &Options) -> Option<String> {
 
 fn settings(
     options: &Options,
+    copy: Option<&Copy>,
     config: &Config,
     passwords: Passwords,
 ) -> Result<Settings, engine::LoadError> {
@@ -200,7 +204,9 @@ fn settings(
         lists_problems: options.common.syntax_check && !is_ansible(),
         lists_like_ansible: options.is_listing() && is_ansible(),
         is_ansible: options.is_ansible,
-        used_settings: copies::used_settings(&options.playbooks),
+        used_settings: copy.map(Copy::used_settings),
+        supervisor: (copy.and_then(Copy::current_files))
+            .map(|files| Arc::new(RunSupervisor::new(files)) as _),
         playbook_is_built_in: options.playbooks.first().is_some_and(|path| builtin::contains(path)),
         tags,
         skip_tags: or(&options.skip_tags, "TAGS_SKIP"),

@@ -15,6 +15,8 @@ use crate::report::Reporter;
 use crate::settings::Config;
 use crate::template::{Variable, from_json};
 use crate::upgrade::playbooks::copies;
+use crate::upgrade::playbooks::current::CurrentFiles;
+use crate::upgrade::state::RunSupervisor;
 
 /// Hosts of all nodes.
 pub(crate) const NODES: &str = "kube_control_plane:kube_node";
@@ -39,7 +41,7 @@ impl Question {
     /// Returns the play that answers the question.
     fn play(&self) -> String {
         let Self { hosts, groups, tasks, .. } = self;
-        let vars = json!({"required_groups": groups, "only_asks": true});
+        let vars = json!({"required_groups": groups});
         let tasks = textwrap::indent(&tasks.concat(), "    ");
         format!(
             "- hosts: {hosts}\n  gather_facts: false\n  become: true\n  vars: {vars}\n  tasks:\n{tasks}"
@@ -106,12 +108,15 @@ fn prepare(
     let mut used = copies::settings_in(&play);
     used.extend(question.next.into_iter().flat_map(copies::built_in_settings));
     settings.used_settings = Some(used);
+    let file = CurrentFiles::from_file(Prepared::ad_hoc_path(Path::new(".")));
+    settings.supervisor = Some(Arc::new(RunSupervisor::for_question(file)));
+
     let mut extra = extra_vars::parse(&common.extra_vars)?;
     for (name, value) in variables {
         extra.insert(name.to_owned(), Variable::Data(from_json(&value)));
     }
     let mut prepared = Prepared::load_ad_hoc(&play, Path::new("."), settings, extra)?;
-    crate::upgrade::settings::check(&mut prepared)?;
+    crate::upgrade::settings::check(&mut prepared, None)?;
     Ok(prepared)
 }
 

@@ -153,6 +153,10 @@ impl Names for Checker<'_> {
         Ok(())
     }
 
+    fn default_arguments(&self, file: &Path, module: &str) -> Option<Node> {
+        self.settings.supervisor_of(file)?.default_arguments(module)
+    }
+
     fn modules(&self) -> Vec<String> {
         self.catalogue.names()
     }
@@ -170,6 +174,10 @@ impl Names for Checker<'_> {
         let own = ("playbook_dir".to_owned(), Variable::Data(directory.into()));
         let mut layers = vec![Arc::new(Layer::from_iter([own])), self.extra.clone()];
         layers.extend(vars.iter().rev().cloned());
+        if self.settings.supervisor_of(node.span.path()).is_some() {
+            // The name is a parameter that the caller passes, not a variable of the user's.
+            layers[1..].rotate_left(1);
+        }
         let scope: Arc<dyn Scope> = Arc::new(Layers(layers));
         let value = self.templar.render(node, &scope).map_err(|error| {
             let written = node.as_str().unwrap_or_default();

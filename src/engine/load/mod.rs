@@ -137,6 +137,11 @@ impl Prepared {
         Ok(prepared)
     }
 
+    /// Returns the path that the tasks of [`Self::load_ad_hoc`] have.
+    pub fn ad_hoc_path(directory: &Path) -> PathBuf {
+        absolute(directory).join("__adhoc_playbook__")
+    }
+
     /// Loads a playbook from a string; its files are searched in `directory`.
     pub fn load_ad_hoc(
         text: &str,
@@ -144,7 +149,7 @@ impl Prepared {
         settings: Settings,
         extra: Layer,
     ) -> Result<Self, LoadError> {
-        let path = absolute(directory).join("__adhoc_playbook__");
+        let path = Self::ad_hoc_path(directory);
         let document = source::load_str(text, &path)?;
         let mut local = false;
         let directory = path.parent().map(PathBuf::from);
@@ -259,6 +264,9 @@ impl Prepared {
         let mut manager = Manager::new(shared, templar, run, (*extra).clone(), cache);
         if settings.used_settings.is_some() {
             manager = manager.with_declarations();
+        }
+        if let Some(supervisor) = settings.supervisor.clone() {
+            manager = manager.with_state(supervisor);
         }
         let (manager, recording) = (Arc::new(manager), None);
         let prepared = Self {

@@ -29,10 +29,11 @@ use std::sync::atomic::Ordering;
 
 use super::load::play::{play_name, play_scope};
 use super::services::Services;
+use super::supervisor::Omission;
 use super::task::keywords::is_check_mode;
 use crate::events::Event;
 use crate::journal::{self, Record};
-use crate::playbook::{Play, serial};
+use crate::playbook::{Play, Tasks, serial};
 use batch::{ActivePlay, Batch};
 use batch_hosts::End;
 use run::{Run, Stop};
@@ -70,13 +71,18 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
         check: is_check_mode(services, &play.keywords, &scope),
     };
     if hosts.is_empty() {
+        tell_supervisor(run, play, Some(Omission::Limit));
         events.emit(started(Vec::new()));
         events.emit(Event::NoHostsMatched);
         return Ok(PlayResult::NoHosts);
     }
     run.warn_about_names(&scope.names());
     run.warn_about_hosts(&hosts);
-    let Ok(first_task) = run.start_at.first_task(play) else {
+    let is_essential =
+        settings.supervisor.as_ref().is_some_and(|own| own.is_essential(play, &scope));
+    let first_task = if is_essential { Ok(None) } else { run.start_at.first_task(play) };
+    tell_supervisor(run, play, (!matches!(first_task, Ok(None))).then_some(Omission::Start));
+    let Ok(first_task) = first_task else {
         events.emit(started(hosts));
         return Ok(PlayResult::Completed);
     };
@@ -132,4 +138,17 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
         }
     }
     Ok(PlayResult::Completed)
+}
+
+/// Passes the tasks of a play to the supervisor. `omission` is the reason if the whole play may be left out.
+fn tell_supervisor(run: &Run, play: &Play, omission: Option<Omission>) {
+    let Some(supervisor) = &run.services.settings.supervisor else { return };
+    let items = [&play.pre_tasks, &play.tasks, &play.post_tasks].into_iter().flatten();
+    let tasks = items.flat_map(|item| item.tasks(Tasks::Unfailing));
+
+    let supervised = tasks.filter(|task| supervisor.supervises(task.span.path()));
+    let tasks: Vec<_> = supervised
+        .map(|task| (&**task, (!run.selects(play, task)).then_some(Omission::Tags).or(omission)))
+        .collect();
+    supervisor.begin_play(&tasks);
 }

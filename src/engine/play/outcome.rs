@@ -52,7 +52,7 @@ impl Batch<'_> {
         self.apply_facts(task, outcome, &recipients(&outcome.delegated_to));
         let effects = outcome.effects.iter().filter(|_| !result::has_failed(&outcome.result));
         for (delegated, effect) in effects {
-            self.apply(task, effect, &recipients(delegated));
+            self.apply(task, effect, &recipients(delegated))?;
         }
         if outcome.status == Status::Changed && !outcome.notifications.is_empty() {
             self.notify(outcome, position)?;
@@ -110,7 +110,7 @@ impl Batch<'_> {
         }
     }
 
-    fn apply(&self, task: &Task, effect: &Effect, targets: &[String]) {
+    fn apply(&self, task: &Task, effect: &Effect, targets: &[String]) -> Result<(), Stop> {
         let manager = &self.run.services.manager;
         match effect {
             Effect::Included(variables) => {
@@ -146,9 +146,16 @@ impl Batch<'_> {
                 }
             }
             Effect::Chosen(variables) => manager.choose(variables),
+            Effect::State(change) => {
+                let supervisor = self.run.services.settings.supervisor.as_ref();
+                supervisor.map_or(Ok(()), |supervisor| supervisor.apply(change)).map_err(
+                    |error| Stop::Error(format!("cannot restore the state of the run: {error}")),
+                )?;
+            }
             // Applied when the task ran, because they determine whether it changed something.
             Effect::AddHost { .. } | Effect::GroupBy { .. } => {}
         }
+        Ok(())
     }
 
     /// Counts a result for the recap, and marks a failed host.

@@ -234,6 +234,7 @@ impl Run {
                     break;
                 }
                 manager.forget_variables();
+                settings.supervisor.iter().for_each(|supervisor| supervisor.begin_round());
             }
             if !self.lost().is_empty() {
                 // As in Ansible, no other playbook starts after hosts were lost.

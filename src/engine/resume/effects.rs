@@ -15,7 +15,9 @@ pub(in crate::engine) fn recorded_effects(done: &Done) -> Vec<Effect> {
         Effect::Variables(variables.iter().map(entry).collect())
     });
     let facts = done.facts.clone().map(Effect::Facts);
-    variables.into_iter().chain(facts).chain(done.chosen.clone().map(Effect::Chosen)).collect()
+    let chosen = done.chosen.clone().map(Effect::Chosen);
+    let state = done.state.iter().cloned().map(Effect::State);
+    variables.into_iter().chain(facts).chain(chosen).chain(state).collect()
 }
 
 /// Returns true if JSON can represent all variables. It has no templates, and no mappings with numbers as keys.
@@ -66,6 +68,15 @@ pub(super) fn chosen(effects: &[Effect]) -> Option<Map<String, Json>> {
         Effect::Chosen(variables) => Some(variables.clone()),
         _ => None,
     })
+}
+
+/// Returns the changes of the run's state.
+pub(super) fn state(effects: &[Effect]) -> Vec<Json> {
+    let changes = effects.iter().filter_map(|effect| match effect {
+        Effect::State(change) => Some(change.clone()),
+        _ => None,
+    });
+    changes.collect()
 }
 
 #[cfg(test)]

@@ -145,7 +145,9 @@ impl Recorder {
         let mut variables = effects::variables(effects).map(Json::Object);
         let mut facts = effects::facts(effects).map(Json::Object);
         let mut withheld = subject.no_log || !effects::is_json(effects);
-        for part in [Some(&mut stored), variables.as_mut(), facts.as_mut()].into_iter().flatten() {
+        let mut state = effects::state(effects);
+        let parts = [Some(&mut stored), variables.as_mut(), facts.as_mut()].into_iter().flatten();
+        for part in parts.chain(&mut state) {
             withheld |= journal::scrub(part);
         }
         let task = subject.task;
@@ -153,6 +155,7 @@ impl Recorder {
             task.register.is_some() || !effects.is_empty() || result.contains_key("ansible_facts");
         if subject.no_log {
             (variables, facts) = (None, None);
+            state.clear();
         }
         // A task that was skipped, or failed before it did anything, can be run again.
         let begun = self.running().remove(key);
@@ -176,6 +179,7 @@ impl Recorder {
             variables: variables.and_then(object),
             facts: facts.and_then(object),
             chosen: effects::chosen(effects),
+            state,
             delegated_to: delegated_to.cloned(),
             withheld,
             needed,

@@ -34,7 +34,7 @@ impl HostTask<'_> {
             false => 0,
         };
         if retries == 0 {
-            let result = self.attempt(invocation, context).await;
+            let result = self.attempt(invocation, context, scope).await;
             return self.apply_conditions(result, scope);
         }
         let mut delay = number(&self.task.delay, 5.0, "delay")?;
@@ -44,7 +44,7 @@ impl HostTask<'_> {
         }
         let mut is_partial = false;
         for attempt in 1..=retries.saturating_add(1) {
-            let mut raw = self.attempt(invocation, context).await;
+            let mut raw = self.attempt(invocation, context, scope).await;
             is_partial |= result::flag(&raw, PARTIAL);
             if is_partial {
                 raw.insert(PARTIAL.to_owned(), json!(true));
@@ -79,7 +79,12 @@ impl HostTask<'_> {
         Err(Failure::new("the task was never tried"))
     }
 
-    async fn attempt(&self, invocation: &Invocation, context: &Context) -> TaskResult {
+    async fn attempt(
+        &self,
+        invocation: &Invocation,
+        context: &Context,
+        scope: &TaskScope,
+    ) -> TaskResult {
         if let Some(result) = invocation::check_mode_skip(invocation, context) {
             return result;
         }
@@ -95,7 +100,10 @@ impl HostTask<'_> {
             Err(failure) => result::from_failure(failure),
         };
         result::set_failed(&mut result);
-        result
+        match self.tell_supervisor(invocation, context, scope, &result) {
+            Ok(()) => result,
+            Err(failure) => result::from_failure(failure),
+        }
     }
 
     /// Applies changes of the inventory immediately, because the result shows whether they changed
@@ -116,7 +124,8 @@ impl HostTask<'_> {
                 Effect::Included(_)
                 | Effect::Variables(_)
                 | Effect::Facts(_)
-                | Effect::Chosen(_) => {
+                | Effect::Chosen(_)
+                | Effect::State(_) => {
                     context.effect(effect);
                     continue;
                 }

@@ -15,6 +15,7 @@ mod notification;
 mod pipeline;
 mod recording;
 mod skipped_result;
+mod supervision;
 mod versions;
 
 use std::sync::Arc;
@@ -386,6 +387,7 @@ impl HostTask<'_> {
             }
         }
         choose_cluster(&mut invocation, &context).await?;
+        self.ask_supervisor(&invocation, &context, scope)?;
         self.lock_cluster(&invocation, &context).await?;
         self.record_begin(key, &invocation, no_log).await?;
         outcome.result = self.run_attempts(&invocation, &context, scope, outcome).await?;

@@ -57,6 +57,8 @@ pub enum Milestone {
     ApiOutage {
         seconds: f64,
     },
+    /// A step has run without one of its protections.
+    Unprotected(Unprotected),
     /// The controller has a backup of the cluster.
     Backup {
         directory: String,
@@ -114,6 +116,15 @@ pub struct PlannedStep {
     /// Pods that move, by node.
     #[serde(skip)]
     pub pods: BTreeMap<String, Vec<String>>,
+}
+
+/// A protection that a run has done without, such as the backup.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Unprotected {
+    pub protection: String,
+    /// Whether the user has waived it; otherwise it was impossible.
+    pub is_waived: bool,
+    pub reason: String,
 }
 
 /// Result of a drain.

@@ -40,6 +40,6 @@ pub mod validation;
 
 pub use coerce::coerced;
 pub use declaration::{ClusterEffect, Declaration, Group, Locking, Part, Quirks, ReadFile, Repeat};
-pub use milestone::{Drained, Milestone, Origin, Plan, PlannedStep};
+pub use milestone::{Drained, Milestone, Origin, Plan, PlannedStep, Unprotected};
 pub use module::{Context, Diff, EXPLANATION, Failure, Module, Outcome, Reply, SkippedDiff};
 pub use spec::Spec;

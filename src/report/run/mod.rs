@@ -21,7 +21,7 @@ use serde::Serialize;
 
 use crate::events::Status;
 use crate::journal::{History, State, Summary};
-use kup_host::module_utils::Part;
+use kup_host::module_utils::{Part, Unprotected};
 use moves::MovedPod;
 use services::Services;
 
@@ -65,6 +65,8 @@ pub(crate) struct RunReport {
     pub previous: Option<String>,
     /// Packages that a rollback could not install, by host.
     pub not_restorable: Vec<String>,
+    /// Protections that the user has waived, or that were impossible.
+    pub unprotected: Vec<Unprotected>,
     /// Version that an upgrade has restored itself, or tried to, and whether it has.
     pub rolled_back: Option<String>,
     pub is_restored: bool,

@@ -280,6 +280,9 @@ impl Reader {
                     }
                 }
             }
+            Milestone::Unprotected(unprotected) if !report.unprotected.contains(unprotected) => {
+                report.unprotected.push(unprotected.clone());
+            }
             Milestone::SettingsRestored => report.has_restored_settings = true,
             Milestone::Begun => report.has_begun = true,
             Milestone::Drained(drained) => self.moves.drained(drained),

@@ -111,6 +111,9 @@ impl RunReport {
         if self.is_upgraded() && !self.not_restorable.is_empty() {
             line("rollback", &format!("not possible: {}", self.not_restorable.join("; ")));
         }
+        for (label, text) in self.unprotected_lines() {
+            line(label, &text);
+        }
         if !self.ignored.is_empty() {
             line("ignored", &self.ignored.join(", "));
         }
@@ -139,6 +142,14 @@ impl RunReport {
             || self.kind == Kind::Other && self.has_changes;
         let services = self.services.as_ref().filter(|_| has_worked);
         services.map(|services| services.lines(shown, self.resumed > 0)).unwrap_or_default()
+    }
+
+    /// Describes the protections that the run has done without, each with a label.
+    fn unprotected_lines(&self) -> impl Iterator<Item = (&'static str, String)> {
+        self.unprotected.iter().map(|one| {
+            let label = if one.is_waived { "waived" } else { "without" };
+            (label, format!("{}: {}", one.protection, one.reason))
+        })
     }
 
     /// Describes how long API servers were away. Others respond while one of several is replaced.

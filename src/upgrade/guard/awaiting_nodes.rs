@@ -8,7 +8,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, lock,
 };
 use crate::kubernetes::node;
-use crate::upgrade::precheck;
+use crate::upgrade::plan;
 use kup_host::module_utils::args::Text;
 use kup_host::version::Version;
 
@@ -52,7 +52,7 @@ impl Action for AwaitingNodes {
         }
         let hosts = cluster::hosts_in(context, "ansible_play_hosts_all");
         let nodes = node::all(&api).await?;
-        let nodes = nodes.iter().filter(|node| precheck::kubelet(node) != Some(version));
+        let nodes = nodes.iter().filter(|node| plan::kubelet(node) != Some(version));
         let nodes =
             nodes.filter_map(|node| Some((node.pointer("/metadata/name")?.as_str()?, node)));
         let nodes: Vec<_> =

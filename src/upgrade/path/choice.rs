@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::upgrade::precheck::kubeadm_skew;
+use crate::upgrade::plan::kubeadm_skew;
 use kup_host::version::Version;
 
 /// Known versions of each minor version, in any order.
@@ -15,7 +15,7 @@ pub(super) type Offered = BTreeMap<u32, Vec<Version>>;
 /// Versions in the cluster.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Installed {
-    /// The lowest version of an API server.
+    /// The lowest version of a component of the control plane.
     pub version: Version,
     /// The lowest version of a kubelet in the inventory.
     pub kubelet: Option<Version>,

@@ -4,20 +4,18 @@ mod choice;
 pub(crate) mod outdated_nodes;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 
 pub(crate) use self::choice::TargetVersion;
 use self::choice::{Installed, Kubelets, Offered};
-use super::precheck;
+use super::plan::{self, Inventory, component_versions, system_pods};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Effect, Error, Failure, Locking, Milestone,
-    Outcome, Part, Repeat, cluster,
+    Outcome, Part, Repeat, cluster, output,
 };
 use crate::events::EXPLANATION;
-use crate::inventory::{CONTROL_PLANES, WORKERS};
-use crate::kubernetes::drain::pod;
-use crate::kubernetes::{Api, ApiPath, Pod, node};
+use crate::kubernetes::{Api, ApiPath, node};
 use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::programs::Source;
 use kup_host::node::emulation::{self, Step};
@@ -29,7 +27,7 @@ use kup_host::version::Version;
 /// whether the next one does.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct UpgradePath {
+pub(crate) struct UpgradePath {
     /// The version to reach: `1.34.9`; `1.34` for its newest patch version; `patch` or `minor` for the
     /// newest patch version of the current or next minor version. If it is empty, the task fails and lists
     /// the versions that the package repositories have.
@@ -60,6 +58,41 @@ pub(super) struct UpgradePath {
     context: Option<String>,
 }
 
+/// The versions on the way to the one that the user wants.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Path {
+    /// The next version, which is also `kube_version`.
+    pub version: String,
+    /// The last version, which is also `kube_target_version`.
+    pub target: String,
+    /// Version of the cluster; none in commands that only ask.
+    pub current: Option<String>,
+    /// Whether the kubelets get the next version.
+    pub kubelets: bool,
+    /// Minor version that the control plane emulates after a soak.
+    pub emulates: Option<String>,
+    /// The versions that the kubelets get.
+    pub kubelet_steps: Vec<String>,
+    /// All versions, one for each minor version.
+    pub steps: Vec<String>,
+}
+
+impl Path {
+    /// Returns the path with only the last version.
+    fn direct(version: &str) -> Self {
+        let version = version.to_owned();
+        Self {
+            target: version.clone(),
+            current: None,
+            kubelets: true,
+            emulates: None,
+            kubelet_steps: vec![version.clone()],
+            steps: vec![version.clone()],
+            version,
+        }
+    }
+}
+
 fn switch() -> Text {
     Text("switch".to_owned())
 }
@@ -84,7 +117,7 @@ impl Action for UpgradePath {
             target => target,
         };
         if let Some(TargetVersion::Exact(version)) = target.filter(|_| self.direct.0) {
-            return Ok(choose(context, &version.to_string(), &version.to_string()));
+            return choose(context, &Path::direct(&version.to_string()));
         }
         let read = self.installed(context).await;
         let is_known = read.is_ok();
@@ -113,9 +146,8 @@ impl Action for UpgradePath {
         let steps: Vec<_> = path.iter().map(ToString::to_string).collect();
         let last = steps.last().cloned().unwrap_or_default();
         if self.direct.0 {
-            return Ok(choose(context, &last, &last));
+            return choose(context, &Path::direct(&last));
         }
-        let chosen = choose(context, steps.first().unwrap_or(&last), &last);
         let emulates = path.first().and_then(|next| self.step.emulated(*next)).map(emulation::text);
         let kubelets = if emulates.is_some() {
             Vec::new()
@@ -136,23 +168,25 @@ impl Action for UpgradePath {
             steps: steps.clone(),
             emulates: emulates.clone(),
         };
-        Ok(chosen
-            .with_milestones([target])
-            .with("current", current.to_string())
-            .with("kubelets", kubelets.first() == path.first())
-            .with("emulates", emulates)
-            .with("kubelet_steps", kubelet_steps)
-            .with("steps", steps)
-            .with("msg", msg))
+        let chosen = Path {
+            version: steps.first().unwrap_or(&last).clone(),
+            target: last,
+            current: Some(current.to_string()),
+            kubelets: kubelets.first() == path.first(),
+            emulates,
+            kubelet_steps,
+            steps,
+        };
+        Ok(choose(context, &chosen)?.with_milestones([target]).with("msg", msg))
     }
 }
 
 /// Sets the variables with the next version and the last one.
-fn choose(context: &Context, next: &str, target: &str) -> Outcome {
-    let variables = [("kube_version", next), ("kube_target_version", target)];
+fn choose(context: &Context, path: &Path) -> Result<Outcome, Error> {
+    let variables = [("kube_version", &path.version), ("kube_target_version", &path.target)];
     let variables = variables.map(|(name, version)| (name.to_owned(), json!(version)));
     context.effect(Effect::Chosen(Map::from_iter(variables)));
-    Outcome::default().with("version", next).with("target", target)
+    output::outcome(path)
 }
 
 impl UpgradePath {
@@ -166,7 +200,7 @@ impl UpgradePath {
     async fn newest(&self, context: &Context) -> Result<String, Error> {
         let api =
             cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
-        let newest = apiservers(&api).await?.into_iter().max();
+        let newest = plan::apiservers(&system_pods(&api).await?).into_values().max();
         newest
             .map(|version| version.to_string())
             .ok_or_else(|| Error::failed("cannot find the version of the cluster"))
@@ -200,23 +234,19 @@ impl UpgradePath {
     }
 }
 
-async fn apiservers(api: &Api) -> Result<Vec<Version>, Error> {
-    let pods = pod::apiservers(api).await?.iter().map(Pod::read).collect::<Result<Vec<_>, _>>()?;
-    Ok(precheck::apiservers(&pods).into_values().collect())
-}
-
 /// Reads the versions of the control planes and of the nodes in the inventory.
 async fn installed(context: &Context, api: &Api) -> Result<Installed, Error> {
     let served = api.get(&ApiPath::fixed("/version")).await?;
     let served = served.get("gitVersion").and_then(Json::as_str).and_then(Version::parse);
-    let version = apiservers(api).await?.into_iter().min().or(served);
-    let version = version.ok_or_else(|| Error::failed("cannot find the version of the cluster"))?;
-    let hosts = &context.session.hosts;
-    let inventory = [hosts.group(CONTROL_PLANES), hosts.group(WORKERS)].concat();
+    let components = component_versions(&system_pods(api).await?);
+    let oldest = components.values().flat_map(|node| node.values().flatten()).min().copied();
+    let version =
+        oldest.or(served).ok_or_else(|| Error::failed("cannot find the version of the cluster"))?;
+
+    let Inventory { control_planes, workers } = Inventory::from_context(context);
     let nodes = node::all(api).await?;
     let own = nodes.iter().filter(|node| {
-        let name = node.pointer("/metadata/name").and_then(Json::as_str);
-        name.is_some_and(|name| inventory.iter().any(|host| host == name))
+        control_planes.iter().chain(&workers).any(|host| node["metadata"]["name"] == **host)
     });
-    Ok(Installed { version, kubelet: own.filter_map(precheck::kubelet).min() })
+    Ok(Installed { version, kubelet: own.filter_map(plan::kubelet).min() })
 }

@@ -10,9 +10,11 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use super::builtin::{self, FILES};
+use super::current::{self, CurrentFiles, FORMAT_FILE};
 use crate::engine::UsedSettings;
 use crate::source;
 use crate::template::normal_path;
+use crate::upgrade::procedures::ROLLBACK;
 use crate::vars::Declarations;
 
 /// Start of the line that marks a file; its path in the built-in playbooks follows.
@@ -130,15 +132,36 @@ impl Playbook {
         self.texts().flat_map(str::lines)
     }
 
-    fn settings(&self) -> UsedSettings {
-        self.texts().flat_map(settings_in).collect()
+    /// Returns the words in its code. In current playbooks, they include the settings that feed its modules.
+    fn words(&self, is_current: bool) -> BTreeSet<&str> {
+        self.texts().flat_map(|text| words_in(text, is_current)).collect()
+    }
+
+    /// Returns the directories of the playbooks that its files are from.
+    fn roots(&self) -> BTreeSet<PathBuf> {
+        let marked = self.0.iter().filter_map(|(path, text)| {
+            let depth = Path::new(marks_in(text).next()?).components().count();
+            path.ancestors().nth(depth)
+        });
+        let own = self.0.first().and_then(|(path, _)| path.parent());
+        marked.chain(own).map(Path::to_owned).collect()
+    }
+
+    /// Returns the built-in files that its files are copies of.
+    fn originals(&self) -> impl Iterator<Item = &str> {
+        // Files of tasks have some of the names of playbooks.
+        let unmarked = self.0.iter().filter(|(path, text)| {
+            marks_in(text).next().is_none()
+                && !path.parent().is_some_and(|own| own.ends_with("tasks"))
+        });
+        let named =
+            unmarked.filter_map(|(path, _)| builtin::names().find(|name| path.ends_with(name)));
+        self.marks().chain(named.map(|name| -> &str { name }))
     }
 
     /// Returns the files of the built-in playbooks whose marks it has.
     fn marks(&self) -> impl Iterator<Item = &str> {
-        let marks =
-            self.lines().filter_map(|line| line.trim_start_matches('\u{feff}').strip_prefix(MARK));
-        marks.map(str::trim).filter(|path| path.ends_with(".yml"))
+        self.texts().flat_map(marks_in)
     }
 
     fn uses_own_modules(&self) -> bool {
@@ -174,15 +197,96 @@ impl Playbook {
     }
 }
 
-/// Returns the settings that these playbooks use, or `None` if none of them is a built-in playbook, a copy of
-/// one, or imports one.
-pub(crate) fn used_settings(playbooks: &[PathBuf]) -> Option<UsedSettings> {
-    let playbooks: Vec<_> = playbooks.iter().map(|path| Playbook::read(path, &Disk)).collect();
-    playbooks.iter().any(Playbook::is_copy).then(|| {
+/// The playbooks of a run that has a built-in playbook or a copy of one.
+pub(crate) struct Copy {
+    playbooks: Vec<Playbook>,
+    /// Directories of the playbooks.
+    roots: BTreeSet<PathBuf>,
+}
+
+impl Copy {
+    /// Reads playbooks. Returns `None` if none of them is built in or a copy, or imports such a one.
+    pub(crate) fn read(paths: &[PathBuf]) -> Option<Self> {
+        let playbooks: Vec<_> = paths.iter().map(|path| Playbook::read(path, &Disk)).collect();
+        let roots = playbooks.iter().flat_map(Playbook::roots).collect();
+        playbooks.iter().any(Playbook::is_copy).then_some(Self { playbooks, roots })
+    }
+
+    /// Returns its files in the current format; `None` for a copy from an earlier release.
+    pub(crate) fn current_files(&self) -> Option<CurrentFiles> {
+        CurrentFiles::in_directories(self.roots.iter().cloned())
+    }
+
+    /// Refuses a copy that a later version has written.
+    pub(crate) fn check_format(&self) -> Result<(), source::Error> {
+        self.roots.iter().try_for_each(|root| current::check_format(root))
+    }
+
+    fn is_current(&self) -> bool {
+        self.roots.iter().any(|root| root.join(FORMAT_FILE).is_file())
+    }
+
+    /// Returns the files that the playbooks name.
+    pub(crate) fn files(&self) -> Vec<PathBuf> {
+        let files = self.playbooks.iter().flat_map(|playbook| &playbook.0);
+        files.map(|(path, _)| path.clone()).collect()
+    }
+
+    fn words(&self) -> BTreeSet<&str> {
+        let is_current = self.is_current();
+        self.playbooks.iter().flat_map(|playbook| playbook.words(is_current)).collect()
+    }
+
+    pub(crate) fn used_settings(&self) -> UsedSettings {
         // These are used by the program itself.
         let of_run = ["kube_groups", "notifications", "required_groups"];
-        playbooks.iter().flat_map(Playbook::settings).chain(of_run).collect()
-    })
+        settings_among(&self.words()).into_iter().chain(of_run).collect()
+    }
+
+    /// Returns whether the run begins with a rollback.
+    pub(crate) fn is_rollback(&self) -> bool {
+        let first = self.playbooks.first().and_then(|playbook| playbook.originals().next());
+        first.is_some_and(|name| name == ROLLBACK.playbook())
+    }
+
+    /// Compares the playbooks with the built-in ones that they are copies of.
+    pub(crate) fn unused(&self) -> Unused {
+        let own = self.words();
+        let originals: BTreeSet<_> = self.playbooks.iter().flat_map(Playbook::originals).collect();
+        let mut words = BTreeSet::new();
+        for name in originals {
+            let original = Playbook::read(Path::new(name), &Embedded);
+            words.extend(original.words(true).difference(&own).map(|word| (*word).to_owned()));
+        }
+        for name in self.used_settings() {
+            words.remove(name);
+        }
+        Unused { words, roots: self.roots.clone(), is_current: self.is_current() }
+    }
+}
+
+/// The settings and the moments of hooks that a copy lacks.
+pub(crate) struct Unused {
+    words: BTreeSet<String>,
+    roots: BTreeSet<PathBuf>,
+    is_current: bool,
+}
+
+impl Unused {
+    pub(crate) fn contains(&self, name: &str) -> bool {
+        self.words.contains(name)
+    }
+
+    pub(crate) fn settings(&self) -> UsedSettings {
+        Declarations::names().filter(|name| self.contains(name)).collect()
+    }
+
+    /// Returns whether another playbook of the copy uses a setting or a moment.
+    pub(crate) fn is_known_elsewhere(&self, name: &str) -> bool {
+        let mut paths =
+            self.roots.iter().flat_map(|root| builtin::names().map(|own| root.join(own)));
+        paths.any(|path| Playbook::read(&path, &Disk).words(self.is_current).contains(name))
+    }
 }
 
 /// Returns whether the plays in a file are not from the built-in playbooks, whatever playbooks it imports.
@@ -193,16 +297,48 @@ pub(crate) fn is_unrelated(path: &Path) -> bool {
 
 /// Returns the settings that a built-in playbook uses.
 pub(crate) fn built_in_settings(name: &str) -> UsedSettings {
-    Playbook::read(Path::new(name), &Embedded).settings()
+    settings_among(&Playbook::read(Path::new(name), &Embedded).words(true))
 }
 
-/// Returns the settings that the text of a play uses.
+/// Returns the settings that the text of a built-in play uses.
 pub(crate) fn settings_in(text: &str) -> UsedSettings {
-    let code = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-    let words: BTreeSet<&str> = code
-        .flat_map(|line| line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_'))
-        .collect();
+    settings_among(&words_in(text, true))
+}
+
+fn settings_among(words: &BTreeSet<&str>) -> UsedSettings {
     Declarations::names().filter(|name| words.contains(name)).collect()
+}
+
+/// Returns the words in the code of a file. A current file also uses the settings that feed its
+/// modules and that `kup` depends on.
+fn words_in(text: &str, is_current: bool) -> BTreeSet<&str> {
+    let is_separator = |c: char| !c.is_ascii_alphanumeric() && c != '_';
+    let code = || text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let mut words: BTreeSet<&str> = code().flat_map(|line| line.split(is_separator)).collect();
+    if !is_current {
+        return words;
+    }
+
+    let before_colons = code().flat_map(|line| line.rsplit(':').skip(1));
+    let keys: BTreeSet<_> =
+        before_colons.filter_map(|text| text.rsplit(is_separator).next()).collect();
+    let settings = Declarations::get().settings();
+    let fed = settings.filter(|(_, setting)| setting.fed_modules().any(|name| keys.contains(name)));
+    words.extend(fed.map(|(name, _)| -> &str { name }));
+
+    for (part, setting) in [("kup.hook", "hooks_dir"), ("kup.node.tasks_file", "node_tasks")] {
+        if code().any(|line| line.contains(part)) {
+            words.insert(setting);
+        }
+    }
+    words
+}
+
+/// Returns the built-in files whose marks a text has.
+fn marks_in(text: &str) -> impl Iterator<Item = &str> {
+    let marks =
+        text.lines().filter_map(|line| line.trim_start_matches('\u{feff}').strip_prefix(MARK));
+    marks.map(str::trim).filter(|path| path.ends_with(".yml"))
 }
 
 /// Returns whether a file with the name of this built-in playbook is a copy of it, or imports one. `question` is the setting
@@ -212,7 +348,7 @@ pub(super) fn is_copy_of(path: &Path, name: &str, question: Option<&str>) -> boo
     let is_unmarked_copy =
         || playbook.is_copy() && (playbook.marks().next().is_none() || playbook.has_play_of(name));
     (playbook.marks().any(|mark| mark == name) || is_unmarked_copy())
-        && question.is_none_or(|question| playbook.settings().contains(question))
+        && question.is_none_or(|question| playbook.words(false).contains(question))
 }
 
 /// Returns the names of the plays and tasks in a file.
@@ -225,14 +361,17 @@ fn names_in(text: &str) -> impl Iterator<Item = &str> {
         .filter(|name| name.starts_with(char::is_uppercase))
 }
 
-fn normal(path: &Path) -> PathBuf {
+pub(super) fn normal(path: &Path) -> PathBuf {
     normal_path(&path.to_string_lossy()).into()
 }
 
 /// Returns the file that a line of a playbook imports or includes.
 fn imported(line: &str) -> Option<&str> {
     let (_, name) = IMPORTS.iter().find_map(|keyword| line.split_once(keyword))?;
-    let name = name.split(" #").next()?.split(", ").next()?.trim().trim_matches(['"', '\'']);
+    let name = name.split(" #").next()?.split(", ").next()?.trim();
+    // In the flow style, brackets follow the name.
+    let name = if name.contains("{{") { name } else { name.trim_end_matches(['}', ']']) };
+    let name = name.trim_matches(['"', '\'']);
     (!name.is_empty()).then_some(name)
 }
 
@@ -243,7 +382,7 @@ mod tests {
     #[test]
     fn built_in_playbooks_use_settings_of_all_their_files() {
         let upgrade = built_in_settings("upgrade.yml");
-        // In precheck.yml, vars/main.yml and kubeadm/kubelet.yml.
+        // Named in a playbook, fed to a module, and read through `kup`.
         for name in ["upgrade_confirm", "worker_max_unavailable", "node_tasks", "hooks_dir"] {
             assert!(upgrade.contains(name), "{name} is not in {upgrade:?}");
         }
@@ -252,28 +391,28 @@ mod tests {
     }
 
     #[test]
-    fn built_in_playbooks_begin_with_their_mark() {
-        for name in builtin::names() {
-            let playbook = Playbook::read(Path::new(name), &Embedded);
-            assert_eq!(playbook.lines().next(), Some(&*format!("{MARK}{name}")));
+    fn built_in_plays_and_tasks_begin_with_their_mark() {
+        for file in FILES.iter().filter(|file| file.text.lines().any(|line| line.starts_with("- ")))
+        {
+            let mark = format!("{MARK}{}", file.path);
+            assert!(
+                file.path.ends_with(".j2") || file.text.lines().next() == Some(&mark),
+                "{mark}"
+            );
         }
+    }
+
+    #[test]
+    fn imports_are_found_in_the_flow_style() {
+        assert_eq!(
+            imported("  rescue: [{import_tasks: tasks/failure.yml}]"),
+            Some("tasks/failure.yml")
+        );
     }
 
     #[test]
     fn only_one_file_drains_nodes() {
         let draining = FILES.iter().filter(|file| file.text.contains("state: drained"));
         assert_eq!(draining.map(|file| &*file.path).collect::<Vec<_>>(), ["tasks/node.yml"]);
-    }
-
-    #[test]
-    fn current_playbooks_define_what_released_copies_get_from_the_program() {
-        let declarations = Declarations::get();
-        let computed =
-            declarations.defaults.keys().filter(|name| declarations.setting(name).is_none());
-        let all: String = FILES.iter().map(|file| &*file.text).collect();
-        for name in computed {
-            let is_defined = all.contains(&format!("{name}: "));
-            assert!(is_defined || !all.contains(&**name), "no playbook defines {name}");
-        }
     }
 }

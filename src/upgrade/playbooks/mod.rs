@@ -2,4 +2,6 @@
 
 pub(crate) mod builtin;
 pub(crate) mod copies;
+pub(crate) mod current;
+pub(super) mod variables;
 pub(crate) mod variables_file;

@@ -8,7 +8,7 @@ use futures::future::join;
 use futures::stream::{self, StreamExt};
 use jiff::Timestamp;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 
 use super::{
@@ -18,7 +18,7 @@ use super::{batches, evictions, stateful};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
-    Repeat, cluster,
+    Repeat, cluster, output,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::conditions::Condition;
@@ -26,6 +26,7 @@ use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
 use crate::upgrade::edits;
 use crate::upgrade::edits::edit_plan;
+use crate::upgrade::plan::{self, Request};
 use crate::upgrade::precheck;
 use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
@@ -101,6 +102,8 @@ pub(crate) struct Precheck {
     /// Drains start the replacement of a pod first, as in kubectl_drain. Default: true.
     #[serde(default = "yes")]
     replace_first: Flag,
+    /// Seconds for which they wait for the replacement, as in kubectl_drain; with 0, they start none. Default: 180.
+    replacement_timeout: Option<Number>,
     /// Operators of databases and storage, by name, in addition to the known ones. Default: none.
     #[serde(default)]
     operators: Operators,
@@ -128,7 +131,8 @@ pub(crate) struct Precheck {
     #[serde(default)]
     pull_images: Flag,
     /// Version of containerd that the upgrade installs, such as `2.1.4` or `2.1`. Default: the installed one.
-    containerd_version: Option<Text>,
+    #[serde(default)]
+    containerd_version: Text,
     /// Versions of Kubernetes that releases of add-ons support, by the name of the add-on, in addition to those that the
     /// precheck knows. Default: none.
     #[serde(default)]
@@ -253,15 +257,40 @@ impl Action for Precheck {
             pulled = pull(context, &mut world, &report).await;
             report = examine(&world);
         }
-        let missing = world.facts().map(|(host, facts)| {
-            (host.to_owned(), json!(precheck::missing_images(&world, host, facts)))
-        });
-        let missing = missing.collect();
-        let (workers, serial) = (json!(world.plan.workers), json!(world.plan.serial(&names)));
+        let missing = world
+            .facts()
+            .map(|(host, facts)| (host.to_owned(), precheck::missing_images(&world, host, facts)));
+        let cluster = world.cluster.as_ref().ok();
+        let output = Output {
+            lines: report.findings.iter().map(Finding::line).collect(),
+            plan: report.plan(),
+            missing_images: missing.collect(),
+            upgrade: cluster
+                .map(|cluster| plan::Plan::new(&world.observed(cluster), &world.request())),
+            serial: world.plan.serial(&names),
+            workers: world.plan.workers.clone(),
+        };
+
         // The data of a large cluster take more memory than all else.
         drop(world);
-        Ok(outcome(&report, pulled, missing)?.with("workers", workers).with("serial", serial))
+        outcome(&report, pulled, &output)
     }
+}
+
+/// The result of a precheck without errors, in addition to its report.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Output {
+    /// The findings, one line each.
+    pub lines: Vec<String>,
+    /// The steps of the upgrade, one line each.
+    pub plan: Vec<String>,
+    /// Images of the target that are not on a host yet, by host.
+    pub missing_images: BTreeMap<String, Vec<String>>,
+    /// The plan that the playbooks follow; none if the API does not answer.
+    pub upgrade: Option<plan::Plan>,
+    /// The workers in their order, and the sizes of their batches.
+    pub workers: Vec<String>,
+    pub serial: Vec<usize>,
 }
 
 fn version(Text(text): &Text) -> Result<Version, Error> {
@@ -296,8 +325,10 @@ impl Precheck {
     }
 
     fn containerd(&self) -> Result<Option<Version>, Error> {
-        let Some(Text(text)) = &self.containerd_version else { return Ok(None) };
-        containerd_version(text).map(Some).map_err(Error::failed)
+        match self.containerd_version.0.as_str() {
+            "" => Ok(None),
+            text => containerd_version(text).map(Some).map_err(Error::failed),
+        }
     }
 
     fn plan(&self, context: &Context, containerd: Option<Version>) -> Plan {
@@ -324,6 +355,7 @@ impl Precheck {
         });
         Plan {
             containerd,
+            containerd_text: self.containerd_version.0.clone(),
             addons: self.addons.clone(),
             addresses: control_planes.iter().chain(&workers).filter_map(with_address).collect(),
             groups: [self.control_planes.0.clone(), self.workers.0.clone()],
@@ -339,7 +371,7 @@ impl Precheck {
             last: None,
             policies: policies(self.budget_policy, Number(0), &self.budget_policies),
             operators: self.operators.with_known(),
-            replaces: self.replace_first.0,
+            replaces: self.replace_first.0 && self.replacement_timeout != Some(Number(0)),
             drained: None,
             certificate_days: self.certificate_days.0,
             renews_key: self.renew_repository_key.0,
@@ -353,7 +385,7 @@ impl Precheck {
         }
     }
 
-    /// Sorts the workers, and divides the nodes into batches.
+    /// Sorts the workers, finds the nodes that are drained, and divides them into batches.
     fn arrange(&self, world: &mut World, of_play: &[String]) {
         let workers = &mut world.plan.workers;
         if self.order == Order::Room
@@ -364,6 +396,12 @@ impl Precheck {
         if let Some(Text(canary)) = &self.canary {
             // The sort is stable.
             workers.sort_by_key(|host| host != canary);
+        }
+        if let Ok(cluster) = &world.cluster {
+            // The drains are checked now even if they follow a soak, or a later version.
+            let with_kubelets = Request { kubelets: true, step: Step::Finish, ..world.request() };
+            let request = if world.plan.kubelets { world.request() } else { with_kubelets };
+            world.plan.drained = Some(plan::Plan::new(&world.observed(cluster), &request).drained);
         }
         batches::arrange(world, of_play, &self.serial.0);
     }
@@ -520,25 +558,15 @@ fn now() -> f64 {
 }
 
 /// Builds the outcome; findings that prevent the upgrade fail the task.
-fn outcome(
-    report: &Report,
-    changed: bool,
-    missing_images: Map<String, Json>,
-) -> Result<Outcome, Error> {
-    let result = serde_json::to_value(report).map_err(|error| Error::failed(error.to_string()))?;
-    let Json::Object(result) = result else {
-        return Err(Error::failed("the report is not a mapping"));
-    };
+fn outcome(report: &Report, changed: bool, output: &Output) -> Result<Outcome, Error> {
+    let mut result = output::outcome(report)?.result;
     let milestones = vec![Milestone::Plan(report.milestone())];
     if report.errors == 0 {
+        result.extend(output::outcome(output)?.result);
         let outcome = Outcome { result, changed, milestones, ..Outcome::default() };
-        let lines: Vec<_> = report.findings.iter().map(Finding::line).collect();
-        return Ok(outcome
-            .with("msg", report.counts())
-            .with("lines", lines)
-            .with("plan", report.plan())
-            .with("missing_images", missing_images));
+        return Ok(outcome.with("msg", report.counts()));
     }
+
     let explanation =
         format!("the cluster is not ready for the upgrade\n{}", report.stopping(FINDINGS_WIDTH));
     let msg = format!("the cluster is not ready for the upgrade: {}", report.counts());

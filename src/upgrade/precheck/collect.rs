@@ -15,6 +15,7 @@ use crate::kubernetes::service::Services;
 use crate::kubernetes::{
     Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, emulation, node, pod,
 };
+use crate::upgrade::plan::cluster_configuration;
 use kup_host::node::precheck_host::feature_gate_option;
 use kup_host::version::Version;
 
@@ -22,8 +23,6 @@ static NAMESPACES: CollectionPath = CollectionPath::fixed("/api/v1/namespaces");
 static VOLUMES: CollectionPath = CollectionPath::fixed("/api/v1/persistentvolumes");
 static DEPLOYMENTS: CollectionPath = CollectionPath::fixed("/apis/apps/v1/deployments");
 static SECRETS: CollectionPath = CollectionPath::fixed("/api/v1/secrets");
-static KUBEADM_CONFIG: ObjectPath =
-    ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kubeadm-config");
 /// ConfigMaps of the node's components, each with the key of its configuration. kubeadm copies that of the kubelet
 /// to each node.
 static COMPONENTS: [(&str, ObjectPath, &str); 2] = [
@@ -205,12 +204,6 @@ async fn served(api: &Api) -> BTreeSet<String> {
         .flat_map(|group| list(group, "/versions"))
         .map(|version| text(version, "/groupVersion").to_owned())
         .collect()
-}
-
-/// Returns the `ClusterConfiguration` in the ConfigMap kubeadm-config.
-pub(crate) async fn cluster_configuration(api: &Api) -> Json {
-    let map = api.get_opt(&KUBEADM_CONFIG).await.ok().flatten().unwrap_or(Json::Null);
-    serde_yaml::from_str(text(&map, "/data/ClusterConfiguration")).unwrap_or(Json::Null)
 }
 
 /// Returns the feature gates in the ConfigMaps of the node's components as options, by ConfigMap.

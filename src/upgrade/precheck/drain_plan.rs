@@ -5,18 +5,19 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::input::name;
 use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, batches, collect, stateful};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, output,
 };
 use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::{Api, is_ready};
+use crate::upgrade::plan::Inventory;
 use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::version::Version;
@@ -41,6 +42,8 @@ pub(crate) struct DrainPlan {
     /// Drains start the replacement of a pod first, as in kubectl_drain. Default: true.
     #[serde(default = "Flag::yes")]
     replace_first: Flag,
+    /// Seconds for which they wait for the replacement, as in kubectl_drain; with 0, they start none. Default: 180.
+    replacement_timeout: Option<Number>,
     /// Policy for PodDisruptionBudgets that block a drain, as in kubectl_drain. Default: `wait`.
     #[serde(default)]
     budget_policy: BudgetAction,
@@ -107,11 +110,22 @@ impl Action for DrainPlan {
         };
         let lines: Vec<_> =
             report.findings.iter().map(line).chain(report.forecast.lines()).collect();
-        Ok(Outcome::default()
-            .with("serial", world.plan.serial(&of_play))
-            .with("workers", world.plan.workers)
-            .with("lines", lines))
+        let serial = world.plan.serial(&of_play);
+        output::outcome(&Drains { nodes: self.nodes.0, workers: world.plan.workers, serial, lines })
     }
+}
+
+/// The order of the drains.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Drains {
+    /// Nodes that are drained.
+    pub nodes: Vec<String>,
+    /// All workers in their order, for the keyword `hosts`. Without a plan, a pattern for them.
+    pub workers: Vec<String>,
+    /// Sizes of their batches, for the keyword `serial`; empty without a plan.
+    pub serial: Vec<usize>,
+    /// The plan, as it is shown.
+    pub lines: Vec<String>,
 }
 
 impl DrainPlan {
@@ -121,10 +135,7 @@ impl DrainPlan {
         api: &Api,
         of_play: &[String],
     ) -> Result<(World, Vec<Finding>), Error> {
-        let hosts = &context.session.hosts;
-        let control_planes = hosts.group(&cluster::control_plane_group().0);
-        let mut workers = hosts.group(&cluster::worker_group().0);
-        workers.retain(|host| !control_planes.contains(host));
+        let Inventory { control_planes, mut workers } = Inventory::from_context(context);
         let operators = self.operators.with_known();
         let mut cluster = collect::workloads(api).await?;
         stateful::collect(context, api, &operators, &self.health_ignore.0, &mut cluster).await;
@@ -138,7 +149,7 @@ impl DrainPlan {
             control_planes,
             workers,
             operators,
-            replaces: self.replace_first.0,
+            replaces: self.replace_first.0 && self.replacement_timeout != Some(Number(0)),
             policies: policies(self.budget_policy, Number(0), &self.budget_policies),
             drained: Some(self.nodes.0.iter().cloned().collect()),
             ..Plan::default()

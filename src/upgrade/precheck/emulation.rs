@@ -1,8 +1,8 @@
 //! Upgrades in two steps, and control planes that emulate an earlier version.
 
 use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World, list, name, text};
-use super::versions::{apiservers, kubelet};
+use super::input::{Cluster, World, name};
+use crate::upgrade::plan::{apiservers, configured_emulation, kubelet};
 use kup_host::node::emulation::{self, SINCE, Step};
 use kup_host::version::Version;
 
@@ -38,11 +38,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
 
 /// Returns the version that the control plane emulates or is configured to, and a sentence about it.
 fn emulated(cluster: &Cluster) -> Option<(Version, String)> {
-    let configured =
-        ["apiServer", "controllerManager", "scheduler"].into_iter().find_map(|section| {
-            let mut arguments = list(&cluster.configuration[section], "/extraArgs");
-            emulation::parse(text(arguments.find(|it| it["name"] == emulation::VERSION)?, "/value"))
-        });
+    let configured = configured_emulation(&cluster.configuration);
     let (version, place) = match cluster.emulated.values().min() {
         Some(version) => {
             (*version, format!("the API servers on {} emulate", few(cluster.emulated.keys())))

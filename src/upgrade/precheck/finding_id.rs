@@ -34,6 +34,15 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: finish the interrupted upgrade.
     ApiserversDiffer,
+    /// Versions of the API server, the controller manager and the scheduler on each control plane node.
+    /// Severity: warning.
+    /// Fix: none; an upgrade to the newest of them completes what `kubeadm upgrade` has begun.
+    ComponentsDiffer,
+    /// Checks whether `--limit` or the inventory leaves out a control plane node that has to be upgraded before the selected
+    /// nodes.
+    /// Severity: error.
+    /// Fix: select that node too.
+    ControlPlaneLeftOut,
     /// Checks whether all API servers and kubelets have the target version.
     /// Severity: info.
     NothingToDo,
@@ -339,6 +348,9 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: add them to the repository or the cache; without them, there is no rollback.
     RollbackPackageMissing,
+    /// Control plane nodes that somebody has begun to upgrade without a backup, so that a rollback cannot restore them.
+    /// Severity: warning.
+    RollbackStateMissing,
     /// The target's images in the container runtime.
     /// Severity: info; error with `precheck_require_images`.
     /// Fix: `--pull`, `kubeadm config images pull`.

@@ -17,6 +17,7 @@ use crate::kubernetes::drain::policy::Policies;
 use crate::kubernetes::drain::replacement::Deployment;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::service::Services;
+use crate::upgrade::plan::{Access, ApiView, Inventory, Observed, Request};
 use kup_host::node::emulation::Step;
 use kup_host::node::precheck_host::{Disk, Facts};
 use kup_host::version::Version;
@@ -57,6 +58,8 @@ pub(crate) struct Plan {
     pub stepwise: bool,
     /// Version of containerd that the upgrade installs.
     pub containerd: Option<Version>,
+    /// The same version as the user has written it; empty if there is none.
+    pub containerd_text: String,
     /// Additions to the known add-ons.
     pub addons: Addons,
     /// Policies for budgets that block a drain.
@@ -180,6 +183,40 @@ pub(crate) enum Host {
 }
 
 impl World {
+    /// Returns the versions in the cluster and on the hosts.
+    pub(super) fn observed(&self, cluster: &Cluster) -> Observed {
+        let api = ApiView {
+            version: &cluster.version,
+            nodes: &cluster.nodes,
+            pods: &cluster.pods,
+            configuration: &cluster.configuration,
+            emulated: &cluster.emulated,
+        };
+        let inventory = Inventory {
+            control_planes: self.plan.control_planes.clone(),
+            workers: self.plan.workers.clone(),
+        };
+
+        let access = self.hosts.iter().map(|(name, host)| {
+            let versions = match host {
+                Host::Reached { facts, .. } => facts.versions.as_ref(),
+                Host::Unreachable(_) => None,
+            };
+            (name.clone(), versions.map_or(Access::Unreachable, Access::from))
+        });
+        Observed::new(&api, &inventory, access.collect())
+    }
+
+    /// Returns the upgrade that is checked.
+    pub(super) fn request(&self) -> Request {
+        Request {
+            target: self.target,
+            step: self.plan.step,
+            kubelets: self.plan.kubelets,
+            containerd: self.plan.containerd_text.clone(),
+        }
+    }
+
     /// Returns the facts of a host that responded.
     pub(crate) fn facts_mut(&mut self, host: &str) -> Option<&mut Facts> {
         match self.hosts.get_mut(host)? {

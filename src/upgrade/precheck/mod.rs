@@ -42,14 +42,13 @@ mod versions;
 mod webhooks;
 
 pub(crate) use addons::{Addons, unmatched as unmatched_addons};
-pub(crate) use collect::{cluster_configuration, collect};
+pub(crate) use collect::collect;
 pub(crate) use edits::check as edit_findings;
 pub(crate) use etcd::slow_writes;
 pub(crate) use finding::{Finding, Id, few};
 pub(crate) use ignore::{Ignore, Tolerated};
 pub(crate) use images::missing as missing_images;
 pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
-pub(crate) use releases::kubeadm_skew;
 pub(crate) use removed_apis::{
     Outdated, Unread, check_manifest, find_manifests, list_files, removed_version_in,
 };
@@ -57,7 +56,6 @@ pub(crate) use report::{FINDINGS_WIDTH, Report};
 pub(crate) use room::sort as sort_by_room;
 pub(crate) use scheduling::tolerates_all;
 pub(crate) use trial::{Examination, examine, read_all, refused};
-pub(crate) use versions::{apiservers, image_version, kubelet};
 
 /// Runs the checks whose result depends on the version, for the last one of an upgrade in steps. `has_packages` if the hosts
 /// were asked for its packages.

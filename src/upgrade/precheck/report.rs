@@ -122,7 +122,9 @@ impl Report {
         });
         let ignored = self.findings.iter().filter(|finding| finding.ignored);
         let ignored = ignored.map(|finding| format!("{} ({})", finding.id, finding.object));
-        let missing = self.findings.iter().filter(|f| f.id == Id::RollbackPackageMissing);
+        let missing = self.findings.iter().filter(|finding| {
+            matches!(finding.id, Id::RollbackPackageMissing | Id::RollbackStateMissing)
+        });
         let missing = missing.map(|finding| format!("{}: {}", finding.object, finding.evidence));
         let (later, steps) = steps.partition(|_| self.is_later);
         module_utils::Plan {
@@ -132,7 +134,7 @@ impl Report {
             not_restorable: missing.collect(),
             lines: self.plan(),
             first: self.first_step(),
-            notes: self.forecast.lines(),
+            notes: self.notes(),
         }
     }
 
@@ -162,7 +164,22 @@ impl Report {
             Some(emulated) => Some((format!(", which emulates {emulated}"), "--finish")),
             None => self.is_later.then(|| (String::new(), "the last version")),
         };
-        [steps::lines(from, &self.target, &self.steps, later), self.forecast.lines()].concat()
+        [steps::lines(from, &self.target, &self.steps, later), self.notes()].concat()
+    }
+
+    /// Returns the sentences after the steps: about Services, and about a rollback that will not be possible.
+    fn notes(&self) -> Vec<String> {
+        self.forecast.lines().into_iter().chain(self.no_rollback()).collect()
+    }
+
+    /// Returns the sentence about a rollback that will not be possible.
+    pub(crate) fn no_rollback(&self) -> Option<String> {
+        let findings =
+            self.findings.iter().filter(|finding| finding.id == Id::RollbackStateMissing);
+        let hosts = few(findings.map(|finding| &finding.object));
+        (!hosts.is_empty()).then(|| {
+            format!("A rollback will not be possible: the upgrade of {hosts} was begun without a backup.")
+        })
     }
 
     /// Formats the counts: `2 errors, 1 warning, 0 infos, 1 ignored`.

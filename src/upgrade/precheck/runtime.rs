@@ -7,6 +7,7 @@ use super::input::{Cluster, World, name, text};
 use super::releases::containerd::{
     NEEDS_CRI_V1, NEEDS_RUNTIME_CONFIG, WITH_CRI_V1, WITH_RUNTIME_CONFIG, is_supported_step,
 };
+use crate::upgrade::plan;
 use kup_host::version::Version;
 
 /// First minor version without dockershim.
@@ -51,7 +52,7 @@ fn docker(node: &Json, version: &str, world: &World) -> Option<Finding> {
     // cri-dockerd reports the same name.
     let socket = "/metadata/annotations/kubeadm.alpha.kubernetes.io~1cri-socket";
     // From 1.34 on, kubeadm removes the annotation. A kubelet without dockershim cannot use it anyway.
-    let has_shim = super::kubelet(node).is_none_or(|version| version.minor < WITHOUT_DOCKERSHIM);
+    let has_shim = plan::kubelet(node).is_none_or(|version| version.minor < WITHOUT_DOCKERSHIM);
     let refused = target.minor >= WITHOUT_DOCKERSHIM
         && has_shim
         && !text(node, socket).contains("cri-dockerd");

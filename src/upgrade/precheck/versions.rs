@@ -1,98 +1,135 @@
 //! Versions: one minor version at a time, within the version skew policy.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use serde_json::Value as Json;
-
+use super::emulation;
 use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World, name, text};
+use super::input::{Cluster, World, name};
 use super::releases::{self, COMPLETE_TO, KNOWN_TO};
-use crate::kubernetes::Pod;
+use crate::upgrade::plan::{Plan, Refusal, apiservers, component_versions, kubelet, refusals};
 use kup_host::version::Version;
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
-    let mut found = Vec::new();
     let target = world.target;
-    let apiservers = apiservers(&cluster.pods);
-    let lowest = apiservers.values().min().copied().or(Version::parse(&cluster.version));
-    let Some(current) = lowest else {
-        return found;
-    };
-    found.extend(steps(current, target, world.plan.stepwise));
+    let observed = world.observed(cluster);
+    let Some(current) = observed.oldest_component() else { return Vec::new() };
+
+    let refusals = refusals(&observed, &world.request());
+    let mut found: Vec<_> =
+        refusals.iter().filter_map(|refusal| refused(world, cluster, refusal)).collect();
     found.extend(unknown(current, target));
     found.extend(defect(current, target));
-    let different: Vec<_> =
-        apiservers.iter().map(|(node, version)| format!("{node} v{version}")).collect();
-    if apiservers.values().any(|version| *version != current) {
-        let evidence = format!("the API servers run different versions: {}", few(different));
-        found.push(
-            Finding::warning(Id::ApiserversDiffer, "cluster", evidence)
-                .fix("an upgrade was not completed: finish it with the same target version first"),
-        );
-    }
+    found.extend(different_apiservers(cluster));
+    found.extend(different_components(cluster));
+
     let kubelets: Vec<_> =
         cluster.nodes.iter().filter_map(|node| Some((name(node), kubelet(node)?))).collect();
-    // If several minors are skipped, these kubelets will first meet the next minor version.
-    let next = Version { minor: target.minor.min(current.minor + 1), ..target };
-    found.extend(
-        kubelets.iter().filter_map(|(node, version)| kubelet_skew(node, *version, target, next)),
-    );
-    found.extend(
-        kubelets
-            .iter()
-            .filter_map(|(node, version)| kubelet_ahead(node, *version, current, target)),
-    );
-    let all_there =
-        |mut versions: Box<dyn Iterator<Item = Version> + '_>| versions.all(|v| v == target);
-    if current == target
-        && all_there(Box::new(apiservers.values().copied()))
-        && all_there(Box::new(kubelets.iter().map(|(_, version)| *version)))
-    {
+    for (node, version) in &kubelets {
+        found.extend(kubelet_ahead(node, *version, current, target));
+        found.extend(newer_patch(node, *version, target));
+    }
+
+    let plan = Plan::new(&observed, &world.request());
+    found.extend(plan.without_rollback.iter().map(|host| without_rollback(host, target)));
+    let is_at_target = current == target && kubelets.iter().all(|(_, version)| *version == target);
+    if is_at_target && !plan.is_needed {
         let evidence = format!("all API servers and kubelets already run v{target}");
         found.push(Finding::info(Id::NothingToDo, "cluster", evidence));
     }
     found
 }
 
-/// Checks the step from the current version to the target.
-fn steps(current: Version, target: Version, stepwise: bool) -> Option<Finding> {
-    if (target.major, target.minor, target.patch) < (current.major, current.minor, current.patch) {
-        let evidence =
-            format!("the cluster runs v{current}, which is newer than the target v{target}");
-        return Some(Finding::error(Id::TargetOlder, "cluster", evidence).fix(format!(
-            "choose v{current} or newer; kubeadm cannot downgrade, but playbooks/rollback.yml can \
-             restore the previous version"
-        )));
-    }
-    if target.major == current.major && target.minor <= current.minor + 1 {
-        return None;
-    }
+/// Returns the finding for a refusal, unless another check reports its cause.
+fn refused(world: &World, cluster: &Cluster, refusal: &Refusal) -> Option<Finding> {
+    let (id, fix) = match refusal {
+        Refusal::Unreachable { .. } => return None,
+        Refusal::MinorSkipped { current, target } => {
+            return Some(skipped_minor(refusal, *current, *target, world.plan.stepwise));
+        }
+        Refusal::TargetOlder { current, .. } => (
+            Id::TargetOlder,
+            format!(
+                "choose v{current} or newer; kubeadm cannot downgrade, but kup-play rollback can \
+                 restore the previous version"
+            ),
+        ),
+        Refusal::KubeletNewer { .. } => (
+            Id::TargetOlder,
+            "choose a newer target: a kubelet must not be newer than the API server".to_owned(),
+        ),
+        Refusal::KubeletTooOld { .. } => (
+            Id::KubeletTooOld,
+            "upgrade the kubelet of this node to the current version of the cluster first"
+                .to_owned(),
+        ),
+        Refusal::KubeletTooNew { .. }
+            if emulation::check(world, cluster).iter().any(Finding::stops) =>
+        {
+            return None;
+        }
+        Refusal::KubeletTooNew { control_plane: left_out, .. }
+        | Refusal::FirstLeftOut { first: left_out, .. } => (
+            Id::ControlPlaneLeftOut,
+            format!("upgrade {left_out} in the same run: add it to the inventory and to --limit"),
+        ),
+    };
+    Some(Finding::error(id, refusal.object(), refusal.to_string()).fix(fix))
+}
+
+/// Lists the steps to a target that is several minor versions ahead.
+fn skipped_minor(refusal: &Refusal, current: Version, target: Version, stepwise: bool) -> Finding {
     let between: Vec<_> = (current.minor + 1..target.minor)
         .map(|minor| format!("the latest v{}.{minor}", current.major))
         .collect();
-    let first = between.first().cloned().unwrap_or_default();
+    let steps = format!("v{current} -> {} -> v{target}", between.join(" -> "));
     if stepwise {
-        let evidence = format!(
-            "the upgrade takes one minor version at a time: v{current} -> {} -> v{target}",
-            between.join(" -> ")
-        );
-        return Some(Finding::info(Id::MinorSkipped, "cluster", evidence));
+        let evidence = format!("the upgrade takes one minor version at a time: {steps}");
+        return Finding::info(Id::MinorSkipped, "cluster", evidence);
     }
-    Some(
-        Finding::error(
-            Id::MinorSkipped,
-            "cluster",
-            format!(
-                "the cluster runs v{current} and the target v{target} is {} minor versions ahead; \
-                 upgrade in steps: v{current} -> {} -> v{target}",
-                target.minor.saturating_sub(current.minor),
-                between.join(" -> ")
-            ),
-        )
-        .fix(format!(
-            "upgrade the whole cluster to {first} first: all control plane nodes, then all workers"
-        )),
-    )
+
+    let first = between.first().cloned().unwrap_or_default();
+    let evidence = format!("{refusal}; upgrade in steps: {steps}");
+    Finding::error(Id::MinorSkipped, "cluster", evidence).fix(format!(
+        "upgrade the whole cluster to {first} first: all control plane nodes, then all workers"
+    ))
+}
+
+fn different_apiservers(cluster: &Cluster) -> Option<Finding> {
+    let apiservers = apiservers(&cluster.pods);
+    if apiservers.values().collect::<BTreeSet<_>>().len() < 2 {
+        return None;
+    }
+
+    let each = apiservers.iter().map(|(node, version)| format!("{node} v{version}"));
+    let evidence = format!("the API servers run different versions: {}", few(each));
+    let fix = "an upgrade was not completed: finish it with the same target version first";
+    Some(Finding::warning(Id::ApiserversDiffer, "cluster", evidence).fix(fix))
+}
+
+/// Reports control plane nodes on which kubeadm has replaced only some components.
+fn different_components(cluster: &Cluster) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for (node, components) in component_versions(&cluster.pods) {
+        if components.values().flatten().collect::<BTreeSet<_>>().len() < 2 {
+            continue;
+        }
+        let each: Vec<_> = components
+            .iter()
+            .filter_map(|(name, version)| Some(format!("{name} v{}", (*version)?)))
+            .collect();
+        let evidence = format!("its components run different versions: {}", each.join(", "));
+        let fix = "an upgrade was not completed: an upgrade to the newest of them completes it";
+        found.push(Finding::warning(Id::ComponentsDiffer, node, evidence).fix(fix));
+    }
+    found
+}
+
+fn without_rollback(host: &str, target: Version) -> Finding {
+    let evidence = format!(
+        "a component already has v{target}, and the host has no saved state of the previous \
+         version: the backup has the present state, and a rollback will not be possible"
+    );
+    Finding::warning(Id::RollbackStateMissing, host, evidence)
 }
 
 /// Reports a target whose changes the tables of removed settings and API versions do not have, or not all.
@@ -140,52 +177,14 @@ fn kubelet_ahead(
     Some(Finding::warning(Id::KubeletAhead, node, evidence).fix(fix))
 }
 
-fn kubelet_skew(node: &str, version: Version, target: Version, next: Version) -> Option<Finding> {
-    if version > target {
-        let evidence =
-            format!("the kubelet runs v{version}, which is newer than the target v{target}");
-        let is_minor = (version.major, version.minor) > (target.major, target.minor);
-        return Some(match is_minor {
-            true => Finding::error(Id::TargetOlder, node, evidence)
-                .fix("choose a newer target: a kubelet must not be newer than the API server"),
-            // The version skew policy ignores patch versions.
-            false => Finding::warning(Id::TargetOlder, node, evidence)
-                .fix("choose a newer patch version: the upgrade would downgrade the kubelet to the target"),
-        });
-    }
-    let behind = releases::kubelet_skew(next.minor);
-    if version.minor + behind >= next.minor {
+/// Reports a kubelet with a later patch version than the target, which the skew policy allows.
+fn newer_patch(node: &str, version: Version, target: Version) -> Option<Finding> {
+    if version <= target || version.minor != target.minor {
         return None;
     }
-    let evidence = format!(
-        "the kubelet runs v{version}; API servers of v1.{} support kubelets that are at most \
-         {behind} minor versions older",
-        next.minor
-    );
-    Some(
-        Finding::error(Id::KubeletTooOld, node, evidence)
-            .fix("upgrade the kubelet of this node to the current version of the cluster first"),
-    )
-}
-
-pub(crate) fn kubelet(node: &Json) -> Option<Version> {
-    Version::parse(text(node, "/status/nodeInfo/kubeletVersion"))
-}
-
-/// Returns the version of the API server on each node that runs one as a static pod.
-pub(crate) fn apiservers(pods: &[Pod]) -> BTreeMap<String, Version> {
-    let pods = pods.iter().filter(|pod| {
-        pod.metadata.namespace == "kube-system"
-            && text(&pod.metadata.labels, "/component") == "kube-apiserver"
-    });
-    pods.filter_map(|pod| Some((pod.spec.node_name.clone(), image_version(pod)?))).collect()
-}
-
-/// Returns the version in the tag of a pod's first image.
-pub(crate) fn image_version(pod: &Pod) -> Option<Version> {
-    let image = &pod.spec.containers.first()?.image;
-    let (_, tag) = image.split('@').next()?.rsplit_once(':')?;
-    Version::parse(tag)
+    let evidence = format!("the kubelet runs v{version}, which is newer than the target v{target}");
+    let fix = "choose a newer patch version: the upgrade would downgrade the kubelet to the target";
+    Some(Finding::warning(Id::TargetOlder, node, evidence).fix(fix))
 }
 
 #[cfg(test)]
@@ -288,6 +287,23 @@ mod tests {
         cluster.pods = vec![pod("cp1", "v1.21.2"), pod("cp2", "v1.20.2")];
         let found = check(&world("1.22.0", &[], &[]), &cluster);
         assert_eq!(ids(&found), [Id::MinorSkipped, Id::ApiserversDiffer]);
+    }
+
+    #[test]
+    fn interrupted_apply_names_the_components() {
+        let mut cluster = cluster();
+        let pod = |component: &str, tag: &str| {
+            typed(&json!({
+                "metadata": {"namespace": "kube-system", "labels": {"component": component}},
+                "spec": {"nodeName": "cp1", "containers": [{"image": format!("image:{tag}")}]},
+            }))
+        };
+        cluster.pods = vec![pod("kube-apiserver", "v1.21.2"), pod("kube-scheduler", "v1.20.2")];
+
+        let found = check(&world("1.21.2", &[], &[]), &cluster);
+
+        assert_eq!(ids(&found), [Id::ComponentsDiffer]);
+        assert!(found[0].evidence.ends_with("kube-apiserver v1.21.2, kube-scheduler v1.20.2"));
     }
 
     #[test]

@@ -28,11 +28,26 @@ pub(crate) struct CertificatePlan {
     user: Option<Text>,
 }
 
-#[derive(Debug, Default, PartialEq, Serialize)]
+/// The plan of a renewal.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Renewal {
+    #[serde(flatten)]
+    plan: Plan,
+    /// Whether the API answers.
+    api: bool,
+    /// The part of kubeadm's `ClusterConfiguration` that certificates depend on.
+    configuration: Json,
+}
+
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 struct Plan {
+    /// The certificates with their dates, as they are shown.
     lines: Vec<String>,
+    /// Hosts with expired certificates of kubeadm.
     expired: Vec<String>,
+    /// Hosts whose etcd or API server is down because of that.
     servers: Vec<String>,
+    /// Hosts whose kubelet has an expired certificate.
     kubelets: Vec<String>,
     /// Host that signs the certificates of the kubelets.
     signer: Option<String>,
@@ -72,7 +87,7 @@ impl Action for CertificatePlan {
         }
         let has_api = cluster::is_up(context, None, None).await.is_ok();
         let configuration = if has_api { configuration(context).await? } else { Json::Null };
-        Ok(outcome(&plan).with("api", has_api).with("configuration", configuration))
+        outcome(&Renewal { plan, api: has_api, configuration })
     }
 }
 

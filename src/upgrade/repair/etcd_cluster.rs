@@ -55,19 +55,30 @@ struct Local {
 }
 
 /// The state of etcd, and the plan.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub(crate) struct Status {
+    /// Whether all members are healthy, and vote.
     pub is_healthy: bool,
+    #[schemars(skip)]
     pub members: Vec<Member>,
+    /// Active alarms.
     pub alarms: Vec<String>,
+    /// Maximum size of the database in bytes.
     pub quota: u64,
+    /// The members and their problems, as they are shown.
     pub lines: Vec<String>,
+    /// Host with a healthy member.
     source: String,
+    /// Hosts in the order of their defragmentation.
     order: Vec<String>,
+    /// Ids of the members that a replacement removes.
     removed: Vec<String>,
+    /// Name of the new member.
     name: String,
+    /// Its URL for the other members.
     peer_url: String,
+    /// Whether the host has to join the cluster again with kubeadm.
     joins: bool,
 }
 
@@ -105,7 +116,7 @@ impl Action for EtcdCluster {
                 .replace(&self.host.0)
                 .map_err(|why| format!("cannot replace the member of {}: {why}", self.host.0)),
         };
-        Ok(outcome(&status.map_err(Error::failed)?))
+        outcome(&status.map_err(Error::failed)?)
     }
 }
 

@@ -10,12 +10,12 @@ pub(super) mod reconfigure;
 use std::collections::BTreeMap;
 
 use futures::stream::{self, StreamExt};
-use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
 use super::precheck::few;
-use crate::actions::{Context, Error, Outcome, cluster};
+use crate::actions::output::outcome;
+use crate::actions::{Context, Error, cluster};
 
 /// Number of hosts that are asked in parallel.
 const CONCURRENCY: usize = 50;
@@ -54,10 +54,4 @@ fn by_line<'a>(lines: impl IntoIterator<Item = (&'a str, String)>) -> Vec<String
         .into_iter()
         .flat_map(|((_, hosts), lines)| [vec![format!("{}:", few(hosts))], lines].concat())
         .collect()
-}
-
-/// Returns the outcome with the fields of a value.
-fn outcome(value: &impl Serialize) -> Outcome {
-    let result = serde_json::json!(value).as_object().cloned().unwrap_or_default();
-    Outcome { result, ..Outcome::default() }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::stream::{self, StreamExt};
 use jiff::Timestamp;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 
 use super::input::Node;
@@ -14,12 +14,12 @@ use super::objects::Recorded;
 use super::{Case, Host, Plan, World, backups, losses, nodes, preview};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
-    Remote, Repeat, cluster,
+    Remote, Repeat, cluster, output,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::cluster::Cluster;
 use crate::kubernetes::{Api, ApiError, discovery, is_ready, node};
-use crate::upgrade::precheck;
+use crate::upgrade::plan::kubelet;
 use kup_host::module_utils::PlannedStep;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::SAVED_STATES;
@@ -77,6 +77,19 @@ pub(crate) struct RollbackPlan {
     context: Option<String>,
 }
 
+/// The plan of a rollback, as it is shown.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Rollback {
+    #[serde(flatten)]
+    pub plan: Plan,
+    /// The case and its reasons, or the problems.
+    msg: String,
+    /// The notes, the changes that are kept, and the conflicts.
+    lines: Vec<String>,
+    /// Hosts of the inventory that are not nodes any more.
+    left: Vec<String>,
+}
+
 fn folder() -> Text {
     Text(SAVED_STATES.to_owned())
 }
@@ -132,8 +145,8 @@ impl Action for RollbackPlan {
         let plan = Box::pin(self.plan(context, api.as_ref().ok(), &mut world)).await?;
         let left: Vec<_> =
             world.hosts.keys().filter(|host| nodes::has_left(&world, host)).cloned().collect();
-        let outcome = match plan {
-            Ok(plan) => outcome(&plan, &world)?,
+        match plan {
+            Ok(plan) => outcome(plan, &world, left),
             Err(problems) => {
                 let explanation = format!("cannot roll back:\n  {}", problems.join("\n  "));
                 if !self.tolerant.0 {
@@ -146,13 +159,10 @@ impl Action for RollbackPlan {
                 }
                 let version =
                     world.version().map(|version| version.to_string()).unwrap_or_default();
-                Outcome::default()
-                    .with("problems", problems)
-                    .with("version", version)
-                    .with("msg", explanation)
+                let plan = Plan { version, problems, ..Plan::default() };
+                output::outcome(&Rollback { plan, msg: explanation, lines: Vec::new(), left })
             }
-        };
-        Ok(outcome.with("left", left))
+        }
     }
 }
 
@@ -254,7 +264,7 @@ async fn read_cluster(api: &Api) -> Result<(Cluster, BTreeMap<String, Node>), Ap
     let nodes = nodes.iter().filter_map(|node| {
         let created =
             node["metadata"]["creationTimestamp"].as_str().and_then(|time| time.parse().ok());
-        let state = Node { created, kubelet: precheck::kubelet(node), is_ready: is_ready(node) };
+        let state = Node { created, kubelet: kubelet(node), is_ready: is_ready(node) };
         Some((node["metadata"]["name"].as_str()?.to_owned(), state))
     });
     Ok((cluster, nodes.collect()))
@@ -288,32 +298,27 @@ fn message(error: &Error) -> String {
     }
 }
 
-fn outcome(plan: &Plan, world: &World) -> Result<Outcome, Error> {
-    let mut reasons = plan.reasons.clone();
+fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, Error> {
     if let Err(why) = &world.cluster {
-        reasons.push(format!("the API does not respond: {why}"));
+        plan.reasons.push(format!("the API does not respond: {why}"));
     }
     let word = match plan.case {
         Case::Nothing => "nothing to roll back".to_owned(),
         case => format!("case {case:?}, roll back to {}", plan.version),
     };
-    let result = serde_json::to_value(plan).map_err(|error| Error::failed(error.to_string()))?;
-    let Json::Object(result) = result else {
-        return Err(Error::failed("the plan is not a mapping"));
-    };
-    let version = plan.then.last().unwrap_or(&plan.version).clone();
-    let milestones = vec![Milestone::Rollback { version, steps: steps(plan, world) }];
-    let outcome = Outcome { result, milestones, ..Outcome::default() };
+    let msg = format!("{word}: {}", plan.reasons.join("; "));
+
     let winner = if world.prefer == Some(Side::Current) { "current" } else { "previous" };
     let kept = plan.kept.iter().map(|change| format!("keep the later change of {change}"));
     let conflicts = plan
         .conflicts
         .iter()
         .map(|change| format!("conflict in {change}: the {winner} value wins"));
-    Ok(outcome
-        .with("lines", plan.notes.iter().cloned().chain(kept).chain(conflicts).collect::<Vec<_>>())
-        .with("reasons", json!(reasons))
-        .with("msg", format!("{word}: {}", reasons.join("; "))))
+    let lines = plan.notes.iter().cloned().chain(kept).chain(conflicts).collect();
+
+    let version = plan.then.last().unwrap_or(&plan.version).clone();
+    let milestone = Milestone::Rollback { version, steps: steps(&plan, world) };
+    Ok(output::outcome(&Rollback { plan, msg, lines, left })?.with_milestones([milestone]))
 }
 
 /// Returns the nodes that are drained, in their order. Each of them is a step.

@@ -2,19 +2,19 @@
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, json};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat,
 };
-use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::upgrade::plan::Inventory;
 use kup_host::module_utils::args::{Flag, Number};
 
 /// Variable with the reasons for a rollback.
 const REASONS: &str = "rollback_reasons";
 
-/// Decides whether an upgrade is rolled back, from the variables `upgrade_failed` and `verify_failed` of the hosts. Sets
+/// Decides whether an upgrade is rolled back. Sets
 /// `rollback_reasons`, which is empty if it is not, and `failed_steps` with all failures.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -27,6 +27,9 @@ pub(crate) struct RollbackDecision {
     conditions: Conditions,
     /// Start of the time limit, in seconds since 1970. Default: there is no limit.
     began: Option<Number>,
+    /// The failures so far and an earlier decision, as `kup.decision` has them. Default: those in the variables
+    /// `upgrade_failed`, `verify_failed` and `rollback_reasons` of the hosts.
+    earlier: Option<Decision>,
 }
 
 /// Conditions of a rollback. A failed control plane node always suffices.
@@ -41,12 +44,77 @@ struct Conditions {
     minutes: Option<Number>,
 }
 
+/// The failures of an upgrade, and their consequence.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Decision {
+    /// All failures, each with its `host` and `message`.
+    pub failures: Vec<Failure>,
+    /// Reasons for the rollback; empty if there is none.
+    pub reasons: Vec<String>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Failure {
+    pub host: String,
+    pub part: FailedPart,
+    pub message: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum FailedPart {
+    ControlPlane,
+    Worker,
+    Verification,
+}
+
 /// Messages of the failures so far.
 #[derive(Default)]
 struct Failures {
     control_planes: Vec<String>,
     workers: Vec<String>,
     verification: Vec<String>,
+}
+
+impl Failures {
+    fn new(failures: &[Failure]) -> Self {
+        let messages = |part: FailedPart| {
+            let own = failures.iter().filter(|failure| failure.part == part);
+            own.map(|failure| failure.message.clone()).collect()
+        };
+        Self {
+            control_planes: messages(FailedPart::ControlPlane),
+            workers: messages(FailedPart::Worker),
+            verification: messages(FailedPart::Verification),
+        }
+    }
+}
+
+impl Decision {
+    /// Reads the variables in which older copies of the playbooks have it.
+    fn from_variables(context: &Context) -> Self {
+        let hosts = &context.session.hosts;
+        let Inventory { control_planes, workers } = Inventory::from_context(context);
+        let sources = [
+            (FailedPart::ControlPlane, &control_planes, "upgrade_failed"),
+            (FailedPart::Worker, &workers, "upgrade_failed"),
+            (FailedPart::Verification, &control_planes, "verify_failed"),
+        ];
+
+        let mut failures = Vec::new();
+        for (part, names, variable) in sources {
+            failures.extend(names.iter().filter_map(|host| {
+                let message = hosts.variable(host, variable)?.to_string();
+                Some(Failure { host: host.clone(), part, message })
+            }));
+        }
+        let reasons =
+            hosts.variable(&context.host, REASONS).and_then(|value| value.try_iter().ok());
+        Self {
+            failures,
+            reasons: reasons.into_iter().flatten().map(|reason| reason.to_string()).collect(),
+        }
+    }
 }
 
 impl Action for RollbackDecision {
@@ -58,24 +126,12 @@ impl Action for RollbackDecision {
         if !self.enabled.0 {
             return Ok(Outcome::default().with("skipped", true));
         }
-        let hosts = &context.session.hosts;
-        let planes = hosts.group(CONTROL_PLANES);
-        let mut workers = hosts.group(WORKERS);
-        workers.retain(|host| !planes.contains(host));
-        let recorded = |names: &[String], variable: &str| {
-            let values = names.iter().filter_map(|host| hosts.variable(host, variable));
-            values.map(|value| value.to_string()).collect()
-        };
-        let failures = Failures {
-            control_planes: recorded(&planes, "upgrade_failed"),
-            workers: recorded(&workers, "upgrade_failed"),
-            verification: recorded(&planes, "verify_failed"),
-        };
+        let Decision { failures, mut reasons } =
+            self.earlier.unwrap_or_else(|| Decision::from_variables(context));
+        let failures = Failures::new(&failures);
         let seconds = self.began.map(|began| Timestamp::now().as_second() - began.0);
+
         // A decision stands.
-        let earlier =
-            hosts.variable(&context.host, REASONS).and_then(|value| value.try_iter().ok());
-        let mut reasons: Vec<_> = earlier.into_iter().flatten().map(|it| it.to_string()).collect();
         if reasons.is_empty() {
             reasons = self.conditions.reasons(&failures, seconds);
         }

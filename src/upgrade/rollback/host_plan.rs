@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
@@ -11,14 +12,15 @@ use kup_host::node::host_state::{Now, Record};
 use kup_host::version::Version;
 
 /// Changes that restore the previous state of a host.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct HostPlan {
     /// True if the host has a saved state, or gets the versions of the others.
     pub restores: bool,
     /// True if the node has joined the cluster since the backup.
     pub joined: bool,
-    /// Arguments of `host_state` for the control plane, and for the packages and the kubelet.
+    /// Arguments of `host_state` for the control plane.
     pub restore: Json,
+    /// Arguments of `host_state` for the packages and the kubelet.
     pub restore_kubelet: Json,
     /// The same arguments, where the result has changes that the previous version has never run with.
     pub tried: Vec<Json>,

@@ -22,5 +22,6 @@ pub(super) mod trial;
 mod versions;
 
 pub(crate) use case::Case;
+pub(crate) use host_plan::HostPlan;
 pub(crate) use input::{Backup, Host, World};
 pub(crate) use plan::Plan;

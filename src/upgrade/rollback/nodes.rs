@@ -23,6 +23,23 @@ pub(super) fn has_joined(world: &World, before: Option<&Cluster>, name: &str) ->
             .is_some_and(|(created, then)| created > then)
 }
 
+/// Returns whether a worker already had its present kubelet when the backup of the upgrade from a
+/// version was made: the same backup has its state, with that kubelet.
+pub(super) fn was_ahead(world: &World, name: &str, version: Version) -> bool {
+    let Some(Ok(host)) = world.hosts.get(name) else { return false };
+    let states = world.reachable_control_planes().flat_map(|(_, plane)| &plane.saved);
+    let backups: Vec<_> = states
+        .filter(|record| record.version == version.to_string())
+        .flat_map(|record| &record.backups)
+        .collect();
+
+    let is_of_upgrade = |record: &Record| {
+        record.host.kubelet == host.now.kubelet
+            && record.backups.iter().any(|backup| backups.contains(&backup))
+    };
+    world.workers.iter().any(|worker| worker == name) && host.saved.iter().any(is_of_upgrade)
+}
+
 /// Returns the versions that a host without a saved state gets: those of another one, with the same packages if possible.
 pub(super) fn versions_like_others(
     world: &World,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::case::Case;
@@ -14,9 +15,10 @@ use crate::kubernetes::cluster::Cluster;
 use kup_host::version::Version;
 
 /// A rollback plan.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub(crate) struct Plan {
+    /// Extent of the rollback.
     pub case: Case,
     /// Version of the API server, if it responds.
     pub current: Option<String>,
@@ -30,12 +32,17 @@ pub(crate) struct Plan {
     pub reasons: Vec<String>,
     /// Steps of the rollback, in order.
     pub steps: Vec<String>,
+    /// The part of each host, as in `kup.node.rollback`.
     pub hosts: BTreeMap<String, HostPlan>,
+    /// Workers that keep their kubelet, because it had the newer version before the upgrade.
+    pub unchanged: Vec<String>,
     /// True if the API responds.
     pub api: bool,
     /// Directory of the backup on this machine.
     pub backup: Option<PathBuf>,
+    /// Directory with its objects.
     pub resources: Option<PathBuf>,
+    /// Its snapshot of etcd.
     pub snapshot: Option<PathBuf>,
     /// Minor version to which etcd converts its data while it runs.
     pub etcd_downgrade: Option<String>,
@@ -43,14 +50,15 @@ pub(crate) struct Plan {
     pub taken: String,
     /// True if the objects are rolled back with the record on the control plane nodes, and not with the backup.
     pub recorded: bool,
-    /// Changes since the upgrade that are kept, and those that the upgrade has changed too.
+    /// Changes since the upgrade that are kept.
     pub kept: Vec<String>,
+    /// Values that both the upgrade and somebody else have changed.
     pub conflicts: Vec<String>,
     /// Everything else that the user has to know.
     pub notes: Vec<String>,
     /// Images of the restored add-ons.
     pub addon_images: Vec<String>,
-    /// Reasons why there is no plan.
+    /// Reasons why there is no plan; undefined if there is one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub problems: Vec<String>,
 }
@@ -87,6 +95,7 @@ impl Plan {
         };
         let kubelet = kubelet_version(world, version);
         let mut hosts = BTreeMap::new();
+        let mut unchanged = Vec::new();
         for (name, host) in &world.hosts {
             let back = match host {
                 _ if nodes::has_left(world, name) => Ok(HostPlan::default()),
@@ -95,6 +104,10 @@ impl Plan {
             };
             match back {
                 Ok(back) => drop(hosts.insert(name.clone(), back)),
+                Err(_) if nodes::was_ahead(world, name, version) => {
+                    hosts.insert(name.clone(), HostPlan::default());
+                    unchanged.push(name.clone());
+                }
                 Err(why) => problems.push(format!("{name} {why}")),
             }
         }
@@ -105,7 +118,11 @@ impl Plan {
             api: world.cluster.is_ok(),
             current: world.cluster.as_ref().ok().map(|now| now.version.clone()),
             recorded: world.recorded.is_some(),
+            notes: unchanged.iter().map(|name| format!(
+                "warning: {name} keeps its kubelet, which was newer than {version} before the upgrade"
+            )).collect(),
             hosts,
+            unchanged,
             ..Self::default()
         };
         let backup = backups::latest(world, version);

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Map, Value as Json, json};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, output,
 };
 use crate::inventory::CONTROL_PLANES;
 use kup_host::module_utils::args::{Flag, Number};
@@ -23,6 +23,19 @@ const WRITABLE: i64 = 1_000_000;
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RestorePlan {}
+
+/// The members of etcd, for a restore.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Members {
+    /// All members, each as `NAME=URL`.
+    peers: Vec<String>,
+    /// Services of the members that are not static pods, by host.
+    services: BTreeMap<String, String>,
+    /// The highest revision; 0 if etcd does not respond.
+    revision: i64,
+    /// Token for the restored cluster.
+    token: String,
+}
 
 /// Result of `etcd_status`.
 #[derive(Deserialize)]
@@ -60,14 +73,13 @@ impl Action for RestorePlan {
             })?;
             Ok::<_, Error>((host, status))
         });
-        let outcome =
-            plan(&futures::future::try_join_all(statuses).await?).map_err(Error::failed)?;
-        Ok(outcome.with("token", Timestamp::now().strftime("restored-%Y%m%dT%H%M%SZ").to_string()))
+        let statuses = futures::future::try_join_all(statuses).await?;
+        output::outcome(&plan(&statuses).map_err(Error::failed)?)
     }
 }
 
-fn plan(statuses: &[(String, Status)]) -> Result<Outcome, String> {
-    let (mut names, mut peers, mut services) = (Vec::new(), Vec::new(), Map::new());
+fn plan(statuses: &[(String, Status)]) -> Result<Members, String> {
+    let (mut names, mut peers, mut services) = (Vec::new(), Vec::new(), BTreeMap::new());
     for (host, status) in statuses {
         let member = status.member.as_ref().or(status.service.as_ref()).ok_or_else(|| {
             format!(
@@ -77,7 +89,7 @@ fn plan(statuses: &[(String, Status)]) -> Result<Outcome, String> {
         names.push(&member.name);
         peers.push(format!("{}={}", member.name, member.peer_url));
         let service = member.service.as_ref().filter(|service| !service.is_empty());
-        services.extend(service.map(|service| (host.clone(), json!(service))));
+        services.extend(service.map(|service| (host.clone(), service.clone())));
     }
     let members =
         || statuses.iter().flat_map(|(_, status)| &status.etcd).flat_map(|etcd| &etcd.members);
@@ -94,10 +106,8 @@ fn plan(statuses: &[(String, Status)]) -> Result<Outcome, String> {
         ));
     }
     let revision = members().map(|member| member.revision).max().unwrap_or(0);
-    Ok(Outcome::default()
-        .with("peers", peers)
-        .with("services", services)
-        .with("revision", revision))
+    let token = Timestamp::now().strftime("restored-%Y%m%dT%H%M%SZ").to_string();
+    Ok(Members { peers, services, revision, token })
 }
 
 /// Fails unless all members can raise the revision of a restored snapshot above the current one, in the same way. Clients
@@ -156,6 +166,7 @@ impl RestoreCheck {
 #[cfg(test)]
 mod tests {
     use kup_host::node::precheck_host::Member;
+    use serde_json::json;
 
     use super::*;
 
@@ -178,10 +189,10 @@ mod tests {
     #[test]
     fn plan_has_all_members_and_the_highest_revision() {
         let hosts = [host("a", None, &[("a", 7), ("b", 9)]), host("b", Some("etcd"), &[])];
-        let result = Json::Object(plan(&hosts).expect("a plan").result);
-        let peers = ["a=https://a:2380", "b=https://b:2380"];
-        assert_eq!(result, json!({"peers": peers, "services": {"b": "etcd"}, "revision": 9}));
-        assert_eq!(plan(&[host("a", None, &[])]).expect("a plan").result["revision"], 0);
+        let members = plan(&hosts).expect("a plan");
+        assert_eq!(members.peers, ["a=https://a:2380", "b=https://b:2380"]);
+        assert_eq!((json!(members.services), members.revision), (json!({"b": "etcd"}), 9));
+        assert_eq!(plan(&[host("a", None, &[])]).expect("a plan").revision, 0);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Files that settings name: they exist and are valid.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -26,20 +26,14 @@ const MOMENTS: [&str; 6] = [
 ];
 
 impl Settings<'_> {
-    /// Checks the files of all hosts, each file once.
+    /// Checks the files of all hosts, each file once. Returns those with tasks.
     pub(super) fn check_files(
         &self,
         used: &UsedSettings,
         warnings: &mut Vec<String>,
-    ) -> Result<(), Error> {
-        let mut hooks = BTreeSet::new();
-        let mut files = HashSet::new();
+    ) -> Result<Vec<PathBuf>, Error> {
+        let mut files = BTreeSet::new();
         for host in &self.hosts {
-            if used.contains("hooks_dir")
-                && let Some(directory) = self.path("hooks_dir", host)
-            {
-                hooks.insert(PathBuf::from(directory));
-            }
             for name in ["node_tasks", "bluegreen_switch"] {
                 if !used.contains(name) {
                     continue;
@@ -54,11 +48,36 @@ impl Settings<'_> {
                 }
             }
         }
-        for directory in &hooks {
-            self.check_hooks(directory, warnings)?;
+        if used.contains("hooks_dir") {
+            for directory in self.hook_directories() {
+                self.check_hooks(&directory, warnings)?;
+            }
+            files.extend(self.hooks().into_iter().map(|(_, path)| path));
         }
+
         self.check_commands(used)?;
-        check_kubeconfig()
+        check_kubeconfig()?;
+        Ok(files.into_iter().collect())
+    }
+
+    fn hook_directories(&self) -> BTreeSet<PathBuf> {
+        let directories = self.hosts.iter().filter_map(|host| self.path("hooks_dir", host));
+        directories.map(PathBuf::from).collect()
+    }
+
+    /// Returns the hooks of all hosts, each with its moment.
+    pub(super) fn hooks(&self) -> Vec<(&'static str, PathBuf)> {
+        let mut hooks = Vec::new();
+        for directory in self.hook_directories() {
+            for moment in MOMENTS {
+                let files =
+                    ["yml", "yaml"].map(|ending| directory.join(format!("{moment}.{ending}")));
+                hooks.extend(
+                    files.into_iter().filter(|file| file.is_file()).map(|file| (moment, file)),
+                );
+            }
+        }
+        hooks
     }
 
     /// Adds the place of the setting to the error about a file that cannot be read.

@@ -3,7 +3,9 @@
 mod app_checks;
 mod files;
 mod readers;
+mod unused;
 mod values;
+mod variables;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -17,6 +19,7 @@ use crate::inventory::Level;
 use crate::playbook::Play;
 use crate::source::{Error, Node, Yaml};
 use crate::template::{self, Layer, Scope, Templar, Variable};
+use crate::upgrade::playbooks::copies::Copy;
 use crate::vars::{BatchVars, Declarations, TaskLayers, error_at, node_of};
 
 /// Settings that apply to the whole run, so that values of single hosts have no effect.
@@ -48,20 +51,15 @@ struct Settings<'a> {
     templar: Templar,
 }
 
-/// Checks the settings that the playbooks use; adds warnings about probable mistakes.
-pub(crate) fn check(prepared: &mut Prepared) -> Result<(), LoadError> {
+/// Checks the settings that the playbooks use, and the files of a run that has some; adds warnings
+/// about probable mistakes.
+pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), LoadError> {
     let Some(used) = &prepared.settings.used_settings else { return Ok(()) };
     let Some(play) = prepared.plays().next() else { return Ok(()) };
     let templar = prepared.manager.templar().without_lookups();
     let settings = Settings { prepared, play, hosts: hosts(prepared), templar };
     let mut warnings = settings.name_warnings();
-    let user_settings = settings.user_settings(used);
-    let checked = user_settings.iter().try_for_each(|user_setting| {
-        warnings.extend(settings.check(user_setting)?.iter().map(ToString::to_string));
-        Ok(())
-    });
-    let checked = checked.and_then(|()| settings.check_step(used));
-    let checked = checked.and_then(|()| settings.check_files(used, &mut warnings));
+    let checked = settings.check_all(used, copy, &mut warnings);
     checked.map_err(|error| LoadError::from(error).with_code(exit_code::OPTIONS))?;
     // A template is checked for each host.
     prepared.warnings.extend(warnings.into_iter().collect::<IndexSet<_>>());
@@ -96,24 +94,21 @@ impl Settings<'_> {
         std::iter::once((None, manager.extra().clone())).chain(inventory).collect()
     }
 
-    /// Refuses one of two steps with a copy of the playbooks that would take both at once.
-    fn check_step(&self, used: &UsedSettings) -> Result<(), Error> {
-        let layers = self.layers(self.hosts.first().map_or(RUN, String::as_str));
-        let step = layers.iter().find_map(|(_, layer)| layer.get("upgrade_step"));
-        let is_ignored = used.contains("upgrade_confirm") && !used.contains("upgrade_step");
-        match step
-            .filter(|step| is_ignored && node_of(step).is_none_or(|it| it.to_json() != "whole"))
-        {
-            Some(step) => Err(at(
-                step,
-                "cannot upgrade in two steps: this copy of the playbooks does not use upgrade_step"
-                    .to_owned(),
-            )
-            .with_help(
-                "make a new copy with kup-play init, or run the command in another directory",
-            )),
-            None => Ok(()),
+    fn check_all(
+        &self,
+        used: &UsedSettings,
+        copy: Option<&Copy>,
+        warnings: &mut Vec<String>,
+    ) -> Result<(), Error> {
+        for user_setting in self.user_settings(used) {
+            warnings.extend(self.check(&user_setting)?.iter().map(ToString::to_string));
         }
+        let own_files = self.check_files(used, warnings)?;
+
+        let Some(copy) = copy else { return Ok(()) };
+        copy.check_format()?;
+        self.check_unused(copy, &self.hooks(), warnings)?;
+        self.check_variables(&copy.files(), &own_files, warnings)
     }
 
     /// Returns the values that take effect, each once.

@@ -12,9 +12,9 @@ use crate::actions::{
 };
 use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::{CollectionPath, Query, components, is_ready, node};
-use crate::upgrade::precheck;
+use crate::upgrade::plan;
 use kup_host::deadline;
-use kup_host::module_utils::args::{Flag, Number, Text};
+use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::node::emulation;
 use kup_host::node::layout::{COMPONENTS, STATIC_PODS};
 
@@ -37,6 +37,9 @@ pub(crate) struct VerifyVersions {
     /// Check the version of the kubelets. Default: true.
     #[serde(default = "Flag::yes")]
     kubelets: Flag,
+    /// Nodes whose kubelet can have any version. Default: none.
+    #[serde(default)]
+    any_kubelet: TextList,
     /// Seconds to wait for components, and for nodes that were Ready a moment ago. Default: 300.
     #[serde(default = "super::default_timeout")]
     timeout: Number,
@@ -92,8 +95,11 @@ impl Action for VerifyVersions {
             let version =
                 emulating.filter(|_| self.version.0.is_empty()).map_or(&own, |it| &it.version);
             let problems = nodes.iter().filter_map(|node| too_new(node, emulates?));
-            let problems =
-                problems.chain(nodes.iter().filter_map(|node| node_problem(node, kubelet, waits)));
+            let problems = problems.chain(nodes.iter().filter_map(|node| {
+                let is_exempt =
+                    self.any_kubelet.0.iter().any(|name| node["metadata"]["name"] == **name);
+                node_problem(node, if is_exempt { "" } else { kubelet }, waits)
+            }));
             let problems: Vec<_> =
                 problems.chain(pods.iter().filter_map(|pod| pod_problem(pod, version))).collect();
             if problems.is_empty() || context.check {
@@ -139,7 +145,7 @@ fn node_problem(node: &Json, kubelet: &str, waits: bool) -> Option<Problem> {
 
 fn too_new(node: &Json, emulated: &str) -> Option<Problem> {
     let limit = emulation::parse(emulated)?;
-    let version = precheck::kubelet(node).filter(|version| version.minor > limit.minor)?;
+    let version = plan::kubelet(node).filter(|version| version.minor > limit.minor)?;
     let name = node["metadata"]["name"].as_str()?;
     let text =
         format!("node {name}: its kubelet {version} is newer than the emulated version {emulated}");

@@ -22,6 +22,7 @@ mod interrupts;
 mod kills;
 mod lost_hosts;
 mod minors;
+mod mixed_versions;
 mod outages;
 mod precheck;
 mod programs;

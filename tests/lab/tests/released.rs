@@ -1,20 +1,28 @@
-//! Runs and playbooks of an earlier release, which `tests/released` builds.
+//! Runs and playbooks of earlier releases, which `tests/released` builds.
 
 use std::process::Command;
 
 use crate::harness::{Lab, assert_has};
+use crate::support::released::{WITH_SHARED_VARIABLES, WITHOUT_MARKS};
+use crate::support::test::Test;
 use crate::support::versions::{new, old};
 
-/// Returns the path of the released program.
-fn release() -> String {
-    let output = Command::new("tests/released").output().expect("cannot run tests/released");
+/// Returns the path of a released program.
+fn release(commit: &str) -> String {
+    let output = Command::new("tests/released").arg(commit).output();
+    let output = output.expect("cannot run tests/released");
     assert!(output.status.success(), "{output:?}");
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
-#[test]
-fn its_interrupted_run_and_its_playbooks_work() {
-    let program = release();
+/// Runs a command with the copy of the playbooks in the user's directory.
+fn run_copy(lab: &Lab, user: &Test, words: &str, playbook: &str) {
+    let message = format!("Using the playbook {playbook} in this directory");
+    lab.play(&user.args(words)).stderr_contains(&message).run();
+}
+
+fn resume_and_use_playbooks(commit: &str) {
+    let program = release(commit);
     let lab = Lab::new(1, 1);
     let user = Lab::user();
     let user = user.current_dir(user.directory());
@@ -26,21 +34,41 @@ fn its_interrupted_run_and_its_playbooks_work() {
     lab.assert_version(new());
 
     user.program(&program).args("init").run();
-    let copied = |words: &str, name: &str| {
-        let message = format!("Using the playbook {name} in this directory");
-        lab.play(&user.args(words)).stderr_contains(&message).run();
-    };
-    copied("rollback --yes", "rollback.yml");
+    run_copy(&lab, &user, "rollback --yes", "rollback.yml");
     lab.assert_version(old());
-    copied(&format!("upgrade --yes --to {}", new()), "upgrade.yml");
+    run_copy(&lab, &user, &format!("upgrade --yes --to {}", new()), "upgrade.yml");
     lab.assert_version(new());
-    copied("verify", "verify.yml");
-    copied("maintenance --yes -e maintenance_packages=false", "maintenance.yml");
+    run_copy(&lab, &user, "verify", "verify.yml");
+    run_copy(&lab, &user, "maintenance --yes -e maintenance_packages=false", "maintenance.yml");
+}
+
+#[test]
+fn run_and_playbooks_with_shared_variables_work() {
+    resume_and_use_playbooks(WITH_SHARED_VARIABLES);
+}
+
+#[test]
+fn run_and_playbooks_without_marks_work() {
+    resume_and_use_playbooks(WITHOUT_MARKS);
+}
+
+#[test]
+fn its_soak_is_finished() {
+    let program = release(WITH_SHARED_VARIABLES);
+    let lab = Lab::new(1, 1);
+    let user = Lab::user();
+    lab.upgrade(&user.program(program)).arg("--soak").run();
+    assert_eq!(lab.versions(), [old(), old()]);
+
+    lab.play(&user.args("upgrade --yes --finish")).run();
+
+    lab.assert_version(new());
+    assert!(!lab.system("pod/kube-apiserver-cp1").contains("--emulated-version"));
 }
 
 #[test]
 fn its_upgrade_is_rolled_back() {
-    let program = release();
+    let program = release(WITHOUT_MARKS);
     let lab = Lab::new(1, 1);
     let before = lab.objects();
     let user = Lab::user();

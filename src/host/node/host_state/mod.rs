@@ -24,6 +24,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::changes::Side;
+use super::edits::record as edits;
+use super::layout::Root;
 use super::upgrade_process;
 use crate::module_utils::args::{Flag, HostPath, Text};
 use crate::module_utils::programs::SAVED_STATES;
@@ -33,7 +35,7 @@ use crate::module_utils::{
 use crate::version::Version;
 pub(super) use previous::missing as missing_packages;
 use record::FORMAT;
-pub use record::{Now, Record};
+pub use record::{Now, Record, Versions};
 
 const ARCHIVE: &str = "state.tar.gz";
 const RECORD: &str = "state.json";
@@ -140,6 +142,7 @@ impl Module for HostState {
                 let certificates = files::certificates(Path::new("/"));
                 let is_switched = previous::is_switched(&saved, &now, context)?;
                 Ok(Outcome::default()
+                    .with("versions", json!(versions_of(now.clone(), &saved)?))
                     .with("now", json!(now))
                     .with("repository_switched", is_switched)
                     .with("saved", json!(saved))
@@ -171,6 +174,22 @@ impl HostState {
             }
         }
     }
+}
+
+/// Reads the versions on the host, and those of the saved states in a directory.
+pub(super) fn versions(dir: &Path, context: &Context) -> Result<Versions, Failure> {
+    versions_of(Now::read(context)?, &saved(dir)?)
+}
+
+fn versions_of(now: Now, saved: &[Record]) -> Result<Versions, Failure> {
+    #[derive(Deserialize)]
+    struct Run {
+        version: String,
+    }
+
+    let interrupted = edits::read::<Run>(Root::HOST, edits::PREVIOUS)?.map(|run| run.version);
+    let saved = saved.iter().map(|record| record.version.clone()).collect();
+    Ok(Versions { now, saved, interrupted })
 }
 
 /// Returns the files that a state would have, relative to a root, without the package sources.

@@ -30,6 +30,16 @@ pub struct Now {
     pub stopped: Vec<String>,
 }
 
+/// The versions on a host that the plan of an upgrade depends on.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Versions {
+    pub now: Now,
+    /// Versions of the saved states.
+    pub saved: Vec<String>,
+    /// Target of a run of kubeadm whose checks were not completed.
+    pub interrupted: Option<String>,
+}
+
 /// Format version of a record.
 pub(super) const FORMAT: Format = Format(1);
 
@@ -103,6 +113,16 @@ impl Now {
             && kubelet > Some(version)
             && !tags.is_empty()
             && tags.iter().all(|tag| *tag == Some(version))
+    }
+
+    /// Returns the version under which a host with mixed versions is saved if it has no earlier
+    /// state: that of its newest component, or of a worker's kubelet. A rollback to an older version
+    /// then finds no state, instead of restoring the mixture.
+    pub(super) fn as_found(&self) -> Option<Version> {
+        let components = self.components.iter().filter(|(name, _)| name.as_str() != "etcd");
+        let newest = components.filter_map(|(_, tag)| Version::parse(tag)).max();
+        let kubelet = self.kubelet.as_deref().and_then(Version::parse);
+        newest.or(kubelet).filter(|_| self.stopped.is_empty())
     }
 
     /// Returns the newest version of kubeadm and the components.

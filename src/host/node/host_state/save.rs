@@ -24,9 +24,15 @@ pub(super) fn save(
     let now = Now::read(context)?;
     let mixed = control_plane
         .filter(|version| now.has_older_kubelet(*version) || now.has_newer_kubelet(*version));
-    let Some(version) = now.whole().or(mixed) else {
-        return keep_saved(dir, &now);
+    let version = match now.whole().or(mixed) {
+        Some(version) => version,
+        None => match left(&saved(dir)?, &now) {
+            Some(record) => return Ok(keep_saved(record)),
+            // Somebody has begun the upgrade by hand.
+            None => now.as_found().ok_or_else(|| cannot_save(&now))?,
+        },
     };
+
     let sources = (has_minor(context, version) == Some(true)).then(|| source_files(context));
     let staged = context.scratch.join("state");
     let host = Host { root: Path::new("/"), dir, staged: &staged, context };
@@ -125,20 +131,20 @@ impl Host<'_> {
     }
 }
 
-fn keep_saved(dir: &Path, now: &Now) -> Result<Outcome, Failure> {
-    match left(&saved(dir)?, now) {
-        Some(record) => Ok(outcome(false, record, false).with(
-            "msg",
-            format!("an upgrade is in progress: keeping the state saved at {}", record.at),
-        )),
-        None => Err(Failure::new(format!(
-            "cannot save the state of this host: an upgrade is in progress (kubeadm {}, kubelet \
-             {}), and there is no earlier state in {}",
-            now.kubeadm.as_deref().unwrap_or("unknown"),
-            now.kubelet.as_deref().unwrap_or("unknown"),
-            dir.display()
-        ))),
-    }
+fn keep_saved(record: &Record) -> Outcome {
+    let msg = format!("an upgrade is in progress: keeping the state saved at {}", record.at);
+    outcome(false, record, false).with("msg", msg)
+}
+
+fn cannot_save(now: &Now) -> Failure {
+    Failure::new(match now.stopped.as_slice() {
+        [] => "cannot save the state of this host: it has no kubelet".to_owned(),
+        stopped => format!(
+            "cannot save the state of this host: a restore or a repair has stopped {}\n\
+             hint: complete it with kup-play resume",
+            stopped.join(", ")
+        ),
+    })
 }
 
 fn write(path: &Path, record: &Record) -> Result<(), Failure> {

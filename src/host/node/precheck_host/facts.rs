@@ -32,6 +32,7 @@ pub struct Facts {
     pub disks: Vec<Disk>,
     pub manifests: Vec<Manifest>,
     pub packages: Option<Packages>,
+    pub versions: Option<crate::node::host_state::Versions>,
     /// Status of the etcd cluster, if this host has a member.
     pub etcd: Option<Etcd>,
     /// Set if the host has a member of etcd, and no program that could restore a snapshot.

@@ -71,7 +71,11 @@ impl Module for PrecheckHost {
             }
             None => None,
         };
+        let versions = super::host_state::versions(&self.backup_folder, context)
+            .inspect_err(|failure| unread.push(format!("versions: {}", failure.msg)));
+
         let facts = Facts {
+            versions: versions.ok(),
             clock,
             swap: system::swap(),
             fail_swap_on: system::fail_swap_on(),

@@ -16,17 +16,6 @@ pub(crate) const KNOWN_TO: u32 = 38;
 /// First minor version whose kubeadm cannot read `kubeadm.k8s.io/v1beta3`.
 pub(crate) const WITHOUT_KUBEADM_V1BETA3: u32 = 37;
 
-/// Returns by how many minor versions a kubelet may be older than an API server of this minor version.
-pub(crate) fn kubelet_skew(apiserver: u32) -> u32 {
-    if apiserver >= 28 { 3 } else { 2 }
-}
-
-/// Returns by how many minor versions a kubelet may be older than a control plane that kubeadm upgrades to this minor
-/// version. kubeadm followed the version skew policy later than the API server.
-pub(crate) fn kubeadm_skew(target: u32) -> u32 {
-    if target >= 29 { 3 } else { 1 }
-}
-
 /// A defect that a later patch version fixes.
 pub(crate) struct Defect {
     /// Last patch version with the defect; all of the same minor version before have it too.

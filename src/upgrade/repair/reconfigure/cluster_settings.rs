@@ -71,7 +71,7 @@ impl Action for ClusterSettings {
                 let file = std::path::absolute(&self.file.0).map(|path| path.display().to_string());
                 let input =
                     Input { file: file.unwrap_or_default(), patches: self.patches.map(|it| it.0) };
-                return Ok(outcome(&Plan::new(context, input, self.drop.0).await?));
+                return outcome(&Plan::new(context, input, self.drop.0).await?);
             }
             _ => {}
         }

@@ -3,6 +3,6 @@
 pub(crate) mod cluster_settings;
 mod file;
 pub(crate) mod node_settings;
-mod plan;
+pub(crate) mod plan;
 mod proxy;
 mod settings;

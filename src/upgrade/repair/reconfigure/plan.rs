@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
@@ -48,30 +49,40 @@ const OF_PODS: [&str; 15] = [
 ];
 const MAX_PODS: u64 = 110;
 
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Plan {
+/// The plan of a change of settings.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Plan {
+    #[schemars(skip)]
     pub id: String,
-    pub input: Input,
+    #[schemars(skip)]
+    pub(super) input: Input,
+    #[schemars(skip)]
     pub digests: [[String; 2]; 3],
+    /// The work on each node, as in `kup.node.reconfiguration`.
     pub nodes: BTreeMap<String, Node>,
     /// Set if kube-proxy restarts.
     pub proxy: bool,
     /// Unset if hosts of the inventory are left out, so that the cluster does not store the settings.
     pub is_whole: bool,
+    /// Set if any setting differs.
     pub has_changes: bool,
+    /// The differences, as they are shown.
     pub lines: Vec<String>,
 }
 
 /// The work on one node.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Node {
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Node {
     /// Set if any of its files changes.
     pub files: bool,
+    /// Set if the kubelet restarts.
     pub kubelet: bool,
+    /// Set if only new pods get the settings, so that the node is drained.
     pub drain: bool,
     /// Set if the kubelet's checkpoints have to be deleted.
     pub checkpoints: bool,
     /// Locations of pending changes, and of edits that are given up.
+    #[schemars(skip)]
     pub places: Vec<Edit>,
 }
 

@@ -1,0 +1,7 @@
+# kup-play: kubeadm/worker-kubelet.yml
+# Steps on a drained worker. kubeadm runs only now, so that the old kubelet never restarts with the new configuration
+# while the worker waits for its turn.
+- name: Upgrade the kubelet's configuration
+  kubeadm: {command: node}
+
+- import_tasks: kubelet.yml

@@ -1,0 +1,9 @@
+# kup-play: plan.yml
+# Plans the upgrade in runs without precheck.yml, which does that otherwise. The other playbooks follow `kup.plan`.
+- name: Plan the upgrade without the precheck
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Find the hosts that lack the version
+      upgrade_plan: {kubelets: "{{ kup.upgrades_kubelets }}"}

@@ -1,0 +1,123 @@
+//! Module `upgrade_plan`: the plan of an upgrade, for runs without the precheck.
+
+use std::collections::BTreeMap;
+
+use futures::stream::{self, StreamExt};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::{
+    Access, ApiView, Inventory, Observed, Plan, Refusal, Request, cluster_configuration, refusals,
+    system_pods,
+};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, output,
+};
+use crate::kubernetes::{emulation, node};
+use kup_host::module_utils::args::{Flag, Text};
+use kup_host::module_utils::programs::SAVED_STATES;
+use kup_host::node::emulation::Step;
+use kup_host::node::host_state::Versions;
+use kup_host::version::Version;
+
+/// Number of hosts that are asked in parallel.
+const CONCURRENCY: usize = 50;
+
+/// Plans the upgrade of the play's hosts as `precheck` does, without its checks. Fails only if the versions do not allow the
+/// upgrade. The result has the fields of [`kup.plan`](run-state.md).
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct UpgradePlan {
+    /// Kubernetes version to upgrade to, such as `1.34.9`.
+    version: Text,
+    /// Step of an upgrade in two steps. Default: `whole`.
+    #[serde(default)]
+    step: Step,
+    /// Whether the kubelets get the version. Default: true.
+    #[serde(default = "Flag::yes")]
+    kubelets: Flag,
+    /// Version of containerd that the upgrade installs, such as `2.1.4` or `2.1`. Default: the installed one.
+    #[serde(default)]
+    containerd_version: Text,
+    /// Directory with the saved states on the hosts. Default: `/var/lib/kup-play/backup`.
+    folder: Option<String>,
+}
+
+impl Action for UpgradePlan {
+    const DECLARATION: Declaration =
+        Declaration::new("upgrade_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let target = Version::parse(&self.version.0).ok_or_else(|| {
+            Error::failed(format!(
+                "cannot plan the upgrade: kube_version is '{}'\n\
+                 hint: set it to a version such as 1.34.9; only upgrade.yml chooses one",
+                self.version.0
+            ))
+        })?;
+        let observed = self.observe(context).await?;
+        let request = Request {
+            target,
+            step: self.step,
+            kubelets: self.kubelets.0,
+            containerd: self.containerd_version.0,
+        };
+
+        // Whoever skips the precheck leaves it to the tasks to fail on a host or on its kubelet.
+        let reasons: Vec<_> = refusals(&observed, &request)
+            .iter()
+            .filter(|refusal| {
+                !matches!(refusal, Refusal::Unreachable { .. } | Refusal::KubeletTooOld { .. })
+            })
+            .map(|refusal| format!("\n  {}: {refusal}", refusal.object()))
+            .collect();
+        if !reasons.is_empty() {
+            return Err(Error::failed(format!("cannot upgrade to {target}:{}", reasons.concat())));
+        }
+        output::outcome(&Plan::new(&observed, &request))
+    }
+}
+
+impl UpgradePlan {
+    async fn observe(&self, context: &Context) -> Result<Observed, Error> {
+        let api = cluster::api(context, None, None).await?;
+        let (nodes, pods, emulated) =
+            tokio::try_join!(node::all(&api), system_pods(&api), emulation::of_apiservers(&api))?;
+        let configuration = cluster_configuration(&api).await;
+        let view = ApiView {
+            version: "",
+            nodes: &nodes,
+            pods: &pods,
+            configuration: &configuration,
+            emulated: &emulated,
+        };
+
+        let hosts = cluster::hosts_in(context, "ansible_play_hosts_all");
+        let asked = hosts.into_iter().map(|host| async move {
+            let access = self.ask(context, &host).await?;
+            Ok::<_, Error>((host, access))
+        });
+        let answers: Vec<_> = stream::iter(asked).buffer_unordered(CONCURRENCY).collect().await;
+        let access = answers.into_iter().collect::<Result<BTreeMap<_, _>, _>>()?;
+
+        Ok(Observed::new(&view, &Inventory::from_context(context), access))
+    }
+
+    async fn ask(&self, context: &Context, host: &str) -> Result<Access, Error> {
+        #[derive(Deserialize)]
+        struct Listed {
+            versions: Versions,
+        }
+
+        let folder = self.folder.as_deref().unwrap_or(SAVED_STATES);
+        let arguments = json!({"state": "listed", "folder": folder});
+        match cluster::call(context, host, "host_state", arguments).await {
+            Ok(outcome) => Ok(Access::from(&output::parse::<Listed>(&outcome.result)?.versions)),
+            Err(Error::Unreachable(_)) => Ok(Access::Unreachable),
+            Err(error) => Err(error),
+        }
+    }
+}

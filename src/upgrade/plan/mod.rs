@@ -1,0 +1,266 @@
+//! The plan of an upgrade: a function of the observed cluster and of the request. The precheck shows
+//! it, and the playbooks follow it.
+
+pub(super) mod action;
+mod observed;
+#[cfg(test)]
+mod properties;
+mod refusal;
+mod skew;
+
+use std::collections::BTreeSet;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::observed::{
+    Access, ApiView, Inventory, Observed, apiservers, cluster_configuration, component_versions,
+    configured_emulation, kubelet, system_pods,
+};
+use self::observed::{Node, Role};
+pub(crate) use self::refusal::{Refusal, refusals};
+pub(crate) use self::skew::kubeadm_skew;
+use kup_host::node::emulation::Step;
+use kup_host::version::Version;
+
+/// An upgrade that the user has asked for, to one version.
+#[derive(Clone, Debug)]
+pub(crate) struct Request {
+    pub target: Version,
+    pub step: Step,
+    /// Whether the kubelets get the version. An upgrade over several minor versions can leave them
+    /// to a later one.
+    pub kubelets: bool,
+    /// Version of containerd for the nodes, such as `2.1.4` or `2.1`; empty to keep theirs.
+    pub containerd: String,
+}
+
+impl Request {
+    fn upgrades_kubelets(&self) -> bool {
+        self.kubelets && self.step != Step::Soak
+    }
+}
+
+/// The work of an upgrade to one version.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Plan {
+    /// Version that the cluster gets.
+    pub version: String,
+    /// Whether a component, a kubelet or a package lacks the version. Otherwise nothing is changed.
+    pub is_needed: bool,
+    /// Whether the kubelets get this version. They do not in a soak, or if they skip the version.
+    pub upgrades_kubelets: bool,
+    /// Hosts on which kubeadm is installed and run.
+    pub hosts: BTreeSet<String>,
+    /// Nodes that are drained for their kubelet or for containerd.
+    pub drained: BTreeSet<String>,
+    /// Nodes that get `containerd_version`.
+    pub containerd: BTreeSet<String>,
+    /// Control plane nodes that a rollback cannot restore, because somebody has begun to upgrade
+    /// them without a backup.
+    pub without_rollback: BTreeSet<String>,
+}
+
+impl Plan {
+    /// Plans the upgrade of the selected hosts, whatever a person or an earlier run has begun.
+    /// [`refusals`] tells whether the plan is safe.
+    pub(crate) fn new(observed: &Observed, request: &Request) -> Self {
+        let hosts = || observed.nodes.iter().filter(|node| is_included(node, request));
+        let is_needed =
+            hosts().any(|node| has_work(node, request)) || has_work_on_objects(observed, request);
+        let plan = Self {
+            version: request.target.to_string(),
+            is_needed,
+            upgrades_kubelets: request.upgrades_kubelets(),
+            ..Self::default()
+        };
+        if !is_needed {
+            return plan;
+        }
+
+        // kubeadm runs on all of them: it does nothing where its work is done, and the last control
+        // plane node completes the add-ons.
+        Self {
+            hosts: names(hosts()),
+            drained: names(hosts().filter(|node| needs_drain(node, request))),
+            containerd: names(hosts().filter(|node| needs_containerd(node, request))),
+            without_rollback: names(
+                hosts().filter(|node| lacks_previous_state(observed, node, request.target)),
+            ),
+            ..plan
+        }
+    }
+}
+
+fn names<'a>(nodes: impl Iterator<Item = &'a Node>) -> BTreeSet<String> {
+    nodes.map(|node| node.name.clone()).collect()
+}
+
+fn is_included(node: &Node, request: &Request) -> bool {
+    node.is_selected() && (node.role == Role::ControlPlane || request.step != Step::Soak)
+}
+
+fn has_work(node: &Node, request: &Request) -> bool {
+    needs_components(node, request) || needs_drain(node, request) || needs_tools(node, request)
+}
+
+/// Returns whether kubeadm has to replace static pods of the node, or to complete an interrupted run.
+fn needs_components(node: &Node, request: &Request) -> bool {
+    let target = Some(request.target);
+    let is_interrupted = node.host().is_some_and(|host| host.interrupted == target);
+
+    // A version that is unknown counts as another one.
+    node.component_versions().any(|version| version != target)
+        || is_interrupted
+        || request.step == Step::Finish && node.emulated.is_some()
+}
+
+fn needs_drain(node: &Node, request: &Request) -> bool {
+    let installed = node.host().and_then(|host| host.kubelet);
+    let needs_kubelet = node.kubelet != Some(request.target) || differs(installed, request.target);
+
+    // kubeadm gives the kubelet of a control plane node a new configuration, even if the kubelet is
+    // ahead of the components.
+    let needs_restart = node.role == Role::ControlPlane && needs_components(node, request);
+
+    request.upgrades_kubelets()
+        && (needs_kubelet || needs_restart || needs_containerd(node, request))
+}
+
+/// Returns whether kubeadm or kubectl is installed in another version than the node needs.
+fn needs_tools(node: &Node, request: &Request) -> bool {
+    let Some(host) = node.host() else { return false };
+    let gets_kubectl = node.role == Role::ControlPlane || request.upgrades_kubelets();
+    differs(host.kubeadm, request.target) || gets_kubectl && differs(host.kubectl, request.target)
+}
+
+fn differs(installed: Option<Version>, target: Version) -> bool {
+    installed.is_some_and(|version| version != target)
+}
+
+fn needs_containerd(node: &Node, request: &Request) -> bool {
+    request.upgrades_kubelets() && is_other_containerd(&node.runtime, &request.containerd)
+}
+
+/// Returns whether a runtime, as a Node reports it, is another containerd than the wanted one.
+pub(crate) fn is_other_containerd(runtime: &str, wanted: &str) -> bool {
+    let Some(installed) = runtime.strip_prefix("containerd://") else { return false };
+    let rest = installed.trim_start_matches('v').strip_prefix(wanted);
+    !wanted.is_empty() && rest.is_none_or(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
+}
+
+/// Returns whether kubeadm has to change the cluster's configuration or kube-proxy.
+fn has_work_on_objects(observed: &Observed, request: &Request) -> bool {
+    if !observed.control_planes().next().is_some_and(Node::is_selected) {
+        return false;
+    }
+    let ends_emulation = request.step == Step::Finish && observed.is_emulation_configured;
+
+    // kubeadm upgrades the add-ons when all control plane nodes have the version.
+    let gets_addons = request.step != Step::Soak
+        && observed
+            .control_planes()
+            .all(|node| node.is_selected() || !needs_components(node, request));
+
+    observed.configured != Some(request.target)
+        || ends_emulation
+        || gets_addons && differs(observed.proxy, request.target)
+}
+
+/// Returns whether a component of the node has the target while the cluster still has an older
+/// version, and the host has no state from before.
+fn lacks_previous_state(observed: &Observed, node: &Node, target: Version) -> bool {
+    let Some(host) = node.host() else { return false };
+    let kubelets = observed.nodes.iter().filter(|node| node.is_selected());
+    let oldest = kubelets.filter_map(|node| node.kubelet).chain(observed.oldest_component()).min();
+
+    node.component_versions().any(|version| version == Some(target))
+        && oldest.is_some_and(|oldest| oldest < target)
+        && !host.saved.iter().any(|saved| *saved < target)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::observed::testing::{cluster, request, version};
+    use super::*;
+
+    fn plan(observed: &Observed) -> Plan {
+        Plan::new(observed, &request("1.33.4"))
+    }
+
+    fn list(names: &BTreeSet<String>) -> Vec<&str> {
+        names.iter().map(String::as_str).collect()
+    }
+
+    #[test]
+    fn cluster_with_the_target_needs_nothing() {
+        let plan = plan(&cluster("1.33.4", 1, 2));
+
+        assert!(!plan.is_needed && plan.hosts.is_empty() && plan.drained.is_empty(), "{plan:?}");
+    }
+
+    #[test]
+    fn control_plane_is_upgraded_when_kubelets_are_ahead() {
+        let mut observed = cluster("1.32.3", 1, 1);
+        for node in &mut observed.nodes {
+            node.install_all(version("1.33.4"));
+        }
+
+        let plan = plan(&observed);
+
+        assert!(plan.is_needed && plan.without_rollback.is_empty());
+        assert_eq!(list(&plan.drained), ["cp1"]);
+    }
+
+    #[test]
+    fn interrupted_apply_is_completed_without_a_rollback() {
+        let mut observed = cluster("1.32.3", 1, 1);
+        observed.nodes[0].components.insert("kube-apiserver".to_owned(), Some(version("1.33.4")));
+        assert_eq!(list(&plan(&observed).without_rollback), ["cp1"]);
+
+        observed.nodes[0].host_mut().saved.push(version("1.32.3"));
+        assert!(plan(&observed).without_rollback.is_empty());
+    }
+
+    #[test]
+    fn each_remainder_of_an_upgrade_is_work() {
+        let remainders: [fn(&mut Observed); 6] = [
+            |observed| observed.configured = Some(version("1.32.3")),
+            |observed| observed.proxy = Some(version("1.32.3")),
+            |observed| observed.nodes[0].host_mut().interrupted = Some(version("1.33.4")),
+            |observed| observed.nodes[1].host_mut().kubectl = Some(version("1.32.3")),
+            |observed| observed.nodes[1].kubelet = Some(version("1.32.3")),
+            |observed| observed.nodes[0].components.extend([("kube-scheduler".to_owned(), None)]),
+        ];
+        for (index, leave) in remainders.into_iter().enumerate() {
+            let mut observed = cluster("1.33.4", 1, 1);
+            leave(&mut observed);
+            assert!(plan(&observed).is_needed, "remainder {index}");
+        }
+    }
+
+    #[test]
+    fn soak_leaves_the_workers_alone() {
+        let soak = Request { step: Step::Soak, ..request("1.33.4") };
+
+        let plan = Plan::new(&cluster("1.32.3", 2, 1), &soak);
+
+        assert_eq!(list(&plan.hosts), ["cp1", "cp2"]);
+        assert!(plan.drained.is_empty() && !plan.upgrades_kubelets);
+    }
+
+    #[test]
+    fn containerd_is_compared_by_whole_numbers() {
+        for (runtime, wanted, expected) in [
+            ("containerd://2.1.4", "2.1", false),
+            ("containerd://v2.1.4", "2.1.4", false),
+            ("containerd://1.6.20~ds1", "1.6.20", false),
+            ("containerd://2.10.0", "2.1", true),
+            ("containerd://1.7.24", "2.1", true),
+            ("containerd://1.7.24", "", false),
+            ("cri-o://1.33.2", "2.1", false),
+        ] {
+            assert_eq!(is_other_containerd(runtime, wanted), expected, "{runtime} {wanted}");
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! Checks the variables in a copy of the playbooks and in hooks, which would otherwise fail in the
+//! middle of a run.
+
+use std::collections::{BTreeSet, HashSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::{RUN, Settings, at};
+use crate::source::{self, Error, suggest};
+use crate::template::Layer;
+use crate::upgrade::playbooks::builtin::FILES;
+use crate::upgrade::playbooks::current::FORMAT_FILE;
+use crate::upgrade::playbooks::variables::{Reference, Variables};
+use crate::upgrade::state::{hook_variables, schema};
+use crate::vars::{Declarations, STATE, error_at, is_magic};
+
+/// Beginning of the variables that the playbooks use among their own tasks.
+const RESERVED: &str = "kup_";
+
+/// A file that the run can reach.
+struct File {
+    variables: Variables,
+    /// Whether it belongs to playbooks in the current format.
+    is_current: bool,
+    /// Whether it has the path of a built-in file.
+    is_copied: bool,
+    /// Whether it is a hook, or another file that a setting names.
+    is_hook: bool,
+}
+
+impl Settings<'_> {
+    /// Checks the files of the playbooks, and those that the settings name.
+    pub(super) fn check_variables(
+        &self,
+        playbooks: &[PathBuf],
+        hooks: &[PathBuf],
+        warnings: &mut Vec<String>,
+    ) -> Result<(), Error> {
+        let playbooks = playbooks.iter().filter_map(|path| self.read(path, false));
+        let hooks = hooks.iter().filter_map(|path| self.read(path, true));
+        let files: Vec<_> = playbooks.chain(hooks).collect();
+
+        if self.prepared.settings.supervisor.is_some() {
+            files.iter().try_for_each(check_state)?;
+            self.check_reserved(&files, warnings)?;
+        }
+        self.check_defined(&files, warnings)
+    }
+
+    fn read(&self, path: &Path, is_hook: bool) -> Option<File> {
+        // The loader reports files that are not valid.
+        let document = source::load(path).ok()?;
+        let variables = Variables::from_document(&document, &self.templar);
+        let is_current = self.prepared.settings.supervisor_of(path).is_some();
+        let is_copied = FILES.iter().any(|file| path.ends_with(&*file.path));
+        Some(File { variables, is_current, is_copied, is_hook })
+    }
+
+    /// Refuses the user's variables that would replace one of the playbooks'.
+    fn check_reserved(&self, files: &[File], warnings: &mut Vec<String>) -> Result<(), Error> {
+        let current = files.iter().filter(|file| file.is_current);
+        let read = current.flat_map(|file| file.variables.references.iter().map(Reference::name));
+        let reserved: HashSet<_> =
+            read.filter(|name| name.starts_with(RESERVED) && !is_magic(name)).collect();
+
+        let mut check = |name: &str, locate: &dyn Fn(String) -> Error| {
+            if name == STATE {
+                let text = format!("'{STATE}' has no effect: it is the read-only state of the run");
+                warnings.push(locate(text).with_help("rename your variable").to_string());
+            } else if reserved.contains(name) {
+                let text = format!("cannot set '{name}': the playbooks use it among their tasks");
+                return Err(locate(text).with_help("rename your variable"));
+            }
+            Ok(())
+        };
+
+        for layer in self.user_layers() {
+            for (name, value) in &*layer {
+                check(name, &|text| at(value, text))?;
+            }
+        }
+        // The user's files can pass reserved names as parameters, but results outlive their file.
+        let own = files.iter().filter(|file| !file.is_current);
+        let definitions = own.flat_map(|file| &file.variables.definitions);
+        for definition in definitions.filter(|definition| definition.is_result) {
+            check(&definition.name, &|text| error_at(&definition.span, text))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the layers in which the user has set variables for any host, each once.
+    fn user_layers(&self) -> Vec<Arc<Layer>> {
+        let hosts = std::iter::once(RUN).chain(self.hosts.iter().map(String::as_str));
+        let layers = hosts.flat_map(|host| self.layers(host)).map(|(_, layer)| layer);
+        let mut layers: Vec<_> = layers.collect();
+        let mut known = HashSet::new();
+        layers.retain(|layer| known.insert(Arc::as_ptr(layer)));
+        layers
+    }
+
+    /// Refuses variables in the playbooks that nothing defines. Hooks can be written for other runs.
+    fn check_defined(&self, files: &[File], warnings: &mut Vec<String>) -> Result<(), Error> {
+        let all = || files.iter().map(|file| &file.variables);
+        let layers = self.user_layers();
+        let mut defined: BTreeSet<&str> = BTreeSet::from(["item"]);
+        defined.extend(all().flat_map(|file| &file.definitions).map(|found| &*found.name));
+        defined.extend(all().flat_map(|file| &file.optional).map(String::as_str));
+        defined.extend(layers.iter().flat_map(|layer| layer.keys()).map(String::as_str));
+        defined.extend(Declarations::get().defaults.keys().map(String::as_str));
+        if self.prepared.settings.supervisor.is_some() {
+            defined.extend(hook_variables().keys().map(String::as_str).chain([STATE]));
+        }
+        // Modules set these.
+        defined.extend(["kube_target_version", "rollback_reasons", "failed_steps"]);
+        let is_uncertain = all().any(|file| file.has_indirect_definitions);
+
+        for file in files.iter().filter(|file| !file.is_hook) {
+            for reference in &file.variables.references {
+                let name = reference.name();
+                if defined.contains(name) || is_magic(name) || self.templar.is_global(name) {
+                    continue;
+                }
+                match undefined(reference, file, &defined) {
+                    Some(error) if is_uncertain => warnings.push(error.to_string()),
+                    Some(error) => return Err(error),
+                    None => {}
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Checks the parts of `kup` that a file reads.
+fn check_state(file: &File) -> Result<(), Error> {
+    for reference in file.variables.references.iter().filter(|found| found.name() == STATE) {
+        schema::check(&reference.path).map_err(|unknown| {
+            let help = match unknown.meant {
+                Some(key) => format!("did you mean '{key}'?"),
+                None => "docs/reference/run-state.md lists the state of a run".to_owned(),
+            };
+            reference.span.error(format!("'{}' does not exist", unknown.path)).with_help(help)
+        })?;
+    }
+    Ok(())
+}
+
+/// Returns the error about an undefined variable. An earlier copy may always have had one in a
+/// task that never runs, so only a slip of the pen counts there.
+fn undefined(reference: &Reference, file: &File, defined: &BTreeSet<&str>) -> Option<Error> {
+    let name = reference.name();
+    let error = reference.span.error(format!("'{name}' is undefined"));
+    if name == STATE {
+        let help =
+            format!("only playbooks with {FORMAT_FILE} have it; kup-play init writes a copy");
+        return Some(error.with_help(help));
+    }
+
+    let meant = suggest(name, defined.iter().copied());
+    let is_slip =
+        meant.is_some_and(|meant| name.len() > 5 && strsim::osa_distance(meant, name) <= 2);
+    let help = match meant {
+        Some(meant) if is_slip => format!("did you mean '{meant}'?"),
+        _ => format!("define it, or write '{name} | default(…)' if it is optional"),
+    };
+    (file.is_current || file.is_copied && is_slip).then(|| error.with_help(help))
+}

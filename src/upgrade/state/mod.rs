@@ -1,0 +1,169 @@
+//! The state of a run of the built-in playbooks. They read it from the variable `kup`, and only the
+//! results of their own tasks change it.
+
+mod changes;
+mod node;
+mod protections;
+pub(crate) mod schema;
+mod supervisor;
+mod variable;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use self::protections::Evidence;
+#[cfg(test)]
+pub(crate) use self::supervisor::fed_arguments;
+pub(crate) use self::supervisor::{RunSupervisor, hook_variables};
+use super::path::Path;
+use super::plan::Plan;
+use super::precheck::drain_plan::Drains;
+use super::repair::certificate_plan::Renewal;
+use super::repair::etcd_cluster::Status as Etcd;
+use super::repair::reconfigure::plan::Plan as Reconfiguration;
+use super::rollback::action::Rollback;
+use super::rollback::decision::{Decision, Failure};
+use super::rollback::restore_plan::Members;
+use crate::inventory::{CONTROL_PLANES, WORKERS};
+
+/// The results of a run's earlier tasks. Each is none until its task has run.
+#[derive(Debug, Serialize, JsonSchema)]
+struct RunState {
+    /// Whether the command only answers a question, as `kup-play precheck` does.
+    only_asks: bool,
+    /// Settings whose prompts have been answered, such as `upgrade_confirm`.
+    confirmed: BTreeSet<String>,
+    /// The versions on the way to the target.
+    path: Option<Path>,
+    /// The work of the upgrade to the next version.
+    plan: Option<Plan>,
+    /// Findings of the precheck, one line each.
+    findings: Vec<String>,
+    #[serde(skip)]
+    missing_images: BTreeMap<String, Vec<String>>,
+    #[serde(skip)]
+    images: BTreeMap<String, Vec<String>>,
+    /// The order of the drains in an upgrade, a rollback or a maintenance.
+    drains: Drains,
+    /// Result of `k8s_health` from before the first change.
+    baseline: Option<Json>,
+    /// Start of the backup, in seconds since 1970.
+    backup_began: Option<i64>,
+    /// Random end for the name of a repair's backup: another cluster can make one in the same
+    /// directory and second.
+    backup_suffix: String,
+    /// Directory of the backup that a restore reads, which has been decrypted if necessary.
+    opened_backup: Option<String>,
+    /// Findings of the trial, one line each, or their number if there are none.
+    trial: Option<Vec<String>>,
+    /// The failures of an upgrade with `rollback_automatically`, and their consequence.
+    decision: Decision,
+    /// The plan of a rollback.
+    rollback: Option<Rollback>,
+    /// The members of etcd that a snapshot is restored on.
+    restore: Option<Members>,
+    /// SHA-256 of that snapshot, once the hosts have verified their copies.
+    snapshot_sha256: Option<String>,
+    /// The plan of a repair of etcd.
+    etcd: Option<Etcd>,
+    /// The plan of a renewal of certificates.
+    renewal: Option<Renewal>,
+    /// The plan of a change of settings.
+    reconfiguration: Option<Reconfiguration>,
+}
+
+/// A change of the state, as the journal stores it.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Change {
+    Confirmed(String),
+    Path(Path),
+    Plan(Plan),
+    Checked { findings: Vec<String>, missing_images: BTreeMap<String, Vec<String>> },
+    Images { host: String, images: Vec<String> },
+    Drains(Drains),
+    Baseline(Json),
+    BackupBegan(i64),
+    BackupOpened(String),
+    Tried(Vec<String>),
+    Failed(Failure),
+    Decided(Vec<String>),
+    Rollback(Box<Rollback>),
+    Restore(Members),
+    SnapshotChecked(String),
+    Etcd(Box<Etcd>),
+    Renewal(Box<Renewal>),
+    Reconfiguration(Box<Reconfiguration>),
+    Protection(Evidence),
+}
+
+impl RunState {
+    fn new(only_asks: bool) -> Self {
+        Self {
+            only_asks,
+            confirmed: BTreeSet::new(),
+            path: None,
+            plan: None,
+            findings: Vec::new(),
+            missing_images: BTreeMap::new(),
+            images: BTreeMap::new(),
+            drains: unplanned_drains(),
+            baseline: None,
+            backup_began: None,
+            backup_suffix: format!("{:06x}", rand::random::<u32>() >> 8),
+            opened_backup: None,
+            trial: None,
+            decision: Decision::default(),
+            rollback: None,
+            restore: None,
+            snapshot_sha256: None,
+            etcd: None,
+            renewal: None,
+            reconfiguration: None,
+        }
+    }
+
+    /// Returns the state for the next minor version. The user is asked only once.
+    fn next_round(&self) -> Self {
+        Self { confirmed: self.confirmed.clone(), ..Self::new(self.only_asks) }
+    }
+
+    fn apply(&mut self, change: Change) {
+        match change {
+            Change::Confirmed(setting) => self.confirmed.extend([setting]),
+            Change::Path(path) => self.path = Some(path),
+            Change::Plan(plan) => self.plan = Some(plan),
+            Change::Checked { findings, missing_images } => {
+                self.findings = findings;
+                self.missing_images = missing_images;
+            }
+            Change::Images { host, images } => self.images.extend([(host, images)]),
+            Change::Drains(drains) => self.drains = drains,
+            Change::Baseline(health) => self.baseline = Some(health),
+            Change::BackupBegan(seconds) => self.backup_began = Some(seconds),
+            Change::BackupOpened(path) => self.opened_backup = Some(path),
+            Change::Tried(lines) => self.trial = Some(lines),
+            Change::Failed(failure) => self.decision.failures.push(failure),
+            Change::Decided(reasons) => self.decision.reasons = reasons,
+            Change::Rollback(rollback) => {
+                self.rollback = Some(*rollback);
+                self.drains = unplanned_drains();
+            }
+            Change::Restore(members) => self.restore = Some(members),
+            Change::SnapshotChecked(sha256) => self.snapshot_sha256 = Some(sha256),
+            // The repairs call these modules again to check and to report; their plan stays.
+            Change::Etcd(etcd) => self.etcd = self.etcd.take().or(Some(*etcd)),
+            Change::Renewal(renewal) => self.renewal = self.renewal.take().or(Some(*renewal)),
+            Change::Reconfiguration(plan) => self.reconfiguration = Some(*plan),
+            Change::Protection(_) => {}
+        }
+    }
+}
+
+/// Returns the workers in the order of the inventory.
+fn unplanned_drains() -> Drains {
+    Drains { workers: vec![format!("{WORKERS}:!{CONTROL_PLANES}")], ..Drains::default() }
+}

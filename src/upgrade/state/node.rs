@@ -1,0 +1,216 @@
+//! The part of the state for one host, and the parameters of `tasks/node.yml`.
+
+use std::cell::Cell;
+use std::path::Path;
+use std::sync::Arc;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::RunState;
+use crate::inventory::CONTROL_PLANES;
+use crate::template::{self, Scope, TemplateError, Value, Variable, python_text};
+use crate::upgrade::repair::reconfigure::plan::Node as NodeSettings;
+use crate::upgrade::rollback::HostPlan;
+use crate::vars::TaskScope;
+use kup_host::boolean;
+
+const UPGRADE: &str = "upgrade";
+const ROLLBACK: &str = "rollback";
+/// Procedures that have to work on a broken cluster, at any hour.
+const REPAIRS: [&str; 4] =
+    [ROLLBACK, "renew-certificates", "etcd-defragment", "etcd-replace-member"];
+
+/// The state as far as it concerns the task's host.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct NodeState {
+    /// Whether it is the first control plane node of the inventory.
+    is_first_control_plane: bool,
+    /// Whether it is in the last batch of the play.
+    is_in_last_batch: bool,
+    /// Whether the upgrade installs and runs kubeadm on it.
+    needs_kubeadm: bool,
+    /// Whether the upgrade, the rollback or the maintenance drains it.
+    pub needs_drain: bool,
+    /// Whether the upgrade installs `containerd_version` on it.
+    needs_containerd: bool,
+    /// Images of the next version that it does not have.
+    missing_images: Vec<String>,
+    /// Images that the next version of kubeadm uses on it, once `download.yml` has listed them.
+    images: Vec<String>,
+    /// The image of `pause` among them.
+    pause_image: Option<String>,
+    /// Whether it has failed in an upgrade with `rollback_automatically`.
+    has_failed: bool,
+    /// The file of the setting `node_tasks`; none if that is empty.
+    tasks_file: Option<String>,
+    /// Name of the procedure that has imported `tasks/node.yml`: its parameter `node_procedure`.
+    pub procedure: Option<String>,
+    /// Whether that is a rollback, or a repair of certificates or etcd. They wait for no maintenance
+    /// window, and a hook cannot stop them.
+    is_repair: bool,
+    /// Whether the steps that need the API run: the parameter `node_has_api`.
+    pub has_api: bool,
+    /// Whether `tasks/node.yml` drains the node: the parameter `node_drain`, if there is an API.
+    pub has_drain: bool,
+    /// The `conditions` of the gate: the parameter `node_gate`.
+    gate: String,
+    /// Version of the kubelet after the steps, or empty for any: the parameter `node_version`.
+    kubelet_version: String,
+    /// Its part of the rollback; empty outside of one.
+    rollback: HostPlan,
+    /// Its part of a change of settings.
+    reconfiguration: Option<NodeSettings>,
+}
+
+/// The variables that the caller of `tasks/node.yml` has passed. Variables of the same names in the
+/// inventory, on the command line or from `register` are the user's own.
+#[derive(Debug, Default)]
+pub(super) struct Parameters {
+    procedure: Option<String>,
+    version: Option<String>,
+    gate: Option<String>,
+    drain: Option<bool>,
+    has_api: Option<bool>,
+    tasks_file: Option<String>,
+}
+
+impl Parameters {
+    pub(super) fn read(scope: &TaskScope) -> Result<Self, TemplateError> {
+        let _level = Level::enter()?;
+        let text = |name| Ok(parameter(scope, name)?.as_ref().map(python_text));
+        let flag = |name| parameter(scope, name)?.map(|value| to_flag(name, &value)).transpose();
+
+        let tasks_file = "[inventory_dir | default(kup_play_dir), node_tasks] | path_join if node_tasks else none";
+        Ok(Self {
+            procedure: text("node_procedure")?,
+            version: text("node_version")?,
+            gate: text("node_gate")?,
+            drain: flag("node_drain")?,
+            has_api: flag("node_has_api")?,
+            tasks_file: evaluate(scope, tasks_file)?.as_str().map(str::to_owned),
+        })
+    }
+}
+
+impl NodeState {
+    pub(super) fn new(state: &RunState, scope: &TaskScope, parameters: Parameters) -> Self {
+        let host = scope.host();
+        let plan = state.plan.as_ref();
+        let rollback = state.rollback.as_ref().map(|rollback| &rollback.plan);
+        let back = rollback.and_then(|plan| plan.hosts.get(host)).cloned().unwrap_or_default();
+
+        let needs_drain = match (rollback, plan) {
+            (Some(_), _) => back.kubelet,
+            (None, Some(plan)) => plan.drained.contains(host),
+            (None, None) => state.drains.nodes.iter().any(|node| node == host),
+        };
+        let procedure = parameters.procedure.as_deref();
+        let kubelet_version = match procedure {
+            Some(UPGRADE) => plan.map(|plan| plan.version.clone()),
+            Some(ROLLBACK) => rollback.map(|plan| plan.kubelet_version.clone()),
+            _ => None,
+        };
+        let is_repair = procedure.is_some_and(|name| REPAIRS.contains(&name));
+        let gate = if is_repair { "data" } else { "drain" };
+        let has_api = parameters.has_api.or(rollback.map(|plan| plan.api)).unwrap_or(true);
+
+        let images = state.images.get(host).cloned().unwrap_or_default();
+        let batch = scope.batch();
+        let settings = state.reconfiguration.as_ref();
+        Self {
+            is_first_control_plane: control_planes(scope)
+                .first()
+                .is_some_and(|first| first == host),
+            is_in_last_batch: batch
+                .play_hosts_all
+                .last()
+                .is_some_and(|last| batch.batch.contains(last)),
+            needs_kubeadm: plan.is_some_and(|plan| plan.hosts.contains(host)),
+            needs_drain,
+            needs_containerd: plan.is_some_and(|plan| plan.containerd.contains(host)),
+            missing_images: state.missing_images.get(host).cloned().unwrap_or_default(),
+            pause_image: images.iter().find(|image| image.contains("/pause:")).cloned(),
+            images,
+            has_failed: state.decision.failures.iter().any(|failure| failure.host == host),
+            tasks_file: parameters.tasks_file,
+            is_repair,
+            has_api,
+            has_drain: has_api && parameters.drain.unwrap_or(true),
+            gate: parameters.gate.unwrap_or_else(|| gate.to_owned()),
+            kubelet_version: parameters.version.or(kubelet_version).unwrap_or_default(),
+            procedure: parameters.procedure,
+            rollback: back,
+            reconfiguration: settings.and_then(|plan| plan.nodes.get(host)).cloned(),
+        }
+    }
+}
+
+pub(super) fn control_planes(scope: &TaskScope) -> Vec<String> {
+    scope.manager().inventory().group_hosts(CONTROL_PLANES)
+}
+
+pub(super) fn is_control_plane(scope: &TaskScope) -> bool {
+    control_planes(scope).iter().any(|host| host == scope.host())
+}
+
+/// Returns the file of the hook for the parameter `moment`, if there is one.
+pub(super) fn hook(scope: &TaskScope) -> Result<Option<String>, TemplateError> {
+    let _level = Level::enter()?;
+    let Some(moment) = parameter(scope, "moment")? else { return Ok(None) };
+    let directory = python_text(&evaluate(scope, "hooks_dir")?);
+
+    let files =
+        ["yaml", "yml"].map(|ending| Path::new(&directory).join(format!("{moment}.{ending}")));
+    let file = files.into_iter().find(|file| file.is_file());
+    Ok(file.map(|file| std::path::absolute(&file).unwrap_or(file).display().to_string()))
+}
+
+/// Evaluates an expression with the variables of a task.
+pub(super) fn evaluate(scope: &TaskScope, expression: &str) -> Result<Value, TemplateError> {
+    let dynamic: Arc<dyn Scope> = Arc::new(scope.clone());
+    scope.manager().templar().evaluate(expression, None, &dynamic)
+}
+
+fn parameter(scope: &TaskScope, name: &str) -> Result<Option<Value>, TemplateError> {
+    let value = match scope.parameter(name) {
+        None => return Ok(None),
+        Some(Variable::Data(value)) => value,
+        Some(Variable::Source(node)) => {
+            let dynamic: Arc<dyn Scope> = Arc::new(scope.clone());
+            scope.manager().templar().render(&node, &dynamic)?
+        }
+    };
+    Ok(Some(value).filter(|value| !template::is_omit(value)))
+}
+
+fn to_flag(name: &str, value: &Value) -> Result<bool, TemplateError> {
+    boolean::parse(&python_text(value))
+        .ok_or_else(|| TemplateError::new(format!("'{name}' must be true or false, not '{value}'")))
+}
+
+thread_local! {
+    static DEPTH: Cell<u8> = const { Cell::new(0) };
+}
+
+/// Guard against a parameter or a setting whose template reads the part of `kup` that depends on it.
+struct Level;
+
+impl Level {
+    fn enter() -> Result<Self, TemplateError> {
+        if DEPTH.get() > 2 {
+            return Err(TemplateError::new(
+                "recursive loop detected: node_tasks, hooks_dir and the parameters of \
+                 tasks/node.yml cannot use kup.node or kup.hook",
+            ));
+        }
+        DEPTH.set(DEPTH.get() + 1);
+        Ok(Self)
+    }
+}
+
+impl Drop for Level {
+    fn drop(&mut self) {
+        DEPTH.set(DEPTH.get() - 1);
+    }
+}

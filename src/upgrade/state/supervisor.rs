@@ -1,0 +1,240 @@
+//! The supervisor of the built-in playbooks and their copies: it connects the state to the engine.
+
+use std::collections::{BTreeMap, HashMap};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+
+use serde::Deserialize;
+use serde_json::{Map, Value as Json, json};
+
+use super::node::{self, NodeState, Parameters};
+use super::protections::{self, Protections, Status, Step};
+use super::variable::{self, Kup};
+use super::{Change, RunState, changes};
+use crate::actions::{Action, Failure, Milestone};
+use crate::engine::{Call, Omission, Supervisor};
+use crate::playbook::{Play, Task, Tasks};
+use crate::source::{self, Node};
+use crate::template::{Layer, Scope, Value, layer_of};
+use crate::upgrade::plan::action::UpgradePlan;
+use crate::upgrade::playbooks::current::CurrentFiles;
+use crate::vars::{Declarations, StateVariable, TaskScope, node_of};
+
+/// Arguments that come from the state, as the settings feed others: module, argument and template.
+const FED_BY_STATE: [(&str, &str, &str); 3] = [
+    ("rollback_decision", "began", "{{ kup.backup_began }}"),
+    ("rollback_decision", "earlier", "{{ kup.decision }}"),
+    ("upgrade_guard", "health_before", "{{ kup.baseline or {} }}"),
+];
+
+/// Returns the templates of the arguments that the settings and the state feed, by module.
+pub(crate) fn fed_arguments() -> BTreeMap<String, Map<String, Json>> {
+    let mut fed = Declarations::get().fed_arguments();
+    for (module, argument, template) in FED_BY_STATE {
+        fed.entry(module.to_owned()).or_default().insert(argument.to_owned(), json!(template));
+    }
+    fed
+}
+
+/// The default arguments of each module that has any.
+static ARGUMENTS: LazyLock<HashMap<String, Node>> = LazyLock::new(|| {
+    // JSON is also YAML, so this cannot fail.
+    let parsed = fed_arguments().into_iter().filter_map(|(module, arguments)| {
+        let place = PathBuf::from(format!("settings for {module}"));
+        let text = format!("{:#}", Json::Object(arguments));
+        Some((module, source::load_str(&text, &place).ok()?))
+    });
+    parsed.collect()
+});
+
+/// Returns the variables that hooks can read without `kup`.
+pub(crate) fn hook_variables() -> &'static Arc<Layer> {
+    static VARIABLES: LazyLock<Arc<Layer>> = LazyLock::new(|| {
+        let text = include_str!("../../../playbooks/meta/hook_variables.yml");
+        let document =
+            source::load_str(text, Path::new("built-in playbooks/meta/hook_variables.yml"));
+        // A test proves that the file is valid.
+        Arc::new(document.map(|document| layer_of(&document)).unwrap_or_default())
+    });
+    &VARIABLES
+}
+
+/// Keeps the state of one run.
+#[derive(Debug)]
+pub(crate) struct RunSupervisor {
+    files: CurrentFiles,
+    state: SharedState,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct SharedState(Arc<Mutex<State>>);
+
+#[derive(Debug)]
+pub(super) struct State {
+    pub run: RunState,
+    protections: Protections,
+    /// The run's state as a value, until it changes.
+    common: Option<Value>,
+}
+
+impl SharedState {
+    pub(super) fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the parts of `kup` that are the same for all tasks.
+    pub(super) fn common(&self) -> Value {
+        let State { run, common, .. } = &mut *self.lock();
+        common.get_or_insert_with(|| variable::common(run)).clone()
+    }
+}
+
+impl State {
+    fn new(run: RunState) -> Self {
+        Self { run, protections: Protections::default(), common: None }
+    }
+}
+
+impl RunSupervisor {
+    /// Creates the supervisor of a run of these playbooks.
+    pub(crate) fn new(files: CurrentFiles) -> Self {
+        Self::with_state(files, RunState::new(false))
+    }
+
+    /// Creates the supervisor of a command that only answers a question.
+    pub(crate) fn for_question(files: CurrentFiles) -> Self {
+        Self::with_state(files, RunState::new(true))
+    }
+
+    fn with_state(files: CurrentFiles, run: RunState) -> Self {
+        Self { files, state: SharedState(Arc::new(Mutex::new(State::new(run)))) }
+    }
+}
+
+impl StateVariable for RunSupervisor {
+    fn value(&self, scope: &TaskScope) -> Value {
+        Value::from_object(Kup { state: self.state.clone(), scope: scope.clone() })
+    }
+
+    fn aliases(&self) -> Arc<Layer> {
+        hook_variables().clone()
+    }
+}
+
+impl Supervisor for RunSupervisor {
+    fn supervises(&self, file: &Path) -> bool {
+        self.files.contains(file)
+    }
+
+    fn default_arguments(&self, module: &str) -> Option<Node> {
+        ARGUMENTS.get(module).cloned()
+    }
+
+    fn is_essential(&self, play: &Play, scope: &Arc<dyn Scope>) -> bool {
+        let mut tasks = play.tasks.iter().flat_map(|item| item.tasks(Tasks::Listed));
+        let is_plan = tasks.any(|task| task.module == UpgradePlan::DECLARATION.name);
+
+        // A run that starts in the verification needs neither a version nor a plan.
+        let version = scope.lookup("kube_version");
+        let is_unset =
+            version.as_ref().and_then(node_of).is_some_and(|node| node.as_str() == Some(""));
+        is_plan && !is_unset
+    }
+
+    fn begin_play(&self, tasks: &[(&Task, Option<Omission>)]) {
+        self.state.lock().protections.begin_play(tasks);
+    }
+
+    fn admit(&self, call: &Call<'_>) -> Result<Vec<Milestone>, Failure> {
+        if call.check || !protections::is_protected(call.module) {
+            return Ok(Vec::new());
+        }
+        let parameters = Parameters::read(call.scope)?;
+        let wants_trial = wants_trial(call.scope)?;
+
+        let state = self.state.lock();
+        let node = NodeState::new(&state.run, call.scope, parameters);
+        let excuse = |step| match step {
+            Step::Trial if !wants_trial => Some(Status::Waived("trial is false".to_owned())),
+            Step::Gate | Step::Drain if !node.has_api => {
+                Some(Status::Impossible("the API does not answer".to_owned()))
+            }
+            Step::Drain if !node.has_drain => {
+                Some(Status::Waived("the playbook passes node_drain: false".to_owned()))
+            }
+            _ => None,
+        };
+
+        let host = call.scope.host();
+        let required = protections::required(call, &state.run, &node);
+        match state.protections.check(&required, host, excuse) {
+            Ok(unprotected) => Ok(unprotected.into_iter().map(Milestone::Unprotected).collect()),
+            Err(missing) => {
+                Err(Failure::new(format!("cannot run {} on {host}: {missing}", call.module)))
+            }
+        }
+    }
+
+    fn changes(&self, call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Json>, Failure> {
+        match changes::from_result(call, result) {
+            Ok(changes) => Ok(changes.iter().map(|change| json!(change)).collect()),
+            Err(error) => Err(Failure::new(format!("{}: {}", call.module, error.message()))),
+        }
+    }
+
+    fn apply(&self, change: &Json) -> Result<(), serde_json::Error> {
+        let mut state = self.state.lock();
+        match Change::deserialize(change)? {
+            Change::Protection(evidence) => state.protections.record(&evidence),
+            // Each host has this change, and only `kup.node` shows it.
+            change @ Change::Images { .. } => state.run.apply(change),
+            change => {
+                state.run.apply(change);
+                state.common = None;
+            }
+        }
+        Ok(())
+    }
+
+    fn begin_round(&self) {
+        let mut state = self.state.lock();
+        *state = State::new(state.run.next_round());
+    }
+}
+
+/// Returns the setting `trial`, which counts for the first control plane node, where the trial runs.
+fn wants_trial(scope: &TaskScope) -> Result<bool, Failure> {
+    let first = node::control_planes(scope).into_iter().next();
+    let first = first.and_then(|host| scope.manager().host_scope(&host));
+
+    // Only the task's own scope has the variables of the play.
+    for scope in first.iter().chain([scope]) {
+        if !node::evaluate(scope, "trial")?.is_true() {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::MODULES;
+
+    #[test]
+    fn each_fed_argument_exists() {
+        assert_eq!(ARGUMENTS.len(), fed_arguments().len());
+        for (module, arguments) in &*ARGUMENTS {
+            let known = (MODULES.find(module).expect(module).arguments)();
+            for (name, _) in arguments.as_map().expect("arguments") {
+                let name = name.as_str().expect("a name");
+                assert!(known.contains(&name), "{module} has no argument {name}");
+            }
+        }
+    }
+
+    #[test]
+    fn hook_variables_are_valid() {
+        assert!(hook_variables().contains_key("upgrade_needed"));
+    }
+}

@@ -1,0 +1,102 @@
+//! The variable `kup`.
+
+use std::sync::Arc;
+
+use minijinja::value::{Enumerator, Object};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::RunState;
+use super::node::{self, NodeState, Parameters};
+use super::supervisor::SharedState;
+use crate::template::{self, TemplateError, Value};
+use crate::vars::TaskScope;
+
+/// The state of a run.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "only its schema is used; `Kup` computes each part when it is read")]
+pub(super) struct Schema {
+    #[serde(flatten)]
+    conclusions: Conclusions,
+    /// The file of the hook for the variable `moment`; none if there is no such file.
+    hook: Option<String>,
+    /// The part for the task's host.
+    node: NodeState,
+    #[serde(flatten)]
+    state: RunState,
+}
+
+/// Conclusions from the state that several playbooks need.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Conclusions {
+    /// False only if the plan says that the cluster has the version already.
+    has_work: bool,
+    /// Whether the run changes the cluster for a plan, and has not begun a rollback.
+    is_upgrading: bool,
+    /// Whether `rollback_automatically` has decided to roll back.
+    is_rolling_back: bool,
+    /// False in a soak, and for a version that the kubelets skip.
+    upgrades_kubelets: bool,
+}
+
+impl Conclusions {
+    fn new(state: &RunState) -> Self {
+        let plan = state.plan.as_ref();
+        let of_path = state.path.as_ref().map(|path| path.kubelets);
+        Self {
+            has_work: plan.is_none_or(|plan| plan.is_needed),
+            is_upgrading: plan.is_some_and(|plan| plan.is_needed) && state.rollback.is_none(),
+            is_rolling_back: !state.decision.reasons.is_empty(),
+            upgrades_kubelets: plan.map(|plan| plan.upgrades_kubelets).or(of_path).unwrap_or(true),
+        }
+    }
+}
+
+/// Returns the parts of the variable that are the same for all tasks.
+pub(super) fn common(state: &RunState) -> Value {
+    #[derive(Serialize)]
+    struct Common<'a> {
+        #[serde(flatten)]
+        conclusions: Conclusions,
+        #[serde(flatten)]
+        state: &'a RunState,
+    }
+
+    to_value(&Common { conclusions: Conclusions::new(state), state })
+}
+
+fn to_value(value: &impl Serialize) -> Value {
+    template::from_json(&serde_json::json!(value))
+}
+
+/// The variable as one task sees it.
+#[derive(Debug)]
+pub(super) struct Kup {
+    pub state: SharedState,
+    pub scope: TaskScope,
+}
+
+impl Kup {
+    fn node(&self) -> Result<Value, TemplateError> {
+        // The templates of the parameters can read the state too, so it is not locked yet.
+        let parameters = Parameters::read(&self.scope)?;
+        Ok(to_value(&NodeState::new(&self.state.lock().run, &self.scope, parameters)))
+    }
+}
+
+impl Object for Kup {
+    fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
+        let value = match key.as_str()? {
+            "node" => self.node(),
+            "hook" => node::hook(&self.scope).map(|file| to_value(&file)),
+            _ => return self.state.common().get_item(key).ok().filter(|part| !part.is_undefined()),
+        };
+        Some(value.unwrap_or_else(|error| Value::from(minijinja::Error::from(error))))
+    }
+
+    fn enumerate(self: &Arc<Self>) -> Enumerator {
+        let common = self.state.common();
+        let keys = common.try_iter().into_iter().flatten();
+        Enumerator::Values(keys.chain(["hook", "node"].map(Value::from)).collect())
+    }
+}

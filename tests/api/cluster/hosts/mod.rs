@@ -1,0 +1,200 @@
+//! Scripted hosts, on which the built-in playbooks run. They have versions instead of packages and
+//! files, and report them to the API as kubelets and static pods would.
+
+mod agent;
+mod modules;
+mod objects;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use kup_host::agent::protocol::Request;
+use kup_host::module_utils::{Failure, Reply};
+
+use self::modules::Files;
+use self::objects::Objects;
+use super::Cluster;
+use super::nodes::NODES;
+use crate::support::test::Test;
+use crate::support::versions::{new, old};
+
+/// The hosts of a cluster.
+#[derive(Clone)]
+pub(crate) struct Hosts {
+    script: Arc<Mutex<Script>>,
+    port: u16,
+}
+
+struct Script {
+    hosts: BTreeMap<String, Host>,
+    calls: Vec<Call>,
+    /// The call that fails, until it has.
+    fault: Option<Call>,
+    /// Steps that ran without their protection.
+    violations: Vec<String>,
+    objects: Objects,
+    files: Files,
+}
+
+/// The versions on a host, without `v`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Host {
+    /// kubeadm, kubelet and kubectl.
+    pub(crate) packages: BTreeMap<String, String>,
+    /// The kubelet that runs.
+    pub(crate) kubelet: String,
+    /// Static pods of Kubernetes; only on the control plane node.
+    pub(crate) components: BTreeMap<String, String>,
+    pub(crate) is_saved: bool,
+}
+
+/// A call of a module, which is the same in each run.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Call {
+    pub(crate) host: String,
+    pub(crate) module: String,
+    /// Number of earlier calls of the module on the host.
+    pub(crate) turn: usize,
+}
+
+impl Host {
+    fn new(name: &str, version: &str) -> Self {
+        let with_version = |name: &&str| ((*name).to_owned(), version.to_owned());
+        let components = kup_host::node::layout::COMPONENTS.iter().filter(|_| name == NODES[0]);
+        Self {
+            packages: ["kubeadm", "kubelet", "kubectl"].iter().map(with_version).collect(),
+            kubelet: version.to_owned(),
+            components: components.map(with_version).collect(),
+            is_saved: false,
+        }
+    }
+}
+
+/// Returns a version without its `v`.
+pub(crate) fn number(version: &str) -> &str {
+    version.trim_start_matches('v')
+}
+
+impl Cluster {
+    /// Starts scripted hosts with the old version, and creates the objects of kubeadm.
+    pub(crate) fn hosts(&self) -> Hosts {
+        let script = Arc::new(Mutex::new(Script {
+            hosts: BTreeMap::new(),
+            calls: Vec::new(),
+            fault: None,
+            violations: Vec::new(),
+            objects: Objects::create(self),
+            files: Files::create(),
+        }));
+        let shared = script.clone();
+        let port = agent::serve(move |host, request| lock(&shared).answer(host, request));
+
+        let hosts = Hosts { script, port };
+        hosts.reset();
+        hosts
+    }
+}
+
+fn lock(script: &Mutex<Script>) -> MutexGuard<'_, Script> {
+    script.lock().expect("a scripted host has panicked")
+}
+
+impl Hosts {
+    /// Returns a new user whose inventory has these hosts.
+    pub(crate) fn user(&self, cluster: &Cluster) -> Test {
+        let user = cluster.user().file("sudo", agent::SUDO);
+        let sudo = user.path("sudo");
+        fs::set_permissions(&sudo, fs::Permissions::from_mode(0o755))
+            .expect("cannot change a mode");
+
+        let [cp1, w1, w2] =
+            NODES.map(|name| format!("{name} ansible_become_flags='{name} {}'", self.port));
+        let inventory = format!(
+            "[kube_control_plane]\n{cp1}\n[kube_node]\n{w1}\n{w2}\n\
+             [all:vars]\nansible_connection=local\nansible_become_exe={}\n",
+            sudo.display()
+        );
+        user.file("inventory", inventory).current_dir(user.directory())
+    }
+
+    /// Gives all hosts the old version again, and forgets their calls.
+    pub(crate) fn reset(&self) {
+        let mut script = lock(&self.script);
+        script.calls.clear();
+        script.objects.set_configured_version(number(old()));
+        for name in NODES {
+            script.set(name, Host::new(name, number(old())));
+        }
+    }
+
+    /// Changes a host, as a person would.
+    pub(crate) fn change(&self, name: &str, change: impl FnOnce(&mut Host)) {
+        let mut script = lock(&self.script);
+        let mut host = script.hosts[name].clone();
+        change(&mut host);
+        script.set(name, host);
+    }
+
+    /// Lets a call fail once.
+    pub(crate) fn fail(&self, call: Call) {
+        lock(&self.script).fault = Some(call);
+    }
+
+    /// Returns whether the call of [`Self::fail`] has failed, and cancels it otherwise.
+    pub(crate) fn has_failed(&self) -> bool {
+        lock(&self.script).fault.take().is_none()
+    }
+
+    pub(crate) fn calls(&self) -> Vec<Call> {
+        lock(&self.script).calls.clone()
+    }
+
+    /// Returns the hosts on which a module has run, in order.
+    pub(crate) fn callers(&self, module: &str) -> Vec<String> {
+        self.calls()
+            .into_iter()
+            .filter(|call| call.module == module)
+            .map(|call| call.host)
+            .collect()
+    }
+
+    pub(crate) fn is_upgraded(&self) -> bool {
+        lock(&self.script).hosts.iter().all(|(name, host)| {
+            *host == Host { is_saved: host.is_saved, ..Host::new(name, number(new())) }
+        })
+    }
+
+    /// Returns the steps that have run on a host without a backup or a drain, and forgets them.
+    pub(crate) fn take_violations(&self) -> Vec<String> {
+        std::mem::take(&mut lock(&self.script).violations)
+    }
+}
+
+impl Script {
+    fn set(&mut self, name: &str, host: Host) {
+        if self.hosts.get(name) != Some(&host) {
+            self.objects.report(name, &host);
+            self.hosts.insert(name.to_owned(), host);
+        }
+    }
+
+    fn answer(&mut self, name: &str, request: &Request) -> Reply {
+        let earlier =
+            self.calls.iter().filter(|call| call.host == name && call.module == request.module);
+        let call =
+            Call { host: name.to_owned(), module: request.module.clone(), turn: earlier.count() };
+        self.calls.push(call.clone());
+        if self.fault.take_if(|fault| *fault == call).is_some() {
+            return Err(Failure::new("the scripted fault"));
+        }
+
+        let mut host = self.hosts[name].clone();
+        let reply = self.run(name, &mut host, request);
+        if !request.check {
+            self.set(name, host);
+        }
+        reply
+    }
+}

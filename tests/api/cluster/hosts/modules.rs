@@ -1,0 +1,194 @@
+//! The modules of scripted hosts.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::time::SystemTime;
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use serde_json::{Value as Json, json};
+use sha1::Sha1;
+use sha2::Sha256;
+use tempfile::TempDir;
+
+use super::{Host, Script, number};
+use crate::support::versions::new;
+use kup_host::agent::protocol::Request;
+use kup_host::module_utils::files::digest_of;
+use kup_host::module_utils::{Failure, Milestone, Outcome, Reply};
+use kup_host::node::edits::survey::Survey;
+use kup_host::node::host_state::{Now, Versions};
+use kup_host::node::precheck_host::{Etcd, Facts, Member};
+use kup_host::node::trial_host::Started;
+
+/// The files that a backup fetches.
+pub(super) struct Files(TempDir);
+
+impl Files {
+    pub(super) fn create() -> Self {
+        let files = Self(TempDir::new().expect("a temporary directory"));
+        fs::write(files.snapshot(), "data").expect("cannot write the snapshot");
+
+        let file = File::create(files.archive()).expect("cannot create the archive");
+        let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::fast()));
+        archive.append_path_with_name(files.snapshot(), "file").expect("cannot write the archive");
+        archive.into_inner().and_then(GzEncoder::finish).expect("cannot complete the archive");
+        files
+    }
+
+    fn snapshot(&self) -> PathBuf {
+        self.0.path().join("snapshot.db")
+    }
+
+    fn archive(&self) -> PathBuf {
+        self.0.path().join("state.tar.gz")
+    }
+}
+
+impl Script {
+    /// Runs a module on a host.
+    pub(super) fn run(&mut self, name: &str, host: &mut Host, request: &Request) -> Reply {
+        let arguments = Json::Object(request.arguments.clone());
+        let operation = arguments["state"].as_str().or(arguments["command"].as_str());
+        let before = host.clone();
+
+        let result = match (request.module.as_str(), operation) {
+            ("kube_packages", None | Some("installed")) => {
+                self.install(name, host, &arguments, request.check);
+                json!({})
+            }
+            ("kubeadm", Some("apply" | "node")) if !request.check => {
+                self.run_kubeadm(name, host, &arguments)?;
+                json!({})
+            }
+            ("systemd", _) => {
+                host.kubelet = host.packages["kubelet"].clone();
+                json!({})
+            }
+            ("host_state", Some("saved")) => {
+                host.is_saved = true;
+                json!({"archive": self.files.archive(), "version": host.kubelet, "packages": host.packages})
+            }
+            (module, _) => self.read(host, module, &arguments)?,
+        };
+
+        let Json::Object(result) = result else { panic!("not a mapping: {result}") };
+        let milestones = Milestone::packages(&before.packages, &host.packages);
+        let outcome = Outcome { result, changed: before != *host, ..Outcome::default() };
+        Ok(outcome
+            .with_milestones(milestones.into_iter().filter(|_| before.packages != host.packages)))
+    }
+
+    /// Returns the result of a module that changes no version.
+    fn read(&self, host: &Host, module: &str, arguments: &Json) -> Result<Json, Failure> {
+        Ok(match module {
+            "precheck_host" => json!(facts(host)),
+            "host_state" => json!({"versions": versions(host)}),
+            "kube_versions" => json!({"versions": [number(new())]}),
+            "kube_images" => json!({"images": ["pause:3.10"]}),
+            "kubelet_status" => json!({"seconds": 3600}),
+            "etcd_status" => json!({"etcd": etcd(host), "member": etcd(host).map(|_| json!({}))}),
+            "edits_host" if arguments["state"] == "compared" => {
+                json!({"answer": Survey::default()})
+            }
+            "trial_host" => {
+                json!(Started {
+                    skipped: Some("the host is scripted".to_owned()),
+                    ..Started::default()
+                })
+            }
+            "etcd_snapshot" => {
+                let path = self.files.snapshot();
+                json!({"sha256": digest_of::<Sha256>(&path).expect("a checksum"), "path": path, "revision": 1})
+            }
+            "stat" => {
+                let checksum = digest_of::<Sha1>(&self.files.archive()).expect("a checksum");
+                json!({"stat": {
+                    "exists": true, "isreg": true, "readable": true, "mode": "0600",
+                    "path": arguments["path"], "checksum": checksum,
+                }})
+            }
+            "cluster_lock" => json!({"held": true}),
+            "changes_host"
+            | "image_pull"
+            | "kube_packages"
+            | "kube_repository"
+            | "kube_repository_key"
+            | "kubeadm"
+            | "ping"
+            | "setup"
+            | "stored_files" => json!({}),
+            _ => {
+                return Err(Failure::new(format!(
+                    "scripted hosts have no module {module}: {arguments}"
+                )));
+            }
+        })
+    }
+
+    fn install(&mut self, name: &str, host: &mut Host, arguments: &Json, check: bool) {
+        let version = arguments["version"].as_str().expect("a version").trim_end_matches("-*");
+        for package in arguments["packages"].as_array().expect("packages") {
+            let package = package.as_str().expect("a name");
+            if !check && package == "kubelet" && !self.objects.is_cordoned(name) {
+                self.violations.push(format!("{name} got its kubelet without a drain"));
+            }
+            host.packages.insert(package.to_owned(), version.to_owned());
+        }
+    }
+
+    fn run_kubeadm(
+        &mut self,
+        name: &str,
+        host: &mut Host,
+        arguments: &Json,
+    ) -> Result<(), Failure> {
+        let version = arguments["version"].as_str().expect("a version");
+        if host.packages["kubeadm"] != version {
+            return Err(Failure::new(format!("kubeadm is {}", host.packages["kubeadm"])));
+        }
+        if !host.is_saved {
+            self.violations.push(format!("{name} ran kubeadm without a backup"));
+        }
+        if host.components.is_empty() && host.kubelet != version && !self.objects.is_cordoned(name)
+        {
+            self.violations.push(format!("{name} got a new configuration before its drain"));
+        }
+
+        host.components.values_mut().for_each(|component| version.clone_into(component));
+        if arguments["command"] == "apply" {
+            self.objects.set_configured_version(version);
+        }
+        Ok(())
+    }
+}
+
+fn facts(host: &Host) -> Facts {
+    let clock = SystemTime::UNIX_EPOCH.elapsed().expect("a time").as_secs_f64();
+    Facts { clock, versions: Some(versions(host)), etcd: etcd(host), ..Facts::default() }
+}
+
+fn versions(host: &Host) -> Versions {
+    let now = Now {
+        packages: host.packages.clone(),
+        kubeadm: Some(host.packages["kubeadm"].clone()),
+        kubelet: Some(host.packages["kubelet"].clone()),
+        components: host.components.clone(),
+        ..Now::default()
+    };
+    let saved = host.is_saved.then(|| number(crate::support::versions::old()).to_owned());
+    Versions { now, saved: saved.into_iter().collect(), interrupted: None }
+}
+
+fn etcd(host: &Host) -> Option<Etcd> {
+    let member = Member {
+        name: "cp1".to_owned(),
+        version: "3.5.21".to_owned(),
+        healthy: true,
+        responds: true,
+        leader: true,
+        ..Member::default()
+    };
+    let etcd = Etcd { members: vec![member], quota: 1 << 31, ..Etcd::default() };
+    (!host.components.is_empty()).then_some(etcd)
+}

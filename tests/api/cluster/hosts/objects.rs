@@ -1,0 +1,76 @@
+//! The objects in which the API shows the versions of scripted hosts.
+
+use http::Method;
+use serde_json::{Value as Json, json};
+
+use super::super::client::{Client, MERGE};
+use super::super::nodes::NODES;
+use super::super::{Cluster, Kind};
+use super::Host;
+use kup_host::node::layout::COMPONENTS;
+
+const CONFIGURATION: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
+
+pub(super) struct Objects(Client);
+
+impl Objects {
+    /// Creates kubeadm's ConfigMaps, and the mirror pods of the control plane.
+    pub(super) fn create(cluster: &Cluster) -> Self {
+        let map = |name: &str, data: Json| {
+            let metadata = json!({"namespace": "kube-system", "name": name});
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data})
+        };
+        let kubelet = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n";
+        cluster.apply(&map("kubeadm-config", json!({})));
+        cluster.apply(&map("kubelet-config", json!({"kubelet": kubelet})));
+
+        for component in COMPONENTS {
+            cluster.apply(&json!({
+                "apiVersion": "v1", "kind": "Pod",
+                "metadata": {
+                    "namespace": "kube-system", "name": format!("{component}-{}", NODES[0]),
+                    "labels": {"component": component, "tier": "control-plane"},
+                    "annotations": {"kubernetes.io/config.mirror": "scripted"},
+                },
+                "spec": {"nodeName": NODES[0], "containers": [{"name": component, "image": component}]},
+            }));
+        }
+        Self(cluster.client.clone())
+    }
+
+    pub(super) fn set_configured_version(&self, version: &str) {
+        let text = format!(
+            "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\nkubernetesVersion: v{version}\n"
+        );
+        self.patch(CONFIGURATION, &json!({"data": {"ClusterConfiguration": text}}));
+    }
+
+    /// Reports the versions of a host's kubelet and static pods.
+    pub(super) fn report(&self, name: &str, host: &Host) {
+        let status =
+            json!({"status": {"nodeInfo": {"kubeletVersion": format!("v{}", host.kubelet)}}});
+        self.patch(&format!("{}/status", Kind::NODE.object(name)), &status);
+
+        for (component, version) in &host.components {
+            let path = Kind::POD.object(&format!("kube-system/{component}-{name}"));
+            let image = json!(format!("{component}:v{version}"));
+            let patch =
+                json!([{"op": "replace", "path": "/spec/containers/0/image", "value": image}]);
+            self.send(Method::PATCH, &path, "application/json-patch+json", &patch);
+        }
+    }
+
+    pub(super) fn is_cordoned(&self, name: &str) -> bool {
+        let node = self.send(Method::GET, &Kind::NODE.object(name), MERGE, &Json::Null);
+        node["spec"]["unschedulable"] == true
+    }
+
+    fn patch(&self, path: &str, patch: &Json) {
+        self.send(Method::PATCH, path, MERGE, patch);
+    }
+
+    fn send(&self, method: Method, path: &str, format: &str, body: &Json) -> Json {
+        let sent = self.0.runtime.block_on(self.0.send(method, path, format, body));
+        sent.unwrap_or_else(|error| panic!("{path}: {error}"))
+    }
+}

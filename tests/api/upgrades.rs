@@ -1,0 +1,279 @@
+//! The built-in playbooks on scripted hosts: plans, protections, faults, and the user's variables.
+
+use crate::cluster::{Call, Cluster, Hosts, Kind, number};
+use crate::support::released::WITH_SHARED_VARIABLES;
+use crate::support::test::Test;
+use crate::support::versions::new;
+
+/// Calls that fail in each run of the tests: host, module and turn. With `KUP_ALL_FAULTS=1`, each
+/// call of an upgrade on cp1 and w1 fails once instead.
+const FAULTS: [(&str, &str, usize); 5] = [
+    ("w1", "host_state", 0),
+    ("cp1", "etcd_snapshot", 0),
+    ("cp1", "kubeadm", 1),
+    ("w1", "kubeadm", 0),
+    ("w1", "systemd", 0),
+];
+
+fn upgrade(user: &Test) -> Test {
+    user.args("upgrade --yes --to").arg(number(new()))
+}
+
+fn playbook(user: &Test, name: &str) -> Test {
+    user.arg(name).arg("-e").arg(format!("kube_version={}", number(new())))
+}
+
+/// Returns a user with a copy of the playbooks in which one text is replaced.
+fn with_edit(user: &Test, file: &str, old: &str, new: &str) -> Test {
+    user.args("init").run();
+    let text = user.read(file);
+    assert!(text.contains(old), "{file} does not have '{old}'");
+    user.file(file, text.replacen(old, new, 1))
+}
+
+#[track_caller]
+fn assert_upgraded(cluster: &Cluster, hosts: &Hosts) {
+    assert!(hosts.is_upgraded(), "{:#?}", hosts.calls());
+    assert_eq!(hosts.take_violations(), [""; 0]);
+    cluster.assert_restored();
+}
+
+#[test]
+fn upgrade_follows_its_plan_and_a_second_one_does_nothing() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let nodes = cluster.history(Kind::NODE);
+    let user = hosts.user(&cluster);
+
+    upgrade(&user).arg("--check").run();
+    assert!(!hosts.is_upgraded());
+    let output = upgrade(&user).run();
+
+    assert_upgraded(&cluster, &hosts);
+    assert_eq!(nodes.cordons(), ["cp1", "w1", "w2"]);
+    output.assert_message("without trial: the host is scripted");
+    output.assert_no_message("waived");
+
+    let runs = hosts.callers("kubeadm");
+    upgrade(&user).run().assert_message("Nothing to upgrade");
+    assert_eq!(hosts.callers("kubeadm"), runs);
+}
+
+#[test]
+fn users_variables_do_not_steer_an_upgrade() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let inventory = "
+        node_drain: false
+        node_has_api: false
+        node_version: 20.11.1
+        upgrade_needed: false
+        rollback_reasons: [mine]";
+    let user = hosts.user(&cluster).file("group_vars/all.yml", textwrap::dedent(inventory));
+    let user = user
+        .file(
+            "hooks/before_node.yml",
+            "- {assert: {that: node_version == '20.11.1'}, register: drained}",
+        )
+        .file("hooks/before_uncordon.yml", "- {debug: {}, register: node_version}")
+        .file("hooks/after_upgrade.yml", "- debug: {msg: 'after {{ outdated.nodes | join }}'}");
+
+    let output =
+        upgrade(&user).args("-v -e rollback=true -e node_steps=none.yml -e precheck=no").run();
+
+    assert_upgraded(&cluster, &hosts);
+    output.assert_message("Wait until databases and storage have all their copies");
+    output.assert_message("after cp1w1w2");
+}
+
+#[test]
+fn protection_that_is_skipped_by_accident_stops_the_run() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    for (file, task, protection) in [
+        ("upgrade.yml", "- import_playbook: backup.yml\n", "backup"),
+        (
+            "upgrade-cp.yml",
+            "    - name: Wait until this control plane node can be taken down\n",
+            "gate",
+        ),
+    ] {
+        let indent = if file == "upgrade.yml" { "  " } else { "          " };
+        let skipped = format!("{task}{indent}when: mine | default(false)\n");
+        let user = with_edit(&hosts.user(&cluster), file, task, &skipped);
+
+        let output = upgrade(&user).code(2).run();
+
+        output.assert_message(&format!("the {protection} was not done"));
+        assert!(hosts.calls().iter().all(|call| call.module != "kubeadm" || call.turn == 0));
+        cluster.assert_restored();
+        hosts.reset();
+    }
+}
+
+#[test]
+fn kubelet_is_not_replaced_when_the_drain_was_skipped() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let user = hosts.user(&cluster);
+    let user = with_edit(&user, "tasks/node.yml", "when: kup.node.has_drain", "when: false");
+
+    upgrade(&user).code(2).run().assert_message("the drain was not done");
+
+    assert_eq!(hosts.take_violations(), [""; 0]);
+    assert_eq!(hosts.callers("systemd"), [""; 0]);
+}
+
+#[test]
+fn waived_protections_are_in_the_summary_and_the_report() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let user = hosts.user(&cluster);
+
+    let output =
+        playbook(&user, "upgrade.yml").args("--skip-tags backup,precheck -e trial=false").run();
+
+    assert!(hosts.is_upgraded());
+    output.assert_message("waived backup: the tags leave it out");
+    output.assert_message("waived trial: trial is false");
+    let report = user.args("report --format json").run().json();
+    assert_eq!(report["unprotected"][0]["protection"], "backup", "{report:#}");
+}
+
+#[test]
+fn single_playbooks_make_their_own_plan() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let user = hosts.user(&cluster);
+
+    let refused = playbook(&user, "upgrade-worker.yml").args("-l w1").code(2).run();
+    refused.assert_message("which is newer than the");
+
+    let output = playbook(&user, "upgrade-cp.yml").run();
+    output.assert_message("waived backup: the playbooks do not have it");
+    playbook(&user, "upgrade.yml")
+        .args("--start-at-task 'Wait until the API servers run the version'")
+        .run();
+    assert!(hosts.is_upgraded());
+}
+
+#[test]
+fn upgrade_continues_what_a_person_has_begun() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let target = || number(new()).to_owned();
+    let install_all = |name: &str| {
+        hosts.change(name, |host| {
+            host.packages.values_mut().for_each(|version| *version = target());
+            host.kubelet = target();
+        });
+    };
+    let install_kubeadm =
+        || hosts.change("cp1", |host| host.packages.extend([("kubeadm".to_owned(), target())]));
+    let replace_api_server = || {
+        hosts
+            .change("cp1", |host| host.components.extend([("kube-apiserver".to_owned(), target())]))
+    };
+
+    let cases: [(&dyn Fn(), &str); 4] = [
+        (&|| ["cp1", "w1", "w2"].into_iter().for_each(install_all), "kubelet-ahead"),
+        (&|| install_all("w1"), "kubelet-ahead"),
+        (&install_kubeadm, "finished"),
+        (&replace_api_server, "rollback not possible"),
+    ];
+    for (begin, message) in cases {
+        hosts.reset();
+        begin();
+        let user = hosts.user(&cluster);
+
+        upgrade(&user).run().assert_message(message);
+
+        assert_upgraded(&cluster, &hosts);
+        assert_eq!(hosts.callers("etcd_snapshot"), ["cp1"]);
+    }
+}
+
+#[test]
+fn released_copy_takes_a_backup_when_the_kubelets_are_ahead() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    for name in ["cp1", "w1", "w2"] {
+        hosts.change(name, |host| {
+            host.packages.values_mut().for_each(|version| number(new()).clone_into(version));
+            number(new()).clone_into(&mut host.kubelet);
+        });
+    }
+    let user = hosts.user(&cluster).with_released_playbooks(WITH_SHARED_VARIABLES);
+
+    upgrade(&user).stderr_contains("Using the playbook upgrade.yml in this directory").run();
+
+    assert_upgraded(&cluster, &hosts);
+}
+
+#[test]
+fn own_procedure_of_the_guide_runs_next_to_a_copy() {
+    let cluster = Cluster::start();
+    let nodes = cluster.history(Kind::NODE);
+    let user = cluster.user();
+    user.current_dir(user.directory()).args("init").run();
+    // As an earlier version of the guide has it.
+    let procedure = r#"
+        - hosts: kube_node
+          serial: 1
+          become: true
+          vars_files: vars/main.yml
+          tasks:
+            - import_tasks: tasks/baseline.yml
+            - import_tasks: tasks/node.yml
+              vars: {node_procedure: firmware, node_steps: ../firmware.yml, node_version: ""}"#;
+    let user = user
+        .file("firmware.yml", "- debug: {msg: '{{ node_procedure }} on {{ inventory_hostname }}'}");
+
+    let output = user.playbook(&textwrap::dedent(procedure)).run();
+
+    output.assert_message("firmware on w2");
+    assert_eq!(nodes.cordons(), ["w1", "w2"]);
+    cluster.assert_restored();
+}
+
+#[test]
+fn upgrade_is_resumed_after_each_fault() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let is_complete = std::env::var_os("KUP_ALL_FAULTS").is_some();
+    let faults = if is_complete { all_faults(&cluster, &hosts) } else { sample() };
+
+    for fault in faults {
+        hosts.reset();
+        hosts.fail(fault.clone());
+        let user = hosts.user(&cluster);
+
+        let output = upgrade(&user).start().end();
+
+        // Some modules only add to what others find out, and polling ones are called again.
+        let has_failed = hosts.has_failed();
+        assert!(is_complete || has_failed && !output.is_success(), "{fault:?}: {output}");
+        assert!(!output.is_success() || hosts.is_upgraded(), "{fault:?}: {output}");
+        cluster.assert_restored();
+        println!("{fault:?}: failed {has_failed}, exit status {:?}", output.code);
+
+        if !output.is_success() {
+            user.args("resume --yes").run();
+        }
+        assert_upgraded(&cluster, &hosts);
+    }
+}
+
+fn sample() -> Vec<Call> {
+    let call = |(host, module, turn): (&str, &str, usize)| Call {
+        host: host.to_owned(),
+        module: module.to_owned(),
+        turn,
+    };
+    FAULTS.map(call).to_vec()
+}
+
+fn all_faults(cluster: &Cluster, hosts: &Hosts) -> Vec<Call> {
+    upgrade(&hosts.user(cluster)).run();
+    hosts.calls().into_iter().filter(|call| call.host != "w2").collect()
+}

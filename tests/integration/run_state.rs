@@ -1,0 +1,203 @@
+//! The variable `kup`, and the checks of copies that keep a user's variables from steering a run.
+
+use crate::support::released::{WITH_SHARED_VARIABLES, WITHOUT_MARKS};
+use crate::support::test::Test;
+
+const HOSTS: &str =
+    "[kube_control_plane]\ncp1\n[kube_node]\nw1\n[all:vars]\nansible_connection=local\n";
+const JOBS: &str = "wait_for_objects: [{kind: Job, until: status.succeeded}]\n";
+
+fn copy() -> Test {
+    let test = Test::new().file("hosts", HOSTS);
+    test.args("init").run();
+    test
+}
+
+fn released(commit: &str) -> Test {
+    Test::new().file("hosts", HOSTS).with_released_playbooks(commit)
+}
+
+fn check(test: &Test, command: &str) -> Test {
+    test.args(command).args("-i hosts --syntax-check")
+}
+
+fn replace(test: &Test, file: &str, old: &str, new: &str) -> Test {
+    let text = test.read(file);
+    assert!(text.contains(old), "{file} does not have '{old}'");
+    test.file(file, text.replacen(old, new, 1))
+}
+
+/// Returns the command that runs tasks in a marked playbook of a copy.
+fn supervised(test: &Test, tasks: &str) -> Test {
+    let tasks = textwrap::indent(&textwrap::dedent(tasks), "    ");
+    let playbook =
+        format!("# kup-play: plan.yml\n- hosts: w1\n  gather_facts: false\n  tasks:\n{tasks}");
+    test.file("mine.yml", playbook).args("mine.yml -i hosts")
+}
+
+#[test]
+fn misspelt_state_is_refused_with_its_location() {
+    let test =
+        replace(&copy(), "upgrade-worker.yml", "kup.node.needs_drain", "kup.node.needs_drian");
+
+    let output = check(&test, "upgrade --to 1.34").code(5).run();
+
+    for part in ["'kup.node.needs_drian' does not exist", "upgrade-worker.yml:", "'needs_drain'?"] {
+        assert!(output.contains(part), "{output}");
+    }
+}
+
+#[test]
+fn misspelt_state_in_a_hook_is_refused() {
+    let test = Test::new().file("hosts", HOSTS);
+    let test = test.file("hooks/after_node.yml", "- debug: {msg: '{{ kup.plan.verison }}'}\n");
+
+    check(&test, "upgrade --to 1.34").code(5).stderr_contains("did you mean 'version'?").run();
+}
+
+#[test]
+fn undefined_variable_in_a_copy_is_refused() {
+    let test = replace(&copy(), "upgrade-worker.yml", "kup.node.needs_drain", "is_draned");
+    check(&test, "upgrade --to 1.34").code(5).stderr_contains("'is_draned' is undefined").run();
+    check(&test, "upgrade --to 1.34 -e is_draned=true").run();
+
+    let old = released(WITH_SHARED_VARIABLES);
+    let old = replace(&old, "upgrade-worker.yml", "when: is_drained", "when: is_draned");
+    check(&old, "upgrade --to 1.34").code(5).stderr_contains("did you mean 'is_drained'?").run();
+}
+
+#[test]
+fn released_playbooks_pass_the_checks_without_a_warning() {
+    for commit in [WITH_SHARED_VARIABLES, WITHOUT_MARKS] {
+        let test = released(commit).file("host_vars/cp1.yml", "drain_timeout: 60\n");
+        for command in
+            ["upgrade --yes --to 1.34", "rollback --yes", "backup", "verify", "maintenance --yes"]
+        {
+            let output = check(&test, command).stderr_contains("Using the playbook").run();
+            assert!(!output.contains("WARNING"), "{commit}: {output}");
+        }
+    }
+}
+
+#[test]
+fn old_copy_refuses_what_it_would_ignore() {
+    let test = released(WITHOUT_MARKS);
+    let refused = |test: &Test, command: &str, text: &str| {
+        check(test, command).code(5).stderr_contains(text).stderr_contains("kup-play init").run();
+    };
+
+    refused(
+        &test,
+        "upgrade --to 1.34 -e rollback_automatically=true",
+        "use rollback_automatically",
+    );
+    refused(&test, "rollback --prefer current", "does not use rollback_prefer");
+    check(&test, "upgrade --to 1.34 -e rollback_automatically=false").run();
+
+    let hook = released(WITHOUT_MARKS).file("hooks/before_uncordon.yml", "- fail:\n");
+    refused(&hook, "maintenance", "has no moment before_uncordon");
+
+    let setting = test.file("host_vars/w1.yml", JOBS);
+    refused(&setting, "maintenance", "does not use wait_for_objects");
+    refused(&setting, "upgrade --to 1.34", "host_vars/w1.yml:1");
+}
+
+#[test]
+fn inventory_does_not_keep_an_old_copy_from_rolling_back() {
+    let test = released(WITHOUT_MARKS).file("host_vars/w1.yml", JOBS);
+
+    check(&test, "rollback").stderr_contains("does not use wait_for_objects").run();
+}
+
+#[test]
+fn copy_in_a_later_format_is_refused() {
+    let test = replace(&copy(), "meta/format.yml", "format: 2", "format: 3");
+
+    check(&test, "upgrade --to 1.34").code(5).stderr_contains("format 3 is newer").run();
+}
+
+#[test]
+fn reserved_variables_cannot_be_set() {
+    let test = Test::new().file("hosts", HOSTS);
+    let message = "cannot set 'kup_drained'";
+    check(&test, "maintenance -e kup_drained=1").code(5).stderr_contains(message).run();
+
+    let hook = test.file("hooks/before_node.yml", "- {command: 'true', register: kup_drained}\n");
+    check(&hook, "maintenance").code(5).stderr_contains(message).run();
+}
+
+#[test]
+fn state_is_read_only() {
+    let tasks = "
+        - set_fact: {kup: {has_work: false}}
+        - assert: {that: [kup.has_work, kup.plan is none]}";
+
+    let run = supervised(&copy(), tasks).args("-e kup=mine");
+
+    run.stderr_contains("'kup' has no effect").run();
+}
+
+#[test]
+fn own_playbook_keeps_its_variable_kup() {
+    let playbook = "- hosts: all\n  gather_facts: false\n  tasks: [debug: {var: kup}]\n";
+
+    Test::new().playbook(playbook).args("-i a, -c local -e kup=mine").stdout_contains("mine").run();
+}
+
+#[test]
+fn parameters_of_a_node_count_only_in_the_playbook() {
+    let tasks = "
+        - {command: echo 1.2.3, register: node_version}
+        - assert: {that: [kup.node.has_drain, kup.node.gate == 'drain', kup.node.kubelet_version == '']}
+        - assert: {that: [not kup.node.has_drain, kup.node.gate == 'components']}
+          vars: {node_drain: '{{ 1 > 2 }}', node_gate: components}";
+    let test = copy().file("host_vars/w1.yml", "node_drain: false\nnode_has_api: false\n");
+
+    supervised(&test, tasks).args("-e node_gate=data").run();
+}
+
+#[test]
+fn parameter_that_reads_itself_is_an_error() {
+    let tasks = "
+        - debug: {msg: '{{ kup.node.gate }}'}
+          vars: {node_gate: '{{ kup.node.gate }}'}";
+
+    supervised(&copy(), tasks).code(2).stdout_contains("recursive loop detected").run();
+}
+
+#[test]
+fn state_survives_a_resumption() {
+    let tasks = "
+        - confirm: {question: Go?, confirmed: true, variable: own_confirm}
+        - command: test -e {{ playbook_dir }}/fixed
+          changed_when: false
+        - assert: {that: \"'own_confirm' in kup.confirmed\"}";
+    let test = copy();
+    supervised(&test, tasks).arg("--journal").code(2).run();
+
+    let resumed = test.file("fixed", "").args("resume --yes").run();
+
+    assert!(resumed.contains("All assertions passed"), "{resumed}");
+}
+
+#[test]
+fn hook_cannot_change_the_state() {
+    let test =
+        copy().file("own.yml", "- confirm: {question: Go?, confirmed: true, variable: own}\n");
+    let tasks = "
+        - import_tasks: own.yml
+        - assert: {that: not kup.confirmed}";
+
+    supervised(&test, tasks).run();
+}
+
+#[test]
+fn step_is_refused_when_its_protection_was_skipped() {
+    let tasks = "
+        - {host_state: {state: saved}, when: false, tags: backup}
+        - kubeadm: {command: node}";
+
+    let output = supervised(&copy(), tasks).code(2).run();
+
+    assert!(output.contains("cannot run kubeadm on w1: the backup was not done"), "{output}");
+}
