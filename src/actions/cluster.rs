@@ -209,17 +209,6 @@ pub(crate) fn hosts_in(context: &Context, variable: &str) -> Vec<String> {
     names.filter_map(|name| name.as_str().map(str::to_owned)).collect()
 }
 
-/// Runs a host module on a host of the inventory.
-pub(crate) async fn call(
-    context: &Context,
-    host: &str,
-    module: &str,
-    arguments: Json,
-) -> Result<super::Outcome, Error> {
-    let request = context.request(module, arguments.as_object().cloned().unwrap_or_default());
-    Ok(remote(context, host)?.call(request, Vec::new()).await??)
-}
-
 /// Reads a file on a host. The inner error is the reason why that is not possible.
 pub(crate) async fn read_file(
     remote: &Remote,

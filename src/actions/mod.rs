@@ -5,6 +5,7 @@ mod add_host;
 mod argument_spec;
 mod assemble;
 mod assert;
+pub(crate) mod call;
 pub(crate) mod cluster;
 pub(crate) mod cluster_environment;
 mod confirm;
@@ -114,6 +115,9 @@ pub(crate) trait Action: DeserializeOwned + JsonSchema + Send {
     const ONCE: bool = false;
     /// True if Ctrl-C stops the action immediately. Actions that change hosts are completed first.
     const INTERRUPTIBLE: bool = false;
+
+    /// Schemas of its results, for the reference.
+    const RESULTS: &'static [kup_host::module_utils::SchemaOf] = &[];
 
     /// True if [`Action::ahead`] may return a request.
     const GOES_AHEAD: bool = false;

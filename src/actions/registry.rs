@@ -57,6 +57,7 @@ pub(crate) const fn spec<A: Action>() -> Spec<OnController> {
         },
         removed_user: |_| None,
         schema: || schemars::schema_for!(A),
+        results: A::RESULTS,
         defaults: modules::argument_defaults::<A>,
         run: OnController {
             run: |arguments, context| {

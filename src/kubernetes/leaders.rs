@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use serde_json::Value as Json;
 
 use super::{Api, CollectionPath, Query};
+use crate::poll::Poll;
 
 static LEASES: CollectionPath =
     CollectionPath::fixed("/apis/coordination.k8s.io/v1/namespaces/kube-system/leases");
@@ -40,12 +41,12 @@ impl Leaders {
     /// proves nothing, and this waits for its next renewal.
     pub async fn missing(&mut self, api: &Api, may_have_restarted: bool) -> Vec<&'static str> {
         let leaders = self.0.iter_mut().map(|leader| async move {
-            let began = Instant::now();
+            let poll = Poll::new(RENEWAL, PAUSE);
             while !leader.holds_lease(api, may_have_restarted).await {
-                if began.elapsed() >= RENEWAL {
+                if poll.has_expired() {
                     return leader.is_elected(api).await.then_some(leader.component);
                 }
-                tokio::time::sleep(PAUSE).await;
+                poll.pause().await;
             }
             None
         });

@@ -24,6 +24,7 @@ pub mod operators;
 pub mod path;
 pub mod patience;
 pub mod pod;
+pub mod poll;
 pub mod ready;
 pub mod resources;
 pub mod restore;

@@ -14,8 +14,10 @@ use crate::actions::{
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::Api;
+use kup_host::module_utils::args::HostPath;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::Source;
+use kup_host::node::edits_host::{EditsHost, Packages};
 use kup_host::node::emulation::Step;
 use kup_host::version::Version;
 
@@ -73,13 +75,12 @@ impl Action for KeepEdits {
         let hosts = cluster::hosts_in(context, "ansible_play_hosts");
         let package =
             self.package_version.map_or_else(|| format!("{target}-*"), |version| version.0);
-        let mut packages =
-            json!({"package_version": package, "programs": self.programs, "folder": self.folder});
-        if context.check {
-            // The target's kubeadm would have to be downloaded.
-            packages.take();
-        }
-        let plan = edit_plan::create(context, &api, &hosts, target, settings, &packages).await?;
+        let folder = self.folder.map(|folder| HostPath(folder.into()));
+        let packages = Packages { version: package, programs: self.programs, folder };
+        // In check mode, the target's kubeadm is not downloaded.
+        let packages = Some(&packages).filter(|_| !context.check);
+
+        let plan = edit_plan::create(context, &api, &hosts, target, settings, packages).await?;
         let report =
             Report::new(None, target.to_string(), hosts, precheck::edit_findings(&plan), &ignore);
         if report.errors > 0 {
@@ -102,13 +103,13 @@ impl Action for KeepEdits {
 
 /// Stores the patches before the configuration: its time of change tells edits from pending changes.
 async fn store(context: &Context, api: &Api, plan: &Plan) -> Result<bool, Error> {
-    let questions = plan.hosts.iter().filter(|(_, host)| !host.survey.kubeadm.is_empty()).map(|(name, host)| {
-        let (question, wanted) = (plan.question(Vec::new()), plan.wanted(host));
-        let patches = &host.keeping.patches;
-        (name.clone(), json!({"state": "stored", "question": question, "wanted": wanted, "patches": patches}))
+    let hosts = plan.hosts.iter().filter(|(_, host)| !host.survey.kubeadm.is_empty());
+    let questions = hosts.map(|(name, host)| {
+        let patches = host.keeping.patches.clone();
+        (name.clone(), EditsHost::store(plan.question(Vec::new()), plan.wanted(host), patches))
     });
     let mut failures = BTreeMap::new();
-    let changed = edit_plan::ask::<bool>(context, questions.collect(), &mut failures).await;
+    let changed = edit_plan::ask(context, questions.collect(), &mut failures).await;
     if let Some((host, reason)) = failures.pop_first() {
         return Err(Error::failed(format!("cannot keep the edits of {host}: {reason}")));
     }

@@ -1,11 +1,12 @@
 //! Lock file on the first control plane node, which protects the cluster while its API is
 //! unavailable.
 
-use serde_json::{Map, Value as Json, json};
-
+use crate::actions::call::parse_response;
 use crate::actions::{Error, Outcome, Remote};
 use crate::kubernetes::lease::{Acquisition, Heartbeat, Holder};
 use kup_host::agent::protocol::Request;
+use kup_host::module_utils::Call;
+use kup_host::node::cluster_lock::{self, ClusterLock, Status};
 
 /// Location of the lock file.
 #[derive(Clone)]
@@ -27,9 +28,9 @@ impl LockFile {
     ) -> Result<Acquisition, Error> {
         let mut from: Option<Holder> = None;
         loop {
-            let name = from.as_ref().map(|holder| holder.identity.as_str());
-            let answer = self.ask("taken", identity, name).await?;
-            let Some(holder) = answer.result.get("holder").and_then(holder) else {
+            let name = from.as_ref().map(|holder| holder.identity.clone());
+            let status = self.status(ClusterLock::take(identity, name)).await?;
+            let Some(holder) = status.holder.map(holder) else {
                 return Ok(from.map_or(Acquisition::Yes, Acquisition::From));
             };
             if !can_take_over(&holder) {
@@ -42,43 +43,32 @@ impl LockFile {
 
     /// Renews the lock; returns false if another run holds it.
     pub(super) async fn renew(&self, identity: &str) -> Result<bool, Error> {
-        let answer = self.ask("renewed", identity, None).await?;
-        Ok(answer.result.get("held") == Some(&Json::Bool(true)))
+        Ok(self.status(ClusterLock::renew(identity)).await?.held)
     }
 
     /// Returns the holder without acquiring the lock.
     pub(super) async fn holder(&self, identity: &str) -> Result<Option<Holder>, Error> {
-        let answer = self.ask("renewed", identity, None).await?;
-        Ok(answer.result.get("holder").and_then(holder))
+        Ok(self.status(ClusterLock::renew(identity)).await?.holder.map(holder))
     }
 
     /// Releases the lock; returns false if `identity` did not hold it.
     pub(super) async fn release(&self, identity: &str) -> Result<bool, Error> {
-        Ok(self.ask("released", identity, None).await?.changed)
+        Ok(self.send(ClusterLock::release(identity)).await?.changed)
     }
 
-    async fn ask(&self, state: &str, identity: &str, from: Option<&str>) -> Result<Outcome, Error> {
-        let arguments =
-            [("state", json!(state)), ("identity", json!(identity)), ("from", json!(from))];
-        let arguments = arguments.map(|(name, value)| (name.to_owned(), value));
-        let request = Request {
-            module: "cluster_lock".to_owned(),
-            arguments: Map::from_iter(arguments),
-            ..Request::default()
-        };
+    async fn status(&self, call: Call<Status>) -> Result<Status, Error> {
+        parse_response(&self.remote.host, &self.send(call).await?)
+    }
+
+    /// Sends a call without the options of a task: the lock outlives the task that has taken it.
+    async fn send(&self, call: Call<Status>) -> Result<Outcome, Error> {
+        let module = call.module.to_owned();
+        let request = Request { module, arguments: call.arguments, ..Request::default() };
         Ok(self.remote.call(request, Vec::new()).await??)
     }
 }
 
-fn holder(value: &Json) -> Option<Holder> {
-    let text = |key: &str| value.get(key).and_then(Json::as_str).map(str::to_owned);
-    Some(Holder {
-        identity: text("identity")?,
-        since: text("since")?,
-        // By the clock of the host, which writes all times in the file.
-        heartbeat: match value.get("alive") {
-            Some(Json::Bool(true)) => Heartbeat::Renewed,
-            _ => Heartbeat::Expired,
-        },
-    })
+fn holder(holder: cluster_lock::Holder) -> Holder {
+    let heartbeat = if holder.alive { Heartbeat::Renewed } else { Heartbeat::Expired };
+    Holder { identity: holder.identity, since: holder.since, heartbeat }
 }

@@ -10,6 +10,13 @@ pub(crate) struct ModuleDoc {
     pub name: &'static str,
     pub description: String,
     pub arguments: Vec<Argument>,
+    pub results: Vec<ReturnValue>,
+}
+
+pub(crate) struct ReturnValue {
+    pub name: String,
+    pub kind: String,
+    pub description: String,
 }
 
 pub(crate) struct Argument {
@@ -63,7 +70,23 @@ pub(crate) fn find(registry: &Registry, name: &str) -> Option<ModuleDoc> {
             description: about.trim().to_owned(),
         }
     });
-    Some(ModuleDoc { name, description: description(&schema), arguments: arguments.collect() })
+    Some(ModuleDoc {
+        name,
+        description: description(&schema),
+        arguments: arguments.collect(),
+        results: spec.results.iter().flat_map(|schema| results(&schema().to_value())).collect(),
+    })
+}
+
+/// Returns the fields of a result that have a description. The others are internal.
+fn results(schema: &Json) -> Vec<ReturnValue> {
+    let fields = schema["properties"].as_object().into_iter().flatten();
+    let values = fields.map(|(name, field)| ReturnValue {
+        name: name.clone(),
+        kind: kind(field, &schema["$defs"]).0,
+        description: description(field),
+    });
+    values.filter(|value| !value.description.is_empty()).collect()
 }
 
 /// Returns whether serde takes both names for one argument.

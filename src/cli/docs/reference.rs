@@ -33,10 +33,9 @@ fn modules_page_matches_the_schemas() {
 
 pub(crate) fn section(module: &ModuleDoc) -> String {
     let mut text = format!("## {}\n\n{}\n", module.name, module.description);
-    if module.arguments.is_empty() {
-        return text;
+    if !module.arguments.is_empty() {
+        text += "\n| Argument | Type | Default | Description |\n|---|---|---|---|\n";
     }
-    text += "\n| Argument | Type | Default | Description |\n|---|---|---|---|\n";
     for argument in &module.arguments {
         let names: Vec<_> = argument.names.iter().map(|name| format!("`{name}`")).collect();
         let default = match &argument.default {
@@ -47,6 +46,14 @@ pub(crate) fn section(module: &ModuleDoc) -> String {
         let cells =
             [names.join(", "), argument.kind.clone(), default, argument.description.clone()];
         text += &format!("| {} |\n", cells.map(|cell| cell.replace('|', "\\|")).join(" | "));
+    }
+
+    if !module.results.is_empty() {
+        text += "\n| Result | Type | Description |\n|---|---|---|\n";
+    }
+    for value in &module.results {
+        let description = value.description.replace('|', "\\|");
+        text += &format!("| `{}` | {} | {description} |\n", value.name, value.kind);
     }
     text
 }

@@ -4,6 +4,7 @@ pub mod ansible_result;
 pub mod args;
 pub mod bolt;
 pub mod bounded_output;
+mod call;
 pub mod certificate;
 pub mod changes;
 pub mod coerce;
@@ -38,8 +39,9 @@ pub mod times;
 pub mod users;
 pub mod validation;
 
+pub use call::Call;
 pub use coerce::coerced;
 pub use declaration::{ClusterEffect, Declaration, Group, Locking, Part, Quirks, ReadFile, Repeat};
 pub use milestone::{Drained, Milestone, Origin, Plan, PlannedStep, Unprotected};
 pub use module::{Context, Diff, EXPLANATION, Failure, Module, Outcome, Reply, SkippedDiff};
-pub use spec::Spec;
+pub use spec::{SchemaOf, Spec, schema_of};

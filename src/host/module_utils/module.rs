@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json};
 
 use super::process::Output;
+use super::spec::SchemaOf;
 use super::{Declaration, Milestone, Repeat, programs};
 
 /// A module: a struct of arguments with the code that applies them.
@@ -25,6 +26,8 @@ pub trait Module: DeserializeOwned + JsonSchema {
     const NULL_IS_MEANT: bool = false;
     /// Arguments whose values are not displayed.
     const SECRETS: &'static [&'static str] = &[];
+    /// Schemas of its results, for the reference.
+    const RESULTS: &'static [SchemaOf] = &[];
 
     /// Returns the effect of running this task again.
     fn repeat(&self) -> Repeat {

@@ -6,6 +6,13 @@ use serde_json::{Map, Value as Json};
 
 use super::{Declaration, Repeat};
 
+/// A function that returns the schema of a type, such as [`schema_of`].
+pub type SchemaOf = fn() -> schemars::Schema;
+
+pub fn schema_of<T: schemars::JsonSchema>() -> schemars::Schema {
+    schemars::schema_for!(T)
+}
+
 /// Description of a module. `R` is the way it runs, where that matters: on the host, on the
 /// controller, or as a part of the engine.
 #[derive(Clone, Copy, Debug)]
@@ -25,7 +32,9 @@ pub struct Spec<R = ()> {
     pub repeat: fn(Json) -> Repeat,
     /// Returns the user whom a task with these arguments removes.
     pub removed_user: fn(&Map<String, Json>) -> Option<&str>,
-    pub schema: fn() -> schemars::Schema,
+    pub schema: SchemaOf,
+    /// Schemas of its results, as far as they have types.
+    pub results: &'static [SchemaOf],
     /// Returns the default values of all arguments; null for those without one.
     pub defaults: fn() -> &'static Map<String, Json>,
     pub run: R,
@@ -53,6 +62,7 @@ impl Spec {
             repeat: |_| Repeat::Unsafe,
             removed_user: |_| None,
             schema: schemars::Schema::default,
+            results: &[],
             defaults: || &NONE,
             run: (),
         }
@@ -72,6 +82,7 @@ impl<R> Spec<R> {
             repeat: self.repeat,
             removed_user: self.removed_user,
             schema: self.schema,
+            results: self.results,
             defaults: self.defaults,
             run,
         }

@@ -29,6 +29,7 @@ pub const fn spec<M: Module>() -> Spec<OnHost> {
         },
         removed_user: M::removed_user,
         schema: || schemars::schema_for!(M),
+        results: M::RESULTS,
         defaults: argument_defaults::<M>,
         run: |arguments, context| {
             let secrets = secret_values(M::SECRETS, &arguments);

@@ -9,19 +9,18 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use rustix::fs::FlockOperation;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
 use crate::format::Format;
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 
 /// Seconds after which a holder whose heartbeat has stopped is considered dead.
 pub const DURATION: u64 = 30;
 
 /// Acquires, renews or releases the cluster lock.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClusterLock {
     /// Action: `taken` acquires the lock, `renewed` updates its heartbeat, and `released` removes
@@ -36,7 +35,7 @@ pub struct ClusterLock {
     path: PathBuf,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
     #[serde(rename = "taken")]
@@ -67,11 +66,27 @@ struct Lock {
     heartbeat: u64,
 }
 
+/// The state of the lock after a call.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Status {
+    /// Whether the caller holds it.
+    pub held: bool,
+    /// The holder; when the lock is acquired, only another one.
+    pub holder: Option<Holder>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Holder {
+    pub identity: String,
+    pub since: String,
+    /// Whether its heartbeat has not expired, by the clock of this host.
+    pub alive: bool,
+}
+
 impl Lock {
-    /// Returns the holder as results have it.
-    fn describe(&self, now: u64) -> serde_json::Value {
+    fn describe(&self, now: u64) -> Holder {
         let alive = now.saturating_sub(self.heartbeat) < DURATION;
-        json!({"identity": self.holder, "since": self.since, "alive": alive})
+        Holder { identity: self.holder.clone(), since: self.since.clone(), alive }
     }
 }
 
@@ -87,6 +102,24 @@ impl Module for ClusterLock {
 }
 
 impl ClusterLock {
+    /// Acquires the lock if it is free, or held by `from`.
+    pub fn take(identity: &str, from: Option<String>) -> Call<Status> {
+        Call::new(&Self { from, ..Self::new(State::Acquired, identity) })
+    }
+
+    pub fn renew(identity: &str) -> Call<Status> {
+        Call::new(&Self::new(State::Renewed, identity))
+    }
+
+    /// Releases the lock. The outcome is changed if the caller has held it.
+    pub fn release(identity: &str) -> Call<Status> {
+        Call::new(&Self::new(State::Released, identity))
+    }
+
+    fn new(state: State, identity: &str) -> Self {
+        Self { state, identity: identity.to_owned(), from: None, path: path() }
+    }
+
     fn at(&self, now: u64) -> Result<Outcome, Failure> {
         let _one_at_a_time = self.exclusive()?;
         let lock = match (self.state, FORMAT.read_whole::<Lock>(&self.path)) {
@@ -105,14 +138,14 @@ impl ClusterLock {
                 if let Some(lock) = lock.filter(|_| is_mine) {
                     write(&self.path, &Lock { heartbeat: now, ..lock })?;
                 }
-                Ok(Outcome::default().with("held", is_mine).with("holder", holder))
+                Ok(Outcome::from_output(&Status { held: is_mine, holder }))
             }
             State::Released => {
                 if is_mine {
                     let removed = fs::remove_file(&self.path);
                     removed.map_err(|error| cannot("remove", &self.path, &error))?;
                 }
-                Ok(Outcome::changed(is_mine).with("held", false))
+                Ok(Outcome::changed(is_mine).with_output(&Status { held: false, holder: None }))
             }
         }
     }
@@ -120,7 +153,10 @@ impl ClusterLock {
     fn acquire(&self, lock: Option<Lock>, now: u64) -> Result<Outcome, Failure> {
         let other = lock.as_ref().filter(|lock| lock.holder != self.identity);
         if let Some(other) = other.filter(|other| self.from.as_ref() != Some(&other.holder)) {
-            return Ok(Outcome::default().with("held", false).with("holder", other.describe(now)));
+            return Ok(Outcome::from_output(&Status {
+                held: false,
+                holder: Some(other.describe(now)),
+            }));
         }
         let since = lock.filter(|lock| lock.holder == self.identity).map(|lock| lock.since);
         let lock = Lock {
@@ -130,7 +166,7 @@ impl ClusterLock {
             heartbeat: now,
         };
         write(&self.path, &lock)?;
-        Ok(Outcome::changed(true).with("held", true))
+        Ok(Outcome::changed(true).with_output(&Status { held: true, holder: None }))
     }
 
     /// Takes a file lock, so that only one process at a time reads and writes the file.
@@ -154,6 +190,8 @@ fn write(path: &Path, lock: &Lock) -> Result<(), Failure> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     struct LockDir(tempfile::TempDir);

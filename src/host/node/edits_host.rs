@@ -1,25 +1,24 @@
 //! `edits_host`: the host's part of finding and keeping edits.
 
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::json;
+use serde::{Deserialize, Serialize};
 
-use super::edits::keeping::Wanted;
+use super::edits::keeping::{Keeping, Wanted};
 use super::edits::patches::Patches;
 use super::edits::record::Record;
-use super::edits::survey::Question;
+use super::edits::survey::{Question, Survey};
 use super::layout::Root;
 use super::new_kubeadm::NewKubeadm;
 use crate::module_utils::args::HostPath;
 use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 
-/// Compares the files of a host with kubeadm's, plans patches, or stores them. The answer is in `answer`.
-#[derive(Debug, Deserialize, JsonSchema)]
+/// Compares the files of a host with kubeadm's, plans patches, or stores them.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct EditsHost {
+pub struct EditsHost {
     /// Action: `compared`, `planned` or `stored`.
     state: State,
     /// The cluster's configuration, and the settings of the upgrade.
@@ -38,12 +37,25 @@ pub(super) struct EditsHost {
     folder: Option<HostPath>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
     Compared,
     Planned,
     Stored,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Answer<T> {
+    pub answer: T,
+}
+
+/// The arguments with which a host finds the target's kubeadm.
+#[derive(Clone, Debug)]
+pub struct Packages {
+    pub version: String,
+    pub programs: Option<Source>,
+    pub folder: Option<HostPath>,
 }
 
 impl Module for EditsHost {
@@ -52,34 +64,73 @@ impl Module for EditsHost {
             .internal();
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
-        let answer = match self.state {
-            State::Compared => match self.question.survey(context) {
-                // An interrupted upgrade has converted the configuration to a format that this kubeadm cannot read. It
-                // has kept the edits before.
-                Err(_) if self.has_later_format()? => json!(null),
-                survey => json!(survey?),
-            },
-            State::Planned => {
-                let next = self.package_version.as_ref().and_then(|version| {
-                    let context = Settings::in_context(
-                        context,
-                        self.programs.clone(),
-                        self.folder.as_deref(),
-                        version,
-                    );
-                    // Without the target's repository, the check before kubeadm runs remains.
-                    NewKubeadm::get(&context, version).ok()
-                });
-                let path = next.as_ref().map(NewKubeadm::path);
-                json!(self.wanted.plan(context, &self.question, path.as_deref())?)
+        Ok(match self.state {
+            State::Compared => Outcome::from_output(&Answer { answer: self.survey(context)? }),
+            State::Planned => Outcome::from_output(&Answer { answer: self.keeping(context)? }),
+            State::Stored => {
+                let answer = self.wanted.store(context, &self.question, &self.patches)?;
+                Outcome::from_output(&Answer { answer })
             }
-            State::Stored => json!(self.wanted.store(context, &self.question, &self.patches)?),
-        };
-        Ok(Outcome::default().with("answer", answer))
+        })
     }
 }
 
 impl EditsHost {
+    /// Finds the edits of a host. There is no answer if an earlier run has kept them.
+    pub fn compare(question: Question) -> Call<Answer<Option<Survey>>> {
+        Call::new(&Self::new(State::Compared, question))
+    }
+
+    /// Plans the patches. With `packages`, the target's kubeadm checks them.
+    pub fn plan(
+        question: Question,
+        wanted: Wanted,
+        packages: Option<Packages>,
+    ) -> Call<Answer<Keeping>> {
+        let mut module = Self { wanted, ..Self::new(State::Planned, question) };
+        if let Some(Packages { version, programs, folder }) = packages {
+            module = Self { package_version: Some(version), programs, folder, ..module };
+        }
+        Call::new(&module)
+    }
+
+    /// Stores the patches. The answer tells whether that has changed the host.
+    pub fn store(question: Question, wanted: Wanted, patches: Patches) -> Call<Answer<bool>> {
+        Call::new(&Self { wanted, patches, ..Self::new(State::Stored, question) })
+    }
+
+    fn new(state: State, question: Question) -> Self {
+        Self {
+            state,
+            question,
+            wanted: Wanted::default(),
+            patches: Patches::default(),
+            package_version: None,
+            programs: None,
+            folder: None,
+        }
+    }
+
+    fn survey(&self, context: &Context) -> Result<Option<Survey>, Failure> {
+        match self.question.survey(context) {
+            // An interrupted upgrade has converted the configuration to a format that this kubeadm cannot read. It
+            // has kept the edits before.
+            Err(_) if self.has_later_format()? => Ok(None),
+            survey => survey.map(Some),
+        }
+    }
+
+    fn keeping(&self, context: &Context) -> Result<Keeping, Failure> {
+        let next = self.package_version.as_ref().and_then(|version| {
+            let folder = self.folder.as_deref();
+            let context = Settings::in_context(context, self.programs.clone(), folder, version);
+            // Without the target's repository, the check before kubeadm runs remains.
+            NewKubeadm::get(&context, version).ok()
+        });
+        let path = next.as_ref().map(NewKubeadm::path);
+        self.wanted.plan(context, &self.question, path.as_deref())
+    }
+
     fn has_later_format(&self) -> Result<bool, Failure> {
         let now = &self.question.configuration.cluster["apiVersion"];
         let record = Record::latest(Root::HOST, self.question.target()?)?;

@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::edits::render::Texts;
 use super::edits::{self, Edit};
+use super::etcd::Alarm;
 use super::etcd::data::{require_free, set_aside};
 use super::etcd::{self, Client, Etcd, LocalMember, Member};
 use super::layout::{ETCD, Root};
@@ -179,7 +180,7 @@ impl EtcdMember {
         if etcd.alarms.is_empty() {
             return Ok(Outcome::default());
         }
-        if let Some(alarm) = etcd.alarms.iter().find(|alarm| !alarm.starts_with("NOSPACE")) {
+        if let Some(alarm) = etcd.alarms.iter().find(|alarm| !alarm.is_no_space()) {
             return Err(Failure::new(format!("cannot end the alarms of etcd: it reports {alarm}")));
         }
         if let Some(full) =
@@ -207,8 +208,8 @@ impl EtcdMember {
             client.run(context, &["member", "remove", &member.id])?;
         }
         // etcdctl ends all alarms at once. A full database raises its alarm again.
-        let is_removed = |alarm: &String| self.ids.0.iter().any(|id| alarm.ends_with(id.as_str()));
-        let mut corrupt = etcd.alarms.iter().filter(|alarm| alarm.starts_with("CORRUPT"));
+        let is_removed = |alarm: &Alarm| self.ids.0.contains(&alarm.member);
+        let mut corrupt = etcd.alarms.iter().filter(|alarm| alarm.is_corrupt());
         if etcd.alarms.iter().any(is_removed) && corrupt.all(is_removed) {
             client.run(context, &["alarm", "disarm"])?;
         }

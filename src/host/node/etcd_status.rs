@@ -2,36 +2,61 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
+use serde_json::{Map, Value as Json};
 
-use super::etcd::{self, LocalMember};
+use super::etcd;
+pub use super::etcd::{Alarm, Credentials, Etcd, LocalMember, Member};
 use super::layout::Root;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
+    schema_of,
 };
 
-/// Queries the etcd member of this host without changing anything. `etcd` and `member` are null on
-/// a host without a member, and `etcd` is also null while its pod is stopped. With an external etcd,
-/// `member` is null, `service` has the member if it is a service of this host, and `etcd` needs etcdctl
-/// on this host.
-#[derive(Debug, Deserialize, JsonSchema)]
+/// Queries the etcd member of this host without changing anything.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct EtcdStatus {}
+pub struct EtcdStatus {}
+
+/// etcd as a host sees it.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Status {
+    /// The `members`, `alarms` and `quota` of etcd, or an `error`. Null on a host without a member, while its pod is stopped, and
+    /// for an external etcd on a host without etcdctl.
+    #[schemars(with = "Option<Map<String, Json>>")]
+    pub etcd: Option<Etcd>,
+    /// The settings of the host's static pod of etcd, if it has one.
+    #[schemars(with = "Option<Map<String, Json>>")]
+    pub member: Option<LocalMember>,
+    /// The settings of a member that is a service of the host.
+    #[schemars(with = "Option<Map<String, Json>>")]
+    pub service: Option<LocalMember>,
+}
+
+impl Status {
+    /// Returns the member of the host, whether it is a static pod or a service.
+    pub fn local(&self) -> Option<&LocalMember> {
+        self.member.as_ref().or(self.service.as_ref())
+    }
+}
+
+impl EtcdStatus {
+    pub fn call() -> Call<Status> {
+        Call::new(&Self {})
+    }
+}
 
 impl Module for EtcdStatus {
     const DECLARATION: Declaration =
         Declaration::new("etcd_status", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Status>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let service =
             LocalMember::external(context, Root::HOST).filter(|member| member.service.is_some());
-        Ok(Outcome::default()
-            .with("etcd", json(etcd::status(context, Root::HOST))?)
-            .with("member", json(LocalMember::from_manifest(Root::HOST))?)
-            .with("service", json(service)?))
+        Ok(Outcome::from_output(&Status {
+            etcd: etcd::status(context, Root::HOST),
+            member: LocalMember::from_manifest(Root::HOST),
+            service,
+        }))
     }
-}
-
-fn json(value: Option<impl Serialize>) -> Result<Json, Failure> {
-    serde_json::to_value(value).map_err(|error| Failure::new(error.to_string()))
 }

@@ -4,31 +4,45 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::json;
+use serde::{Deserialize, Serialize};
 
 use super::images;
 use super::images::pull::{kubelet_may_pull, pull_one};
 use crate::module_utils::args::TextList;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+    SchemaOf, schema_of,
 };
 
-/// Pulls images that are not on the host yet. `pulled` has the names of the pulled images, and
-/// `refused` those that failed, with the reason. In check mode nothing is pulled, and both are
-/// empty. `kubelet_may_pull` is set if the kubelet can have mirrors or credentials that this module lacks: without crictl,
-/// or with credentials of its own.
-#[derive(Debug, Deserialize, JsonSchema)]
+/// Pulls images that are not on the host yet. In check mode nothing is pulled, and the results are empty.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct ImagePull {
+pub struct ImagePull {
     /// Image names with a tag, such as `registry.k8s.io/kube-proxy:v1.31.2`.
     images: TextList,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Pulled {
+    /// Names of the images that were pulled.
+    pub pulled: Vec<String>,
+    /// Images that could not be pulled, each with the reason.
+    pub refused: BTreeMap<String, String>,
+    /// Whether the kubelet can have mirrors or credentials that this module lacks: without crictl, or with credentials of its own.
+    pub kubelet_may_pull: bool,
+}
+
+impl ImagePull {
+    pub fn call(images: Vec<String>) -> Call<Pulled> {
+        Call::new(&Self { images: TextList(images) })
+    }
 }
 
 impl Module for ImagePull {
     const DECLARATION: Declaration =
         Declaration::new("image_pull", Repeat::Converges, Locking::Takes, ClusterEffect::None)
             .with_part(Part::Packages);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Pulled>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let (mut pulled, mut refused) = (Vec::new(), BTreeMap::new());
@@ -37,7 +51,7 @@ impl Module for ImagePull {
             self.images.0.into_iter().filter(|image| !there.contains(image)).collect();
         if context.check {
             let outcome = Outcome::changed(!missing.is_empty());
-            return Ok(outcome.with("pulled", json!([])).with("refused", json!({})));
+            return Ok(outcome.with_output(&Pulled::default()));
         }
         for image in missing {
             match pull_one(context, &image)? {
@@ -45,14 +59,19 @@ impl Module for ImagePull {
                 Some(why) => drop(refused.insert(image, why)),
             }
         }
-        let outcome = Outcome::changed(!pulled.is_empty())
-            .with("kubelet_may_pull", kubelet_may_pull(context));
-        Ok(outcome.with("pulled", json!(pulled)).with("refused", json!(refused)))
+        let outcome = Outcome::changed(!pulled.is_empty());
+        Ok(outcome.with_output(&Pulled {
+            pulled,
+            refused,
+            kubelet_may_pull: kubelet_may_pull(context),
+        }))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

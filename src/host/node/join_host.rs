@@ -22,7 +22,7 @@ use super::wait::{self, Limit};
 use super::{pki, served};
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
     processes,
 };
 use crate::yaml;
@@ -42,9 +42,9 @@ const SHARED: [&str; 8] = [
 const KEPT_DATA: &str = "DirAvailable--";
 
 /// Collects the files of a control plane node, or lets this host join with them.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct JoinHost {
+pub struct JoinHost {
     /// Action to perform.
     state: State,
     /// Directory with kubeadm's patches.
@@ -62,25 +62,33 @@ pub(super) struct JoinHost {
     address: Option<String>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
-    /// Returns the version of `kubeadm`, whether this host `is_node`, and kup-play's `patches`.
     Described,
-    /// Returns the `bundle`, which has private keys.
     Collected,
     Joined,
 }
 
-/// Everything that a new control plane node needs from another one.
+/// Everything that a new control plane node needs from another one, including private keys.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
-struct Bundle {
+pub struct Bundle {
     admin_conf: String,
     port: u16,
     data_dir: PathBuf,
     files: BTreeMap<PathBuf, String>,
     /// The user's patches.
     patches: Patches,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Description {
+    /// Version of kubeadm, if it is installed.
+    pub kubeadm: Option<String>,
+    /// kup-play's patches.
+    pub patches: Patches,
+    /// Whether the host has a kubelet of a cluster.
+    pub is_node: bool,
 }
 
 impl Module for JoinHost {
@@ -94,13 +102,12 @@ impl Module for JoinHost {
                 .map(|it| it.kubeadm)
         };
         match self.state {
-            State::Described => Ok(Outcome::default()
-                .with("kubeadm", kubeadm().ok().map(|version| version.to_string()))
-                .with("patches", json!(self.directory()?.own))
-                .with("is_node", Path::new(layout::KUBELET_CONF).exists())),
-            State::Collected => {
-                Ok(Outcome::default().with("bundle", json!(self.collect(context, Root::HOST)?)))
-            }
+            State::Described => Ok(Outcome::from_output(&Description {
+                kubeadm: kubeadm().ok().map(|version| version.to_string()),
+                patches: self.directory()?.own,
+                is_node: Path::new(layout::KUBELET_CONF).exists(),
+            })),
+            State::Collected => Ok(Outcome::from_output(&self.collect(context, Root::HOST)?)),
             State::Joined => {
                 let api_version = render::api_version(kubeadm()?);
                 wait_for_kubeadm();
@@ -111,6 +118,36 @@ impl Module for JoinHost {
 }
 
 impl JoinHost {
+    pub fn describe(patches: Option<PathBuf>) -> Call<Description> {
+        Call::new(&Self::new(State::Described, patches))
+    }
+
+    pub fn bundle(patches: Option<PathBuf>) -> Call<Bundle> {
+        Call::new(&Self::new(State::Collected, patches))
+    }
+
+    pub fn join_with(
+        patches: Option<PathBuf>,
+        bundle: Bundle,
+        others: Vec<Patches>,
+        registration: Json,
+        address: Option<String>,
+    ) -> Call {
+        let module = Self::new(State::Joined, patches);
+        Call::new(&Self { bundle, others, registration, address, ..module })
+    }
+
+    fn new(state: State, patches: Option<PathBuf>) -> Self {
+        Self {
+            state,
+            patches,
+            bundle: Bundle::default(),
+            others: Vec::new(),
+            registration: Json::Null,
+            address: None,
+        }
+    }
+
     fn directory(&self) -> Result<Directory, Failure> {
         Ok(self.patches.as_deref().map(Directory::read).transpose()?.unwrap_or_default())
     }

@@ -3,31 +3,44 @@
 use std::time::Duration;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::static_pod::outage;
 use crate::module_utils::args::Flag;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, processes,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
+    processes, schema_of,
 };
 
 /// Seconds after which a new kubelet has restarted the pods that it restarts.
 pub const SETTLED: u64 = 10;
 
-/// Returns for how many seconds the kubelet of this host has been running, as `seconds`; null if it is not
-/// running. Changes nothing.
-#[derive(Debug, Deserialize, JsonSchema)]
+/// Returns for how long the kubelet of this host has been running. Changes nothing.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct KubeletStatus {
+pub struct KubeletStatus {
     /// On a control plane, wait until the kubelet has been running for ten seconds and the API server is ready, for two minutes
     /// at most: a new version can restart all pods. The run's report counts the time without the API server. Default: `false`.
     #[serde(default)]
     settle: Flag,
 }
 
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Age {
+    /// Whole seconds since the kubelet has started; null if it is not running.
+    pub seconds: Option<f64>,
+}
+
+impl KubeletStatus {
+    pub fn call() -> Call<Age> {
+        Call::new(&Self { settle: Flag(false) })
+    }
+}
+
 impl Module for KubeletStatus {
     const DECLARATION: Declaration =
         Declaration::new("kubelet_status", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Age>];
 
     fn run(self, _context: &Context) -> Result<Outcome, Failure> {
         let outage = self.settle.0.then(|| {
@@ -36,7 +49,7 @@ impl Module for KubeletStatus {
             outage::await_api_server(left)
         });
         let seconds = youngest().map(f64::floor);
-        Ok(Outcome::default().with("seconds", seconds).with_milestones(outage.flatten()))
+        Ok(Outcome::from_output(&Age { seconds }).with_milestones(outage.flatten()))
     }
 }
 

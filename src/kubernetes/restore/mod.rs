@@ -13,7 +13,7 @@ mod tests;
 
 use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use serde_json::{Value as Json, json};
@@ -21,6 +21,7 @@ use serde_json::{Value as Json, json};
 use super::discovery::{self, DEFINITIONS, Resource};
 use super::objects::{recreatable, stable_part};
 use super::{Api, ApiError, ObjectPath, Query};
+use crate::poll::Poll;
 pub use difference::changed as changed_fields;
 use exclusions::WithoutSelector;
 use foreign::Transfer;
@@ -343,7 +344,7 @@ fn resource_of<'a>(
 
 /// Waits until the restored kinds can be used.
 async fn await_definitions(api: &Api, put: &[ObjectResult]) -> Result<(), ApiError> {
-    let deadline = Instant::now() + ESTABLISHED;
+    let poll = Poll::new(ESTABLISHED, Duration::from_millis(500));
     for put in put.iter().filter(|put| matches!(put.done, Done::Changed(..))) {
         let name = put.name.rsplit('/').next().unwrap_or_default();
         let path = DEFINITIONS.object(name)?;
@@ -355,10 +356,10 @@ async fn await_definitions(api: &Api, put: &[ObjectResult]) -> Result<(), ApiErr
                     && condition.get("status") == Some(&json!("True"))
             });
             // If the kind does not become available, its objects will report the error.
-            if established || Instant::now() > deadline {
+            if established || poll.has_expired() {
                 break;
             }
-            tokio::time::sleep(Duration::from_millis(500)).await;
+            poll.pause().await;
         }
     }
     Ok(())

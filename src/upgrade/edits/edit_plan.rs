@@ -3,22 +3,19 @@
 use std::collections::BTreeMap;
 
 use futures::future::try_join_all;
-use futures::stream::{self, StreamExt};
+use futures::stream::StreamExt;
 use serde::de::DeserializeOwned;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::{ADDONS, CLUSTER_MAP, Maps, OBJECTS, Plan, Settings, kubelet_map};
 use crate::actions::{Context, Error, cluster};
 use crate::kubernetes::{Api, ApiError, CollectionPath, ObjectPath, node};
+use kup_host::module_utils::Call;
 use kup_host::module_utils::args::{Flag, Text, TextList};
-use kup_host::node::edits::keeping::Keeping;
-use kup_host::node::edits::survey::Survey;
+use kup_host::node::edits_host::{Answer, EditsHost, Packages};
 use kup_host::node::emulation::Step;
 use kup_host::node::layout;
 use kup_host::version::Version;
-
-/// Number of hosts that are asked in parallel.
-const CONCURRENCY: usize = 50;
 
 /// Returns the settings from the arguments of a module.
 pub(crate) fn settings(
@@ -77,7 +74,7 @@ pub(crate) async fn create(
     hosts: &[String],
     target: Version,
     settings: Settings,
-    packages: &Json,
+    packages: Option<&Packages>,
 ) -> Result<Result<Plan, String>, ApiError> {
     let maps = match read_maps(api).await? {
         Ok(maps) => maps,
@@ -109,26 +106,28 @@ pub(crate) async fn create(
 
     let first = planes.iter().find(|host| hosts.contains(host));
     let questions = hosts.iter().map(|host| {
-        (host.clone(), json!({"state": "compared", "question": plan.question(if Some(host) == first { objects.clone() } else { Vec::new() })}))
+        let objects = if Some(host) == first { objects.clone() } else { Vec::new() };
+        (host.clone(), EditsHost::compare(plan.question(objects)))
     });
     let questions = questions.collect();
-    let surveys: BTreeMap<_, Option<Survey>> = ask(context, questions, &mut plan.failures).await;
+    let surveys = ask(context, questions, &mut plan.failures).await;
     let surveys = surveys.into_iter().filter_map(|(host, survey)| Some((host, survey?))).collect();
     plan.add_surveys(&surveys, &nodes);
     loop {
         let questions = plan.hosts.iter().filter_map(|(name, host)| {
             let wanted = plan.wanted(host);
-            let is_checked = !packages.is_null() && !host.survey.kubeadm.is_empty();
-            let mut arguments = packages.as_object().cloned().unwrap_or_default();
+            let is_checked = packages.is_some() && !host.survey.kubeadm.is_empty();
             let is_asked =
                 is_checked || !wanted.edits.is_empty() || !host.survey.patches.is_empty();
-            arguments.insert("state".to_owned(), json!("planned"));
-            arguments.insert("question".to_owned(), json!(plan.question(Vec::new())));
-            arguments.insert("wanted".to_owned(), json!(wanted));
-            is_asked.then(|| (name.clone(), Json::Object(arguments)))
+            is_asked.then(|| {
+                (
+                    name.clone(),
+                    EditsHost::plan(plan.question(Vec::new()), wanted, packages.cloned()),
+                )
+            })
         });
         let questions = questions.collect();
-        for (name, keeping) in ask::<Keeping>(context, questions, &mut plan.failures).await {
+        for (name, keeping) in ask(context, questions, &mut plan.failures).await {
             plan.hosts.entry(name).and_modify(|host| host.keeping = keeping);
         }
         if !plan.retract() {
@@ -141,31 +140,15 @@ pub(crate) async fn create(
 /// `failures`.
 pub(crate) async fn ask<T: DeserializeOwned>(
     context: &Context,
-    questions: Vec<(String, Json)>,
+    questions: Vec<(String, Call<Answer<T>>)>,
     failures: &mut BTreeMap<String, String>,
 ) -> BTreeMap<String, T> {
-    let asked = questions.into_iter().map(|(host, arguments)| async move {
-        let answer = call(context, &host, arguments).await;
-        (host, answer)
-    });
     let mut answers = BTreeMap::new();
-    for (host, answer) in
-        stream::iter(asked).buffer_unordered(CONCURRENCY).collect::<Vec<_>>().await
-    {
-        match answer {
-            Ok(answer) => drop(answers.insert(host, answer)),
+    for (host, result) in context.call_all(questions).await {
+        match result {
+            Ok(Answer { answer }) => drop(answers.insert(host, answer)),
             Err(error) => drop(failures.insert(host, error.message())),
         }
     }
     answers
-}
-
-async fn call<T: DeserializeOwned>(
-    context: &Context,
-    host: &str,
-    arguments: Json,
-) -> Result<T, Error> {
-    let mut result = cluster::call(context, host, "edits_host", arguments).await?.result;
-    serde_json::from_value(result.shift_remove("answer").unwrap_or_default())
-        .map_err(|error| Error::failed(format!("cannot parse the response of the host: {error}")))
 }

@@ -1,32 +1,23 @@
 //! Whether etcd and the API servers can do without one control plane node.
 
-use serde_json::{Map, Value as Json};
+use serde_json::Value as Json;
 
 use crate::actions::{Context, Error, Failure, cluster};
 use crate::kubernetes::drain::pod;
 use crate::kubernetes::{Api, emulation};
 use crate::upgrade::precheck;
-use kup_host::node::precheck_host::Etcd;
+use kup_host::node::etcd_status::Etcd;
+use kup_host::node::etcd_status::EtcdStatus;
 use kup_host::version::Version;
 
 const ADDRESS: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 
 /// Returns the state of etcd as seen by this node's member, or the reason why it is unknown.
 pub(super) async fn etcd(context: &Context, plane: &str) -> Result<Option<Etcd>, String> {
-    let ask = async {
-        let remote = cluster::remote(context, plane)?;
-        let request = context.request("etcd_status", Map::new());
-        let mut result = remote.call(request, Vec::new()).await??.result;
-        let found = result.shift_remove("etcd").unwrap_or_default();
-        serde_json::from_value::<Option<Etcd>>(found).map_err(|error| {
-            Error::failed(format!("cannot parse the response of the host: {error}"))
-        })
-    };
-    ask.await.map_err(|error| match error {
-        Error::Failed(Failure { msg, .. }) | Error::Unreachable(msg) => {
-            format!("cannot query etcd on {plane}: {msg}")
-        }
-    })
+    match context.call(plane, EtcdStatus::call()).await {
+        Ok(status) => Ok(status.etcd),
+        Err(error) => Err(format!("cannot query etcd on {plane}: {}", error.message())),
+    }
 }
 
 /// Returns a warning if the member writes so slowly that kubeadm may give up on it.
@@ -137,7 +128,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use kup_host::node::precheck_host::Member;
+    use kup_host::node::etcd_status::Member;
 
     #[test]
     fn unhealthy_etcd_member_blocks_control_planes() {
@@ -147,7 +138,7 @@ mod tests {
             Etcd { members: vec![member("a", true), member("b", true)], ..Etcd::default() };
         assert!(etcd_problems(&etcd).is_empty());
         etcd.members.push(member("c", false));
-        etcd.alarms.push("NOSPACE of member b".to_owned());
+        etcd.alarms.push("NOSPACE of member b".to_owned().into());
         assert_eq!(etcd_problems(&etcd).len(), 2);
     }
 

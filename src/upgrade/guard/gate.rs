@@ -1,6 +1,6 @@
 //! Module `upgrade_guard`: delays a batch until its nodes can be taken down safely.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -20,10 +20,10 @@ use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::health::Health;
 use crate::kubernetes::leaders::Leaders;
 use crate::kubernetes::operators::Operators;
+use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, node};
 use crate::playbook::serial;
 use crate::upgrade::precheck::{Ignore, Tolerated};
-use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::version::Version;
 
@@ -150,7 +150,9 @@ impl Action for UpgradeGuard {
             self.extend_timeout.0,
             self.health_timeout.map(seconds),
         );
-        let (began, mut leaders, mut last) = (Instant::now(), Leaders::default(), String::new());
+        let poll = Poll::unlimited(PAUSE).with_backoff();
+        let mut leaders = Leaders::default();
+        let mut last = String::new();
         loop {
             let api = gate.api.clone().with_end(limits.deadline());
             let (mut reasons, mut warnings) =
@@ -182,14 +184,13 @@ impl Action for UpgradeGuard {
                 Conditions::Data => format!("waiting for data: {text}"),
                 _ => format!("waiting to take down {batch}: {text}"),
             };
-            if began.elapsed() >= SILENCE && text != last {
+            if poll.elapsed() >= SILENCE && text != last {
                 context.urgent(&text);
                 last = text;
             } else {
                 context.progress(text);
             }
-            let left = limits.deadline().saturating_duration_since(Instant::now());
-            tokio::time::sleep(deadline::pause(began, PAUSE).min(left)).await;
+            poll.pause_before(limits.deadline()).await;
         }
     }
 }

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
-use serde_json::{Map, Value as Json};
 
-use crate::actions::{Context, Error, cluster};
+use crate::actions::{Context, Error};
+use kup_host::node::kubelet_status::KubeletStatus;
 use kup_host::node::kubelet_status::SETTLED;
 
 /// Seconds during which the restarted pods may not be ready yet.
@@ -60,9 +60,8 @@ impl NewKubelets {
 }
 
 async fn seconds(context: &Context, host: &str) -> Result<Option<u64>, Error> {
-    let request = context.request("kubelet_status", Map::new());
-    let result = cluster::remote(context, host)?.call(request, Vec::new()).await??.result;
-    Ok(result.get("seconds").and_then(Json::as_f64).map(|seconds| seconds.max(0.0) as u64))
+    let age = context.call(host, KubeletStatus::call()).await?;
+    Ok(age.seconds.map(|seconds| seconds.max(0.0) as u64))
 }
 
 #[cfg(test)]

@@ -18,7 +18,9 @@ use crate::events::EXPLANATION;
 use crate::kubernetes::{Api, ApiPath, node};
 use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::programs::Source;
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::emulation::{self, Step};
+use kup_host::node::kube_versions::KubeVersions;
 use kup_host::version::Version;
 
 /// Finds the next version to upgrade to, and sets `kube_version` to it for the rest of the run, or until
@@ -101,6 +103,7 @@ impl Action for UpgradePath {
     const DECLARATION: Declaration =
         Declaration::new("upgrade_path", Repeat::Reads, Locking::None, ClusterEffect::None)
             .with_part(Part::Upgrade);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Path>];
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
 
@@ -213,21 +216,16 @@ impl UpgradePath {
         minors: std::ops::RangeInclusive<u32>,
     ) -> Result<(Offered, Vec<String>), Error> {
         context.progress("reading the package repositories");
-        let arguments = Map::from_iter([
-            ("minors".to_owned(), json!(minors.collect::<Vec<_>>())),
-            ("repository".to_owned(), json!(self.repository.0)),
-            ("programs".to_owned(), json!(self.programs)),
-        ]);
-        let request = context.request("kube_versions", arguments);
-        let result = cluster::control_plane(context)?.call(request, Vec::new()).await??.result;
+        let call = KubeVersions::call(minors, self.repository.clone(), self.programs.clone());
+        let found = context.call(&cluster::control_plane(context)?.host, call).await?;
+
         let mut reasons = Vec::new();
-        for (minor, error) in result.get("errors").and_then(Json::as_object).into_iter().flatten() {
+        for (minor, error) in found.errors {
             context.urgent(format!("cannot find versions {minor}: {error}"));
-            reasons.extend(error.as_str().map(str::to_owned));
+            reasons.push(error);
         }
-        let versions = result.get("versions").and_then(Json::as_array).into_iter().flatten();
         let mut offered = Offered::new();
-        for version in versions.filter_map(Json::as_str).filter_map(Version::parse) {
+        for version in found.versions.iter().filter_map(|text| Version::parse(text)) {
             offered.entry(version.minor).or_default().push(version);
         }
         Ok((offered, reasons))

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use futures::stream::{self, StreamExt};
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::json;
 
 use super::{
     Access, ApiView, Inventory, Observed, Plan, Refusal, Request, cluster_configuration, refusals,
@@ -16,9 +15,9 @@ use crate::actions::{
 };
 use crate::kubernetes::{emulation, node};
 use kup_host::module_utils::args::{Flag, Text};
-use kup_host::module_utils::programs::SAVED_STATES;
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::emulation::Step;
-use kup_host::node::host_state::Versions;
+use kup_host::node::host_state::HostState;
 use kup_host::version::Version;
 
 /// Number of hosts that are asked in parallel.
@@ -47,6 +46,7 @@ pub(crate) struct UpgradePlan {
 impl Action for UpgradePlan {
     const DECLARATION: Declaration =
         Declaration::new("upgrade_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Plan>];
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
 
@@ -107,15 +107,8 @@ impl UpgradePlan {
     }
 
     async fn ask(&self, context: &Context, host: &str) -> Result<Access, Error> {
-        #[derive(Deserialize)]
-        struct Listed {
-            versions: Versions,
-        }
-
-        let folder = self.folder.as_deref().unwrap_or(SAVED_STATES);
-        let arguments = json!({"state": "listed", "folder": folder});
-        match cluster::call(context, host, "host_state", arguments).await {
-            Ok(outcome) => Ok(Access::from(&output::parse::<Listed>(&outcome.result)?.versions)),
+        match context.call(host, HostState::list(self.folder.as_deref())).await {
+            Ok(listed) => Ok(Access::from(&listed.versions)),
             Err(Error::Unreachable(_)) => Ok(Access::Unreachable),
             Err(error) => Err(error),
         }

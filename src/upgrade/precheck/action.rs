@@ -2,19 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::join;
 use futures::stream::{self, StreamExt};
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json, json};
 
 use super::{
     Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, Ignore, LeftOut, Plan, Report, World,
 };
 use super::{batches, evictions, stateful};
+use crate::actions::call::parse_response;
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
@@ -24,15 +24,18 @@ use crate::events::EXPLANATION;
 use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
+use crate::kubernetes::poll::Poll;
 use crate::upgrade::edits;
 use crate::upgrade::edits::edit_plan;
 use crate::upgrade::plan::{self, Request};
 use crate::upgrade::precheck;
-use kup_host::deadline;
+use kup_host::module_utils::Call;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::programs::{SAVED_STATES, Source};
 use kup_host::node::emulation::Step;
+use kup_host::node::image_pull::{ImagePull, Pulled};
 use kup_host::node::precheck_host::disk;
+use kup_host::node::precheck_host::{Facts, PrecheckHost};
 use kup_host::version::Version;
 
 /// Number of hosts that are checked in parallel.
@@ -224,7 +227,7 @@ impl Action for Precheck {
         .await;
         let mut world = World { target, plan, cluster, hosts, edits, now: Timestamp::now() };
         self.arrange(&mut world, &names);
-        let deadline = deadline::after(Duration::from_secs(self.settle.0.try_into().unwrap_or(0)));
+        let poll = Poll::from_seconds(self.settle.0, PAUSE);
         let later = match last {
             Some(last) => self.later_findings(context, &world, &names, last).await,
             None => Vec::new(),
@@ -242,11 +245,11 @@ impl Action for Precheck {
         };
         let mut report = loop {
             let report = examine(&world);
-            if !report.may_heal() || Instant::now() + PAUSE > deadline {
+            if !report.may_heal() || poll.has_expired() {
                 break report;
             }
             context.progress("waiting for nodes and pods to recover");
-            tokio::time::sleep(PAUSE).await;
+            poll.pause().await;
             let unread = world.edits.is_none().then_some((names.as_slice(), &settings));
             let (cluster, edits) = self.cluster_for(context, &world.plan, target, unread).await;
             (world.cluster, world.edits) = (cluster, world.edits.or(edits));
@@ -413,20 +416,14 @@ impl Precheck {
         names: &[String],
         version: String,
     ) -> BTreeMap<String, Host> {
-        let mut arguments = Map::from_iter([
-            ("package_version".to_owned(), json!(version)),
-            ("backup_folder".to_owned(), json!(self.backup_folder.0)),
-        ]);
-        if let Some(programs) = &self.programs {
-            arguments.insert("programs".to_owned(), json!(programs));
-        }
-        if self.repository != keep() {
-            arguments.insert("repository".to_owned(), json!(self.repository.0));
-        }
+        let repository = Some(self.repository.clone()).filter(|repository| *repository != keep());
+        let folder = self.backup_folder.0.clone().into();
+        let call = PrecheckHost::call(Text(version), folder, repository, self.programs.clone());
+
         let asked = names.iter().cloned().map(|host| {
-            let arguments = arguments.clone();
+            let call = call.clone();
             async move {
-                let asked = ask(context, &host, arguments).await;
+                let asked = ask(context, &host, call).await;
                 let unreachable = |error: Error| Host::Unreachable(error.message());
                 (host, asked.unwrap_or_else(unreachable))
             }
@@ -465,8 +462,7 @@ impl Precheck {
                 cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
             let mut cluster = precheck::collect(&api, target.minor).await?;
             let Some((hosts, settings)) = edits else { return Ok((cluster, None)) };
-            let plan =
-                edit_plan::create(context, &api, hosts, target, settings.clone(), &Json::Null);
+            let plan = edit_plan::create(context, &api, hosts, target, settings.clone(), None);
             let plan = plan.await.inspect_err(|error| {
                 cluster.unread.push(format!("kubeadm's configuration and add-ons ({error})"));
             });
@@ -487,17 +483,15 @@ fn names(context: &Context, plan: &Plan) -> Vec<String> {
 }
 
 /// Queries a host, and records the controller's clock before and after.
-async fn ask(context: &Context, host: &str, arguments: Map<String, Json>) -> Result<Host, Error> {
+async fn ask(context: &Context, host: &str, call: Call<Facts>) -> Result<Host, Error> {
     let remote = cluster::remote(context, host)?;
-    let request = context.request("precheck_host", arguments);
+    let request = context.request_for(call);
     // Connect before reading the clock.
     let agent = remote.pool.agent(&remote.endpoint, remote.become_.as_ref()).await?;
     let before = now();
     let reply = agent.call(request, Vec::new()).await?;
     let after = now();
-    let facts = serde_json::from_value(Json::Object(reply?.result)).map_err(|error| {
-        Error::failed(format!("cannot parse the response of the host: {error}"))
-    })?;
+    let facts = parse_response(host, &reply?)?;
     Ok(Host::Reached { facts: Box::new(facts), between: (before, after) })
 }
 
@@ -516,17 +510,18 @@ async fn pull(context: &Context, world: &mut World, report: &Report) -> bool {
         .collect();
     context.progress("pulling missing images");
     let answers = wanted.into_iter().map(|(host, images)| async move {
-        let answer = pull_on(context, &host, &images).await;
+        let answer = context.call(&host, ImagePull::call(images.clone())).await;
         // If the request to a host fails, none of its images were pulled.
         let none = |error: Error| {
             let why = error.message();
-            (Vec::new(), images.iter().map(|image| (image.clone(), why.clone())).collect())
+            let refused = images.iter().map(|image| (image.clone(), why.clone())).collect();
+            Pulled { refused, ..Pulled::default() }
         };
         (host, answer.unwrap_or_else(none))
     });
     let answers: Vec<_> = stream::iter(answers).buffer_unordered(CONCURRENCY).collect().await;
     let mut any = false;
-    for (host, (pulled, refused)) in answers {
+    for (host, Pulled { pulled, refused, .. }) in answers {
         any |= !pulled.is_empty();
         if let Some(facts) = world.facts_mut(&host) {
             facts.images.get_or_insert_default().extend(pulled);
@@ -534,22 +529,6 @@ async fn pull(context: &Context, world: &mut World, report: &Report) -> bool {
         }
     }
     any
-}
-
-/// Returns the pulled images, and those that could not be pulled with the reasons.
-async fn pull_on(
-    context: &Context,
-    host: &str,
-    images: &[String],
-) -> Result<(Vec<String>, BTreeMap<String, String>), Error> {
-    let arguments = Map::from_iter([("images".to_owned(), json!(images))]);
-    let remote = cluster::remote(context, host)?;
-    let request = context.request("image_pull", arguments);
-    let mut result = remote.call(request, Vec::new()).await??.result;
-    let mut take = |key: &str| result.shift_remove(key).unwrap_or_default();
-    let (pulled, refused) = (take("pulled"), take("refused"));
-    serde_json::from_value(json!([pulled, refused]))
-        .map_err(|error| Error::failed(format!("cannot parse the response of the host: {error}")))
 }
 
 /// Returns the current time in seconds since 1970.

@@ -114,7 +114,8 @@ fn separate_tmp(host: &str, facts: &Facts) -> Option<Finding> {
 mod tests {
     use super::*;
     use crate::upgrade::precheck::testing::{ids, world_with};
-    use kup_host::node::precheck_host::{Etcd, Manifest, Member};
+    use kup_host::node::etcd_status::{Etcd, Member};
+    use kup_host::node::precheck_host::Manifest;
 
     fn disk(path: &str, device: u64, free_mb: u64, used_mb: u64) -> Disk {
         Disk { path: path.to_owned(), device, free: free_mb << 20, used: used_mb << 20 }

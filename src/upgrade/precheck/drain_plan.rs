@@ -1,7 +1,7 @@
 //! Module `drain_plan`: the part of the precheck that a maintenance and a rollback need too.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -16,10 +16,11 @@ use crate::actions::{
 use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
+use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, is_ready};
 use crate::upgrade::plan::Inventory;
-use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, TextList};
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::version::Version;
 
 /// Interval between checks while data may recover.
@@ -76,6 +77,7 @@ pub(crate) struct DrainPlan {
 impl Action for DrainPlan {
     const DECLARATION: Declaration =
         Declaration::new("drain_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Drains>];
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
 
@@ -87,15 +89,15 @@ impl Action for DrainPlan {
         if !self.repair.0 {
             stateful::check_conditions(context, &api, &self.wait_for_objects).await?;
         }
-        let deadline = deadline::after(Duration::from_secs(self.settle.0.try_into().unwrap_or(0)));
+        let poll = Poll::from_seconds(self.settle.0, PAUSE);
         let (world, report) = loop {
             let (world, findings) = self.examine(context, &api, &of_play).await?;
             let report = Report::from_world(&world, findings, &ignore);
-            if self.repair.0 || !report.may_heal() || Instant::now() + PAUSE > deadline {
+            if self.repair.0 || !report.may_heal() || poll.has_expired() {
                 break (world, report);
             }
             context.progress("waiting for data to recover");
-            tokio::time::sleep(PAUSE).await;
+            poll.pause().await;
         };
         if report.errors > 0 && !self.repair.0 {
             return Err(Error::failed(format!(

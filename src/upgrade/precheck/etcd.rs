@@ -3,7 +3,8 @@
 use super::finding::{Finding, Id, few};
 use super::input::World;
 use super::releases::etcd::{OLDEST_EXTERNAL, V3_6, V3_7};
-use kup_host::node::precheck_host::{Etcd, Facts, Member};
+use kup_host::node::etcd_status::{Etcd, Member};
+use kup_host::node::precheck_host::Facts;
 use kup_host::version::Version;
 
 /// Limits of the 99 % quantile in seconds: <https://etcd.io/docs/latest/faq>
@@ -37,12 +38,12 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
         found.extend(members(world, etcd));
         found.extend(quorum(world, etcd));
         found.extend(etcd.alarms.iter().map(|alarm| {
-            let member = etcd.members.iter().find(|member| alarm.ends_with(&member.id));
-            let fix = match member.filter(|_| alarm.starts_with("CORRUPT")) {
+            let member = etcd.members.iter().find(|member| member.id == alarm.member);
+            let fix = match member.filter(|_| alarm.is_corrupt()) {
                 Some(member) => replacement(world, &member.name, "to get the data of the others"),
                 None => world.plan.command("etcd defragment"),
             };
-            Finding::error(Id::EtcdAlarm, "etcd", alarm).fix(fix)
+            Finding::error(Id::EtcdAlarm, "etcd", alarm.to_string()).fix(fix)
         }));
     }
     found
@@ -412,7 +413,7 @@ mod tests {
         (large.database, large.learner) = (2 << 30, true);
         let etcd = Etcd {
             members: vec![large],
-            alarms: vec!["NOSPACE of member b".to_owned()],
+            alarms: vec!["NOSPACE of member b".to_owned().into()],
             quota: 2 << 30,
             ..Etcd::default()
         };

@@ -3,14 +3,16 @@
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
-use super::{ask, by_line, on_each, outcome};
+use super::{by_line, on_each, outcome};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::upgrade::edits::edit_plan;
 use kup_host::module_utils::args::{Flag, Text};
+use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::node::node_certificates::NodeCertificates;
 use kup_host::node::node_certificates::{Entry, FIELDS, Fate, KUBELET_CLIENT, KUBELET_SERVER};
 
 /// Certificates without which etcd or the API server do not work.
@@ -56,13 +58,14 @@ struct Plan {
 impl Action for CertificatePlan {
     const DECLARATION: Declaration =
         Declaration::new("certificate_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Renewal>];
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let hosts = cluster::hosts_in(context, "ansible_play_hosts");
         let list = async |host: &String| {
-            let arguments = json!({"state": "listed", "user": self.user});
-            ask::<Vec<Entry>>(context, host, ("node_certificates", arguments), "certificates").await
+            let listed = context.call(host, NodeCertificates::list(self.user.clone())).await;
+            listed.map(|listed| listed.certificates)
         };
         let listed = on_each(hosts.iter().map(list).collect())
             .await

@@ -2,15 +2,15 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
-use super::{on_each, outcome};
+use super::outcome;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::source::suggest;
 use kup_host::module_utils::args::Text;
-use kup_host::node::precheck_host::{Etcd, Member};
+use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::node::etcd_status::{Alarm, Etcd, EtcdStatus, LocalMember, Member, Status as Answer};
 use kup_host::version::Version;
 
 /// First version of etcd that adds a member while another one is down.
@@ -39,21 +39,6 @@ enum Purpose {
     Replace,
 }
 
-/// The answer of `etcd_status` on a host.
-#[derive(Clone, Debug, Default, Deserialize)]
-struct Answer {
-    etcd: Option<Etcd>,
-    member: Option<Local>,
-    service: Option<Local>,
-}
-
-/// The member that is configured on a host.
-#[derive(Clone, Debug, Deserialize)]
-struct Local {
-    name: String,
-    peer_url: String,
-}
-
 /// The state of etcd, and the plan.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -63,7 +48,8 @@ pub(crate) struct Status {
     #[schemars(skip)]
     pub members: Vec<Member>,
     /// Active alarms.
-    pub alarms: Vec<String>,
+    #[schemars(with = "Vec<String>")]
+    pub alarms: Vec<Alarm>,
     /// Maximum size of the database in bytes.
     pub quota: u64,
     /// The members and their problems, as they are shown.
@@ -92,20 +78,15 @@ struct Hosts {
 impl Action for EtcdCluster {
     const DECLARATION: Declaration =
         Declaration::new("etcd_cluster", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Status>];
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let ask = async |host: String| {
-            let result = cluster::call(context, &host, "etcd_status", json!({}))
-                .await
-                .map_err(Error::message);
-            let answer = result.and_then(|it| {
-                serde_json::from_value(it.result.into()).map_err(|it| it.to_string())
-            });
-            (host, answer)
-        };
-        let all =
-            on_each(cluster::control_plane_names(context).into_iter().map(ask).collect()).await;
+        let planes = cluster::control_plane_names(context).into_iter();
+        let answers =
+            context.call_all(planes.map(|host| (host, EtcdStatus::call())).collect()).await;
+        let all = answers.into_iter().map(|(host, answer)| (host, answer.map_err(Error::message)));
+        let all = all.collect();
         let hosts = Hosts { all, options: context.repeated_options() };
         let status = match self.purpose {
             Purpose::Status => Ok(hosts.status(None)),
@@ -120,16 +101,8 @@ impl Action for EtcdCluster {
     }
 }
 
-impl Answer {
-    fn local(&self) -> Option<&Local> {
-        self.member.as_ref().or(self.service.as_ref())
-    }
-}
-
-impl Local {
-    fn is(&self, member: &Member) -> bool {
-        member.name == self.name || member.peer_urls.contains(&self.peer_url)
-    }
+fn is_same(local: &LocalMember, member: &Member) -> bool {
+    member.name == local.name || member.peer_urls.contains(&local.peer_url)
 }
 
 impl Hosts {
@@ -139,7 +112,7 @@ impl Hosts {
 
     fn host_of(&self, member: &Member) -> Option<&str> {
         self.answers()
-            .find(|(_, answer)| answer.local().is_some_and(|own| own.is(member)))
+            .find(|(_, answer)| answer.local().is_some_and(|own| is_same(own, member)))
             .map(|(host, _)| host)
     }
 
@@ -152,7 +125,7 @@ impl Hosts {
         let is_corrupt = |host: &str, etcd: &Etcd| {
             let own = etcd.members.iter().find(|member| self.host_of(member) == Some(host));
             own.is_some_and(|own| {
-                etcd.alarms.iter().any(|it| it.starts_with("CORRUPT") && it.ends_with(&own.id))
+                etcd.alarms.iter().any(|alarm| alarm.is_corrupt() && alarm.member == own.id)
             })
         };
         let best = views.min_by_key(|(host, etcd)| {
@@ -171,7 +144,7 @@ impl Hosts {
                         (_, Some(why)) if source.is_empty() => {
                             format!("has no answer from etcd: {}", last_line(why))
                         }
-                        (Some(own), _) if !etcd.members.iter().any(|it| own.is(it)) => {
+                        (Some(own), _) if !etcd.members.iter().any(|it| is_same(own, it)) => {
                             "is not a member".to_owned()
                         }
                         (None, _) if !etcd.external => "has no member of etcd".to_owned(),
@@ -209,11 +182,7 @@ impl Hosts {
         voters.sort_by_key(|member| member.leader);
         for member in voters {
             let name = &member.name;
-            if status
-                .alarms
-                .iter()
-                .any(|alarm| alarm.starts_with("CORRUPT") && alarm.ends_with(&member.id))
-            {
+            if status.alarms.iter().any(|alarm| alarm.is_corrupt() && alarm.member == member.id) {
                 return Err(format!("member {name} is corrupt{}", repair(name)));
             }
             if !member.responds {
@@ -246,13 +215,13 @@ impl Hosts {
         }
         let mut status = self.status(Some(host));
         let is_own = |member: &&Member| {
-            member.name == host || answer.member.as_ref().is_some_and(|own| own.is(member))
+            member.name == host || answer.member.as_ref().is_some_and(|own| is_same(own, member))
         };
         let (own, others): (Vec<_>, Vec<_>) = status.members.iter().partition(is_own);
         let quorum = status.members.iter().filter(|member| !member.learner).count() / 2 + 1;
         let (working, down): (Vec<&Member>, Vec<_>) =
             others.iter().filter(|it| !it.learner).partition(|it| it.responds);
-        let is_member = |local: &Local| others.iter().any(|member| local.is(member));
+        let is_member = |local: &LocalMember| others.iter().any(|member| is_same(local, member));
         let outsider = self
             .answers()
             .find(|(name, it)| *name != host && it.local().is_some_and(|it| !is_member(it)));
@@ -381,7 +350,11 @@ mod tests {
                 error: view.is_empty().then(String::new),
                 ..Etcd::default()
             };
-            let member = Some(Local { name: name.clone(), peer_url: format!("url-{name}") });
+            let member = Some(LocalMember {
+                name: name.clone(),
+                peer_url: format!("url-{name}"),
+                ..LocalMember::default()
+            });
             (
                 name,
                 Ok(if *view == "blank" {

@@ -1,22 +1,23 @@
 //! Module `control_plane_join`: lets a host that was installed anew take the place of its former node.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::ask;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
+use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, is_ready, node};
 use crate::upgrade::edits::edit_plan;
 use kup_host::module_utils::args::{Text, TextList};
+use kup_host::node::join_host::{Description, JoinHost};
 
-const HOST: &str = "join_host";
 /// Number of seconds within which the cluster notices that a node has lost its kubelet.
-const NOTICED: usize = 120;
+const NOTICED: Duration = Duration::from_secs(120);
 
 /// Runs `kubeadm join` for a control plane node whose member of etcd was removed. It gets the authorities, patches and other
 /// files of `source`, which are in no result. An existing Node keeps its labels and taints.
@@ -57,11 +58,10 @@ impl Action for ControlPlaneJoin {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let (api, host) = (cluster::api(context, None, None).await?, &self.host.0);
-        let collect = (HOST, json!({"state": "collected", "patches": self.patches}));
-        let bundle: Json = ask(context, &self.source.0, collect, "bundle").await?;
-        let own = Json::from(
-            cluster::call(context, host, HOST, json!({"state": "described"})).await?.result,
-        );
+        let patches = || self.patches.as_ref().map(|directory| PathBuf::from(&directory.0));
+        let bundle = context.call(&self.source.0, JoinHost::bundle(patches())).await?;
+        let own = context.call(host, JoinHost::describe(None)).await?;
+
         if self.state == State::Checked {
             let cluster =
                 edit_plan::read_maps(&api).await?.map_err(Error::failed)?.configuration.cluster;
@@ -74,7 +74,7 @@ impl Action for ControlPlaneJoin {
         }
         let mut registration =
             json!({"name": host, "ignorePreflightErrors": self.ignore_preflight_errors});
-        if let Some(node) = former_node(context, &api, host, own["is_node"] == true).await? {
+        if let Some(node) = former_node(context, &api, host, own.is_node).await? {
             // kubeadm adds its own taint unless it gets a list.
             let taints = node["spec"]["taints"].as_array().into_iter().flatten();
             let is_of_role = |taint: &&Json| {
@@ -84,33 +84,28 @@ impl Action for ControlPlaneJoin {
         }
         let mut others = Vec::new();
         for other in cluster::control_plane_names(context).iter().filter(|other| *other != host) {
-            let describe = (HOST, json!({"state": "described", "patches": self.patches}));
-            others.extend(ask::<Json>(context, other, describe, "patches").await.ok());
+            let described = context.call(other, JoinHost::describe(patches())).await;
+            others.extend(described.ok().map(|description| description.patches));
         }
         let address = self.peer_url.0.split_once("://").and_then(|(_, rest)| rest.rsplit_once(':'));
-        let arguments = json!({
-            "state": "joined",
-            "bundle": bundle,
-            "others": others,
-            "patches": self.patches,
-            "registration": registration,
-            "address": address.map(|(address, _)| address.trim_matches(['[', ']'])),
-        });
-        cluster::call(context, host, HOST, arguments).await
+        let address = address.map(|(address, _)| address.trim_matches(['[', ']']).to_owned());
+
+        let join = JoinHost::join_with(patches(), bundle, others, registration, address);
+        context.perform(host, join).await
     }
 }
 
 /// Returns the version of the cluster, or the reason why the host cannot join it.
-fn check(host: &Json, cluster: &Json) -> Result<String, String> {
+fn check(host: &Description, cluster: &Json) -> Result<String, String> {
     let version = cluster["kubernetesVersion"].as_str().unwrap_or_default().trim_start_matches('v');
-    if host["is_node"] == true {
+    if host.is_node {
         return Err("it has a kubelet of a cluster, but no manifest of etcd\n\
                     hint: restore the manifest, or run kubeadm reset on the host"
             .to_owned());
     }
-    if host["kubeadm"] != version {
+    if host.kubeadm.as_deref() != Some(version) {
         let found =
-            host["kubeadm"].as_str().map_or("no kubeadm".to_owned(), |it| format!("kubeadm {it}"));
+            host.kubeadm.as_ref().map_or("no kubeadm".to_owned(), |own| format!("kubeadm {own}"));
         return Err(format!(
             "it has {found}\nhint: install a container runtime, and kubeadm, kubelet and kubectl {version}"
         ));
@@ -128,7 +123,8 @@ async fn former_node(
     name: &str,
     has_joined: bool,
 ) -> Result<Option<Json>, Error> {
-    for _ in 0..NOTICED {
+    let poll = Poll::new(NOTICED, Duration::from_secs(1));
+    while !poll.has_expired() {
         match node::get(api, name).await {
             Err(error) if error.is_not_found() => return Ok(None),
             Ok(node) if is_ready(&node) && !has_joined => {
@@ -136,7 +132,7 @@ async fn former_node(
             }
             node => return Ok(Some(node?)),
         }
-        tokio::time::sleep(Duration::from_secs(1)).await;
+        poll.pause().await;
     }
     Err(Error::failed(format!("cannot join {name}: another host runs a node of this name")))
 }

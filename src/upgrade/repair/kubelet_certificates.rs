@@ -2,15 +2,13 @@
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
-use super::ask;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use kup_host::module_utils::args::Text;
-
-const HOST: &str = "kubelet_host";
+use kup_host::node::node_certificates::KubeletHost;
 
 /// Renews the certificates of this host's kubelet, which has to be restarted afterwards. The key is in no result.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -43,25 +41,24 @@ impl Action for KubeletCertificates {
     );
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let call = |arguments| cluster::call(context, &context.host, HOST, arguments);
         if context.check {
             return Ok(Outcome::changed(self.state == State::Renewed));
         }
         if self.state == State::Served {
-            return call(json!({"state": "served"})).await;
+            return context.perform(&context.host, KubeletHost::wait()).await;
         }
-        let own = Json::from(call(json!({"state": "named"})).await?.result);
-        let mut pem = None;
-        if own["is_renewed"] == true {
+
+        let own = context.call(&context.host, KubeletHost::identify()).await?;
+        let mut signed = None;
+        if own.is_renewed {
             let signer = match self.signer {
                 Some(Text(host)) => host,
                 None => cluster::control_plane(context)?.host,
             };
-            let node = own["node"].as_str().unwrap_or(&context.host);
-            let arguments =
-                json!({"state": "signed", "node": node, "configuration": self.configuration});
-            pem = Some(ask::<String>(context, &signer, (HOST, arguments), "pem").await?);
+            let node = own.node.unwrap_or_else(|| context.host.clone());
+            signed =
+                Some(context.call(&signer, KubeletHost::sign(node, self.configuration)).await?);
         }
-        call(json!({"state": "installed", "pem": pem})).await
+        context.perform(&context.host, KubeletHost::install(signed)).await
     }
 }

@@ -1,6 +1,6 @@
 //! Module `kubelet_restart`: whether a node has to be drained before its kubelet restarts.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -12,6 +12,7 @@ use crate::actions::{
 };
 use crate::kubernetes::drain::pod::apiservers;
 use crate::kubernetes::path::field_is;
+use crate::kubernetes::poll::Poll;
 use crate::kubernetes::service::Services;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Pod, Query, is_ready, node};
 use crate::upgrade::precheck::{few, tolerates_all};
@@ -42,15 +43,17 @@ impl Action for KubeletRestart {
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let (api, host, began) =
-            (cluster::api(context, None, None).await?, &context.host, Instant::now());
+        let api = cluster::api(context, None, None).await?;
+        let host = &context.host;
+
+        let poll = Poll::new(RECOVERY, Duration::from_secs(1));
         let Exposure { mut services, can_drain, .. } = loop {
             let exposure = Exposure::find(&api, host).await?;
-            if !exposure.may_recover || began.elapsed() >= RECOVERY {
+            if !exposure.may_recover || poll.has_expired() {
                 break exposure;
             }
             context.progress(format!("waiting for other pods of {}", few(&exposure.services)));
-            tokio::time::sleep(Duration::from_secs(1)).await;
+            poll.pause().await;
         };
         services.sort();
         services.dedup();

@@ -10,27 +10,12 @@ pub(super) mod reconfigure;
 use std::collections::BTreeMap;
 
 use futures::stream::{self, StreamExt};
-use serde::de::DeserializeOwned;
-use serde_json::Value as Json;
 
 use super::precheck::few;
 use crate::actions::output::outcome;
-use crate::actions::{Context, Error, cluster};
 
 /// Number of hosts that are asked in parallel.
 const CONCURRENCY: usize = 50;
-
-/// Runs a module on a host, and parses one value of its result.
-async fn ask<T: DeserializeOwned>(
-    context: &Context,
-    host: &str,
-    (module, arguments): (&str, Json),
-    key: &str,
-) -> Result<T, Error> {
-    let mut result = cluster::call(context, host, module, arguments).await?.result;
-    serde_json::from_value(result.shift_remove(key).unwrap_or_default())
-        .map_err(|error| Error::failed(format!("cannot parse the response of {host}: {error}")))
-}
 
 /// Waits for the work on all hosts, and keeps their order.
 async fn on_each<T>(work: Vec<impl Future<Output = T>>) -> Vec<T> {

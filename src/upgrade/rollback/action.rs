@@ -7,14 +7,14 @@ use futures::stream::{self, StreamExt};
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json, json};
+use serde_json::json;
 
 use super::input::Node;
 use super::objects::Recorded;
 use super::{Case, Host, Plan, World, backups, losses, nodes, preview};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
-    Remote, Repeat, cluster, output,
+    Repeat, cluster, output,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::cluster::Cluster;
@@ -23,8 +23,10 @@ use crate::upgrade::plan::kubelet;
 use kup_host::module_utils::PlannedStep;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::SAVED_STATES;
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::changes::Side;
-use kup_host::node::precheck_host::Etcd;
+use kup_host::node::etcd_status::EtcdStatus;
+use kup_host::node::host_state::HostState;
 use kup_host::version::Version;
 
 /// Number of hosts that are queried in parallel.
@@ -98,6 +100,7 @@ impl Action for RollbackPlan {
     const DECLARATION: Declaration =
         Declaration::new("rollback_plan", Repeat::Reads, Locking::None, ClusterEffect::None)
             .with_part(Part::Rollback);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Rollback>];
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
 
@@ -215,30 +218,17 @@ impl RollbackPlan {
     }
 
     async fn host(&self, context: &Context, name: &str) -> Result<Host, Error> {
-        let remote = cluster::remote(context, name)?;
-        let arguments = Map::from_iter([
-            ("state".to_owned(), json!("listed")),
-            ("folder".to_owned(), json!(self.folder.0)),
-        ]);
-        let mut state = ask(&remote, context.request("host_state", arguments)).await?;
-        let etcd = ask(&remote, context.request("etcd_status", Map::new())).await;
+        let listed = context.call(name, HostState::list(Some(&self.folder.0))).await?;
         // An unresponsive member is one of the failures that a rollback has to handle.
-        let has_no_member = etcd.as_ref().is_ok_and(|found| {
-            let is_none = |key: &str| found.get(key).is_none_or(Json::is_null);
-            is_none("member") && is_none("service")
-        });
-        let etcd = etcd.ok().and_then(|mut found| found.shift_remove("etcd"));
-        let mut part = |key: &str| state.shift_remove(key).unwrap_or_default();
-        let unread = |error: serde_json::Error| {
-            Error::failed(format!("cannot parse the response of the host: {error}"))
-        };
+        let etcd = context.call(name, EtcdStatus::call()).await.ok();
+
         Ok(Host {
-            now: serde_json::from_value(part("now")).map_err(unread)?,
-            certificates: serde_json::from_value(part("certificates")).map_err(unread)?,
-            saved: serde_json::from_value(part("saved")).map_err(unread)?,
-            repository_switched: part("repository_switched") == Json::Bool(true),
-            etcd: etcd.and_then(|etcd| serde_json::from_value::<Option<Etcd>>(etcd).ok()?),
-            has_no_member,
+            now: listed.now,
+            certificates: listed.certificates,
+            saved: listed.saved,
+            repository_switched: listed.repository_switched,
+            has_no_member: etcd.as_ref().is_some_and(|status| status.local().is_none()),
+            etcd: etcd.and_then(|status| status.etcd),
         })
     }
 
@@ -282,13 +272,6 @@ async fn check_api(api: &Api) -> Result<(), String> {
         tokio::time::sleep(PAUSE).await;
     }
     Err(last_error)
-}
-
-async fn ask(
-    remote: &Remote,
-    request: kup_host::agent::protocol::Request,
-) -> Result<Map<String, Json>, Error> {
-    Ok(remote.call(request, Vec::new()).await??.result)
 }
 
 fn message(error: &Error) -> String {

@@ -98,7 +98,7 @@ fn reasons_to_restore(world: &World, version: Version) -> Vec<String> {
     let alarms: BTreeSet<_> = world
         .reachable_control_planes()
         .filter_map(|(_, host)| host.etcd.as_ref())
-        .flat_map(|etcd| etcd.alarms.iter().filter(|alarm| alarm.contains("CORRUPT")))
+        .flat_map(|etcd| etcd.alarms.iter().filter(|alarm| alarm.is_corrupt()))
         .collect();
     reasons.extend(alarms.into_iter().map(|alarm| format!("etcd reports the alarm {alarm}")));
     let apiservers = world

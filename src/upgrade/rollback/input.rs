@@ -7,8 +7,9 @@ use jiff::Timestamp;
 
 use crate::kubernetes::cluster::Cluster;
 use kup_host::node::changes::Side;
+use kup_host::node::etcd_status::Etcd;
 use kup_host::node::host_state::{Now, Record};
-use kup_host::node::precheck_host::{Certificate, Etcd};
+use kup_host::node::precheck_host::Certificate;
 use kup_host::version::Version;
 
 use super::Case;

@@ -3,7 +3,7 @@
 use futures::future::{join_all, try_join_all};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
@@ -13,6 +13,7 @@ use crate::kubernetes::objects::recreatable;
 use crate::kubernetes::{Api, ApiError, Query, Resource, discovery};
 use kup_host::module_utils::args::{Text, TextList};
 use kup_host::module_utils::glob;
+use kup_host::node::changes::objects::ChangesHost;
 use kup_host::node::changes::{Change, Side, State, Undone};
 use kup_host::version::Version;
 
@@ -88,8 +89,8 @@ impl Action for ClusterChanges {
                 self.version.0
             ))
         })?;
-        let mut arguments = json!({"state": self.state, "version": version.to_string()});
-        match self.state {
+
+        let call = match self.state {
             Step::Listed => {
                 let recorded = Recorded::read(context, version).await?;
                 return Ok(
@@ -98,19 +99,24 @@ impl Action for ClusterChanges {
             }
             Step::Undone => return self.undo(context, version).await,
             _ if context.check => return Ok(Outcome::default()),
-            Step::Forgotten => {}
+            Step::Forgotten => ChangesHost::forget(version),
             Step::Begun | Step::Ended => {
                 let api = cluster::api(context, None, None).await?;
-                arguments["objects"] = json!(comparable(&Live::read(&api, &self.include.0).await?));
-                if self.state == Step::Begun {
+                let objects = comparable(&Live::read(&api, &self.include.0).await?);
+                if self.state == Step::Ended {
+                    ChangesHost::end(version, objects)
+                } else {
                     let cluster = Cluster::read(&api).await?;
-                    arguments["cluster"] =
-                        json!(Beginning { cluster, patterns: self.include.0, health: self.health });
+                    let beginning =
+                        Beginning { cluster, patterns: self.include.0, health: self.health };
+                    ChangesHost::begin(version, objects, json!(beginning))
                 }
             }
-        }
+        };
+
         // A node that is lost must not stop the upgrade of the others, or a rollback.
-        let answers = ask_control_planes(context, &arguments).await;
+        let planes = cluster::control_plane_names(context);
+        let answers = join_all(planes.iter().map(|host| context.perform(host, call.clone()))).await;
         answers.into_iter().reduce(Result::or).transpose()?;
         Ok(Outcome::default())
     }
@@ -155,25 +161,29 @@ impl ClusterChanges {
 impl Recorded {
     /// Asks the control plane nodes. One that was not upgraded yet begins a new record with each run, so the earliest counts.
     pub(super) async fn read(context: &Context, version: Version) -> Result<Option<Self>, Error> {
-        let answers = ask_control_planes(
-            context,
-            &json!({"state": "listed", "version": version.to_string()}),
-        )
-        .await;
+        let planes = cluster::control_plane_names(context).into_iter();
+        let calls = planes.map(|host| (host, ChangesHost::list(version))).collect();
         let mut changes = Vec::new();
-        for answer in answers {
+        for (_, answer) in context.call_all(calls).await {
             match answer {
-                Ok(mut result) => changes
-                    .extend(Change::deserialize(result.shift_remove("change").unwrap_or_default())),
+                Ok(listed) => changes.extend(listed.change),
                 // The plan of a rollback reports the host.
                 Err(Error::Unreachable(_)) => {}
                 Err(error) => return Err(error),
             }
         }
-        let earliest = changes.into_iter().min_by(|a, b| a.at.cmp(&b.at));
-        Ok(earliest.and_then(|change| {
-            Some(Self { beginning: Beginning::deserialize(&change.cluster).ok()?, change })
-        }))
+
+        let Some(change) = changes.into_iter().min_by(|a, b| a.at.cmp(&b.at)) else {
+            return Ok(None);
+        };
+        match Beginning::deserialize(&change.cluster) {
+            Ok(beginning) => Ok(Some(Self { beginning, change })),
+            // A rollback can do without it, with the objects of the backup.
+            Err(error) => {
+                context.urgent(format!("cannot use the record of the upgrade's changes: {error}"));
+                Ok(None)
+            }
+        }
     }
 
     /// Returns the description of the cluster before the upgrade.
@@ -212,16 +222,6 @@ impl Recorded {
         }
         change.undo(now, side)
     }
-}
-
-async fn ask_control_planes(
-    context: &Context,
-    arguments: &Json,
-) -> Vec<Result<Map<String, Json>, Error>> {
-    let asked = cluster::control_plane_names(context).into_iter().map(|host| async move {
-        Ok(cluster::call(context, &host, "changes_host", arguments.clone()).await?.result)
-    });
-    join_all(asked).await
 }
 
 fn matches(patterns: &[String], name: &str) -> bool {

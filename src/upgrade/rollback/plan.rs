@@ -205,8 +205,8 @@ fn without_members(world: &World, plan: &Plan) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use kup_host::node::etcd_status::{Etcd, Member};
     use kup_host::node::host_state::Record;
-    use kup_host::node::precheck_host::{Etcd, Member};
 
     use super::*;
     use crate::upgrade::rollback::Host;

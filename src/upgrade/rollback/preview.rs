@@ -1,7 +1,6 @@
 //! The part of a rollback's plan that compares three states: later changes that are kept, and conflicts.
 
 use futures::stream::{self, StreamExt};
-use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::World;
@@ -9,18 +8,10 @@ use super::action::CONCURRENCY;
 use super::case::Case;
 use super::host_plan::HostPlan;
 use super::plan::Plan;
-use crate::actions::{Context, Error, cluster};
+use crate::actions::{Context, Error};
 use crate::kubernetes::Api;
 use kup_host::node::changes::Side;
-
-/// Result of `host_state` in check mode.
-#[derive(Deserialize)]
-struct Preview {
-    kept: Vec<String>,
-    conflicts: Vec<String>,
-    recorded: bool,
-    restored_images: Vec<String>,
-}
+use kup_host::node::host_state::{HostState, Undone};
 
 /// Adds the later changes of hosts and objects. Returns the problems of hosts whose state cannot be read.
 pub(super) async fn add(
@@ -99,15 +90,11 @@ async fn ask(
     host: &str,
     arguments: &Json,
     is_restore: bool,
-) -> Result<Preview, Error> {
-    let mut arguments = arguments.as_object().cloned().unwrap_or_default();
+) -> Result<Undone, Error> {
     let has_manifests = arguments["parts"].as_array().is_some_and(|parts| parts.len() > 1);
-    arguments.insert("snapshot".to_owned(), (is_restore && has_manifests).into());
-    let mut request = context.request("host_state", arguments);
-    request.check = true;
-    let result = cluster::remote(context, host)?.call(request, Vec::new()).await??.result;
-    serde_json::from_value(result.into())
-        .map_err(|error| Error::failed(format!("cannot parse the response of the host: {error}")))
+    let arguments = arguments.as_object().cloned().unwrap_or_default();
+    let undo = HostState::undo(arguments, is_restore && has_manifests);
+    context.with_check(true).call(host, undo).await
 }
 
 async fn add_objects(api: Option<&Api>, world: &World, side: Side, plan: &mut Plan) {

@@ -5,21 +5,19 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, output,
 };
 use crate::inventory::CONTROL_PLANES;
 use kup_host::module_utils::args::{Flag, Number};
-use kup_host::node::precheck_host::Etcd;
+use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::node::etcd_status::{EtcdStatus, Status};
 
 /// Largest number of revisions that are written one by one, without `--bump-revision`.
 const WRITABLE: i64 = 1_000_000;
 
-/// Reads the members of etcd on the control plane nodes, and fails unless the play has all of them. Returns `peers` and a
-/// `token` for the restored cluster, the highest `revision` (0 if etcd does not respond), and `services`, by host, for members
-/// that are not static pods.
+/// Reads the members of etcd on the control plane nodes, and fails unless the play has all of them.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RestorePlan {}
@@ -37,24 +35,10 @@ pub(crate) struct Members {
     token: String,
 }
 
-/// Result of `etcd_status`.
-#[derive(Deserialize)]
-struct Status {
-    etcd: Option<Etcd>,
-    member: Option<LocalMember>,
-    service: Option<LocalMember>,
-}
-
-#[derive(Deserialize)]
-struct LocalMember {
-    name: String,
-    peer_url: String,
-    service: Option<String>,
-}
-
 impl Action for RestorePlan {
     const DECLARATION: Declaration =
         Declaration::new("restore_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Members>];
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
@@ -65,15 +49,12 @@ impl Action for RestorePlan {
                 "all members have to be restored together: run this without --limit",
             ));
         }
-        let statuses = planes.into_iter().map(|host| async move {
-            let request = context.request("etcd_status", Map::new());
-            let result = cluster::remote(context, &host)?.call(request, Vec::new()).await??.result;
-            let status = serde_json::from_value(Json::Object(result)).map_err(|error| {
-                Error::failed(format!("cannot parse the response of {host}: {error}"))
-            })?;
-            Ok::<_, Error>((host, status))
-        });
-        let statuses = futures::future::try_join_all(statuses).await?;
+
+        let calls = planes.into_iter().map(|host| (host, EtcdStatus::call())).collect();
+        let mut statuses = Vec::new();
+        for (host, status) in context.call_all(calls).await {
+            statuses.push((host, status?));
+        }
         output::outcome(&plan(&statuses).map_err(Error::failed)?)
     }
 }
@@ -81,7 +62,7 @@ impl Action for RestorePlan {
 fn plan(statuses: &[(String, Status)]) -> Result<Members, String> {
     let (mut names, mut peers, mut services) = (Vec::new(), Vec::new(), BTreeMap::new());
     for (host, status) in statuses {
-        let member = status.member.as_ref().or(status.service.as_ref()).ok_or_else(|| {
+        let member = status.local().ok_or_else(|| {
             format!(
                 "{host} has neither a static pod nor a service of etcd: an etcd on other hosts has to be restored with its own tools"
             )
@@ -165,7 +146,7 @@ impl RestoreCheck {
 
 #[cfg(test)]
 mod tests {
-    use kup_host::node::precheck_host::Member;
+    use kup_host::node::etcd_status::{Etcd, LocalMember, Member};
     use serde_json::json;
 
     use super::*;
@@ -182,6 +163,7 @@ mod tests {
             name: name.to_owned(),
             peer_url: format!("https://{name}:2380"),
             service: service.map(str::to_owned),
+            ..LocalMember::default()
         };
         (name.to_owned(), Status { etcd: Some(etcd), member: None, service: Some(local) })
     }

@@ -3,7 +3,7 @@
 use futures::stream::{self, StreamExt};
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::action::CONCURRENCY;
 use super::case::Case;
@@ -15,9 +15,13 @@ use crate::actions::{
 };
 use crate::upgrade::precheck::{Examination, Finding, Id, Ignore, Report, read_all};
 use crate::upgrade::trial::copy::{self, Copy};
+use kup_host::module_utils::args::HostPath;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
+use kup_host::node::host_state::{Checked, HostState};
+use kup_host::node::image_pull::ImagePull;
 use kup_host::node::trial_host::Refusal;
+use kup_host::node::trial_host::TrialHost;
 
 /// Starts the previous programs on hosts whose settings were changed since the upgrade, isolated as in `trial`, and fails
 /// if they refuse them. The cluster is only read.
@@ -104,14 +108,18 @@ impl RollbackTrial {
         let mut examination = Examination::default();
         if !previous.is_empty() {
             context.progress(format!("starting {} on {name}", plan.version));
-            let arguments = json!({
-                "version": plan.kubelet_version,
-                "package_version": back.packages.get("kubelet").cloned().unwrap_or_else(|| format!("{}-*", plan.kubelet_version)),
-                "repository": if self.repository.as_ref().is_some_and(|it| it.0 == "keep") { "keep" } else { "switch" },
-                "programs": self.programs,
-                "folder": self.folder,
-                "previous": previous,
-            });
+            let package = back.packages.get("kubelet").cloned();
+            let package = package.unwrap_or_else(|| format!("{}-*", plan.kubelet_version));
+            let keeps = self.repository.as_ref().is_some_and(|repository| repository.0 == "keep");
+            let arguments = TrialHost {
+                version: Some(Text(plan.kubelet_version.clone())),
+                package_version: Some(Text(package)),
+                repository: Some(Text(if keeps { "keep" } else { "switch" }.to_owned())),
+                programs: self.programs.clone(),
+                folder: self.folder.as_ref().map(|folder| HostPath(folder.into())),
+                previous,
+                ..TrialHost::default()
+            };
             let copy = Copy::start(context, cluster::remote(context, name)?, arguments).await?;
             let examined = match copy.is_running() && reads {
                 true => examine(context, &copy, &plan.version).await,
@@ -178,10 +186,10 @@ async fn missing_packages(
     if back.changes.is_empty() || back.joined {
         return Ok(None);
     }
-    let arguments = json!({"state": "checked", "path": back.kubelet_state});
-    let result = Json::from(cluster::call(context, host, "host_state", arguments).await?.result);
-    let missing = Vec::<String>::deserialize(&result["missing"]).unwrap_or_default();
-    let reason = result["reason"].as_str().map(|reason| format!(": {reason}")).unwrap_or_default();
+    let Checked { missing, reason } =
+        context.call(host, HostState::check(&back.kubelet_state)).await?;
+
+    let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
     let evidence = format!("neither a repository nor the cache has {}{reason}", missing.join(", "));
     let finding = Finding::error(Id::RollbackPackageMissing, host, evidence)
         .fix("add the packages to the repository again, or copy them to the cache of the package manager");
@@ -194,15 +202,13 @@ async fn missing_images(
     back: &HostPlan,
     plan: &Plan,
 ) -> Result<Vec<Finding>, Error> {
-    let arguments = json!({"images": ([&back.images[..], &plan.addon_images].concat())});
-    let result = Json::from(cluster::call(context, host, "image_pull", arguments).await?.result);
-    let refused = result["refused"].as_object().into_iter().flatten().map(|(image, reason)| {
-        let evidence = format!(
-            "{image} is gone, and cannot be pulled: {}",
-            reason.as_str().unwrap_or_default()
-        );
+    let images = [&back.images[..], &plan.addon_images].concat();
+    let pulled = context.call(host, ImagePull::call(images)).await?;
+
+    let refused = pulled.refused.iter().map(|(image, reason)| {
+        let evidence = format!("{image} is gone, and cannot be pulled: {reason}");
         Finding::error(Id::ImageNotPullable, host, evidence)
-            .error_if(result["kubelet_may_pull"] != true)
+            .error_if(!pulled.kubelet_may_pull)
             .fix("add the image to the registry again, or import it on the host")
     });
     Ok(refused.collect())

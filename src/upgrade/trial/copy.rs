@@ -9,7 +9,7 @@ use crate::events::EXPLANATION;
 use crate::kubernetes::{Api, Source, connect};
 use crate::secret::Secret;
 use crate::upgrade::precheck::{Examination, FINDINGS_WIDTH, Finding, Id, Report};
-use kup_host::node::trial_host::{Refusal, Started, Usage};
+use kup_host::node::trial_host::{Refusal, Started, TrialHost, Usage};
 
 /// Time for the copy to answer. It does not come back if it was killed.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -18,7 +18,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 pub(crate) struct Copy<'a> {
     context: &'a Context,
     remote: Remote,
-    arguments: Json,
+    arguments: TrialHost,
     started: Started,
 }
 
@@ -34,10 +34,9 @@ impl<'a> Copy<'a> {
     pub(crate) async fn start(
         context: &'a Context,
         remote: Remote,
-        mut arguments: Json,
+        arguments: TrialHost,
     ) -> Result<Self, Error> {
-        arguments["state"] = "started".into();
-        let started = start(context, &remote, arguments.clone()).await?;
+        let started = start(context, &remote, &arguments).await?;
         Ok(Self { context, remote, arguments, started })
     }
 
@@ -59,7 +58,7 @@ impl<'a> Copy<'a> {
         self,
         examined: Result<Examination, Error>,
     ) -> Result<(Examination, Vec<Refusal>), Error> {
-        let Self { context, remote, mut arguments, started } = self;
+        let Self { context, remote, arguments, started } = self;
         let skipped = |reason: String| Finding::warning(Id::TrialSkipped, &remote.host, reason);
         let mut examination = Examination::default();
         if started.port.is_some() {
@@ -80,9 +79,9 @@ impl<'a> Copy<'a> {
         let mut current = Started::default();
         if !started.refusals.iter().all(Refusal::is_certain) {
             context.progress("starting the current version in the same way");
-            arguments["current"] = true.into();
-            (arguments["previous"], arguments["changes"]) = (json!([]), json!([]));
-            current = start(context, &remote, arguments).await?;
+            let unchanged =
+                TrialHost { current: true, previous: Vec::new(), changes: Vec::new(), ..arguments };
+            current = start(context, &remote, &unchanged).await?;
             stop(context, &remote).await?;
         }
         let (own, refusals): (Vec<_>, _) = started.refusals.into_iter().partition(|refusal| {
@@ -103,28 +102,19 @@ impl<'a> Copy<'a> {
     }
 }
 
-/// Calls the host's part of the trial.
-async fn call(context: &Context, remote: &Remote, arguments: Json) -> Result<Outcome, Error> {
-    let Json::Object(arguments) = arguments else { return Err(Error::failed("no arguments")) };
-    Ok(remote.call(context.request("trial_host", arguments), Vec::new()).await??)
-}
-
-async fn start(context: &Context, remote: &Remote, arguments: Json) -> Result<Started, Error> {
-    let outcome = match call(context, remote, arguments).await {
+async fn start(context: &Context, remote: &Remote, trial: &TrialHost) -> Result<Started, Error> {
+    match context.call(&remote.host, trial.start()).await {
         // Neither an upgrade nor a rollback depends on the trial.
         Err(Error::Failed(failure)) => {
-            return Ok(Started { skipped: Some(failure.msg), ..Started::default() });
+            Ok(Started { skipped: Some(failure.msg), ..Started::default() })
         }
-        outcome => outcome?,
-    };
-    serde_json::from_value(Json::Object(outcome.result))
-        .map_err(|error| Error::failed(format!("cannot parse the response of the host: {error}")))
+        started => started,
+    }
 }
 
 /// Ends the trial, and returns the memory that it has used.
 async fn stop(context: &Context, remote: &Remote) -> Result<Option<Usage>, Error> {
-    let mut result = call(context, remote, json!({"state": "stopped"})).await?.result;
-    Ok(result.shift_remove("memory").and_then(|usage| serde_json::from_value(usage).ok()))
+    Ok(context.call(&remote.host, TrialHost::stop()).await?.memory)
 }
 
 pub(crate) fn skipped_in_check_mode() -> Outcome {

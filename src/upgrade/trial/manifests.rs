@@ -1,12 +1,13 @@
 //! The user's manifests, applied to the copy of the cluster.
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value as Json;
 use tokio::process::Command;
 
 use crate::actions::Error;
+use crate::kubernetes::poll::Poll;
 use crate::kubernetes::restore::order::rank;
 use crate::kubernetes::{Api, ApiError, Resource};
 use crate::source;
@@ -120,14 +121,12 @@ pub(super) async fn apply(api: &Api, manifests: &[Manifest]) -> Result<Vec<Findi
 async fn apply_one(api: &Api, object: &Json) -> Result<(), ApiError> {
     let text = |pointer: &str| object.pointer(pointer).and_then(Json::as_str);
     let (version, kind) = (text("/apiVersion").unwrap_or(""), text("/kind").unwrap_or(""));
-    let begun = Instant::now();
+    let poll = Poll::new(TIMEOUT, PAUSE);
     let resource = loop {
         match Resource::find(api, version, kind).await {
             // Its definition may have been created just now.
-            Err(_)
-                if version.contains('.') && begun.elapsed() < TIMEOUT && !is_built_in(version) =>
-            {
-                tokio::time::sleep(PAUSE).await;
+            Err(_) if version.contains('.') && !poll.has_expired() && !is_built_in(version) => {
+                poll.pause().await;
             }
             found => break found?,
         }

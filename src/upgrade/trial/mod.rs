@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use self::copy::Copy;
 use super::edits::Plan;
@@ -19,9 +19,11 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Remote, Repeat, cluster,
 };
 use crate::kubernetes::{Api, ApiPath};
+use kup_host::module_utils::args::HostPath;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
 use kup_host::node::emulation::Step;
+use kup_host::node::trial_host::TrialHost;
 use kup_host::version::Version;
 
 /// Starts etcd and the API server of the next version on a copy of the cluster, isolated on the first control plane,
@@ -115,9 +117,7 @@ impl Action for Trial {
             )?;
             let earlier = examination.findings;
             examination =
-                match edit_plan::create(context, &api, &planes, target, settings, &Json::Null)
-                    .await?
-                {
+                match edit_plan::create(context, &api, &planes, target, settings, None).await? {
                     Ok(plan) => self.try_version(context, &api, &remote, &plan, &objects).await?,
                     missing => {
                         Examination { findings: edit_findings(&missing), ..Examination::default() }
@@ -146,15 +146,16 @@ impl Trial {
         let patches: BTreeMap<_, _> =
             keeping.patches_of_user.into_iter().chain(keeping.patches).collect();
         let package = self.package_version.as_ref().map(|version| version.0.clone());
-        let arguments = json!({
-            "version": plan.target.to_string(),
-            "package_version": package.unwrap_or_else(|| format!("{}-*", plan.target)),
-            "repository": self.repository.0,
-            "programs": self.programs,
-            "folder": self.folder,
-            "configuration": plan.configuration(),
-            "patches": patches,
-        });
+        let arguments = TrialHost {
+            version: Some(Text(plan.target.to_string())),
+            package_version: Some(Text(package.unwrap_or_else(|| format!("{}-*", plan.target)))),
+            repository: Some(self.repository.clone()),
+            programs: self.programs.clone(),
+            folder: self.folder.as_ref().map(|folder| HostPath(folder.into())),
+            configuration: plan.configuration(),
+            patches,
+            ..TrialHost::default()
+        };
         let copy = Copy::start(context, remote.clone(), arguments).await?;
         let keeps = self.keep.0 && plan.settings.step == self.step;
         let examined = match copy.is_running() {

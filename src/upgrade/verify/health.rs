@@ -1,7 +1,7 @@
 //! Module `k8s_health`: finds objects that do not work, and those that worked before.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -13,8 +13,8 @@ use crate::actions::{
 use crate::events::UNHEALTHY;
 use crate::kubernetes::health::{Health, Unhealthy};
 use crate::kubernetes::patience::Patience;
+use crate::kubernetes::poll::Poll;
 use crate::upgrade::guard::workloads::baseline;
-use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 
 /// Longest interval between checks while objects may recover.
@@ -68,7 +68,7 @@ impl Action for K8sHealth {
         let timeout = Duration::from_secs(seconds);
         let mut patience = Patience::new(timeout, self.extend_timeout.0);
         let mut rollouts = Rollouts::default();
-        let began = Instant::now();
+        let poll = Poll::unlimited(PAUSE).with_backoff();
         loop {
             let health = Health::read(&api).await?.without(&self.ignore.0);
             let broken = before.as_ref().map(|before| health.broken_since(before));
@@ -81,13 +81,13 @@ impl Action for K8sHealth {
             if self.accept_rollouts.0 {
                 broken.retain(|one| !rollouts.is_advancing(one));
             }
-            if broken.is_empty() || Instant::now() + PAUSE > patience.deadline() {
+            if broken.is_empty() || patience.has_expired() {
                 let outcome = outcome(&health, &broken, before.as_ref())?;
                 let lines: Vec<_> = health.unhealthy.iter().map(Unhealthy::line).collect();
                 return Ok(if self.report.0 { outcome.with(UNHEALTHY, lines) } else { outcome });
             }
             context.progress(format!("waiting for {}", named(&broken)));
-            tokio::time::sleep(deadline::pause(began, PAUSE)).await;
+            poll.pause_before(patience.deadline()).await;
         }
     }
 }

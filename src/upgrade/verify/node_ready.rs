@@ -1,6 +1,6 @@
 //! Module `node_ready`: waits until a node works again.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -9,8 +9,8 @@ use serde_json::Value as Json;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
+use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, CollectionPath, is_ready, node};
-use kup_host::deadline;
 use kup_host::module_utils::args::{Number, Text};
 
 /// Longest interval between checks.
@@ -50,8 +50,8 @@ impl Action for NodeReady {
             cluster::persistent_api(context, self.kubeconfig.as_deref(), self.context.as_deref())
                 .await?;
         let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
-        let (began, end) = (Instant::now(), deadline::after(Duration::from_secs(seconds)));
-        let (api, name) = (api.with_end(end), &context.host);
+        let poll = Poll::new(Duration::from_secs(seconds), PAUSE).with_backoff();
+        let (api, name) = (api.with_end(poll.end()), &context.host);
         let version = self.kubelet_version.0.trim_start_matches('v');
         let mut first_renewal = None;
         loop {
@@ -68,14 +68,14 @@ impl Action for NodeReady {
                 Err(reason) => Some(reason),
             };
             let Some(reason) = reason else { return Ok(Outcome::default()) };
-            if Instant::now() >= end {
+            if poll.has_expired() {
                 return Err(Error::failed(format!(
                     "node {name} is not back after {seconds} seconds: {reason}\n\
                      hint: read 'journalctl -u kubelet' on the host"
                 )));
             }
             context.progress(format!("waiting for node {name}: {reason}"));
-            tokio::time::sleep(deadline::pause(began, PAUSE)).await;
+            poll.pause().await;
         }
     }
 }

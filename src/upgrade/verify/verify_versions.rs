@@ -1,6 +1,6 @@
 //! Module `verify_versions`: checks nodes and control plane components after an upgrade or a rollback.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -11,9 +11,9 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
 };
 use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{CollectionPath, Query, components, is_ready, node};
 use crate::upgrade::plan;
-use kup_host::deadline;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::node::emulation;
 use kup_host::node::layout::{COMPONENTS, STATIC_PODS};
@@ -74,7 +74,7 @@ impl Action for VerifyVersions {
         let query =
             Query::default().with_labels(&format!("component in ({})", STATIC_PODS.join(",")));
         let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
-        let (began, end) = (Instant::now(), deadline::after(Duration::from_secs(seconds)));
+        let poll = Poll::new(Duration::from_secs(seconds), PAUSE).with_backoff();
         loop {
             let mut nodes = node::all(&api).await?;
             // Other nodes were not changed.
@@ -86,7 +86,7 @@ impl Action for VerifyVersions {
             let kubelet =
                 Some(self.kubelet_version.0.trim_start_matches('v')).filter(|it| !it.is_empty());
             let kubelet = if self.kubelets.0 { kubelet.unwrap_or(&own) } else { "" };
-            let waits = began.elapsed() < NODE_TIME;
+            let waits = poll.elapsed() < NODE_TIME;
             let pods = api.list(&PODS, &query).await?;
             let components = components::from_cluster(&[], &pods);
             let emulating =
@@ -108,11 +108,11 @@ impl Action for VerifyVersions {
                     .with("emulates", emulates));
             }
             let texts: Vec<_> = problems.iter().map(|problem| &*problem.text).collect();
-            if Instant::now() >= end || problems.iter().any(|problem| !problem.may_heal) {
+            if poll.has_expired() || problems.iter().any(|problem| !problem.may_heal) {
                 return Err(Failure::new(texts.join("\n")).with("problems", json!(texts)).into());
             }
             context.progress(format!("waiting: {}", texts.join("; ")));
-            tokio::time::sleep(deadline::pause(began, PAUSE)).await;
+            poll.pause().await;
         }
     }
 }

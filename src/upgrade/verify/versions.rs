@@ -4,13 +4,14 @@ use futures::stream::{self, StreamExt};
 use jiff::ZonedDateTime;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Map, json};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::components::{self, Component};
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, node};
+use kup_host::node::host_state::HostState;
 
 /// Number of hosts that are queried in parallel.
 const CONCURRENCY: usize = 20;
@@ -73,15 +74,17 @@ async fn read(api: &Api) -> Result<Vec<Component>, ApiError> {
 
 /// Reads the versions of programs that the API does not know.
 async fn packages(context: &Context, host: &str) -> Result<Vec<Component>, Error> {
-    let arguments = Map::from_iter([("state".to_owned(), json!("listed"))]);
-    let remote = cluster::remote(context, host)?;
-    let result = remote.call(context.request("host_state", arguments), Vec::new()).await??.result;
+    let now = context.call(host, HostState::list(None)).await?.now;
+
     let version = |name: &str| {
-        let now = result.get("now")?;
-        let package = now.pointer(&format!("/packages/{name}")).and_then(Json::as_str);
+        let program = match name {
+            "kubeadm" => now.kubeadm.as_deref(),
+            "kubelet" => now.kubelet.as_deref(),
+            _ => None,
+        };
         // The part after the dash belongs to the package.
-        let package = package.and_then(|version| version.split('-').next());
-        now.get(name).and_then(Json::as_str).or(package).map(str::to_owned)
+        let package = now.packages.get(name).and_then(|version| version.split('-').next());
+        program.or(package).map(str::to_owned)
     };
     let component = |name: &str| {
         let (name, host) = (name.to_owned(), host.to_owned());

@@ -2,7 +2,7 @@
 
 pub(crate) mod files;
 mod merge;
-pub(super) mod objects;
+pub mod objects;
 mod store;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,21 +2,21 @@
 //! from any machine finds them, also without the API.
 
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
 
 use super::{Change, State, Store};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 use crate::node::edits::record::{self, PREVIOUS};
 use crate::node::layout::Root;
 use crate::version::Version;
 
 /// Writes or reads the records of objects.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ChangesHost {
+pub struct ChangesHost {
     /// Action.
     state: Action,
     /// Target of the upgrade, or of the rollback.
@@ -29,14 +29,41 @@ pub(crate) struct ChangesHost {
     cluster: Json,
 }
 
-#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum Action {
     Begun,
     Ended,
-    /// Returns the changes since the version as `change`.
     Listed,
     Forgotten,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Listed {
+    /// The changes since the version, if any were recorded.
+    pub change: Option<Change>,
+}
+
+impl ChangesHost {
+    pub fn begin(target: Version, objects: State, cluster: Json) -> Call {
+        Call::new(&Self { objects, cluster, ..Self::new(Action::Begun, target) })
+    }
+
+    pub fn end(target: Version, objects: State) -> Call {
+        Call::new(&Self { objects, ..Self::new(Action::Ended, target) })
+    }
+
+    pub fn list(since: Version) -> Call<Listed> {
+        Call::new(&Self::new(Action::Listed, since))
+    }
+
+    pub fn forget(since: Version) -> Call {
+        Call::new(&Self::new(Action::Forgotten, since))
+    }
+
+    fn new(state: Action, version: Version) -> Self {
+        Self { state, version: version.to_string(), objects: State::new(), cluster: Json::Null }
+    }
 }
 
 impl Module for ChangesHost {
@@ -58,7 +85,7 @@ impl Module for ChangesHost {
                 store.forget(version)?;
             }
             Action::Listed => {
-                return Ok(Outcome::default().with("change", json!(store.since(version)?)));
+                return Ok(Outcome::from_output(&Listed { change: store.since(version)? }));
             }
         }
         Ok(Outcome::default())

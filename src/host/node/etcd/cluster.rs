@@ -6,6 +6,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use super::Alarm;
 use super::{Client, LocalMember, metrics};
 use crate::module_utils::{Context, Failure, bolt};
 use crate::node::layout::{self, Root};
@@ -22,8 +23,7 @@ pub struct Etcd {
     /// Reason why etcd did not respond.
     pub error: Option<String>,
     pub members: Vec<Member>,
-    /// Active alarms, such as `NOSPACE of member 1234…`.
-    pub alarms: Vec<String>,
+    pub alarms: Vec<Alarm>,
     /// Maximum size of the database in bytes.
     pub quota: u64,
     /// Differences between the members and those that the database of this host's member lists, which
@@ -180,7 +180,7 @@ fn member_status(member: &Json, cluster: &Json, health: &[Json], status: &[Json]
 }
 
 /// Formats an alarm, given as a number or in newer versions as a name, with the member's ID.
-fn alarm(alarm: &Json) -> String {
+fn alarm(alarm: &Json) -> Alarm {
     let kind = match alarm.get("alarm") {
         Some(Json::Number(number)) => match number.as_u64() {
             Some(1) => "NOSPACE".to_owned(),
@@ -191,7 +191,7 @@ fn alarm(alarm: &Json) -> String {
         _ => "unknown alarm".to_owned(),
     };
     let id = alarm.get("memberID").and_then(Json::as_u64).unwrap_or_default();
-    format!("{kind} of member {id:x}")
+    Alarm { kind, member: format!("{id:x}") }
 }
 
 #[cfg(test)]
@@ -220,7 +220,7 @@ mod tests {
         assert_eq!((first.revision, second.revision), (7, 0));
         assert!(!second.healthy && second.error == "context deadline exceeded");
         assert!(third.learner && third.error.contains("not started"));
-        assert_eq!(etcd.alarms, ["NOSPACE of member b"]);
+        assert_eq!(json!(etcd.alarms), json!(["NOSPACE of member b"]));
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::module_utils::{Context, Failure};
 use crate::node::layout::{self, ETCD, Root};
@@ -11,8 +11,9 @@ use crate::node::static_pod::{self, Manifest};
 const DATA: &str = "/var/lib/etcd";
 
 /// Endpoint, certificates and directories of an etcd member.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub(crate) struct LocalMember {
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LocalMember {
     /// Empty if there is no manifest.
     pub name: String,
     pub endpoint: String,
@@ -42,7 +43,7 @@ pub(crate) struct LocalMember {
 
 /// Files with which a client authenticates.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Credentials {
+pub struct Credentials {
     pub ca: PathBuf,
     pub certificate: PathBuf,
     pub key: PathBuf,

@@ -3,6 +3,7 @@
 //! [`LocalMember`] has the settings of this host's member, [`Client`] runs etcdctl with them, and [`status`] lists all
 //! members. While etcd is stopped, [`tool`] restores a snapshot, and [`data`] moves the previous data aside.
 
+mod alarm;
 mod client;
 mod cluster;
 pub(crate) mod data;
@@ -11,7 +12,8 @@ mod member;
 mod metrics;
 pub(crate) mod tool;
 
+pub use alarm::Alarm;
 pub(crate) use client::Client;
 pub(crate) use cluster::status;
 pub use cluster::{Etcd, Member};
-pub(crate) use member::{Credentials, LocalMember};
+pub use member::{Credentials, LocalMember};

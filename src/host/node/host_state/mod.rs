@@ -21,16 +21,18 @@ use std::path::{Path, PathBuf};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Map, Value as Json};
 
 use super::changes::Side;
 use super::edits::record as edits;
 use super::layout::Root;
+use super::pki::Certificate;
 use super::upgrade_process;
 use crate::module_utils::args::{Flag, HostPath, Text};
 use crate::module_utils::programs::SAVED_STATES;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, declaration,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
+    declaration, schema_of,
 };
 use crate::version::Version;
 pub(super) use previous::missing as missing_packages;
@@ -43,7 +45,7 @@ const RECORD: &str = "state.json";
 const KUBEADM: i64 = 900;
 
 /// Saves the files that an upgrade changes on a host, lists saved states, or restores one.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HostState {
     /// Action: `saved` saves the current state, `listed` returns the current and the saved states
@@ -81,7 +83,7 @@ pub struct HostState {
     snapshot: Flag,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
     Saved,
@@ -117,6 +119,43 @@ fn all_parts() -> Vec<Part> {
     vec![Part::Sources, Part::Pki, Part::Config, Part::Kubelet, Part::Manifests]
 }
 
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Listed {
+    /// For `listed`: the versions of the host's `packages`, `kubeadm`, `kubelet` and `components`.
+    #[schemars(with = "Map<String, Json>")]
+    pub now: Now,
+    /// For `listed`: the saved states, the latest last, each with its `version` and `path`.
+    #[schemars(with = "Vec<Map<String, Json>>")]
+    pub saved: Vec<Record>,
+    /// For `listed`: the host's certificates.
+    #[schemars(with = "Vec<Map<String, Json>>")]
+    pub certificates: Vec<Certificate>,
+    /// For `listed`: whether an interrupted upgrade has switched the package repositories.
+    pub repository_switched: bool,
+    #[schemars(skip)]
+    pub versions: Versions,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Checked {
+    /// For `checked`: the packages that cannot be installed.
+    pub missing: Vec<String>,
+    /// For `checked`: the reason, if the package manager has given one.
+    pub reason: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Undone {
+    /// With `prefer`: the later changes that are kept.
+    pub kept: Vec<String>,
+    /// With `prefer`: the values that both the upgrade and somebody else have changed.
+    pub conflicts: Vec<String>,
+    /// With `prefer`: whether the files from after the upgrade are known.
+    pub recorded: bool,
+    /// With `prefer`: the images of the restored static pods.
+    pub restored_images: Vec<String>,
+}
+
 impl Module for HostState {
     const DECLARATION: Declaration = Declaration::new(
         "host_state",
@@ -125,6 +164,8 @@ impl Module for HostState {
         ClusterEffect::Changes,
     )
     .with_part(declaration::Part::Backup);
+    const RESULTS: &'static [SchemaOf] =
+        &[schema_of::<Listed>, schema_of::<Checked>, schema_of::<Undone>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         // An upgrade started by a killed run continues without it, and would be saved half-way or
@@ -140,19 +181,20 @@ impl Module for HostState {
                 let now = Now::read(context)?;
                 let saved = saved(&self.folder)?;
                 let certificates = files::certificates(Path::new("/"));
-                let is_switched = previous::is_switched(&saved, &now, context)?;
-                Ok(Outcome::default()
-                    .with("versions", json!(versions_of(now.clone(), &saved)?))
-                    .with("now", json!(now))
-                    .with("repository_switched", is_switched)
-                    .with("saved", json!(saved))
-                    .with("certificates", json!(certificates)))
+                Ok(Outcome::from_output(&Listed {
+                    repository_switched: previous::is_switched(&saved, &now, context)?,
+                    versions: versions_of(now.clone(), &saved)?,
+                    now,
+                    saved,
+                    certificates,
+                }))
             }
             State::Checked => {
                 let missing = previous::missing_of(&self.record()?, context)?;
-                Ok(Outcome::default()
-                    .with("missing", missing.packages)
-                    .with("reason", missing.reason))
+                Ok(Outcome::from_output(&Checked {
+                    missing: missing.packages,
+                    reason: missing.reason,
+                }))
             }
             State::Restored => self.restore(context),
         }
@@ -160,6 +202,39 @@ impl Module for HostState {
 }
 
 impl HostState {
+    /// Lists the saved states in a directory, or in the default one.
+    pub fn list(folder: Option<&str>) -> Call<Listed> {
+        let folder = folder.map_or_else(default_dir, |folder| HostPath(folder.into()));
+        Call::new(&Self { folder, ..Self::new(State::Listed) })
+    }
+
+    /// Checks whether the packages of the saved state in a directory can be installed.
+    pub fn check(path: &str) -> Call<Checked> {
+        Call::new(&Self { path: Some(HostPath(path.into())), ..Self::new(State::Checked) })
+    }
+
+    /// Restores a state with the arguments of a rollback's plan, which include `prefer`.
+    pub fn undo(mut arguments: Map<String, Json>, snapshot: bool) -> Call<Undone> {
+        arguments.insert("snapshot".to_owned(), snapshot.into());
+        Call::from_arguments::<Self>(arguments)
+    }
+
+    fn new(state: State) -> Self {
+        Self {
+            state,
+            folder: default_dir(),
+            control_plane: None,
+            backup: None,
+            path: None,
+            parts: all_parts(),
+            keep: Vec::new(),
+            prefer: None,
+            version: None,
+            components: BTreeMap::new(),
+            snapshot: Flag(false),
+        }
+    }
+
     /// Returns the record of the state in `path`, or one with only the version of a host that has none.
     fn record(&self) -> Result<Record, Failure> {
         match (&self.path, self.version.as_ref().filter(|_| self.prefer.is_some())) {

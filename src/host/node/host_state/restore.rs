@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::record::Record;
 use super::undo::{self, Undo};
-use super::{HostState, Part, archive, encryption, files, previous};
+use super::{HostState, Part, Undone, archive, encryption, files, previous};
 use crate::module_utils::args::HostPath;
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::{Context, Diff, Failure, Outcome, packages};
@@ -43,11 +43,12 @@ impl HostState {
             if !context.check {
                 Store::FILES.settle(version(record)?, &undo.undone.state)?;
             }
-            Ok(outcome
-                .with("restored_images", undo.images())
-                .with("recorded", undo.is_recorded)
-                .with("kept", undo.undone.kept)
-                .with("conflicts", undo.undone.conflicts))
+            Ok(outcome.with_output(&Undone {
+                restored_images: undo.images(),
+                recorded: undo.is_recorded,
+                kept: undo.undone.kept,
+                conflicts: undo.undone.conflicts,
+            }))
         })
     }
 

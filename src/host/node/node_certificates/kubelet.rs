@@ -4,13 +4,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER};
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 use crate::node::certificate::Parsed;
 use crate::node::kubeconfig::Kubeconfig;
@@ -23,7 +23,7 @@ const DIRECTORY: &str = "/var/lib/kubelet/pki";
 const CURRENT: &str = "kubelet-client-current.pem";
 
 /// Takes one step of renewing the certificates of a kubelet.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct KubeletHost {
     /// Action to perform.
@@ -38,17 +38,52 @@ pub struct KubeletHost {
     pem: Option<String>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
-    /// Returns the `node` in the kubelet's certificate, and whether that `is_renewed`.
     Named,
-    /// Returns a new certificate with its key as `pem`, on a host with the key of the authority.
     Signed,
-    /// Installs that, and removes a self-signed serving certificate, which the kubelet creates when it starts.
     Installed,
-    /// Waits until the kubelet serves its certificate.
     Served,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Identity {
+    /// Name of the node in the kubelet's certificate.
+    pub node: Option<String>,
+    /// Whether kup-play renews that certificate.
+    pub is_renewed: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Signed {
+    /// The certificate with its key.
+    pub pem: String,
+}
+
+impl KubeletHost {
+    pub fn identify() -> Call<Identity> {
+        Call::new(&Self::new(State::Named))
+    }
+
+    /// Signs a certificate for a node, on a host with the key of the CA.
+    pub fn sign(node: String, configuration: Json) -> Call<Signed> {
+        Call::new(&Self { node, configuration, ..Self::new(State::Signed) })
+    }
+
+    /// Installs that certificate, and removes a self-signed serving certificate, which the kubelet creates when it starts.
+    pub fn install(signed: Option<Signed>) -> Call {
+        Call::new(&Self { pem: signed.map(|signed| signed.pem), ..Self::new(State::Installed) })
+    }
+
+    /// Waits until the kubelet serves its certificate.
+    pub fn wait() -> Call {
+        Call::new(&Self::new(State::Served))
+    }
+
+    fn new(state: State) -> Self {
+        Self { state, node: String::new(), configuration: Json::Null, pem: None }
+    }
 }
 
 impl Module for KubeletHost {
@@ -62,16 +97,17 @@ impl Module for KubeletHost {
         match self.state {
             State::Named => {
                 let (entry, parsed) = client().unzip();
-                let name = parsed.flatten().map(|it| it.common_name);
-                Ok(Outcome::default()
-                    .with(
-                        "node",
-                        name.as_deref().and_then(|name| name.strip_prefix("system:node:")),
-                    )
-                    .with("is_renewed", entry.is_some_and(|entry| entry.fate == Fate::Renewed)))
+                let name = parsed.flatten().map(|parsed| parsed.common_name);
+                let node = name.as_deref().and_then(|name| name.strip_prefix("system:node:"));
+                Ok(Outcome::from_output(&Identity {
+                    node: node.map(str::to_owned),
+                    is_renewed: entry.is_some_and(|entry| entry.fate == Fate::Renewed),
+                }))
             }
-            State::Signed => Ok(Outcome::default()
-                .with("pem", Signer::new(context, &self.configuration)?.kubelet(&self.node)?)),
+            State::Signed => {
+                let pem = Signer::new(context, &self.configuration)?.kubelet(&self.node)?;
+                Ok(Outcome::from_output(&Signed { pem }))
+            }
             State::Installed => {
                 self.pem.as_deref().map_or(Ok(()), install)?;
                 for path in

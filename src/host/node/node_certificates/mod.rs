@@ -20,18 +20,19 @@ use crate::format::Format;
 use crate::module_utils::args::{Number, Text};
 use crate::module_utils::files::write_private;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
+    schema_of,
 };
 use crate::node::layout::Root;
 use crate::node::pki::Signer;
-pub use kubelet::KubeletHost;
+pub use kubelet::{Identity, KubeletHost, Signed};
 pub use list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER};
 
 /// Lists or renews the certificates of a control plane node that kubeadm signs, and the copies of `admin.conf` in home
 /// directories. It needs no API.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct NodeCertificates {
+pub struct NodeCertificates {
     /// Action to perform.
     state: State,
     /// The cluster's `ClusterConfiguration`, for the validity and the kind of keys. Default: those of kubeadm.
@@ -43,7 +44,7 @@ pub(super) struct NodeCertificates {
     timeout: Option<Number>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
     /// Returns all `certificates`, also those of the kubelet and the authorities.
@@ -64,6 +65,19 @@ struct Saved {
     files: BTreeMap<PathBuf, String>,
 }
 
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Listed {
+    /// For `listed`: all certificates, each with its `name`, its `path`, and the time at which it `expires`.
+    #[schemars(with = "Vec<serde_json::Map<String, Json>>")]
+    pub certificates: Vec<Entry>,
+}
+
+impl NodeCertificates {
+    pub fn list(user: Option<Text>) -> Call<Listed> {
+        Call::new(&Self { state: State::Listed, configuration: Json::Null, user, timeout: None })
+    }
+}
+
 impl Module for NodeCertificates {
     const DECLARATION: Declaration = Declaration::new(
         "node_certificates",
@@ -71,6 +85,7 @@ impl Module for NodeCertificates {
         Locking::TakesUnless(&["listed"]),
         ClusterEffect::Changes,
     );
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Listed>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let user = self.user.as_ref().map(|user| user.0.as_str());
@@ -82,8 +97,8 @@ impl Module for NodeCertificates {
         match self.state {
             State::Listed => {
                 let copies = copies::find(user, None).into_iter().map(|copy| copy.entry());
-                let all: Vec<_> = list::all().into_iter().chain(copies).collect();
-                Ok(Outcome::default().with("certificates", json!(all)))
+                let certificates = list::all().into_iter().chain(copies).collect();
+                Ok(Outcome::from_output(&Listed { certificates }))
             }
             _ if context.check => Ok(Outcome::changed(true)),
             State::Saved => {

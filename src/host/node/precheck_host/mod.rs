@@ -11,8 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::Value as Json;
+use serde::{Deserialize, Serialize};
 
 use super::etcd::LocalMember;
 use super::kubelet::{self, options};
@@ -20,12 +19,11 @@ use super::pki;
 use crate::module_utils::args::Text;
 use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 use crate::node::layout::{self, Root};
 use crate::node::{etcd, images};
 
-pub use super::etcd::{Etcd, Member};
 pub use super::kubelet::options::feature_gate_option;
 pub use super::pki::Certificate;
 pub use facts::{Disk, Facts, Manifest, Packages};
@@ -37,7 +35,7 @@ const ETCD_DATA: &str = "/var/lib/etcd";
 const VAR: &str = "/var";
 
 /// Collects the state of a host for the precheck.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PrecheckHost {
     /// Target version of the packages: exact, or with a wildcard (`1.31.*`).
@@ -97,15 +95,20 @@ impl Module for PrecheckHost {
             unread,
             took: begun.elapsed().as_secs_f64(),
         };
-        let result = serde_json::to_value(facts).map_err(|e| Failure::new(e.to_string()))?;
-        let Json::Object(result) = result else {
-            return Err(Failure::new("internal error: the facts are not a mapping"));
-        };
-        Ok(Outcome { result, ..Outcome::default() })
+        Ok(Outcome::from_output(&facts))
     }
 }
 
 impl PrecheckHost {
+    pub fn call(
+        package_version: Text,
+        backup_folder: PathBuf,
+        repository: Option<Text>,
+        programs: Option<Source>,
+    ) -> Call<Facts> {
+        Call::new(&Self { package_version, backup_folder, repository, programs })
+    }
+
     fn disks(&self, context: &Context) -> Vec<Disk> {
         let member = LocalMember::from_manifest(Root::HOST)
             .or_else(|| LocalMember::external(context, Root::HOST));

@@ -13,7 +13,7 @@ use std::time::{Duration, SystemTime};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::edits::patches::Directory;
 use super::edits::record::{self, SETTINGS};
@@ -26,16 +26,16 @@ use super::static_pod::{Component, component, outage};
 use crate::format::Format;
 use crate::module_utils::files::write_private;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 use crate::node::layout::Root;
 pub use change::Change;
 pub use names::Names;
 
 /// Plans, applies or undoes a change of the settings on this host.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct SettingsHost {
+pub struct SettingsHost {
     /// Action to perform.
     state: State,
     /// The settings, for `planned` and `applied`.
@@ -49,10 +49,9 @@ pub(super) struct SettingsHost {
     timeout: u64,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
-    /// Returns the `plan` for this host.
     Planned,
     /// Writes the files, and waits for the static pods. The kubelet is not restarted.
     Applied,
@@ -103,8 +102,9 @@ impl Module for SettingsHost {
             (unstored.plan, unstored.files) = (self.plan.clone(), BTreeMap::new());
         }
         match self.state {
-            State::Planned => Ok(Outcome::default()
-                .with("plan", json!(self.request.plan(context, &unstored.changes)?))),
+            State::Planned => {
+                Ok(Outcome::from_output(&self.request.plan(context, &unstored.changes)?))
+            }
             _ if context.check => Ok(Outcome::changed(true)),
             State::Applied => self.apply(context, unstored),
             State::Restored => {
@@ -117,6 +117,24 @@ impl Module for SettingsHost {
 }
 
 impl SettingsHost {
+    /// Returns what a request would change on the host.
+    pub fn preview(request: Request) -> Call<Plan> {
+        Call::new(&Self { state: State::Planned, request, plan: String::new(), timeout: 0 })
+    }
+
+    pub fn change(request: Request, plan: String, timeout: u64) -> Call {
+        Call::new(&Self { state: State::Applied, request, plan, timeout })
+    }
+
+    pub fn restore(plan: String, timeout: u64) -> Call {
+        Call::new(&Self { state: State::Restored, request: Request::default(), plan, timeout })
+    }
+
+    pub fn complete() -> Call {
+        let request = Request::default();
+        Call::new(&Self { state: State::Completed, request, plan: String::new(), timeout: 0 })
+    }
+
     fn apply(&self, context: &Context, mut unstored: Unstored) -> Result<Outcome, Failure> {
         let Plan { changes, names } = self.request.plan(context, &unstored.changes)?;
         let edits: Vec<_> = changes.iter().map(|change| change.edit.clone()).collect();

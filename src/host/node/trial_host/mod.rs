@@ -31,49 +31,43 @@ use super::edits::render::Configuration;
 use crate::module_utils::args::{HostPath, Text};
 use crate::module_utils::programs::Source;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 pub use launcher::{COMMAND, run};
 pub use memory::Usage;
 
 /// Starts or stops a trial of the next version on a control plane.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TrialHost {
-    /// Desired state: `started` or `stopped`.
-    state: State,
+    /// Stop the trial instead.
+    #[serde(default)]
+    pub stop: bool,
     /// Kubernetes version to try.
-    version: Option<Text>,
+    pub version: Option<Text>,
     /// Version of the packages, with `*` as a wildcard.
-    package_version: Option<Text>,
+    pub package_version: Option<Text>,
     /// Package repository, as `address` of `kube_repository`.
-    repository: Option<Text>,
+    pub repository: Option<Text>,
     /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
-    programs: Option<Source>,
+    pub programs: Option<Source>,
     /// Directory with the host's saved states, as in `kube_packages`.
-    folder: Option<HostPath>,
+    pub folder: Option<HostPath>,
     /// The configuration with which the cluster will be upgraded.
     #[serde(default)]
-    configuration: Configuration,
+    pub configuration: Configuration,
     /// The patches with which this host will be upgraded.
     #[serde(default)]
-    patches: Patches,
+    pub patches: Patches,
     /// Start the programs and manifests that run now instead, to find what fails only because it is in a trial.
     #[serde(default)]
-    current: bool,
+    pub current: bool,
     /// Start the previous version instead, with the files that `host_state` restores with these arguments.
     #[serde(default)]
-    previous: Vec<Json>,
+    pub previous: Vec<Json>,
     /// With `current`: values that are changed in the manifests and in the kubelet's configuration.
     #[serde(default)]
-    changes: Vec<Edit>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-enum State {
-    Started,
-    Stopped,
+    pub changes: Vec<Edit>,
 }
 
 /// Settings of a trial, which its process reads from its standard input.
@@ -133,14 +127,29 @@ pub struct Started {
     pub skipped: Option<String>,
 }
 
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Stopped {
+    pub memory: Option<Usage>,
+}
+
+impl TrialHost {
+    pub fn start(&self) -> Call<Started> {
+        Call::new(self)
+    }
+
+    pub fn stop() -> Call<Stopped> {
+        Call::new(&Self { stop: true, ..Self::default() })
+    }
+}
+
 impl Module for TrialHost {
     const DECLARATION: Declaration =
         Declaration::new("trial_host", Repeat::Reads, Locking::None, ClusterEffect::None)
             .internal();
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
-        if self.state == State::Stopped {
-            return Ok(Outcome::default().with("memory", serde_json::json!(launcher::stop())));
+        if self.stop {
+            return Ok(Outcome::from_output(&Stopped { memory: launcher::stop() }));
         }
         let text = |text: Option<Text>| text.map_or_else(String::new, |text| text.0);
         launcher::start(&Setup {

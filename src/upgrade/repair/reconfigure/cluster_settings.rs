@@ -5,7 +5,7 @@ use std::path::Path;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::plan::Plan;
 use super::proxy;
@@ -20,6 +20,8 @@ use crate::upgrade::trial::copy::Copy;
 use kup_host::module_utils::args::{Text, TextList};
 use kup_host::module_utils::files::write_private;
 use kup_host::node::edits::Edit;
+use kup_host::node::settings_host::SettingsHost;
+use kup_host::node::trial_host::TrialHost;
 
 /// Exports, plans, tries or stores the settings of the control plane, the kubelets and kube-proxy. `node_settings` applies them.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -149,7 +151,8 @@ async fn try_host(
         .as_str()
         .unwrap_or_default()
         .trim_start_matches('v');
-    let arguments = json!({"version": version, "current": true, "changes": changes});
+    let version = Some(Text(version.to_owned()));
+    let arguments = TrialHost { version, current: true, changes, ..TrialHost::default() };
     let copy = Copy::start(context, cluster::remote(context, host)?, arguments).await?;
     let examined = match copy.is_running() {
         true => async { Ok(read_all(&settings.api, &copy.connect().await?.api).await?) }.await,
@@ -184,10 +187,7 @@ async fn store(context: &Context, plan: &Plan, settings: &Settings) -> Result<Ou
         settings.api.merge(&edit_plan::path("v1", "configmaps", name)?, patch).await?;
     }
     proxy::complete(settings).await?;
-    let completed = plan
-        .nodes
-        .keys()
-        .map(|host| cluster::call(context, host, "settings_host", json!({"state": "completed"})));
+    let completed = plan.nodes.keys().map(|host| context.perform(host, SettingsHost::complete()));
     on_each(completed.collect()).await.into_iter().try_for_each(|done| done.map(drop))?;
     Ok(Outcome::changed(!patches.is_empty()))
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::plan::Plan;
 use super::proxy;
@@ -14,6 +14,7 @@ use crate::actions::{
 };
 use kup_host::module_utils::Milestone;
 use kup_host::module_utils::args::Number;
+use kup_host::node::settings_host::SettingsHost;
 
 /// Gives one part of this node the settings of a plan, and waits until it runs with them. The kubelet is not restarted.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -68,16 +69,17 @@ impl Action for NodeSettings {
             proxy::restart(context, &api, Duration::from_secs(timeout)).await?;
             return Ok(Outcome::changed(true).with_milestones(restored));
         }
-        let mut arguments = json!({"state": "restored", "plan": plan.id, "timeout": timeout});
-        if self.state == State::Applied {
+
+        let call = if self.state == State::Applied {
             let settings = Settings::read(context, &plan.input).await?;
             settings.check(&plan.digests)?;
             let places =
                 plan.nodes.get(&context.host).map(|node| node.places.clone()).unwrap_or_default();
-            (arguments["state"], arguments["request"]) =
-                (json!("applied"), json!(settings.request(&places)));
-        }
-        let outcome = cluster::call(context, &context.host, "settings_host", arguments).await?;
+            SettingsHost::change(settings.request(&places), plan.id.clone(), timeout)
+        } else {
+            SettingsHost::restore(plan.id.clone(), timeout)
+        };
+        let outcome = context.perform(&context.host, call).await?;
         Ok(outcome.with_milestones(restored))
     }
 }

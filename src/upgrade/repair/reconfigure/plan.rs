@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::file::{CLUSTER, KUBELET as KUBELET_KIND};
 use super::proxy;
@@ -12,7 +12,7 @@ use super::settings::{Input, Settings};
 use crate::actions::{Context, Error, cluster};
 use crate::upgrade::edits::{self, Fate, HostPlan, edit_plan, is_vital};
 use crate::upgrade::precheck::few;
-use crate::upgrade::repair::{ask, by_line, on_each};
+use crate::upgrade::repair::{by_line, on_each};
 use kup_host::node::edits::patches::would_pin;
 use kup_host::node::edits::{Edit, KUBELET, is_file};
 use kup_host::node::emulation;
@@ -175,8 +175,8 @@ impl Plan {
         settings: &Settings,
     ) -> Result<Vec<(String, settings_host::Plan)>, Error> {
         let asked = self.nodes.iter().map(async |(name, node)| {
-            let arguments = json!({"state": "planned", "request": settings.request(&node.places)});
-            match ask(context, name, ("settings_host", arguments), "plan").await {
+            let preview = settings_host::SettingsHost::preview(settings.request(&node.places));
+            match context.call(name, preview).await {
                 Ok(plan) => Ok((name.clone(), plan)),
                 Err(error) => Err(Error::failed(format!(
                     "cannot use the settings on {name}: {}",
@@ -202,7 +202,7 @@ async fn survey(
     })?;
     let patches = input.patches.clone().map(Into::into);
     let of_edits = edits::Settings { keep: false, drop, patches, ..edits::Settings::default() };
-    let mut plan = edit_plan::create(context, &settings.api, hosts, version, of_edits, &Json::Null)
+    let mut plan = edit_plan::create(context, &settings.api, hosts, version, of_edits, None)
         .await?
         .map_err(Error::failed)?;
     match plan.failures.pop_first() {

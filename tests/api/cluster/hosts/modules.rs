@@ -17,8 +17,10 @@ use kup_host::agent::protocol::Request;
 use kup_host::module_utils::files::digest_of;
 use kup_host::module_utils::{Failure, Milestone, Outcome, Reply};
 use kup_host::node::edits::survey::Survey;
-use kup_host::node::host_state::{Now, Versions};
-use kup_host::node::precheck_host::{Etcd, Facts, Member};
+use kup_host::node::etcd_status::{Etcd, Member};
+use kup_host::node::host_state::{Listed, Now, Versions};
+use kup_host::node::image_pull::Pulled;
+use kup_host::node::precheck_host::Facts;
 use kup_host::node::trial_host::Started;
 
 /// The files that a backup fetches.
@@ -83,8 +85,8 @@ impl Script {
     fn read(&self, host: &Host, module: &str, arguments: &Json) -> Result<Json, Failure> {
         Ok(match module {
             "precheck_host" => json!(facts(host)),
-            "host_state" => json!({"versions": versions(host)}),
-            "kube_versions" => json!({"versions": [number(new())]}),
+            "host_state" => json!(Listed { versions: versions(host), ..Listed::default() }),
+            "kube_versions" => json!({"versions": [number(new())], "errors": {}}),
             "kube_images" => json!({"images": ["pause:3.10"]}),
             "kubelet_status" => json!({"seconds": 3600}),
             "etcd_status" => json!({"etcd": etcd(host), "member": etcd(host).map(|_| json!({}))}),
@@ -108,9 +110,9 @@ impl Script {
                     "path": arguments["path"], "checksum": checksum,
                 }})
             }
+            "image_pull" => json!(Pulled::default()),
             "cluster_lock" => json!({"held": true}),
             "changes_host"
-            | "image_pull"
             | "kube_packages"
             | "kube_repository"
             | "kube_repository_key"

@@ -1,0 +1,53 @@
+//! Typed calls of host modules.
+
+use futures::stream::{self, StreamExt};
+use serde::de::DeserializeOwned;
+
+use super::{Context, Error, Outcome, cluster, output};
+use kup_host::agent::protocol::Request;
+use kup_host::module_utils::Call;
+
+/// Number of hosts that are called concurrently.
+const CONCURRENCY: usize = 50;
+
+impl Context {
+    /// Calls a module on a host of the inventory, and returns its result.
+    pub(crate) async fn call<T: DeserializeOwned>(
+        &self,
+        host: &str,
+        call: Call<T>,
+    ) -> Result<T, Error> {
+        parse_response(host, &self.perform(host, call).await?)
+    }
+
+    /// Calls a module on a host, and returns its whole outcome, for a task that passes it on.
+    pub(crate) async fn perform<T>(&self, host: &str, call: Call<T>) -> Result<Outcome, Error> {
+        let request = self.request_for(call);
+        Ok(cluster::remote(self, host)?.call(request, Vec::new()).await??)
+    }
+
+    /// Calls modules on hosts concurrently. The results have the order of the calls.
+    pub(crate) async fn call_all<T: DeserializeOwned>(
+        &self,
+        calls: Vec<(String, Call<T>)>,
+    ) -> Vec<(String, Result<T, Error>)> {
+        let calls = calls.into_iter().map(|(host, call)| async move {
+            let result = self.call(&host, call).await;
+            (host, result)
+        });
+        stream::iter(calls.collect::<Vec<_>>()).buffered(CONCURRENCY).collect().await
+    }
+
+    pub(crate) fn request_for<T>(&self, call: Call<T>) -> Request {
+        self.request(call.module, call.arguments)
+    }
+}
+
+/// Returns the result of a [`Call`] that was sent in another way.
+pub(crate) fn parse_response<T: DeserializeOwned>(
+    host: &str,
+    outcome: &Outcome,
+) -> Result<T, Error> {
+    output::parse(&outcome.result)
+        .map_err(|error| Error::failed(format!("{host}: {}", error.message())))
+}
