@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Parser;
 
-use crate::cli::error;
+use crate::cli::error::CommandResult;
 use crate::cli::journals;
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::{self, LockOptions};
@@ -33,16 +33,13 @@ pub(super) struct Options {
     pub common: Common,
 }
 
-/// Runs the command; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
-    if !options.common.is_listing()
-        && let Err(error) = clean_here(options.older_than, options.common.check)
-    {
-        return error::failed(&error);
+pub(super) fn run(options: Options) -> CommandResult {
+    if !options.common.is_listing() {
+        clean_here(options.older_than, options.common.check)?;
     }
     // Without an inventory, only this machine is cleaned.
     if options.common.inventory.is_empty() {
-        return 0;
+        return Ok(());
     }
     let assignments = vec![
         Assignment::new("--backups", "clean_backups", options.backups),

@@ -6,7 +6,7 @@ use clap::{Parser, ValueEnum};
 use clap_complete::CompleteEnv;
 use clap_complete::env::Shells;
 
-use crate::cli::error;
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::completers::{self, Typed};
 
 /// Variable in which the shell asks for completions.
@@ -35,7 +35,7 @@ enum Shell {
     Fish,
 }
 
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     let name = match options.shell {
         Shell::Bash => "bash",
         Shell::Zsh => "zsh",
@@ -45,13 +45,9 @@ pub(super) fn run(options: Options) -> u8 {
     let written = Shells::builtins().completer(name).map(|shell| {
         shell.write_registration(VARIABLE, "kup-play", "kup-play", "kup-play", &mut script)
     });
-    match written {
-        Some(Err(error)) => error::failed(&error.into()),
-        _ => {
-            print!("{}", String::from_utf8_lossy(&script));
-            0
-        }
-    }
+    written.transpose().map_err(CommandError::new)?;
+    print!("{}", String::from_utf8_lossy(&script));
+    Ok(())
 }
 
 /// Answers a shell that asks for completions, and exits.

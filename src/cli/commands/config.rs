@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::{ArgAction, Parser, ValueEnum};
 use serde_json::json;
 
+use crate::cli::error::{CommandError, CommandResult};
 use crate::engine::LoadError;
 use crate::exit_code;
 use crate::settings::{Config, Entry, Origin};
@@ -47,25 +48,18 @@ enum Action {
     Init,
 }
 
-/// Runs the command; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
-    let config = match load(options.config_file.as_deref()) {
-        Ok(config) => config,
-        Err(error) => {
-            eprintln!("ERROR! {error}");
-            return error.exit_code();
-        }
-    };
+pub(super) fn run(options: Options) -> CommandResult {
+    let config = load(options.config_file.as_deref())?;
     if options.verbose > 0 {
         config.tell_file();
     }
     match options.action {
         Action::Dump => dump(&config, options.only_changed),
         Action::List => list(),
-        Action::View => return view(&config),
+        Action::View => view(&config)?,
         Action::Init => init(options.disabled),
     }
-    0
+    Ok(())
 }
 
 /// Loads the settings from the given file, or from the one that is found.
@@ -149,19 +143,8 @@ fn init(disabled: bool) {
     }
 }
 
-fn view(config: &Config) -> u8 {
-    let Some(path) = config.file() else {
-        eprintln!("ERROR! Invalid or no config file was supplied");
-        return exit_code::ERROR;
-    };
-    match source::read(path) {
-        Ok(text) => {
-            print!("{text}");
-            0
-        }
-        Err(error) => {
-            eprintln!("ERROR! {error}");
-            exit_code::ERROR
-        }
-    }
+fn view(config: &Config) -> CommandResult {
+    let path = config.file().ok_or(CommandError::new("Invalid or no config file was supplied"))?;
+    print!("{}", source::read(path).map_err(CommandError::new)?);
+    Ok(())
 }

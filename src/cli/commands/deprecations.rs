@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail};
 use clap::{Parser, ValueHint};
 use serde_json::json;
 
-use crate::cli::error;
+use crate::cli::error::{CommandError, CommandResult, exit_with};
 use crate::cli::options::Format;
 use crate::encoding;
 use crate::exit_code;
@@ -73,20 +73,19 @@ struct Results {
     gaps: Vec<Gap>,
 }
 
-/// Runs the command; returns the exit code: 2 if something is left to be changed, otherwise 1 if a manifest cannot be
+/// Exits with status 2 if something is left to be changed, otherwise 1 if a manifest cannot be
 /// read.
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     let mut results = Results::default();
     let checked = results.check(&options);
     results.gaps.iter().for_each(Gap::print);
-    if let Err(error) = checked {
-        return error::failed(&error);
-    }
+    checked?;
+
     print(&options, &results);
     if !results.found.iter().all(|finding| finding.is_fixed) {
-        return exit_code::FAILED;
+        return Err(CommandError::FINDINGS);
     }
-    if results.gaps.iter().any(|gap| gap.is_error) { exit_code::ERROR } else { 0 }
+    if results.gaps.iter().any(|gap| gap.is_error) { exit_with(exit_code::ERROR) } else { Ok(()) }
 }
 
 impl Results {

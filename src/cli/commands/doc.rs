@@ -5,7 +5,7 @@ use clap::Parser;
 use clap_complete::ArgValueCompleter;
 
 use crate::cli::docs::module_docs;
-use crate::cli::error;
+use crate::cli::error::CommandResult;
 use crate::cli::options::common;
 use crate::cli::options::completers;
 use crate::playbook::normalise;
@@ -30,19 +30,12 @@ pub(super) struct Options {
     pub json: bool,
 }
 
-/// Runs the command; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
-    let text = match &options.module {
-        Some(module) if !options.list => explain(module, options.json),
-        _ => Ok(list()),
-    };
-    match text {
-        Ok(text) => {
-            print!("{text}");
-            0
-        }
-        Err(error) => error::failed(&error),
+pub(super) fn run(options: Options) -> CommandResult {
+    match &options.module {
+        Some(module) if !options.list => print!("{}", explain(module, options.json)?),
+        _ => print!("{}", list()),
     }
+    Ok(())
 }
 
 fn list() -> String {
@@ -84,6 +77,14 @@ fn explain(name: &str, json: bool) -> Result<String> {
             text += &textwrap::fill(&argument.description, &options);
             text.push('\n');
         }
+    }
+
+    if !module.results.is_empty() {
+        text += "\nResults:\n";
+    }
+    for value in &module.results {
+        let description = textwrap::fill(&value.description, &options);
+        text += &format!("\n  {} ({})\n{description}\n", value.name, value.kind.replace('`', ""));
     }
     Ok(text)
 }

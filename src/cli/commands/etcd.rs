@@ -1,15 +1,14 @@
 //! `kup-play etcd`: the state of etcd, and the playbooks that repair it.
 
 use clap::{Args, Parser, Subcommand};
-use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::json;
 
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::LockOptions;
 use crate::cli::runner::procedure::{Assignment, Invocation};
 use crate::cli::runner::question::{self, Question};
-use crate::exit_code;
 use crate::upgrade::procedures::{DEFRAGMENT, Procedure, REPLACE_MEMBER};
 use crate::upgrade::repair::etcd_cluster::Status;
 
@@ -77,7 +76,7 @@ impl Repair {
     }
 }
 
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     match options.command {
         Command::Status { format, common } => status(format, &common),
         Command::Defragment(repair) => {
@@ -92,12 +91,9 @@ pub(super) fn run(options: Options) -> u8 {
     }
 }
 
-fn status(format: Format, common: &Common) -> u8 {
+fn status(format: Format, common: &Common) -> CommandResult {
     let Status { is_healthy, members, alarms, quota, lines, .. } =
-        match question::ask(&QUESTION, common, Vec::new()) {
-            Ok(result) => Status::deserialize(Json::Object(result)).unwrap_or_default(),
-            Err(code) => return code,
-        };
+        question::ask(&QUESTION, common, Vec::new())?;
     match format {
         Format::Text => println!("{}", lines.join("\n")),
         Format::Json => println!(
@@ -105,5 +101,5 @@ fn status(format: Format, common: &Common) -> u8 {
             json!({"healthy": is_healthy, "members": members, "alarms": alarms, "quota": quota})
         ),
     }
-    if is_healthy { 0 } else { exit_code::FAILED }
+    if is_healthy { Ok(()) } else { Err(CommandError::FINDINGS) }
 }

@@ -3,6 +3,8 @@
 use clap::Parser;
 use clap::builder::PossibleValuesParser;
 
+use crate::cli::error::CommandResult;
+
 /// Shows the help of a command.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play help", version)]
@@ -13,7 +15,7 @@ pub(super) struct Options {
     pub command: Option<String>,
 }
 
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     let commands = super::all();
     let found = options
         .command
@@ -24,5 +26,5 @@ pub(super) fn run(options: Options) -> u8 {
         None => super::playbooks(&commands),
     };
     print!("{}", definition.render_long_help());
-    0
+    Ok(())
 }

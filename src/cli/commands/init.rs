@@ -9,7 +9,7 @@ use clap::Parser;
 use serde_yaml::{Mapping, Value as Yaml};
 use similar::TextDiff;
 
-use crate::cli::error;
+use crate::cli::error::CommandResult;
 use crate::cli::options::common;
 use crate::encoding;
 use crate::engine::{Prepared, Settings};
@@ -43,20 +43,14 @@ pub(super) struct Options {
     pub diff: bool,
 }
 
-/// Runs the command; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     let done = match (&options.from, options.diff) {
         (Some(source), _) => write_inventory(&options.directory, source),
         (None, true) => diff(&options.directory),
         (None, false) => write(&options.directory),
     };
-    match done {
-        Ok(text) => {
-            print!("{text}");
-            0
-        }
-        Err(error) => error::failed(&error),
-    }
+    print!("{}", done?);
+    Ok(())
 }
 
 /// Writes an inventory with the nodes of a cluster. The built-in playbooks need no copies.

@@ -10,7 +10,7 @@ use clap::Parser;
 use clap_mangen::Man;
 use regex::Regex;
 
-use crate::cli::error;
+use crate::cli::error::CommandResult;
 
 /// The page with the table of exit codes.
 const EXIT_CODES: &str = include_str!("../../../docs/reference/exit-codes.md");
@@ -32,15 +32,12 @@ pub(super) struct Options {
     pub directory: PathBuf,
 }
 
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     let directory = options.directory;
-    let written = fs::create_dir_all(&directory)
+    fs::create_dir_all(&directory)
         .and_then(|()| write(&directory))
-        .with_context(|| format!("cannot write manual pages to {}", directory.display()));
-    match written {
-        Ok(()) => 0,
-        Err(error) => error::failed(&error),
-    }
+        .with_context(|| format!("cannot write manual pages to {}", directory.display()))?;
+    Ok(())
 }
 
 fn write(directory: &Path) -> io::Result<()> {

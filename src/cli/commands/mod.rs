@@ -36,12 +36,13 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches};
 
 use super::options::playbook::Options;
 use super::runner::playbook;
+use crate::cli::error::{self, CommandError, CommandResult};
 use crate::exit_code;
 use crate::source::suggest;
 use crate::upgrade::procedures::{PROCEDURES, Procedure};
 
-/// Runs a command with its parsed arguments; returns the exit code.
-type Run<'a> = &'a dyn Fn(&ArgMatches) -> Result<u8, clap::Error>;
+/// Runs a command with its parsed arguments.
+type Run<'a> = &'a dyn Fn(&ArgMatches) -> Result<CommandResult, clap::Error>;
 
 /// A command and its place in the help.
 #[derive(Clone, Copy)]
@@ -196,17 +197,20 @@ fn options() -> clap::Command {
 
 fn execute(mut definition: clap::Command, arguments: Vec<OsString>, run: Run) -> ExitCode {
     let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default().to_owned();
-    let code = definition
+    let result = definition
         .try_get_matches_from_mut(arguments)
         .and_then(|matches| run(&matches).map_err(|error| error.format(&mut definition)));
-    match code {
-        Ok(code) => ExitCode::from(code),
+    match result {
+        Ok(result) => ExitCode::from(error::report(result)),
         // clap prints help and version to stdout with success, mistakes to stderr.
         Err(error) => {
             let failed = error.use_stderr();
             match misspelt_command(&word).filter(|_| failed) {
                 Some(name) => {
-                    eprintln!("ERROR! there is no command '{word}': did you mean '{name}'?");
+                    CommandError::new(format!(
+                        "there is no command '{word}': did you mean '{name}'?"
+                    ))
+                    .report();
                 }
                 None => drop(error.print()),
             }

@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use clap::{Parser, Subcommand};
 use serde_json::Value as Json;
 
-use crate::cli::error;
+use crate::cli::error::CommandResult;
 use crate::journal::{State, Store, Summary};
 use crate::operator::{self, Settings, manifests};
 
@@ -58,7 +58,7 @@ enum Task {
 const PAUSE: Duration = Duration::from_secs(2);
 const IMAGE: &str = concat!("kup-play:", env!("CARGO_PKG_VERSION"));
 
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     let done = match options.command {
         None => serve(Settings {
             namespace: options.namespace,
@@ -70,10 +70,7 @@ pub(super) fn run(options: Options) -> u8 {
         }
         Some(Task::Start { arguments }) => start(arguments),
     };
-    match done {
-        Ok(()) => 0,
-        Err(error) => error::failed(&error),
-    }
+    Ok(done?)
 }
 
 fn serve(settings: Settings) -> Result<()> {

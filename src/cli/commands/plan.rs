@@ -6,10 +6,10 @@ use clap::Parser;
 use serde_json::json;
 
 use super::precheck;
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
 use crate::cli::options::common::Common;
 use crate::cli::options::target::TargetOptions;
-use crate::exit_code;
 use crate::journal::{State, Store};
 use crate::report::{RunReport, duration};
 use crate::upgrade::precheck::Report;
@@ -29,12 +29,9 @@ pub(super) struct Options {
     pub common: Common,
 }
 
-/// Runs the command; returns the exit code: 2 if something prevents the upgrade.
-pub(super) fn run(options: Options) -> u8 {
-    let report = match precheck::report(&options.common, options.target.variables()) {
-        Ok(report) => report,
-        Err(code) => return code,
-    };
+/// Exits with status 2 if something prevents the upgrade.
+pub(super) fn run(options: Options) -> CommandResult {
+    let report = precheck::report(&options.common, options.target.variables())?;
     let last = last_upgrade(&report);
     match options.format {
         Format::Text => print!("{}", text(&report, last.as_ref())),
@@ -51,7 +48,7 @@ pub(super) fn run(options: Options) -> u8 {
             println!("{plan:#}");
         }
     }
-    if report.errors > 0 { exit_code::FAILED } else { 0 }
+    if report.errors > 0 { Err(CommandError::FINDINGS) } else { Ok(()) }
 }
 
 /// Returns the last completed upgrade of these nodes from this machine.

@@ -3,12 +3,12 @@
 use clap::Parser;
 use serde_json::{Value as Json, json};
 
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
 use crate::cli::options::common::Common;
 use crate::cli::options::target::TargetOptions;
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::question::{self, Question};
-use crate::exit_code;
 use crate::upgrade::precheck::Report;
 
 /// Play that the command runs.
@@ -43,8 +43,8 @@ pub(super) struct Options {
     pub common: Common,
 }
 
-/// Runs the checks; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
+/// Runs the checks.
+pub(super) fn run(options: Options) -> CommandResult {
     if let Some(directory) = &options.fleet.clusters {
         if options.common.is_listing() {
             return fleet::list(directory);
@@ -55,33 +55,20 @@ pub(super) fn run(options: Options) -> u8 {
     if options.pull {
         variables.push(("precheck_pull_images", json!(true)));
     }
-    match report(&options.common, variables) {
-        Ok(report) => print(&options, &report),
-        Err(code) => code,
-    }
+    print(&options, &report(&options.common, variables)?)
 }
 
-/// Runs the checks and returns their report, or the exit code if there is none.
-pub(super) fn report(common: &Common, variables: Vec<(&str, Json)>) -> Result<Report, u8> {
-    let result = question::ask(&QUESTION, common, variables)?;
-    serde_json::from_value(Json::Object(result)).map_err(|error| {
-        eprintln!("ERROR! cannot read the result of the precheck: {error}");
-        exit_code::ERROR
-    })
+/// Runs the checks and returns their report.
+pub(super) fn report(common: &Common, variables: Vec<(&str, Json)>) -> CommandResult<Report> {
+    question::ask(&QUESTION, common, variables)
 }
 
-fn print(options: &Options, report: &Report) -> u8 {
+fn print(options: &Options, report: &Report) -> CommandResult {
     match options.format {
         Format::Text => print!("{}", report.text(options.common.columns())),
-        Format::Json => match serde_json::to_string_pretty(report) {
-            Ok(text) => println!("{text}"),
-            Err(error) => {
-                eprintln!("ERROR! cannot write the report: {error}");
-                return exit_code::ERROR;
-            }
-        },
+        Format::Json => println!("{:#}", json!(report)),
     }
-    if report.errors > 0 { exit_code::FAILED } else { 0 }
+    if report.errors > 0 { Err(CommandError::FINDINGS) } else { Ok(()) }
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow};
 use clap::{Parser, ValueHint};
 
-use crate::cli::error;
+use crate::cli::error::CommandResult;
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::LockOptions;
 use crate::cli::runner::procedure::{Assignment, Invocation};
@@ -48,7 +48,12 @@ pub(super) struct Options {
     pub lock: LockOptions,
 }
 
-pub(super) fn run(Options { file, export, yes, common, lock }: Options) -> u8 {
+#[derive(serde::Deserialize)]
+struct Export {
+    text: String,
+}
+
+pub(super) fn run(Options { file, export, yes, common, lock }: Options) -> CommandResult {
     if !export {
         let mut invocation = Invocation::from_procedure(&RECONFIGURE, None, yes, common, lock);
         let file = file.map(|file| std::path::absolute(&file).unwrap_or(file));
@@ -57,18 +62,13 @@ pub(super) fn run(Options { file, export, yes, common, lock }: Options) -> u8 {
             .extend(file.map(|file| Assignment::new("FILE", "reconfigure_file", file)));
         return invocation.run();
     }
-    let result = match question::ask(&QUESTION, &common, Vec::new()) {
-        Ok(result) => result,
-        Err(code) => return code,
-    };
-    let text = result.get("text").and_then(|text| text.as_str()).unwrap_or_default();
+
+    let Export { text } = question::ask(&QUESTION, &common, Vec::new())?;
     match file {
-        Some(file) => write(&file, text).map_or_else(|error| error::failed(&error), |()| 0),
-        None => {
-            print!("{text}");
-            0
-        }
+        Some(file) => write(&file, &text)?,
+        None => print!("{text}"),
     }
+    Ok(())
 }
 
 /// Writes the file, and keeps an earlier one that differs.

@@ -3,7 +3,7 @@
 use anyhow::{Result, anyhow};
 use clap::{ArgAction, Parser};
 
-use crate::cli::error;
+use crate::cli::error::CommandResult;
 use crate::cli::journals;
 use crate::cli::options::common;
 use crate::cli::runner::start;
@@ -23,12 +23,8 @@ pub(super) struct Options {
     pub verbose: u8,
 }
 
-/// Runs the command; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
-    match print(&options) {
-        Ok(()) => 0,
-        Err(error) => error::failed(&error),
-    }
+pub(super) fn run(options: Options) -> CommandResult {
+    Ok(print(&options)?)
 }
 
 fn print(options: &Options) -> Result<()> {

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
 
-use crate::cli::error;
+use crate::cli::error::CommandResult;
 use crate::cli::journals;
 use crate::report::RunReport;
 
@@ -29,15 +29,9 @@ pub(super) enum Format {
     Junit,
 }
 
-/// Runs the command; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
-    match text(&options) {
-        Ok(text) => {
-            print!("{}\n", text.trim_end());
-            0
-        }
-        Err(error) => error::failed(&error),
-    }
+pub(super) fn run(options: Options) -> CommandResult {
+    println!("{}", text(&options)?.trim_end());
+    Ok(())
 }
 
 fn text(options: &Options) -> Result<String> {

@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail};
 use clap::{Parser, ValueEnum, ValueHint};
 use clap_complete::ArgValueCompleter;
 
-use crate::cli::error;
+use crate::cli::error::CommandResult;
 use crate::cli::journals;
 use crate::cli::journals::unfinished_run;
 use crate::cli::options::completers;
@@ -63,13 +63,11 @@ pub(super) enum InDoubt {
     Skip,
 }
 
-pub(super) fn run(options: Options) -> u8 {
-    match prepare(&options) {
-        Ok((resumed, recording)) => playbook::run_with_journal(&resumed, |prepared| {
-            continue_recording(recording, prepared, options.in_doubt).map(Some)
-        }),
-        Err(error) => error::failed(&error),
-    }
+pub(super) fn run(options: Options) -> CommandResult {
+    let (resumed, recording) = prepare(&options)?;
+    playbook::run_with_journal(&resumed, |prepared| {
+        continue_recording(recording, prepared, options.in_doubt).map(Some)
+    })
 }
 
 fn prepare(options: &Options) -> Result<(PlaybookOptions, Recording)> {

@@ -5,6 +5,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::trial;
+use crate::cli::error::CommandResult;
 use crate::cli::options::Format;
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::LockOptions;
@@ -71,7 +72,7 @@ pub(super) enum Side {
     Current,
 }
 
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     let Options { to, yes, prefer, trial, format, ignore, common, lock } = options;
     if trial {
         let mut variables = Vec::from_iter(ignore.variable());

@@ -6,13 +6,13 @@ use clap::Parser;
 use clap_complete::ArgValueCompleter;
 use serde_json::{Map, Value as Json, json};
 
+use crate::cli::error::{CommandError, CommandResult, exit_with};
 use crate::cli::options::common::Common;
 use crate::cli::options::completers;
 use crate::cli::options::extra_vars;
 use crate::cli::runner::list;
 use crate::cli::runner::start;
 use crate::engine::{LoadError, Prepared};
-use crate::exit_code;
 use crate::report::{Callback, OutputOptions};
 use crate::settings::Config;
 
@@ -68,17 +68,9 @@ impl Options {
     }
 }
 
-fn failed(error: &LoadError) -> u8 {
-    eprintln!("ERROR! {error}");
-    error.exit_code()
-}
-
-/// Runs the task; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
-    let config = match Config::load().map_err(LoadError::from_settings) {
-        Ok(config) => config,
-        Err(error) => return failed(&error),
-    };
+/// Runs the task.
+pub(super) fn run(options: Options) -> CommandResult {
+    let config = Config::load().map_err(LoadError::from_settings)?;
     let (module, arguments) = options.task(&config);
     let name = module.trim_start_matches("ansible.builtin.");
     let listing = options.common.list_hosts;
@@ -87,38 +79,22 @@ pub(super) fn run(options: Options) -> u8 {
             true => " (to run a playbook, omit 'run')",
             false => "",
         };
-        eprintln!("ERROR! No argument passed to {module} module{hint}");
-        return exit_code::OPTIONS;
+        let message = format!("No argument passed to {module} module{hint}");
+        return Err(CommandError::from_options(message));
     }
-    let prepared = match prepare(&options, &config) {
-        Ok(prepared) => prepared,
-        Err(error) => return failed(&error),
-    };
+
+    let prepared = prepare(&options, &config)?;
     options.common.print_config(&config);
-    if let Some(code) = list::print_hosts(&prepared, &options.common) {
-        return code;
-    }
+    list::print_hosts(&prepared, &options.common)?;
+
     let nobody = list::first_hosts(&prepared).is_ok_and(|(hosts, _)| hosts.is_empty());
-    match OutputOptions::from_config(&config) {
-        Ok(output) => {
-            let callback = callback(&options, &config, output.callback);
-            let code = start::run(
-                prepared,
-                &config,
-                &options.common,
-                OutputOptions { callback, ..output },
-                None,
-            );
-            if nobody {
-                eprintln!("[WARNING]: No hosts matched, nothing to do");
-            }
-            code
-        }
-        Err(error) => {
-            eprintln!("ERROR! {error}");
-            exit_code::ERROR
-        }
+    let output = OutputOptions::from_config(&config).map_err(CommandError::new)?;
+    let output = OutputOptions { callback: callback(&options, &config, output.callback), ..output };
+    let code = start::run(prepared, &config, &options.common, output, None)?;
+    if nobody {
+        eprintln!("[WARNING]: No hosts matched, nothing to do");
     }
+    exit_with(code)
 }
 
 /// Returns the callback for the output: minimal, unless `bin_ansible_callbacks` enables the

@@ -7,7 +7,7 @@ use anyhow::Result;
 use clap::Parser;
 use serde_json::{Value as Json, json};
 
-use crate::cli::error::failed;
+use crate::cli::error::{CommandError, CommandResult, exit_with};
 use crate::cli::journals::Selection;
 use crate::cli::journals::{none_with, warn_about_damage};
 use crate::cli::options::Format;
@@ -33,8 +33,8 @@ pub(super) struct ShowOptions {
     pub selection: Selection,
 }
 
-pub(super) fn list(options: ListOptions) -> u8 {
-    print_list(options.format).unwrap_or_else(|error| failed(&error))
+pub(super) fn list(options: ListOptions) -> CommandResult {
+    exit_with(print_list(options.format)?)
 }
 
 /// Prints each run as soon as it is read, because there can be thousands.
@@ -48,7 +48,7 @@ fn print_list(format: Format) -> Result<u8> {
         let report = match &run.history {
             Ok(history) => Some((RunReport::new(&run, history), history)),
             Err(newer) => {
-                code = failed(&anyhow::Error::new(newer.clone()));
+                code = CommandError::new(newer).report();
                 None
             }
         };
@@ -103,14 +103,9 @@ fn document(run: &Summary, report: Option<&(RunReport, &History)>) -> Json {
     })
 }
 
-pub(super) fn show(options: ShowOptions) -> u8 {
-    match report(&options.selection) {
-        Ok(text) => {
-            print!("{text}");
-            0
-        }
-        Err(error) => failed(&error),
-    }
+pub(super) fn show(options: ShowOptions) -> CommandResult {
+    print!("{}", report(&options.selection)?);
+    Ok(())
 }
 
 /// Returns the report about a run, or about the latest one.

@@ -6,11 +6,11 @@ use clap::{Parser, ValueHint};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
 use crate::cli::options::common::Common;
 use crate::cli::options::target::TargetOptions;
 use crate::cli::runner::question::{self, Question};
-use crate::exit_code;
 use crate::upgrade::precheck::{Id, Report};
 
 /// Play that the command runs.
@@ -56,34 +56,26 @@ struct Summary {
     manifests: usize,
 }
 
-/// Runs the command; returns the exit code: 2 if something does not work, or if there was no trial.
-pub(super) fn run(options: Options) -> u8 {
+/// Exits with status 2 if something does not work, or if there was no trial.
+pub(super) fn run(options: Options) -> CommandResult {
     let mut variables = options.target.variables();
     variables.push(("kup_trial_manifests", json!(options.manifests)));
     variables.push(("kup_trial_keep", json!(options.keep)));
     answer(&QUESTION, &options.common, variables, options.format)
 }
 
-/// Runs a trial and prints its findings; returns the exit code.
+/// Runs a trial and prints its findings.
 pub(super) fn answer(
     question: &Question,
     common: &Common,
     variables: Vec<(&str, Json)>,
     format: Format,
-) -> u8 {
-    let result = match question::ask(question, common, variables) {
-        Ok(result) => Json::Object(result),
-        Err(code) => return code,
-    };
-    let parsed = Report::deserialize(&result)
-        .and_then(|report| Ok((report, Summary::deserialize(&result)?)));
-    let (report, summary) = match parsed {
-        Ok(parsed) => parsed,
-        Err(error) => {
-            eprintln!("ERROR! cannot read the result of the trial: {error}");
-            return exit_code::ERROR;
-        }
-    };
+) -> CommandResult {
+    let result: Json = question::ask(question, common, variables)?;
+    let unreadable = |error| format!("cannot read the result of the trial: {error}");
+    let report = Report::deserialize(&result).map_err(unreadable)?;
+    let summary = Summary::deserialize(&result).map_err(unreadable)?;
+
     match format {
         Format::Text => {
             print!("{}", report.text(common.columns()));
@@ -94,7 +86,7 @@ pub(super) fn answer(
         Format::Json => println!("{result:#}"),
     }
     let is_skipped = report.findings.iter().any(|finding| finding.id == Id::TrialSkipped);
-    if report.errors > 0 || is_skipped { exit_code::FAILED } else { 0 }
+    if report.errors > 0 || is_skipped { Err(CommandError::FINDINGS) } else { Ok(()) }
 }
 
 impl Summary {

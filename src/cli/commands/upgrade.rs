@@ -2,12 +2,12 @@
 
 use clap::Parser;
 
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::LockOptions;
 use crate::cli::options::target::TargetOptions;
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::procedure::{Assignment, Invocation};
-use crate::exit_code;
 use crate::upgrade::procedures::UPGRADE;
 
 /// Upgrades a cluster: shows the plan, asks once, and starts.
@@ -31,15 +31,14 @@ pub(super) struct Options {
     pub lock: LockOptions,
 }
 
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     let Options { target, yes, fleet, common, lock } = options;
     if let Some(directory) = &fleet.clusters {
         if common.is_listing() {
             return fleet::list(directory);
         }
         if !yes && !common.check {
-            eprintln!("ERROR! cannot ask about several clusters: add --yes");
-            return exit_code::OPTIONS;
+            return Err(CommandError::from_options("cannot ask about several clusters: add --yes"));
         }
         return fleet::upgrade(directory, common.check);
     }

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgAction, Args, Parser, Subcommand};
 
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::passwords::ask;
 use crate::cli::options::vault_options::{VaultOptions, load};
 use crate::encoding;
 use crate::engine::LoadError;
-use crate::exit_code;
 use crate::secret::Secret;
 use crate::settings::Config;
 use crate::vault::{Asked, Envelope, Sources, Vault, is_vault};
@@ -127,28 +127,12 @@ struct EncryptStringOptions {
     strings: Vec<String>,
 }
 
-/// Error message and exit code.
-struct Failure(String, u8);
-
-impl From<String> for Failure {
-    fn from(text: String) -> Self {
-        Self(text, exit_code::ERROR)
-    }
-}
-
-/// Runs the command; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
-    let config = match Config::load().map_err(LoadError::from_settings) {
-        Ok(config) => config,
-        Err(error) => {
-            eprintln!("ERROR! {error}");
-            return error.exit_code();
-        }
-    };
+pub(super) fn run(options: Options) -> CommandResult {
+    let config = Config::load().map_err(LoadError::from_settings)?;
     if options.verbose > 0 {
         config.tell_file();
     }
-    let done = match &options.command {
+    match &options.command {
         Command::Encrypt(options) => encrypt(options, &config),
         Command::Decrypt(options) => decrypt(options, &config),
         Command::View(options) => view(options, &config),
@@ -156,18 +140,11 @@ pub(super) fn run(options: Options) -> u8 {
         Command::Create(options) => create(options, &config),
         Command::Rekey(options) => rekey(options, &config),
         Command::EncryptString(options) => encrypt_strings(options, &config),
-    };
-    match done {
-        Ok(()) => 0,
-        Err(Failure(text, code)) => {
-            eprintln!("ERROR! {text}");
-            code
-        }
     }
 }
 
 /// Loads the passwords for decryption; asks for one if no source is given.
-fn load_vault(options: &VaultOptions, config: &Config) -> Result<Vault, Failure> {
+fn load_vault(options: &VaultOptions, config: &Config) -> CommandResult<Vault> {
     Ok(load(&or_prompt(options.sources(config)), Asked::Known)?)
 }
 
@@ -180,7 +157,7 @@ fn encryption_key(
     config: &Config,
     sources: Sources,
     id: Option<&str>,
-) -> Result<(String, Secret), Failure> {
+) -> CommandResult<(String, Secret)> {
     let vault = load(&or_prompt(sources), Asked::New)?;
     let ids: Vec<&str> = vault.ids().collect();
     let id = id.map(str::to_owned).or_else(|| config.text("DEFAULT_VAULT_ENCRYPT_IDENTITY"));
@@ -190,12 +167,12 @@ fn encryption_key(
              --encrypt-vault-id",
             ids.join(",")
         );
-        return Err(Failure(text, exit_code::OPTIONS));
+        return Err(CommandError::from_options(text));
     }
     let (id, password) = vault.password(id.as_deref()).ok_or_else(|| {
         let id = id.as_deref().unwrap_or_default();
         let known = ids.iter().map(|id| format!("'{id}'")).collect::<Vec<_>>().join(", ");
-        Failure::from(format!(
+        CommandError::new(format!(
             "Did not find a match for --encrypt-vault-id={id} in the known vault-ids [{known}]"
         ))
     })?;
@@ -208,7 +185,7 @@ fn encrypt_bytes(config: &Config, text: &[u8], password: &Secret, id: Option<&st
     Envelope::seal(text, password, id, salt.as_deref().map(str::as_bytes))
 }
 
-fn encrypt(options: &EncryptOptions, config: &Config) -> Result<(), Failure> {
+fn encrypt(options: &EncryptOptions, config: &Config) -> CommandResult {
     let (id, password) =
         encryption_key(config, options.vault.sources(config), options.encrypt_vault_id.as_deref())?;
     for path in or_stdin(&options.files) {
@@ -223,7 +200,7 @@ fn encrypt(options: &EncryptOptions, config: &Config) -> Result<(), Failure> {
     Ok(())
 }
 
-fn decrypt(options: &DecryptOptions, config: &Config) -> Result<(), Failure> {
+fn decrypt(options: &DecryptOptions, config: &Config) -> CommandResult {
     let vault = load_vault(&options.vault, config)?;
     for path in or_stdin(&options.files) {
         let bytes = decrypt_file(&vault, &path)?.0;
@@ -233,7 +210,7 @@ fn decrypt(options: &DecryptOptions, config: &Config) -> Result<(), Failure> {
     Ok(())
 }
 
-fn view(options: &ViewOptions, config: &Config) -> Result<(), Failure> {
+fn view(options: &ViewOptions, config: &Config) -> CommandResult {
     let vault = load_vault(&options.vault, config)?;
     for path in &options.files {
         let bytes = decrypt_file(&vault, path)?.0;
@@ -242,7 +219,7 @@ fn view(options: &ViewOptions, config: &Config) -> Result<(), Failure> {
     Ok(())
 }
 
-fn edit(options: &EditOptions, config: &Config) -> Result<(), Failure> {
+fn edit(options: &EditOptions, config: &Config) -> CommandResult {
     let vault = load_vault(&options.vault, config)?;
     for path in &options.files {
         let (before, id, password) = decrypt_file(&vault, path)?;
@@ -255,10 +232,10 @@ fn edit(options: &EditOptions, config: &Config) -> Result<(), Failure> {
     Ok(())
 }
 
-fn create(options: &EditOptions, config: &Config) -> Result<(), Failure> {
+fn create(options: &EditOptions, config: &Config) -> CommandResult {
     let [path] = options.files.as_slice() else {
         let text = "ansible-vault create can take only one filename argument".to_owned();
-        return Err(Failure(text, exit_code::OPTIONS));
+        return Err(CommandError::from_options(text));
     };
     if path.exists() {
         return Err(format!("{} exists, please use 'edit' instead", path.display()).into());
@@ -269,7 +246,7 @@ fn create(options: &EditOptions, config: &Config) -> Result<(), Failure> {
     write(path, envelope.to_string().as_bytes())
 }
 
-fn rekey(options: &RekeyOptions, config: &Config) -> Result<(), Failure> {
+fn rekey(options: &RekeyOptions, config: &Config) -> CommandResult {
     let vault = load_vault(&options.vault, config)?;
     let sources = Sources {
         ids: options.new_vault_id.iter().cloned().collect(),
@@ -286,7 +263,7 @@ fn rekey(options: &RekeyOptions, config: &Config) -> Result<(), Failure> {
     Ok(())
 }
 
-fn encrypt_strings(options: &EncryptStringOptions, config: &Config) -> Result<(), Failure> {
+fn encrypt_strings(options: &EncryptStringOptions, config: &Config) -> CommandResult {
     let (id, password) =
         encryption_key(config, options.vault.sources(config), options.encrypt_vault_id.as_deref())?;
     let mut texts: Vec<(Option<String>, Secret)> = Vec::new();
@@ -309,7 +286,7 @@ fn encrypt_strings(options: &EncryptStringOptions, config: &Config) -> Result<()
     for (name, text) in texts {
         if text.expose().is_empty() {
             let text = "The plaintext provided was empty, not encrypting".to_owned();
-            return Err(Failure(text, exit_code::OPTIONS));
+            return Err(CommandError::from_options(text));
         }
         let envelope = encrypt_bytes(config, text.expose().as_bytes(), &password, Some(&id));
         out.push_str(&name.map(|name| format!("{name}: ")).unwrap_or_default());
@@ -324,22 +301,23 @@ fn encrypt_strings(options: &EncryptStringOptions, config: &Config) -> Result<()
 }
 
 /// Decrypts a file; returns its content, the vault ID in its header and the matching password.
-fn decrypt_file(vault: &Vault, path: &Path) -> Result<(Vec<u8>, Option<String>, Secret), Failure> {
+fn decrypt_file(vault: &Vault, path: &Path) -> CommandResult<(Vec<u8>, Option<String>, Secret)> {
     let content = read(path)?;
     if !is_vault(&content) {
         return Err(format!("input is not vault encrypted data for {}", path.display()).into());
     }
     let text = encoding::decode(content)
         .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-    let with_path = |error: crate::vault::Error| Failure::from(error.with_path(path));
+    let with_path = |error: crate::vault::Error| CommandError::new(error.with_path(path));
     let id = Envelope::parse(&text).map_err(with_path)?.id;
     let (bytes, _, password) = vault.decrypt_with(&text).map_err(with_path)?;
     Ok((bytes, id, password.clone()))
 }
 
 /// Lets the user edit the content in $EDITOR, by way of a private temporary file.
-fn edit_content(text: &[u8], config: &Config) -> Result<Vec<u8>, Failure> {
-    let failed = |error: std::io::Error| Failure::from(format!("cannot edit the content: {error}"));
+fn edit_content(text: &[u8], config: &Config) -> CommandResult<Vec<u8>> {
+    let failed =
+        |error: std::io::Error| CommandError::new(format!("cannot edit the content: {error}"));
     let directory = config.path("DEFAULT_LOCAL_TMP").unwrap_or_else(std::env::temp_dir);
     let mut file = tempfile::NamedTempFile::new_in(directory).map_err(failed)?;
     file.write_all(text).map_err(failed)?;
@@ -364,7 +342,7 @@ fn or_stdin(files: &[PathBuf]) -> Vec<PathBuf> {
     if files.is_empty() { vec![PathBuf::from("-")] } else { files.to_vec() }
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, Failure> {
+fn read(path: &Path) -> CommandResult<Vec<u8>> {
     let mut bytes = Vec::new();
     let done = if path == Path::new("-") {
         std::io::stdin().read_to_end(&mut bytes).map(|_| ())
@@ -376,9 +354,10 @@ fn read(path: &Path) -> Result<Vec<u8>, Failure> {
 }
 
 /// Replaces a file atomically and keeps its permissions; a new file is private.
-fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
-    let failed =
-        |error: std::io::Error| Failure::from(format!("cannot write {}: {error}", path.display()));
+fn write(path: &Path, bytes: &[u8]) -> CommandResult {
+    let failed = |error: std::io::Error| {
+        CommandError::new(format!("cannot write {}: {error}", path.display()))
+    };
     if path == Path::new("-") {
         return match std::io::stdout().write_all(bytes) {
             // The reader closed the pipe early (`| head`).

@@ -6,10 +6,10 @@ use clap::Parser;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
 use crate::cli::options::common::Common;
 use crate::cli::runner::question::{self, Question};
-use crate::exit_code;
 use crate::kubernetes::components::{Component, Support, by_version};
 
 /// Play that the command runs.
@@ -44,31 +44,16 @@ struct Versions {
     unread: Map<String, Json>,
 }
 
-/// Runs the command; returns the exit code: 2 if versions do not fit together.
-pub(super) fn run(options: Options) -> u8 {
-    let result = match question::ask(&QUESTION, &options.common, Vec::new()) {
-        Ok(result) => result,
-        Err(code) => return code,
-    };
-    let versions = match serde_json::from_value::<Versions>(Json::Object(result)) {
-        Ok(versions) => versions,
-        Err(error) => {
-            eprintln!("ERROR! cannot read the versions: {error}");
-            return exit_code::ERROR;
-        }
-    };
+/// Exits with status 2 if versions do not fit together.
+pub(super) fn run(options: Options) -> CommandResult {
+    let versions: Versions = question::ask(&QUESTION, &options.common, Vec::new())?;
     match options.format {
         Format::Text => print!("{}", versions.table()),
-        Format::Json => match serde_json::to_string_pretty(&versions) {
-            Ok(text) => println!("{text}"),
-            Err(error) => {
-                eprintln!("ERROR! cannot write the versions: {error}");
-                return exit_code::ERROR;
-            }
-        },
+        Format::Json => println!("{:#}", serde_json::json!(versions)),
     }
+
     let is_broken = versions.components.iter().any(|component| component.problem.is_some());
-    if is_broken { exit_code::FAILED } else { 0 }
+    if is_broken { Err(CommandError::FINDINGS) } else { Ok(()) }
 }
 
 impl Versions {

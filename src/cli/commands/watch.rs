@@ -5,6 +5,7 @@ use std::io::{IsTerminal, Write};
 use clap::Parser;
 use serde_json::json;
 
+use crate::cli::error::CommandResult;
 use crate::cli::options::common::Common;
 use crate::cli::runner::question::{self, Question};
 use crate::terminal::on_one_line;
@@ -34,8 +35,7 @@ pub(super) struct Options {
     pub common: Common,
 }
 
-/// Runs the command; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     let variables =
         vec![("watch_interval", json!(options.interval)), ("watch_once", json!(options.once))];
     let clears = std::io::stdout().is_terminal() && !options.once;
@@ -56,8 +56,5 @@ pub(super) fn run(options: Options) -> u8 {
         };
         let _ = out.flush();
     };
-    match question::watch(&QUESTION, &options.common, variables, Box::new(print)) {
-        Ok(_) => 0,
-        Err(code) => code,
-    }
+    question::watch(&QUESTION, &options.common, variables, Box::new(print)).map(drop)
 }

@@ -18,7 +18,7 @@ use serde_json::{Value as Json, json};
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::cli::error;
+use crate::cli::error::{CommandError, CommandResult, exit_with};
 use crate::exit_code;
 use crate::inventory::{DirectoryEntry, cluster_name};
 use crate::report::{failure_in_log, next_in_log};
@@ -133,27 +133,22 @@ fn in_parallel<T: Send>(clusters: &[Cluster], run: impl Fn(&Cluster) -> T + Sync
     results.into_iter().map(|(_, result)| result).collect()
 }
 
-/// Passes an option that only lists or checks to each cluster of a directory; returns the highest exit code.
-pub(crate) fn list(directory: &Path) -> u8 {
-    let highest = clusters(directory).and_then(|clusters| {
-        clusters.iter().try_fold(0, |highest, cluster| {
-            println!("cluster {}", cluster.name);
-            Ok(code(command(cluster, &[])?.status()?).max(highest))
-        })
+/// Passes an option that only lists or checks to each cluster of a directory, and ends with the highest exit code.
+pub(crate) fn list(directory: &Path) -> CommandResult {
+    let highest = clusters(directory)?.iter().try_fold(0, |highest, cluster| -> Result<u8> {
+        println!("cluster {}", cluster.name);
+        Ok(code(command(cluster, &[])?.status()?).max(highest))
     });
-    highest.unwrap_or_else(|error| error::failed(&error))
+    exit_with(highest?)
 }
 
 fn code(status: ExitStatus) -> u8 {
     status.code().map_or(exit_code::FAILED, |code| code as u8)
 }
 
-/// Checks all clusters of a directory and prints one table, or one JSON document; returns the exit code.
-pub(crate) fn precheck(directory: &Path, as_json: bool) -> u8 {
-    let clusters = match clusters(directory) {
-        Ok(clusters) => clusters,
-        Err(error) => return error::failed(&error),
-    };
+/// Checks all clusters of a directory and prints one table, or one JSON document.
+pub(crate) fn precheck(directory: &Path, as_json: bool) -> CommandResult {
+    let clusters = clusters(directory)?;
     let reports = in_parallel(&clusters, |cluster| -> Result<Report> {
         let output = command(cluster, &["--format", "json"])?.stderr(Stdio::piped()).output()?;
         serde_json::from_slice(&output.stdout).map_err(|_| {
@@ -174,7 +169,7 @@ pub(crate) fn precheck(directory: &Path, as_json: bool) -> u8 {
     } else {
         print!("{}", table(&clusters, &reports));
     }
-    if failed { exit_code::FAILED } else { 0 }
+    if failed { Err(CommandError::FINDINGS) } else { Ok(()) }
 }
 
 fn table(clusters: &[Cluster], reports: &[Result<Report>]) -> String {
@@ -209,12 +204,9 @@ fn table(clusters: &[Cluster], reports: &[Result<Report>]) -> String {
 }
 
 /// Upgrades all clusters of a directory in waves: the first one, then several at a time. Stops after a wave
-/// with a failure; returns the exit code.
-pub(crate) fn upgrade(directory: &Path, is_check: bool) -> u8 {
-    match waves(directory, is_check) {
-        Ok(code) => code,
-        Err(error) => error::failed(&error),
-    }
+/// with a failure.
+pub(crate) fn upgrade(directory: &Path, is_check: bool) -> CommandResult {
+    exit_with(waves(directory, is_check)?)
 }
 
 fn waves(directory: &Path, is_check: bool) -> Result<u8> {

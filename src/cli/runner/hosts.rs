@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::{self, Common};
 use crate::engine::{Prepared, check_hosts};
-use crate::exit_code;
 use crate::report;
 use crate::settings::Config;
 use crate::source::suggest;
@@ -28,28 +28,29 @@ pub(crate) fn use_kubeconfig(common: &mut Common) {
     common.inventory.push(format!("cluster:{path}"));
 }
 
-/// Checks that the playbook has hosts, if it needs some. Returns the exit code if it has none.
-pub(crate) fn check(prepared: &Prepared, columns: usize) -> Result<(), u8> {
+/// Checks that the playbook has hosts, if it needs some.
+pub(crate) fn check(prepared: &Prepared, columns: usize) -> CommandResult {
     let Err(error) = check_hosts(prepared) else { return Ok(()) };
     let sources = &prepared.settings.inventory;
     let is_missing = |source: &&String| !source.contains([',', ':']) && !Path::new(source).exists();
     let missing: Vec<_> = sources.iter().filter(is_missing).collect();
-    if !prepared.manager.inventory().host_names().is_empty() {
-        eprintln!("ERROR! {error}");
+
+    let message = if !prepared.manager.inventory().host_names().is_empty() {
+        error.to_string()
     } else if let Some(path) = missing.first() {
         let hint = similar_file(Path::new(path)).map(|name| format!("did you mean '{name}'?"));
         let hint = hint.unwrap_or_else(|| WAYS.to_owned());
-        eprintln!("ERROR! cannot read the inventory {path}: it does not exist: {hint}");
+        format!("cannot read the inventory {path}: it does not exist: {hint}")
     } else if sources.is_empty() {
-        eprintln!("ERROR! no inventory: {WAYS}");
+        format!("no inventory: {WAYS}")
     } else {
         // They say why the sources have no hosts.
         for text in &prepared.warnings {
             eprintln!("{}", report::warning(text, columns));
         }
-        eprintln!("ERROR! {error}");
-    }
-    Err(exit_code::ERROR)
+        error.to_string()
+    };
+    Err(CommandError::new(message))
 }
 
 /// Returns the file that the user may have meant with another name.

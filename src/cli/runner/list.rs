@@ -5,6 +5,7 @@ use std::fmt::Write;
 
 use indexmap::IndexSet;
 
+use crate::cli::error::{CommandError, CommandResult, exit_with};
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::Options;
 use crate::engine::{LoadError, Prepared, play_hosts, play_title, required_hosts};
@@ -13,8 +14,8 @@ use crate::playbook::Play;
 use crate::report;
 use crate::source::Node;
 
-/// Prints the requested lists; returns the exit code.
-pub(crate) fn print(prepared: &mut Prepared, options: &Options) -> u8 {
+/// Prints the requested lists.
+pub(crate) fn print(prepared: &mut Prepared, options: &Options) -> CommandResult {
     let mut out = String::new();
     let mut all_warnings: IndexSet<String> = prepared.warnings.iter().cloned().collect();
     let mut idle = Vec::new();
@@ -31,10 +32,7 @@ pub(crate) fn print(prepared: &mut Prepared, options: &Options) -> u8 {
             if !lists || options.common.syntax_check {
                 continue;
             }
-            if let Err(error) = list_play(&mut out, prepared, options, index, play) {
-                eprintln!("ERROR! {error}");
-                return error.exit_code();
-            }
+            list_play(&mut out, prepared, options, index, play)?;
         }
         if !any {
             idle.extend(required_hosts(&prepared.manager, plays).err());
@@ -45,18 +43,17 @@ pub(crate) fn print(prepared: &mut Prepared, options: &Options) -> u8 {
     }
     if options.common.syntax_check {
         let problems = std::mem::take(&mut prepared.problems).all();
-        problems.iter().for_each(|error| eprintln!("ERROR! {error}"));
         if !problems.is_empty() {
-            return exit_code::PARSE;
+            for problem in &problems {
+                CommandError::new(problem).report();
+            }
+            return exit_with(exit_code::PARSE);
         }
     }
     print!("{out}");
     match idle.first().filter(|_| options.common.list_hosts) {
-        Some(error) => {
-            eprintln!("ERROR! {error}");
-            exit_code::ERROR
-        }
-        None => 0,
+        Some(error) => Err(CommandError::new(error)),
+        None => Ok(()),
     }
 }
 
@@ -105,26 +102,17 @@ fn list_play(
     Ok(())
 }
 
-/// Handles `--list-hosts` and `--syntax-check`; returns the exit code, or None if the task is to be
-/// run.
-pub(crate) fn print_hosts(prepared: &Prepared, common: &Common) -> Option<u8> {
-    if !common.list_hosts {
-        return common.syntax_check.then_some(0);
+/// Handles `--list-hosts` and `--syntax-check`, which end the command.
+pub(crate) fn print_hosts(prepared: &Prepared, common: &Common) -> CommandResult {
+    if common.list_hosts {
+        let (hosts, warnings) = first_hosts(prepared)?;
+        for text in prepared.warnings.iter().chain(&warnings) {
+            eprintln!("{}", report::warning(text, common.columns()));
+        }
+        println!("  hosts ({}):", hosts.len());
+        hosts.iter().for_each(|host| println!("    {host}"));
     }
-    Some(match first_hosts(prepared) {
-        Ok((hosts, warnings)) => {
-            for text in prepared.warnings.iter().chain(&warnings) {
-                eprintln!("{}", report::warning(text, common.columns()));
-            }
-            println!("  hosts ({}):", hosts.len());
-            hosts.iter().for_each(|host| println!("    {host}"));
-            0
-        }
-        Err(error) => {
-            eprintln!("ERROR! {error}");
-            error.exit_code()
-        }
-    })
+    if common.list_hosts || common.syntax_check { Err(CommandError::exit(0)) } else { Ok(()) }
 }
 
 /// Returns the hosts of the first play, and warnings about its pattern.

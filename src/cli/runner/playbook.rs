@@ -6,12 +6,11 @@ use std::sync::Arc;
 
 use super::{hosts, journal_start, list, notifications, start, summary};
 use crate::actions::lock::BreakLock;
-use crate::cli::error;
+use crate::cli::error::{self, CommandError, CommandResult, exit_with};
 use crate::cli::options::passwords::Passwords;
 use crate::cli::options::playbook::{BreakWhen, Options};
 use crate::cli::options::{extra_vars, is_ansible};
 use crate::engine::{self, Settings};
-use crate::exit_code;
 use crate::journal::Recording;
 use crate::report::{Callback, OutputOptions};
 use crate::settings::Config;
@@ -24,12 +23,12 @@ use crate::upgrade::state::RunSupervisor;
 /// Last line of a command that has only checked something, or ended before its first task.
 const NOTHING: &str = "Nothing was changed";
 
-/// Checks each playbook on its own, so that an invalid one does not hide the others. Returns the worst exit code.
-fn check_each(options: &Options) -> u8 {
+/// Checks each playbook on its own, so that an invalid one does not hide the others. Ends with the worst exit code.
+fn check_each(options: &Options) -> CommandResult {
     let (mut worst, mut invalid) = (0, Vec::new());
     for playbook in &options.playbooks {
         let one = Options { playbooks: vec![playbook.clone()], ..options.clone() };
-        let code = run_with_journal(&one, |_| Ok(None));
+        let code = error::report(run_with_journal(&one, |_| Ok(None)));
         if code != 0 {
             invalid.push(playbook.display().to_string());
         }
@@ -40,15 +39,14 @@ fn check_each(options: &Options) -> u8 {
     if !invalid.is_empty() {
         println!("not: {}", invalid.join(", "));
     }
-    worst
+    exit_with(worst)
 }
 
-/// Runs the playbooks; returns the exit code.
-pub(crate) fn run(mut options: Options) -> u8 {
+/// Runs the playbooks.
+pub(crate) fn run(mut options: Options) -> CommandResult {
     options.is_ansible = is_ansible();
-    match find_built_in(&mut options) {
-        Ok(texts) => texts.iter().for_each(|text| eprintln!("{text}")),
-        Err(error) => return error::failed(&error.into()),
+    for text in find_built_in(&mut options).map_err(anyhow::Error::from)? {
+        eprintln!("{text}");
     }
     if options.playbooks.first().is_some_and(|path| builtin::contains(path)) || options.of_command {
         hosts::use_kubeconfig(&mut options.common);
@@ -86,7 +84,7 @@ fn find_built_in(options: &mut Options) -> io::Result<Vec<String>> {
 pub(crate) fn run_with_journal(
     options: &Options,
     record: impl FnOnce(&engine::Prepared) -> anyhow::Result<Option<Recording>>,
-) -> u8 {
+) -> CommandResult {
     let loaded = Config::load().map_err(engine::LoadError::from_settings).and_then(|config| {
         // Listings need no passwords.
         let passwords = match options.is_listing() {
@@ -114,11 +112,11 @@ pub(crate) fn run_with_journal(
                 Some(name) => error.with_help(format!("did you mean '{name}'?")),
                 None => error,
             };
-            eprintln!("ERROR! {error}");
+            let code = CommandError::from(error).report();
             if options.of_command && !options.is_listing() {
                 eprintln!("{NOTHING}");
             }
-            return error.exit_code();
+            return exit_with(code);
         }
     };
     let common = &options.common;
@@ -126,36 +124,20 @@ pub(crate) fn run_with_journal(
     if options.is_listing() {
         return list::print(&mut prepared, options);
     }
-    if let Err(code) = hosts::check(&prepared, common.columns()) {
-        return code;
+    hosts::check(&prepared, common.columns())?;
+
+    prepared.recording = record(&prepared)?;
+    let output = output_options(options, &config).map_err(CommandError::new)?;
+    let notifier = notifications::reporter(&prepared)?;
+    let id = prepared.recording.as_ref().map(|recording| recording.journal.id().to_owned());
+    let code = start::run(prepared, &config, common, output, notifier)?;
+
+    match id {
+        Some(id) => summary::print(&id, options.of_command),
+        None if options.of_command && common.check => eprintln!("{NOTHING}"),
+        None => {}
     }
-    prepared.recording = match record(&prepared) {
-        Ok(recording) => recording,
-        Err(error) => return error::failed(&error),
-    };
-    match output_options(options, &config) {
-        Ok(output) => {
-            let id = prepared.recording.as_ref().map(|recording| recording.journal.id().to_owned());
-            let notifier = match notifications::reporter(&prepared) {
-                Ok(notifier) => notifier,
-                Err(text) => {
-                    eprintln!("ERROR! {text}");
-                    return exit_code::ERROR;
-                }
-            };
-            let code = start::run(prepared, &config, common, output, notifier);
-            match id {
-                Some(id) => summary::print(&id, options.of_command),
-                None if options.of_command && common.check => eprintln!("{NOTHING}"),
-                None => {}
-            }
-            code
-        }
-        Err(error) => {
-            eprintln!("ERROR! {error}");
-            exit_code::ERROR
-        }
-    }
+    exit_with(code)
 }
 
 /// Returns the options of the output. A command for a whole cluster has an output of its own, unless the user asks for

@@ -4,10 +4,10 @@ use serde::Serialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::playbook;
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::Common;
 use crate::cli::options::extra_vars;
 use crate::cli::options::playbook::{LockOptions, Options};
-use crate::exit_code;
 use crate::source::Node;
 use crate::upgrade::procedures::Procedure;
 use crate::vars::{Declarations, node_of};
@@ -52,9 +52,9 @@ impl Invocation {
         Self { options, assignments: target.into_iter().chain(yes).collect() }
     }
 
-    /// Runs the playbook; returns the exit code. Options take precedence over variables in files (`-e @FILE`). A variable
+    /// Runs the playbook. Options take precedence over variables in files (`-e @FILE`). A variable
     /// on the command line must not contradict an option.
-    pub(crate) fn run(self) -> u8 {
+    pub(crate) fn run(self) -> CommandResult {
         let Self { mut options, assignments } = self;
         let variables = &mut options.common.extra_vars;
         let typed = variables.iter().filter(|text| !text.starts_with('@')).cloned();
@@ -68,11 +68,10 @@ impl Invocation {
             };
             // Without --yes, a variable can answer the question.
             if value != json!(false) && !is_same(setting, &value, &given) {
-                eprintln!(
-                    "ERROR! cannot use {option} and -e {setting} together: they contradict each other\n\
-                     hint: remove one of them"
+                let message = format!(
+                    "cannot use {option} and -e {setting} together: they contradict each other"
                 );
-                return exit_code::OPTIONS;
+                return Err(CommandError::from_options(message).with_hint("remove one of them"));
             }
         }
         if !chosen.is_empty() {

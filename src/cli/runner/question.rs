@@ -3,9 +3,11 @@
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};
 
 use super::start;
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::Common;
 use crate::cli::options::extra_vars;
 use crate::engine::{LoadError, Prepared};
@@ -49,14 +51,17 @@ impl Question {
     }
 }
 
-/// Runs the play and returns the result of the last task with the module, even if it failed. Without a result,
-/// returns the exit code of the command; errors and warnings are on stderr.
-pub(crate) fn ask(
+/// Runs the play and returns the result of the last task with the module, even if it failed.
+/// Errors and warnings are on stderr.
+pub(crate) fn ask<T: DeserializeOwned>(
     question: &Question,
     common: &Common,
     variables: Vec<(&str, Json)>,
-) -> Result<Map<String, Json>, u8> {
-    watch(question, common, variables, Box::new(|text| eprintln!("{text}")))
+) -> CommandResult<T> {
+    let result = watch(question, common, variables, Box::new(|text| eprintln!("{text}")))?;
+    serde_json::from_value(Json::Object(result)).map_err(|error| {
+        CommandError::new(format!("cannot read the result of {}: {error}", question.module))
+    })
 }
 
 /// Runs a play like [`ask`], and passes on the messages of its task.
@@ -65,34 +70,26 @@ pub(crate) fn watch(
     common: &Common,
     variables: Vec<(&str, Json)>,
     message: Box<dyn Fn(&str) + Send>,
-) -> Result<Map<String, Json>, u8> {
+) -> CommandResult<Map<String, Json>> {
     let mut common = common.clone();
     super::hosts::use_kubeconfig(&mut common);
     let common = &common;
-    let loaded = Config::load().map_err(LoadError::from_settings).and_then(|config| {
-        let prepared = prepare(question, common, variables, &config)?;
-        Ok((config, prepared))
-    });
-    let (config, prepared) = loaded.map_err(|error| {
-        eprintln!("ERROR! {error}");
-        error.exit_code()
-    })?;
-    if let Some(code) = super::list::print_hosts(&prepared, common) {
-        return Err(code);
-    }
+    let config = Config::load().map_err(LoadError::from_settings)?;
+    let prepared = prepare(question, common, variables, &config)?;
+    super::list::print_hosts(&prepared, common)?;
     super::hosts::check(&prepared, common.columns())?;
     let answer = Arc::new(Mutex::new(Answer { module: question.module, ..Answer::default() }));
     let code = start::run_with_reporters(
         prepared,
         &config,
         vec![Box::new(Listener(answer.clone(), message))],
-    );
+    )?;
     let mut answer = answer.lock().unwrap_or_else(PoisonError::into_inner);
     for text in std::mem::take(&mut answer.messages) {
         eprintln!("{text}");
     }
     // Without an answer, the command must not succeed.
-    answer.result.take().ok_or(code.max(exit_code::ERROR))
+    answer.result.take().ok_or(CommandError::exit(code.max(exit_code::ERROR)))
 }
 
 fn prepare(

@@ -3,10 +3,10 @@
 use std::io::IsTerminal;
 use std::path::Path;
 
+use crate::cli::error::CommandResult;
 use crate::cli::options::common::Common;
 use crate::engine::{self, Prepared};
 use crate::events::Event;
-use crate::exit_code;
 use crate::report::{
     self, Callback, Heartbeat, Live, Log, OutputOptions, Reporter, Settings, TimingReporter,
     Watchers,
@@ -21,7 +21,7 @@ pub(crate) fn run(
     common: &Common,
     output: OutputOptions,
     additional: Option<Box<dyn Reporter>>,
-) -> u8 {
+) -> CommandResult<u8> {
     let mut config = config.clone();
     config.warnings.extend(output.enabled.warnings.iter().cloned());
     config.warnings.extend(AGENT_WARNING.map(str::to_owned));
@@ -46,14 +46,10 @@ pub(crate) fn run_with_reporters(
     prepared: Prepared,
     config: &Config,
     reporters: Vec<Box<dyn Reporter>>,
-) -> u8 {
-    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            eprintln!("ERROR! cannot start the asynchronous runtime: {error}");
-            return exit_code::ERROR;
-        }
-    };
+) -> CommandResult<u8> {
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    let runtime =
+        runtime.map_err(|error| format!("cannot start the asynchronous runtime: {error}"))?;
     let code = runtime.block_on(async {
         let (events, watchers) = Watchers::start(reporters);
         for text in &config.warnings {
@@ -65,7 +61,7 @@ pub(crate) fn run_with_reporters(
     });
     // Blocking reads, such as an unanswered prompt, must not delay the exit.
     runtime.shutdown_background();
-    code
+    Ok(code)
 }
 
 /// Returns the settings of the reporters.

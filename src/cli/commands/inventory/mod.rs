@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use clap::{ArgAction, Parser};
 
+use crate::cli::error::CommandResult;
 use crate::cli::options::vault_options::VaultOptions;
 use crate::cli::options::{common, extra_vars};
 use crate::engine::{LoadError, Prepared, Settings};
@@ -84,36 +85,26 @@ pub(super) struct Options {
     pub vault: VaultOptions,
 }
 
-/// Runs the command; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
-    let shown = check_action(&options).and_then(|()| {
-        let config = Config::load()?;
-        if common::verbosity(options.verbose, &config) > 0 {
-            config.tell_file();
-        }
-        let (text, warnings) = text(&options, &config)?;
-        print_warnings(&config.warnings);
-        print_warnings(&warnings);
-        Ok(text)
-    });
-    let written = shown.and_then(|text| match &options.output {
-        None => {
-            // Output that already ends with a newline gets no second one.
-            print!("{text}{}", if text.ends_with('\n') { "" } else { "\n" });
-            Ok(())
-        }
-        Some(path) => std::fs::write(path, text).map_err(|error| {
-            let path = path.display();
-            Error::new(format!("Unable to write to destination file ({path}): {error}")).into()
-        }),
-    });
-    match written {
-        Ok(()) => 0,
-        Err(error) => {
-            eprintln!("ERROR! {error}");
-            error.exit_code()
-        }
+pub(super) fn run(options: Options) -> CommandResult {
+    check_action(&options)?;
+    let config = Config::load().map_err(LoadError::from)?;
+    if common::verbosity(options.verbose, &config) > 0 {
+        config.tell_file();
     }
+
+    let (text, warnings) = text(&options, &config)?;
+    print_warnings(&config.warnings);
+    print_warnings(&warnings);
+
+    let Some(path) = &options.output else {
+        // Output that already ends with a newline gets no second one.
+        print!("{text}{}", if text.ends_with('\n') { "" } else { "\n" });
+        return Ok(());
+    };
+    std::fs::write(path, text).map_err(|error| {
+        let message = format!("Unable to write to destination file ({}): {error}", path.display());
+        LoadError::from(Error::new(message)).into()
+    })
 }
 
 /// Returns an error for options that conflict or are missing.

@@ -6,6 +6,7 @@ mod values;
 use clap::{Parser, ValueEnum};
 use serde_json::{Map, Value as Json, json};
 
+use crate::cli::error::CommandResult;
 use crate::vars::{Argument, CONNECTION_VARIABLES, Declarations, Kind};
 use values::{boolean, integer, list, or_template, text};
 
@@ -34,8 +35,7 @@ enum File {
     Vars,
 }
 
-/// Runs the command; returns the exit code.
-pub(super) fn run(options: Options) -> u8 {
+pub(super) fn run(options: Options) -> CommandResult {
     let schema = match options.kind {
         File::Playbook => playbook::playbook(),
         File::Tasks => playbook::tasks(),
@@ -45,7 +45,7 @@ pub(super) fn run(options: Options) -> u8 {
         }
     };
     println!("{schema:#}");
-    0
+    Ok(())
 }
 
 const DIALECT: &str = "https://json-schema.org/draft/2020-12/schema";
