@@ -1,8 +1,9 @@
 //! Command line. `commands` has one file per command; the other modules support them.
 //!
-//! Imports go one way: `commands`, `runner`, `journals`, `docs`, `options`, `error`.
+//! Imports go one way: `commands`, `runner`, `journals`, `docs`, `options`, `debug_log`, `error`.
 
 mod commands;
+mod debug_log;
 mod docs;
 mod error;
 mod journals;
@@ -27,6 +28,10 @@ pub fn main() -> ExitCode {
         return code;
     }
     commands::completions::answer();
+    if let Err(error) = debug_log::start() {
+        return error::CommandError::from(error).report().into();
+    }
+
     let arguments = insert_command(arguments);
     match arguments.get(1).and_then(|first| first.to_str()).and_then(commands::find) {
         Some(command) => command.run(arguments),

@@ -37,6 +37,7 @@ impl Interrupt {
                     () = hung_up(&mut hangups) => true,
                 };
                 let again = notify.send_replace(true);
+                tracing::debug!(hung_up, again, "signal received");
                 if again && hung_up {
                     // A closed terminal is reported by both the kernel and the shell.
                     continue;

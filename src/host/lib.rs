@@ -4,6 +4,7 @@ pub mod agent;
 pub mod boolean;
 pub mod credentials;
 pub mod deadline;
+pub mod debug_log;
 pub mod deletion;
 pub mod format;
 pub mod limits;

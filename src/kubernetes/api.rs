@@ -400,7 +400,21 @@ impl Api {
 
     pub(super) async fn send(&self, request: Request<Body>) -> Result<Response<Body>, ApiError> {
         let (way, client) = self.connection.client();
-        match client.send(request).await {
+        let method = request.method().clone();
+        let address = request.uri().clone();
+        let began = Instant::now();
+
+        let response = client.send(request).await;
+        tracing::debug!(
+            %method,
+            path = address.path(),
+            status = response.as_ref().ok().map(|response| response.status().as_u16()),
+            error = response.as_ref().err().map(|error| causes(error)),
+            time = ?began.elapsed(),
+            "API request"
+        );
+
+        match response {
             Ok(response) => {
                 self.connection.has_responded.store(true, Ordering::Relaxed);
                 Ok(response)

@@ -50,8 +50,10 @@ pub struct Agent {
     next: AtomicU64,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Shared {
+    /// Address of the host, for the debug log.
+    address: String,
     state: Mutex<State>,
 }
 
@@ -70,10 +72,17 @@ struct Waiting {
 }
 
 impl Agent {
-    pub(crate) fn new(greeted: ReadyAgent, link: Link) -> Self {
+    pub(crate) fn new(greeted: ReadyAgent, link: Link, address: &str) -> Self {
         let ReadyAgent { channel, stderr, hello } = greeted;
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(Shared { address: address.to_owned(), state: Mutex::default() });
         let (frames, queue) = mpsc::channel(QUEUE);
+
+        tracing::debug!(host = address, user = hello.user, "agent started");
+        if tracing::enabled!(tracing::Level::DEBUG) {
+            // The queue is still empty.
+            frames.try_send(frame(Kind::Debug, &[]).unwrap_or_default()).ok();
+        }
+
         let (ended_sender, ended) = watch::channel(false);
         let (closing, close) = watch::channel(false);
         tokio::spawn(write(channel.stdin, queue, close.clone()));
@@ -92,6 +101,7 @@ impl Agent {
             // Release the link first: the caller of `close` closes the connection next, and may
             // then exit.
             drop(link);
+            tracing::debug!(host = reading.address, on_request = asked_to, "agent ended");
             let mut state = reading.lock();
             state.dead = Some(why);
             // Dropping the senders wakes all waiting requests.
@@ -131,6 +141,7 @@ impl Agent {
         request.files = files.iter().map(|(name, _)| name.clone()).collect();
         let (mut active, mut answer) = self.register(None)?;
         request.id = active.id;
+        self.shared.log_request(&request);
         let frame = match json_frame(Kind::Request, &request) {
             Ok(frame) => frame,
             Err(error) => return Ok(Err(Failure::new(format!("cannot send the task: {error}")))),
@@ -162,6 +173,7 @@ impl Agent {
         for (index, (mut request, files)) in requests.into_iter().enumerate() {
             let (active, answer) = self.register(None)?;
             request.id = active.id;
+            self.shared.log_request(&request);
             request.sequence = Some(Sequence { id, last: index + 1 == count });
             request.files = files.iter().map(|(name, _)| name.clone()).collect();
             frames.extend(json_frame(Kind::Request, &request).map_err(too_large)?);
@@ -244,6 +256,21 @@ impl Agent {
 impl Shared {
     fn lock(&self) -> MutexGuard<'_, State> {
         lock(&self.state)
+    }
+
+    fn log_request(&self, request: &Request) {
+        let Request { id, module, check, .. } = request;
+        tracing::debug!(host = self.address, request = id, module, check, "module requested");
+    }
+
+    fn log_response(&self, response: &Response) {
+        let result = match &response.reply {
+            Some(Ok(outcome)) if outcome.changed => "changed",
+            Some(Ok(_)) => "ok",
+            Some(Err(_)) => "failed",
+            None => "stopped",
+        };
+        tracing::debug!(host = self.address, request = response.id, result, "module responded");
     }
 }
 
@@ -401,6 +428,7 @@ async fn read(mut stdout: BufReader<Output>, shared: &Shared) {
         match kind {
             Kind::Response => {
                 let Ok(response) = parse::<Response>(&payload) else { return };
+                shared.log_response(&response);
                 let waiting = shared.lock().waiting.remove(&response.id);
                 if let Some(waiting) = waiting {
                     // The receiver may have been dropped.
@@ -413,6 +441,10 @@ async fn read(mut stdout: BufReader<Output>, shared: &Shared) {
                 if let Some(to) = to {
                     let _ = to.send(data.to_vec()).await;
                 }
+            }
+            Kind::Debug => {
+                let line = String::from_utf8_lossy(&payload).replace(char::is_control, " ");
+                tracing::debug!("{} at {}", shared.address, line.trim_end());
             }
             Kind::Pong => {}
             _ => return,

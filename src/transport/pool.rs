@@ -262,15 +262,19 @@ impl Pool {
         let link = self.link(endpoint).await?;
         if let (Link::Local(directory), None) = (&link, target) {
             let channel = Link::program(directory, &self.executable(), "agent")?;
-            return Ok(Agent::new(bootstrap::greet(&link, channel).await?, link));
+            return Ok(Agent::new(
+                bootstrap::greet(&link, channel).await?,
+                link,
+                &endpoint.address,
+            ));
         }
         let payload = self.payload(payload::first_guess(matches!(link, Link::Local(_)))).await?;
         match bootstrap::start(&link, target, &payload).await? {
-            Started::Agent(greeted) => Ok(Agent::new(*greeted, link)),
+            Started::Agent(greeted) => Ok(Agent::new(*greeted, link, &endpoint.address)),
             Started::OtherArch(arch) => {
                 let payload = self.payload(&arch).await?;
                 match bootstrap::start(&link, target, &payload).await? {
-                    Started::Agent(greeted) => Ok(Agent::new(*greeted, link)),
+                    Started::Agent(greeted) => Ok(Agent::new(*greeted, link, &endpoint.address)),
                     Started::OtherArch(now) => Err(ConnectionError::Agent(format!(
                         "The host reported architecture {arch}, but then {now}"
                     ))),

@@ -233,6 +233,8 @@ async fn connect(
         }
     });
     let ended = ended.await;
+    let rc = ended.as_ref().ok().and_then(|status| status.as_ref().ok()?.code());
+    tracing::debug!(host = endpoint.address, rc, "ssh connection attempted");
     let failed = |words: String| {
         let prompts = askpass.as_ref().map(Askpass::prompts).unwrap_or_default();
         Ok(Err(Failed { words, prompts }))

@@ -236,7 +236,8 @@ fn clean_deletes_only_stored_files_and_asks() {
     assert!(!test.read(main).contains("/var/backups"));
     let variables = json!({"clean_backups": true, "host_backup_dir": test.path("states"),
         "restore_folder": test.path("data"), "ansible_become": false});
-    let run = test.args("copy/clean.yml --tags backups -i a, -c local -e").arg(variables.to_string());
+    let run =
+        test.args("copy/clean.yml --tags backups -i a, -c local -e").arg(variables.to_string());
     let check = run.arg("--check").run();
     assert!(check.contains("data/restore.db") && !check.contains("customer"), "{check}");
     let refused = run.code(2).run();

@@ -20,6 +20,7 @@ mod copies;
 mod credentials;
 mod custom_modules;
 mod damaged_journals;
+mod debug_log;
 mod debugger;
 mod delegation;
 mod deprecations;

@@ -126,6 +126,8 @@ pub enum Kind {
     Stop = 10,
     /// From the controller: a line for the log of the host.
     Log = 11,
+    /// From the controller: starts the debug log. From the agent: a line of it.
+    Debug = 12,
 }
 
 impl TryFrom<u8> for Kind {
@@ -144,6 +146,7 @@ impl TryFrom<u8> for Kind {
             9 => Self::Chunk,
             10 => Self::Stop,
             11 => Self::Log,
+            12 => Self::Debug,
             other => return Err(malformed(format!("unknown frame kind {other}"))),
         })
     }

@@ -15,10 +15,11 @@ use serde_json::Value as Json;
 
 use super::protocol::{
     CHUNK, Download, GREETING, Hello, Kind, PATIENCE, Request, Response, Sequence, VERSION,
-    data_frame, json_frame, parse, read_frame, split_data, write_frame,
+    data_frame, frame, json_frame, parse, read_frame, split_data, write_frame,
 };
 use super::scratch::{Dirs, Scratch, private_file};
 use super::{system_log, task};
+use crate::debug_log;
 use crate::limits::MAX_DATA;
 use crate::module_utils::{Failure, Outcome, Reply, process};
 
@@ -133,6 +134,20 @@ impl Agent {
     }
 }
 
+/// Sends each line of the debug log to the controller.
+struct DebugLines(Arc<Agent>);
+
+impl Write for DebugLines {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        self.0.send(&frame(Kind::Debug, line)?);
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 /// The reading side of the agent, with the requests whose files are still arriving.
 struct Inbox<'a> {
     agent: &'a Arc<Agent>,
@@ -170,6 +185,10 @@ impl<'a> Inbox<'a> {
                     lock(&self.agent.stopped).insert(split_data(&payload)?.0);
                 }
                 Kind::Log => system_log::write(&String::from_utf8_lossy(&payload)),
+                Kind::Debug => {
+                    let agent = Arc::clone(self.agent);
+                    debug_log::start(move || DebugLines(Arc::clone(&agent)));
+                }
                 Kind::Download => self.download(parse(&payload)?),
                 Kind::Ping => drop(self.agent.send(&data_frame(Kind::Pong, 0, &[])?)),
                 Kind::Hello | Kind::Response | Kind::Pong | Kind::Chunk => {

@@ -19,7 +19,7 @@ use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
 use super::bounded_output::Bounded;
 use super::search_path::{directories, find_elsewhere, find_in};
 use super::{Context, Failure};
-use crate::deadline;
+use crate::{deadline, debug_log};
 
 /// Time between SIGTERM and SIGKILL to a process group.
 const GRACE: Duration = Duration::from_secs(2);
@@ -142,6 +142,7 @@ impl Process {
             thread::spawn(move || drop(pass_on(&mut input, &mut pipe)));
         }
         let leader = child.id();
+        self.log_start(leader);
         let watched = watch(&mut child, self.timeout.map(deadline::after));
         match &watched {
             Ok(output) if output.timed_out || stop_requested() => terminate_rest(leader),
@@ -153,6 +154,9 @@ impl Process {
             }
         }
         ended(leader);
+        if let Ok(output) = &watched {
+            log_exit(leader, output);
+        }
         watched.map_err(|error| self.not_started(&error))
     }
 
@@ -190,6 +194,7 @@ impl Process {
         let mut command = self.command();
         command.stdin(Stdio::null()).stdout(out.try_clone()?).stderr(err.try_clone()?);
         let mut child = start_apart(&mut command)?;
+        self.log_start(child.id());
         let mut deadline = self.timeout.map(deadline::after);
         let mut timed_out = false;
         let mut pause = Duration::from_millis(1);
@@ -209,7 +214,18 @@ impl Process {
             terminate_rest(child.id());
         }
         let (stdout, stderr) = (read_back(&mut out)?, read_back(&mut err)?);
-        Ok(Output { rc: exit_code(status), stdout, stderr, timed_out })
+        let output = Output { rc: exit_code(status), stdout, stderr, timed_out };
+        log_exit(child.id(), &output);
+        Ok(output)
+    }
+
+    fn log_start(&self, pid: u32) {
+        tracing::debug!(
+            request = TASK.get(),
+            pid,
+            command = debug_log::command_name(&self.program, &self.arguments),
+            "command started"
+        );
     }
 
     fn not_started(&self, error: &io::Error) -> Failure {
@@ -223,6 +239,10 @@ impl Process {
             None => Failure::new(format!("{program}: {error}")).with("rc", 1),
         }
     }
+}
+
+fn log_exit(pid: u32, output: &Output) {
+    tracing::debug!(pid, rc = output.rc, timed_out = output.timed_out, "command exited");
 }
 
 /// Writes the input in parts of its buffer's size. `io::copy` would wake the command for each 8 KiB.
@@ -428,6 +448,7 @@ fn terminate_rest(leader: u32) {
 
 pub(crate) fn send(leader: u32, signal: Signal) {
     if let Some(pid) = i32::try_from(leader).ok().and_then(Pid::from_raw) {
+        tracing::debug!(group = leader, signal = signal.as_raw(), "signal sent");
         // The group may have exited in the meantime.
         let _ = kill_process_group(pid, signal);
     }

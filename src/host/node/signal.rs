@@ -32,9 +32,20 @@ pub(crate) fn exists(process: u32) -> bool {
 
 fn send(process: u32, signal: Signal) {
     if let Some(pid) = pid(process) {
+        tracing::debug!(
+            pid = process,
+            name = name(process),
+            signal = signal.as_raw(),
+            "signal sent"
+        );
         // It may have exited by itself.
         let _ = kill_process(pid, signal);
     }
+}
+
+fn name(process: u32) -> Option<String> {
+    let name = std::fs::read_to_string(format!("/proc/{process}/comm")).ok()?;
+    Some(name.trim_end().to_owned())
 }
 
 fn pid(process: u32) -> Option<Pid> {
