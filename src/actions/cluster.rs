@@ -194,10 +194,7 @@ pub(crate) fn remote(context: &Context, host: &str) -> Result<Remote, Error> {
     if context.remote.host == host {
         return Ok(context.remote.clone());
     }
-    let mut remote = context.session.hosts.remote(host)?;
-    // Privilege escalation of the task also applies to the other host.
-    remote.become_ = remote.become_.or_else(|| context.remote.become_.clone());
-    Ok(remote)
+    Ok(context.session.hosts.remote(host, context.remote.become_.as_ref())?)
 }
 
 /// Returns the hosts in a magic variable such as `ansible_play_batch`.

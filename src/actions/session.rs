@@ -13,7 +13,7 @@ use crate::events::{Event, Events};
 use crate::kubernetes::Api;
 use crate::kubernetes::drain::handover::Turns;
 use crate::template::Value;
-use crate::transport::Pool;
+use crate::transport::{Become, Pool};
 
 /// State and services that a run provides to its actions.
 pub(crate) struct Session {
@@ -35,8 +35,8 @@ pub(crate) struct Session {
 
 /// Access to the other hosts of the inventory.
 pub(crate) trait Hosts: Send + Sync {
-    /// Returns the connection to a host, with the privileges that its variables define.
-    fn remote(&self, host: &str) -> Result<Remote, Failure>;
+    /// Returns the connection to a host, with the privileges that its variables define, or else the inherited ones.
+    fn remote(&self, host: &str, inherited: Option<&Become>) -> Result<Remote, Failure>;
     /// Returns the hosts of a group in the order of the inventory; empty if there is no such group.
     fn group(&self, name: &str) -> Vec<String>;
     /// Returns a variable of a host, with its templates rendered.

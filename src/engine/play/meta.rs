@@ -121,6 +121,7 @@ async fn reset_connections(
     for host in hosts {
         let scope: Arc<dyn Scope> = Arc::new(batch.scope(host, task, position));
         let resolver = Resolver {
+            inherited: None,
             settings: &batch.run.services.settings,
             templar: batch.run.services.templar(),
             scope: &scope,

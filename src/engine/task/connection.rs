@@ -37,6 +37,9 @@ pub(in crate::engine) struct Resolver<'a> {
     pub keywords: Option<&'a Keywords>,
     /// Working directory on this machine; None for the current one.
     pub directory: Option<&'a Path>,
+    /// Privilege escalation of a task on another host, for a host that asks for none. Its own
+    /// variables, such as its password, override those of the task.
+    pub inherited: Option<&'a Become>,
 }
 
 impl Resolver<'_> {
@@ -148,13 +151,16 @@ impl Resolver<'_> {
                 None => None,
             },
         };
-        if !wanted.unwrap_or(self.settings.become_) {
+        let is_wanted = wanted.unwrap_or(self.settings.become_);
+        let inherited = self.inherited.filter(|_| !is_wanted);
+        if !is_wanted && inherited.is_none() {
             return Ok(None);
         }
         let settings = self.settings;
         let method = self
             .text(&["ansible_become_method"])?
             .or(self.keyword(|k| k.become_method.as_ref())?)
+            .or_else(|| Some(inherited?.method.clone()))
             .or_else(|| settings.become_method.clone())
             .unwrap_or_else(|| "sudo".to_owned());
         let method = method.strip_prefix("ansible.builtin.").unwrap_or(&method).to_owned();
@@ -181,20 +187,24 @@ impl Resolver<'_> {
         Ok(Some(Become {
             user: variable(&["ansible_become_user"], "user")?
                 .or(self.keyword(|k| k.become_user.as_ref())?)
+                .or_else(|| Some(inherited?.user.clone()))
                 .or_else(|| settings.become_user.clone())
                 .or_else(|| setting("USER"))
                 .unwrap_or_else(|| "root".to_owned()),
             password: variable(&["ansible_become_password", "ansible_become_pass"], "pass")?
                 .map(Secret::new)
+                .or_else(|| inherited?.password.clone())
                 .or_else(|| settings.become_password.clone())
                 .or_else(|| setting("PASS").map(Secret::new)),
             flags: self
                 .defined(&["ansible_become_flags", &format!("ansible_{method}_flags")])?
                 .map(|flags| flags.to_string())
                 .or(self.keyword(|k| k.become_flags.as_ref())?)
+                .or_else(|| inherited?.flags.clone())
                 .or_else(|| setting("FLAGS")),
             exe: variable(&["ansible_become_exe"], "exe")?
                 .or(self.keyword(|k| k.become_exe.as_ref())?)
+                .or_else(|| inherited?.exe.clone())
                 .or_else(|| setting("EXE")),
             method,
         }))

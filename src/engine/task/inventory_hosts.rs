@@ -6,7 +6,7 @@ use super::connection::Resolver;
 use crate::actions::{Failure, Hosts, Remote};
 use crate::engine::settings::Settings;
 use crate::template::{Scope, Value, Variable};
-use crate::transport::Pool;
+use crate::transport::{Become, Pool};
 use crate::vars::Manager;
 
 /// The inventory as actions see it.
@@ -23,13 +23,13 @@ impl InventoryHosts {
 }
 
 impl Hosts for InventoryHosts {
-    fn remote(&self, host: &str) -> Result<Remote, Failure> {
+    fn remote(&self, host: &str, inherited: Option<&Become>) -> Result<Remote, Failure> {
         let scope = self
             .scope(host)
             .ok_or_else(|| Failure::new(format!("host '{host}' is not in the inventory")))?;
         let templar = self.manager.templar();
         let (settings, task_scope) = (&self.settings, &scope);
-        Resolver { settings, templar, scope: &scope, task_scope, keywords: None, directory: None }
+        Resolver { settings, templar, scope: &scope, task_scope, keywords: None, directory: None, inherited }
             .remote(host, &self.pool)
     }
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use futures::future::try_join_all;
-use futures::stream::StreamExt;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 

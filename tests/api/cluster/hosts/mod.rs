@@ -36,6 +36,7 @@ struct Script {
     violations: Vec<String>,
     objects: Objects,
     files: Files,
+    admin_conf: String,
 }
 
 /// The versions on a host, without `v`.
@@ -87,6 +88,7 @@ impl Cluster {
             violations: Vec::new(),
             objects: Objects::create(self),
             files: Files::create(),
+            admin_conf: self.control_plane.kubeconfig.clone(),
         }));
         let shared = script.clone();
         let port = agent::serve(move |host, request| lock(&shared).answer(host, request));

@@ -4,6 +4,8 @@ use std::fs::{self, File};
 use std::path::PathBuf;
 use std::time::SystemTime;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Value as Json, json};
@@ -20,7 +22,8 @@ use kup_host::node::edits::survey::Survey;
 use kup_host::node::etcd_status::{Etcd, Member};
 use kup_host::node::host_state::{Listed, Now, Versions};
 use kup_host::node::image_pull::Pulled;
-use kup_host::node::precheck_host::Facts;
+use kup_host::node::layout::ADMIN_CONF;
+use kup_host::node::precheck_host::{Facts, Manifest};
 use kup_host::node::trial_host::Started;
 
 /// The files that a backup fetches.
@@ -77,7 +80,10 @@ impl Script {
         let Json::Object(result) = result else { panic!("not a mapping: {result}") };
         let milestones = Milestone::packages(&before.packages, &host.packages);
         let outcome = Outcome { result, changed: before != *host, ..Outcome::default() };
-        Ok(outcome
+        let saved = (request.module == "host_state" && operation == Some("saved")).then(|| {
+            Milestone::Saved { version: before.kubelet.clone(), at: String::new(), is_repository_switched: false }
+        });
+        Ok(outcome.with_milestones(saved)
             .with_milestones(milestones.into_iter().filter(|_| before.packages != host.packages)))
     }
 
@@ -111,6 +117,9 @@ impl Script {
                 }})
             }
             "image_pull" => json!(Pulled::default()),
+            "slurp" if arguments["src"] == ADMIN_CONF => {
+                json!({"content": STANDARD.encode(&self.admin_conf)})
+            }
             "cluster_lock" => json!({"held": true}),
             "changes_host"
             | "kube_packages"
@@ -167,7 +176,9 @@ impl Script {
 
 fn facts(host: &Host) -> Facts {
     let clock = SystemTime::UNIX_EPOCH.elapsed().expect("a time").as_secs_f64();
-    Facts { clock, versions: Some(versions(host)), etcd: etcd(host), ..Facts::default() }
+    let manifest = |name: &String| Manifest { file: format!("{name}.yaml"), pod: Some(name.clone()) };
+    let manifests = host.components.keys().map(manifest).collect();
+    Facts { clock, manifests, versions: Some(versions(host)), etcd: etcd(host), ..Facts::default() }
 }
 
 fn versions(host: &Host) -> Versions {

@@ -10,6 +10,7 @@ use super::Host;
 use kup_host::node::layout::COMPONENTS;
 
 const CONFIGURATION: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
+const ENDPOINT: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 
 pub(super) struct Objects(Client);
 
@@ -24,13 +25,18 @@ impl Objects {
         cluster.apply(&map("kubeadm-config", json!({})));
         cluster.apply(&map("kubelet-config", json!({"kubelet": kubelet})));
 
+        let kubeconfig: Json = serde_json::from_str(&cluster.control_plane.kubeconfig).expect("JSON");
+        let server = kubeconfig["clusters"][0]["cluster"]["server"].as_str().expect("a server");
         for component in COMPONENTS {
             cluster.apply(&json!({
                 "apiVersion": "v1", "kind": "Pod",
                 "metadata": {
                     "namespace": "kube-system", "name": format!("{component}-{}", NODES[0]),
                     "labels": {"component": component, "tier": "control-plane"},
-                    "annotations": {"kubernetes.io/config.mirror": "scripted"},
+                    "annotations": {
+                        "kubernetes.io/config.mirror": "scripted",
+                        ENDPOINT: server.trim_start_matches("https://"),
+                    },
                 },
                 "spec": {"nodeName": NODES[0], "containers": [{"name": component, "image": component}]},
             }));
