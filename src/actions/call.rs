@@ -2,8 +2,10 @@
 
 use futures::stream::{self, StreamExt};
 use serde::de::DeserializeOwned;
+use serde_json::Value as Json;
 
 use super::{Context, Error, Outcome, cluster, output};
+use crate::events::Event;
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::Call;
 
@@ -17,7 +19,9 @@ impl Context {
         host: &str,
         call: Call<T>,
     ) -> Result<T, Error> {
-        parse_response(host, &self.perform(host, call).await?)
+        let outcome = self.perform(host, call).await?;
+        self.warn_about(host, &outcome);
+        parse_response(host, &outcome)
     }
 
     /// Calls a module on a host, and returns its whole outcome, for a task that passes it on.
@@ -36,6 +40,14 @@ impl Context {
             (host, result)
         });
         stream::iter(calls.collect::<Vec<_>>()).buffered(CONCURRENCY).collect().await
+    }
+
+    /// Prints the warnings of a host whose result is not that of the task.
+    pub(crate) fn warn_about(&self, host: &str, outcome: &Outcome) {
+        let warnings = outcome.result.get("warnings").and_then(Json::as_array);
+        for warning in warnings.into_iter().flatten().filter_map(Json::as_str) {
+            self.session.events.emit(Event::Warning { text: format!("{host}: {warning}") });
+        }
     }
 
     pub(crate) fn request_for<T>(&self, call: Call<T>) -> Request {

@@ -1,5 +1,7 @@
 //! Versions of stored data formats.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::io;
 use std::path::Path;
@@ -70,14 +72,29 @@ impl Format {
         serde_json::from_value(data).map_err(damaged)
     }
 
-    /// Reads a versioned JSON file; returns `None` if it is missing or damaged.
+    /// Reads a versioned JSON file; returns `None` if it is missing or damaged. [`take_damaged`] lists the latter.
     pub fn read_whole<T: DeserializeOwned>(self, path: &Path) -> Result<Option<T>, Newer> {
         match self.read(path) {
             Ok(data) => Ok(Some(data)),
             Err(Unreadable::Newer(newer)) => Err(newer),
-            Err(Unreadable::Missing(..) | Unreadable::Damaged(..)) => Ok(None),
+            Err(Unreadable::Missing(..)) => Ok(None),
+            Err(Unreadable::Damaged(name, _)) => {
+                // The parser's message can quote the content, which can be secret.
+                tracing::debug!(file = name, "damaged record");
+                DAMAGED.with_borrow_mut(|damaged| damaged.insert(name));
+                Ok(None)
+            }
         }
     }
+}
+
+thread_local! {
+    static DAMAGED: RefCell<BTreeSet<String>> = const { RefCell::new(BTreeSet::new()) };
+}
+
+/// Returns the paths of the damaged files that this thread has ignored, and forgets them.
+pub fn take_damaged() -> BTreeSet<String> {
+    DAMAGED.take()
 }
 
 #[cfg(test)]

@@ -37,6 +37,11 @@ pub fn is_cordoned(node: &Json) -> bool {
     node.pointer("/spec/unschedulable").and_then(Json::as_bool).unwrap_or(false)
 }
 
+/// Returns the version that the node's kubelet reports, such as `v1.34.9`; empty if it has not yet.
+pub fn kubelet_version(node: &Json) -> &str {
+    node["status"]["nodeInfo"]["kubeletVersion"].as_str().unwrap_or_default()
+}
+
 /// Returns the roles in the labels of a node.
 pub fn roles(node: &Json) -> Vec<&str> {
     let labels = node.pointer("/metadata/labels").and_then(Json::as_object).into_iter().flatten();

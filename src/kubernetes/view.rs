@@ -39,7 +39,7 @@ impl View {
         let _ = writeln!(out, "{:width$}  KUBELET     STATUS", "NODE");
         for node in &self.nodes {
             let name = text(node, "/metadata/name");
-            let version = text(node, "/status/nodeInfo/kubeletVersion");
+            let version = node::kubelet_version(node);
             let _ = writeln!(out, "{name:width$}  {version:10}  {}", status(node));
         }
         let lines = [

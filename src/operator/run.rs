@@ -155,10 +155,6 @@ fn wait(status: &mut UpgradeStatus, time: SignedDuration, is_paused: bool) -> Du
     left.map_or(Duration::ZERO, |left| left.unsigned_abs().min(IDLE))
 }
 
-fn version(node: &Json) -> &str {
-    node.pointer("/status/nodeInfo/kubeletVersion").and_then(Json::as_str).unwrap_or_default()
-}
-
 /// Sorts versions such as v1.9.0 and v1.10.0 by their numbers.
 fn numbers(version: &str) -> Vec<u32> {
     version.split(|c: char| !c.is_ascii_digit()).filter_map(|part| part.parse().ok()).collect()
@@ -166,7 +162,7 @@ fn numbers(version: &str) -> Vec<u32> {
 
 /// Formats the numbers of nodes by version: `2 v1.35.6, 1 v1.36.2`.
 fn count_versions(nodes: &[Json]) -> String {
-    let mut versions: Vec<_> = nodes.iter().map(version).collect();
+    let mut versions: Vec<_> = nodes.iter().map(node::kubelet_version).collect();
     versions.sort_by_key(|version| numbers(version));
     let groups = versions.chunk_by(|a, b| a == b);
     let groups: Vec<_> = groups.map(|group| format!("{} {}", group.len(), group[0])).collect();
@@ -175,8 +171,9 @@ fn count_versions(nodes: &[Json]) -> String {
 
 /// Returns the names of the nodes with the newest version, if there are others.
 fn newest(nodes: &[Json]) -> Vec<String> {
-    let newest = nodes.iter().map(version).max_by_key(|version| numbers(version));
-    let (new, old): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| Some(version(node)) == newest);
+    let newest = nodes.iter().map(node::kubelet_version).max_by_key(|version| numbers(version));
+    let (new, old): (Vec<_>, Vec<_>) =
+        nodes.iter().partition(|node| Some(node::kubelet_version(node)) == newest);
     let name = |node: &&Json| Some(node.pointer("/metadata/name")?.as_str()?.to_owned());
     if old.is_empty() { Vec::new() } else { new.iter().filter_map(name).collect() }
 }

@@ -14,12 +14,11 @@ use crate::actions::{
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::Api;
-use kup_host::module_utils::args::HostPath;
+use kup_host::module_utils::args::{self, HostPath};
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::Source;
 use kup_host::node::edits_host::{EditsHost, Packages};
 use kup_host::node::emulation::Step;
-use kup_host::version::Version;
 
 /// Keeps edits by hand in what an upgrade writes anew on the hosts of the play. Edits of all nodes go into the cluster's
 /// configuration, the others into patches on the hosts. Add-ons that are absent, switched off or managed by something else
@@ -61,12 +60,7 @@ impl Action for KeepEdits {
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let target = Version::parse(&self.version.0).ok_or_else(|| {
-            Error::failed(format!(
-                "invalid version '{}': expected a version such as 1.34.9",
-                self.version.0
-            ))
-        })?;
+        let target = args::version(&self.version.0)?;
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let keep = self.keep.unwrap_or(Flag(true));
         let settings = edit_plan::settings(keep, &self.drop, self.patches.as_ref(), self.step)?;

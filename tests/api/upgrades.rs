@@ -186,8 +186,11 @@ fn upgrade_continues_what_a_person_has_begun() {
         begin();
         let user = hosts.user(&cluster);
 
-        upgrade(&user).run().assert_message(message);
+        let output = upgrade(&user).run();
 
+        output.assert_message(message);
+        // Each host is asked with its own variables of `become`, which select the scripted one.
+        output.assert_no_message("rollback-state-missing w1");
         assert_upgraded(&cluster, &hosts);
         assert_eq!(hosts.callers("etcd_snapshot"), ["cp1"]);
     }

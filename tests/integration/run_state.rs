@@ -103,6 +103,19 @@ fn old_copy_refuses_what_it_would_ignore() {
 }
 
 #[test]
+fn old_copy_refuses_variables_that_would_steer_it() {
+    for (commit, code) in [(WITH_SHARED_VARIABLES, 5), (WITHOUT_MARKS, 0)] {
+        for variable in ["node_drain: false", "rollback: true"] {
+            let test = released(commit).file("host_vars/w1.yml", variable);
+
+            let output = check(&test, "upgrade --to 1.34").code(code).run();
+
+            assert_eq!(output.contains("would skip protections"), code == 5, "{output}");
+        }
+    }
+}
+
+#[test]
 fn inventory_does_not_keep_an_old_copy_from_rolling_back() {
     let test = released(WITHOUT_MARKS).file("host_vars/w1.yml", JOBS);
 
@@ -200,4 +213,17 @@ fn step_is_refused_when_its_protection_was_skipped() {
     let output = supervised(&copy(), tasks).code(2).run();
 
     assert!(output.contains("cannot run kubeadm on w1: the backup was not done"), "{output}");
+}
+
+#[test]
+fn damaged_record_of_a_host_is_a_warning() {
+    let test = Test::new().file("states/1.33.4/state.json", "{\"version\": ");
+    let arguments =
+        serde_json::json!({"state": "listed", "folder": test.path("states")}).to_string();
+
+    let run = test.args("run all -i a, -c local -m host_state -a").arg(arguments);
+
+    // The warning is wrapped.
+    let warning = run.run().stderr.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(warning.contains("state.json is damaged, and was ignored"), "{warning}");
 }

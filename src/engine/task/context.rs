@@ -40,15 +40,31 @@ impl HostTask<'_> {
         let pool = &self.services.session.pool;
         let directory = self.directory.as_deref();
         let Some(target) = outcome.delegated_to.clone() else {
-            return Resolver { settings, templar, scope, task_scope: scope, keywords, directory, inherited: None }
-                .remote(self.scope.host(), pool);
+            return Resolver {
+                settings,
+                templar,
+                scope,
+                task_scope: scope,
+                keywords,
+                directory,
+                inherited: None,
+            }
+            .remote(self.scope.host(), pool);
         };
         let other: Arc<dyn Scope> = Arc::new(self.host_scope(&target));
         // The output shows the address from the inventory.
         let own: Arc<dyn Scope> = Arc::new(self.services.host_scope(&target));
         outcome.address = text_variable(templar, &own, &["ansible_host"])?;
-        Resolver { settings, templar, scope: &other, task_scope: scope, keywords, directory, inherited: None }
-            .remote(&target, pool)
+        Resolver {
+            settings,
+            templar,
+            scope: &other,
+            task_scope: scope,
+            keywords,
+            directory,
+            inherited: None,
+        }
+        .remote(&target, pool)
     }
 
     fn flags(&self, scope: &Arc<dyn Scope>) -> Result<Flags, Failure> {

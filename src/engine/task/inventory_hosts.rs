@@ -29,8 +29,16 @@ impl Hosts for InventoryHosts {
             .ok_or_else(|| Failure::new(format!("host '{host}' is not in the inventory")))?;
         let templar = self.manager.templar();
         let (settings, task_scope) = (&self.settings, &scope);
-        Resolver { settings, templar, scope: &scope, task_scope, keywords: None, directory: None, inherited }
-            .remote(host, &self.pool)
+        Resolver {
+            settings,
+            templar,
+            scope: &scope,
+            task_scope,
+            keywords: None,
+            directory: None,
+            inherited,
+        }
+        .remote(host, &self.pool)
     }
 
     fn group(&self, name: &str) -> Vec<String> {

@@ -10,7 +10,7 @@ use super::protocol::Request;
 use super::{external, job};
 use crate::module_utils::programs::Settings;
 use crate::module_utils::{Context, Failure, Reply, ansible_result};
-use crate::modules;
+use crate::{format, modules};
 
 /// Runs the request's module. A panic becomes a failure.
 pub(super) fn run(request: Request, scratch: PathBuf) -> Reply {
@@ -40,9 +40,24 @@ fn dispatch(request: Request, scratch: PathBuf) -> Reply {
         return external::run(arguments, &context).and_then(ansible_result::parse);
     }
     match modules::find(&request.module) {
-        Some(spec) => (spec.run)(arguments, &context),
+        Some(spec) => with_warnings((spec.run)(arguments, &context)),
         None => Err(Failure::new(format!("this agent has no module {}", request.module))),
     }
+}
+
+/// Adds a warning for each record that the module has ignored because it is damaged.
+fn with_warnings(mut reply: Reply) -> Reply {
+    let result = match &mut reply {
+        Ok(outcome) => &mut outcome.result,
+        Err(failure) => &mut failure.result,
+    };
+    for path in format::take_damaged() {
+        let warnings = result.entry("warnings").or_insert_with(|| Json::Array(Vec::new()));
+        if let Json::Array(warnings) = warnings {
+            warnings.push(format!("the record {path} is damaged, and was ignored").into());
+        }
+    }
+    reply
 }
 
 fn panic_message(panic: &(dyn Any + Send)) -> String {

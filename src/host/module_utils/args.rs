@@ -12,6 +12,7 @@ use serde_json::Value as Json;
 use super::shell_words::{expand_user, expand_variables};
 use super::{Failure, coerce};
 use crate::python_text;
+use crate::version::Version;
 
 /// A boolean, also given as `yes`, `on`, `1` and so on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
@@ -133,6 +134,13 @@ pub fn wrong(module: &str, error: &serde_json::Error) -> Failure {
         Some("dest") if module == "copy" => "dest is required".to_owned(),
         Some(name) => format!("missing required arguments: {name}"),
         None => format!("invalid arguments for {module}: {text}"),
+    })
+}
+
+/// Parses a version of Kubernetes in an argument or a record.
+pub fn version(text: &str) -> Result<Version, Failure> {
+    Version::parse(text).ok_or_else(|| {
+        Failure::new(format!("invalid version '{text}': expected a version such as 1.34.9"))
     })
 }
 

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::module_utils::args::Text;
+use crate::module_utils::args::{self, Text};
 use crate::module_utils::files::write;
 use crate::module_utils::packages::{
     self, Address, Available, LOCK_TIMEOUT, PackageManager, Source,
@@ -52,12 +52,7 @@ impl Module for KubeRepository {
             .with_part(Part::Packages);
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
-        let version = Version::parse(&self.version.0).ok_or_else(|| {
-            Failure::new(format!(
-                "invalid version '{}': expected a version such as 1.34.9",
-                self.version.0
-            ))
-        })?;
+        let version = args::version(&self.version.0)?;
         let manager = packages::of_kubelet(context).filter(|manager| manager.has_repositories());
         let Some(manager) = manager else {
             return Ok(Outcome::default().with("files", json!([])));

@@ -31,6 +31,7 @@ pub mod kubelet_status;
 pub mod layout;
 mod new_kubeadm;
 pub mod node_certificates;
+mod node_files;
 mod pki;
 pub mod precheck_host;
 mod rpm_hold;

@@ -9,8 +9,7 @@ use crate::actions::{
 };
 use crate::kubernetes::node;
 use crate::upgrade::plan;
-use kup_host::module_utils::args::Text;
-use kup_host::version::Version;
+use kup_host::module_utils::args::{self, Text};
 
 /// Name of the marks in cleanup messages.
 const MARKS: &str = "the taints of the nodes that wait for their upgrade";
@@ -42,8 +41,7 @@ impl Action for AwaitingNodes {
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let version = Version::parse(&self.version.0)
-            .ok_or_else(|| Error::failed(format!("invalid version '{}'", self.version.0)))?;
+        let version = args::version(&self.version.0)?;
         let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
         let api = cluster::persistent_api(context, kubeconfig, kube_context).await?;
         if !context.check {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use crate::actions::{Context, cluster};
+use crate::kubernetes::node::kubelet_version;
 use crate::kubernetes::{Api, ApiError, CollectionPath, ObjectPath, Pod, Query};
 use kup_host::node::emulation;
 use kup_host::node::host_state::Versions;
@@ -245,7 +246,7 @@ pub(crate) fn configured_emulation(configuration: &Json) -> Option<Version> {
 
 /// Returns the version of a Node's kubelet.
 pub(crate) fn kubelet(node: &Json) -> Option<Version> {
-    Version::parse(node["status"]["nodeInfo"]["kubeletVersion"].as_str()?)
+    Version::parse(kubelet_version(node))
 }
 
 /// Returns the versions of the static pods of Kubernetes, by node and by component.

@@ -30,7 +30,7 @@ use crate::upgrade::edits::edit_plan;
 use crate::upgrade::plan::{self, Request};
 use crate::upgrade::precheck;
 use kup_host::module_utils::Call;
-use kup_host::module_utils::args::{Flag, Number, Text, TextList};
+use kup_host::module_utils::args::{self, Flag, Number, Text, TextList};
 use kup_host::module_utils::programs::{SAVED_STATES, Source};
 use kup_host::node::emulation::Step;
 use kup_host::node::image_pull::{ImagePull, Pulled};
@@ -297,9 +297,7 @@ pub(crate) struct Output {
 }
 
 fn version(Text(text): &Text) -> Result<Version, Error> {
-    Version::parse(text).ok_or_else(|| {
-        Error::failed(format!("invalid version '{text}': expected a version such as 1.21.2"))
-    })
+    Ok(args::version(text)?)
 }
 
 impl Precheck {
@@ -491,7 +489,10 @@ async fn ask(context: &Context, host: &str, call: Call<Facts>) -> Result<Host, E
     let before = now();
     let reply = agent.call(request, Vec::new()).await?;
     let after = now();
-    let facts = parse_response(host, &reply?)?;
+
+    let outcome = reply?;
+    context.warn_about(host, &outcome);
+    let facts = parse_response(host, &outcome)?;
     Ok(Host::Reached { facts: Box::new(facts), between: (before, after) })
 }
 

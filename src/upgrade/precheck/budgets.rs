@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World, name, text};
+use super::input::{Cluster, World, name};
 use super::owner;
 use super::scheduling::{Scheduler, is_local};
 use crate::kubernetes::Pod;
@@ -12,6 +12,7 @@ use crate::kubernetes::drain::budget::Budget;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::drain::replacement::{Case, Obstacle};
 use crate::kubernetes::is_ready;
+use crate::kubernetes::node::kubelet_version;
 use crate::kubernetes::pod::Metadata;
 use kup_host::version::Version;
 
@@ -206,8 +207,7 @@ pub(super) fn drained(world: &World, cluster: &Cluster, batch: &[String]) -> BTr
     }
     let target = format!("v{}", world.target);
     let nodes = cluster.nodes.iter().filter(|node| {
-        batch.iter().any(|host| host == name(node))
-            && text(node, "/status/nodeInfo/kubeletVersion") != target
+        batch.iter().any(|host| host == name(node)) && kubelet_version(node) != target
     });
     nodes.map(|node| name(node).to_owned()).collect()
 }

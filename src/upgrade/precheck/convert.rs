@@ -12,10 +12,9 @@ use crate::actions::{
 };
 use crate::kubernetes::export;
 use crate::source;
-use kup_host::module_utils::args::{Text, TextList};
+use kup_host::module_utils::args::{self, Text, TextList};
 use kup_host::module_utils::glob;
 use kup_host::paths;
-use kup_host::version::Version;
 
 /// Converts YAML files whose API versions a Kubernetes version does not serve, in place. The result lists
 /// the converted files, and those that have to be changed by hand, with the reasons.
@@ -37,12 +36,7 @@ impl Action for K8sConvert {
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let target = Version::parse(&self.version.0).ok_or_else(|| {
-            Error::failed(format!(
-                "invalid version '{}': expected a version such as 1.36.3",
-                self.version.0
-            ))
-        })?;
+        let target = args::version(&self.version.0)?;
         let directory = paths::expand_home(&self.path);
         let files = find_manifests(&directory).map_err(|error| {
             Error::failed(format!("cannot read {}: {error}", directory.display()))

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 
 use super::finding::{Finding, Id, Severity, few};
-use super::input::{Cluster, World, name, text};
+use super::input::{Cluster, World, name};
 use super::scheduling::is_local;
 use crate::kubernetes::Pod;
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
+use crate::kubernetes::node::kubelet_version;
 
 /// Seconds after its grace period from which a pod is stuck. A kubelet can need minutes to unmount volumes.
 const STUCK: i64 = 300;
@@ -50,7 +51,7 @@ fn pods_to_drain<'a>(world: &'a World, cluster: &'a Cluster) -> impl Iterator<It
     let nodes: BTreeSet<_> = cluster
         .nodes
         .iter()
-        .filter(|node| text(node, "/status/nodeInfo/kubeletVersion") != target)
+        .filter(|node| kubelet_version(node) != target)
         .map(name)
         .filter(|node| world.plan.is_known(node))
         .collect();

@@ -8,10 +8,11 @@ use serde_json::Value as Json;
 
 use super::budgets::drained;
 use super::finding::few;
-use super::input::{World, name, text};
+use super::input::{World, name};
 use super::room::{Load, Room};
 use super::scheduling::{Places, Scheduler};
 use crate::kubernetes::Pod;
+use crate::kubernetes::node::kubelet_version;
 
 /// Minutes that an upgrade takes, from the figures in docs/versions.md.
 const MINUTES_PER_CONTROL_PLANE: usize = 3;
@@ -81,7 +82,7 @@ impl Node {
         let name = name(node);
         let mut found = Self {
             name: name.to_owned(),
-            version: text(node, "/status/nodeInfo/kubeletVersion").to_owned(),
+            version: kubelet_version(node).to_owned(),
             pods: Vec::new(),
             destinations: BTreeMap::new(),
             more_destinations: BTreeMap::new(),

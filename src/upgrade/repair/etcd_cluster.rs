@@ -316,6 +316,8 @@ fn table(etcd: &Etcd) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     /// Returns the members of a list: `!` marks one that is down, `*` the leader, and `?` is a learner that never started.

@@ -99,9 +99,7 @@ impl Exposure {
     async fn find(api: &Api, host: &str) -> Result<Self, ApiError> {
         let (own, others): (Vec<_>, Vec<_>) =
             node::all(api).await?.into_iter().partition(|node| node["metadata"]["name"] == host);
-        let version = own
-            .first()
-            .and_then(|it| Version::parse(it["status"]["nodeInfo"]["kubeletVersion"].as_str()?));
+        let version = own.first().and_then(|own| Version::parse(node::kubelet_version(own)));
         if version.is_none_or(|version| version.minor >= KEEPS_READINESS) {
             return Ok(Self::default());
         }

@@ -21,13 +21,12 @@ use crate::kubernetes::cluster::Cluster;
 use crate::kubernetes::{Api, ApiError, discovery, is_ready, node};
 use crate::upgrade::plan::kubelet;
 use kup_host::module_utils::PlannedStep;
-use kup_host::module_utils::args::{Flag, Text, TextList};
+use kup_host::module_utils::args::{self, Flag, Text, TextList};
 use kup_host::module_utils::programs::SAVED_STATES;
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::changes::Side;
 use kup_host::node::etcd_status::EtcdStatus;
 use kup_host::node::host_state::HostState;
-use kup_host::version::Version;
 
 /// Number of hosts that are queried in parallel.
 pub(super) const CONCURRENCY: usize = 20;
@@ -106,13 +105,7 @@ impl Action for RollbackPlan {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let given = self.version.as_ref().map(|text| text.0.as_str()).filter(|t| !t.is_empty());
-        let wanted = given.map(|text| {
-            Version::parse(text).ok_or_else(|| {
-                Error::failed(format!(
-                    "invalid version '{text}': expected a version such as 1.20.2"
-                ))
-            })
-        });
+        let wanted = given.map(args::version);
         let inventory = &context.session.hosts;
         let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
         let mut control_planes = inventory.group(&self.control_planes.0);

@@ -11,7 +11,7 @@ use crate::actions::{
 use crate::kubernetes::cluster::Cluster;
 use crate::kubernetes::objects::recreatable;
 use crate::kubernetes::{Api, ApiError, Query, Resource, discovery};
-use kup_host::module_utils::args::{Text, TextList};
+use kup_host::module_utils::args::{self, Text, TextList};
 use kup_host::module_utils::glob;
 use kup_host::node::changes::objects::ChangesHost;
 use kup_host::node::changes::{Change, Side, State, Undone};
@@ -82,13 +82,10 @@ impl Action for ClusterChanges {
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let last_patch = || Version::parse(&format!("{}.{}", self.version.0, u32::MAX));
-        let version = Version::parse(&self.version.0).or_else(last_patch).ok_or_else(|| {
-            Error::failed(format!(
-                "invalid version '{}': expected a version such as 1.34.9",
-                self.version.0
-            ))
-        })?;
+        let text = &self.version.0;
+        // A minor version stands for its last patch.
+        let last_patch = Version::parse(&format!("{text}.{}", u32::MAX));
+        let version = last_patch.map_or_else(|| args::version(text), Ok)?;
 
         let call = match self.state {
             Step::Listed => {

@@ -17,6 +17,11 @@ use crate::vars::{Declarations, STATE, error_at, is_magic};
 /// Beginning of the variables that the playbooks use among their own tasks.
 const RESERVED: &str = "kup_";
 
+/// Variables that switch protections off in copies without `kup`, although they are not settings.
+const SHARED: [&str; 4] = ["node_drain", "node_gate", "node_has_api", "rollback"];
+/// Playbooks that upgrade nodes.
+const UPGRADES: [&str; 2] = ["upgrade-cp.yml", "upgrade-worker.yml"];
+
 /// A file that the run can reach.
 struct File {
     variables: Variables,
@@ -36,6 +41,8 @@ impl Settings<'_> {
         hooks: &[PathBuf],
         warnings: &mut Vec<String>,
     ) -> Result<(), Error> {
+        let is_upgrade =
+            playbooks.iter().any(|path| UPGRADES.iter().any(|name| path.ends_with(name)));
         let playbooks = playbooks.iter().filter_map(|path| self.read(path, false));
         let hooks = hooks.iter().filter_map(|path| self.read(path, true));
         let files: Vec<_> = playbooks.chain(hooks).collect();
@@ -43,6 +50,8 @@ impl Settings<'_> {
         if self.prepared.settings.supervisor.is_some() {
             files.iter().try_for_each(check_state)?;
             self.check_reserved(&files, warnings)?;
+        } else if is_upgrade {
+            self.check_shared(&files)?;
         }
         self.check_defined(&files, warnings)
     }
@@ -84,6 +93,28 @@ impl Settings<'_> {
         let definitions = own.flat_map(|file| &file.variables.definitions);
         for definition in definitions.filter(|definition| definition.is_result) {
             check(&definition.name, &|text| error_at(&definition.span, text))?;
+        }
+        Ok(())
+    }
+
+    /// Refuses the user's variables that an earlier copy would take for its own.
+    fn check_shared(&self, files: &[File]) -> Result<(), Error> {
+        let shared = files.iter().filter(|file| file.is_copied && !file.is_hook);
+        let read = shared.flat_map(|file| file.variables.references.iter().map(Reference::name));
+        let read: HashSet<_> = read.collect();
+        // Copies from before `tasks/node.yml` read `rollback` only as the result of their own task.
+        if !read.contains(SHARED[0]) {
+            return Ok(());
+        }
+
+        for layer in self.user_layers() {
+            if let Some((name, value)) = SHARED.iter().find_map(|name| layer.get_key_value(*name)) {
+                let text = format!(
+                    "cannot set '{name}': with it, this copy of the playbooks would skip protections"
+                );
+                let help = "rename your variable, or make a new copy with kup-play init";
+                return Err(at(value, text).with_help(help));
+            }
         }
         Ok(())
     }

@@ -19,12 +19,11 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Remote, Repeat, cluster,
 };
 use crate::kubernetes::{Api, ApiPath};
-use kup_host::module_utils::args::HostPath;
+use kup_host::module_utils::args::{self, HostPath};
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
 use kup_host::node::emulation::Step;
 use kup_host::node::trial_host::TrialHost;
-use kup_host::version::Version;
 
 /// Starts etcd and the API server of the next version on a copy of the cluster, isolated on the first control plane,
 /// and fails if a component refuses its settings, an object cannot be read, or a manifest is refused. The cluster is
@@ -82,12 +81,7 @@ impl Action for Trial {
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let target = Version::parse(&self.version.0).ok_or_else(|| {
-            Error::failed(format!(
-                "invalid version '{}': expected a version such as 1.34.9",
-                self.version.0
-            ))
-        })?;
+        let target = args::version(&self.version.0)?;
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         // Mistakes in files are found before anything starts.
         let paths: Vec<_> = self.manifests.0.iter().map(PathBuf::from).collect();

@@ -93,7 +93,7 @@ async fn has_renewed(api: &Api, name: &str, first: &mut Option<Json>) -> Result<
 
 /// Returns the reason why a node is not Ready with this version of the kubelet, which can be empty.
 pub(super) fn obstacle(node: &Json, version: &str) -> Option<String> {
-    let running = node["status"]["nodeInfo"]["kubeletVersion"].as_str().unwrap_or_default();
+    let running = node::kubelet_version(node);
     if !version.is_empty() && running.trim_start_matches('v') != version {
         return Some(format!("it runs kubelet {running}, not v{version}"));
     }

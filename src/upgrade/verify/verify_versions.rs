@@ -121,7 +121,7 @@ impl VerifyVersions {
     /// Returns the expected version, without `v`.
     fn expected(&self, nodes: &[Json], host: &str) -> Result<String, Error> {
         let own = nodes.iter().find(|node| node["metadata"]["name"] == host);
-        let own = own.and_then(|node| node["status"]["nodeInfo"]["kubeletVersion"].as_str());
+        let own = own.map(node::kubelet_version).filter(|version| !version.is_empty());
         let version = Some(&*self.version.0).filter(|version| !version.is_empty()).or(own);
         version.map(|version| version.trim_start_matches('v').to_owned()).ok_or_else(|| {
             Error::failed(format!("cannot determine the version: the cluster has no node {host}"))

@@ -11,7 +11,7 @@ use crate::module_utils::Failure;
 use crate::node::flags::{self, COMMAND_LISTS};
 use crate::node::layout::{self, API_SERVER};
 use crate::node::static_pod::Manifest;
-use crate::node::tree;
+use crate::node::{node_files, tree};
 use crate::version::Version;
 
 /// Key of a file's content; the others are `mode`, `uid` and `gid`.
@@ -52,8 +52,7 @@ pub(crate) fn complete(target: Version) -> Result<(), Failure> {
 pub(crate) fn read(root: &Path) -> State {
     let stopped = layout::STATIC_PODS
         .map(|name| (format!("{}/{name}.yaml", layout::STOPPED_MANIFESTS), layout::manifest(name)));
-    let paths =
-        crate::node::host_state::paths(root).into_iter().map(|path| format!("/{}", path.display()));
+    let paths = node_files::all(root, &[]).into_iter().map(|path| format!("/{}", path.display()));
     let paths = paths.filter(|path| {
         is_credential(path) || component(path).is_some() || !path.starts_with(layout::CONFIGURATION)
     });

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::{Change, State, Store};
+use crate::module_utils::args;
 use crate::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
@@ -72,8 +73,7 @@ impl Module for ChangesHost {
             .internal();
 
     fn run(self, _: &Context) -> Result<Outcome, Failure> {
-        let version = Version::parse(&self.version)
-            .ok_or_else(|| Failure::new(format!("invalid version '{}'", self.version)))?;
+        let version = args::version(&self.version)?;
         let store = Store::OBJECTS;
         match self.state {
             Action::Begun => store

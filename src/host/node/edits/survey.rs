@@ -14,6 +14,7 @@ use super::patches::{Directory, Patches};
 use super::record::{APPLIED, Record};
 use super::render::{self, Configuration, Renderer, Texts};
 use super::{API_SERVER, Edit, KUBELET, addons, defaults, file, units};
+use crate::module_utils::args;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::layout::{self, Root};
 use crate::version::Version;
@@ -122,8 +123,7 @@ impl Outputs {
 
 impl Question {
     pub fn target(&self) -> Result<Version, Failure> {
-        Version::parse(&self.version)
-            .ok_or_else(|| Failure::new(format!("invalid version '{}'", self.version)))
+        args::version(&self.version)
     }
 
     pub(super) fn directory(&self) -> Result<Directory, Failure> {

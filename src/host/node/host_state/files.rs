@@ -1,4 +1,4 @@
-//! Selects the files of a saved state, and packs and unpacks its archive.
+//! Classifies the files of a saved state, and packs and unpacks its archive.
 
 use std::fs;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, chown};
@@ -10,19 +10,13 @@ use super::Part;
 use crate::module_utils::files::{cannot, digest_of, hex};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
-use crate::node::layout::{self, STOPPED_MANIFESTS};
+use crate::node::layout;
+use crate::node::node_files::KUBELET;
+pub(super) use crate::node::node_files::{all, below as unpacked};
 use crate::node::pki::{self, Certificate};
 
 const KUBERNETES: &str = layout::relative(layout::CONFIGURATION);
 const MANIFESTS: &str = layout::relative(layout::MANIFESTS);
-/// Backups and temporary files of kubeadm itself, which are not saved.
-const EXCLUDED: [&str; 1] = [layout::relative(layout::KUBEADM_BACKUPS)];
-/// The instance's own configuration exists from 1.34 on.
-const KUBELET: [&str; 3] = [
-    "var/lib/kubelet/config.yaml",
-    "var/lib/kubelet/instance-config.yaml",
-    "var/lib/kubelet/kubeadm-flags.env",
-];
 const SOURCES: [&str; 3] = ["etc/apt", "etc/yum.repos.d", "etc/zypp"];
 
 /// Returns the part of the state to which a path without a leading slash belongs.
@@ -45,51 +39,11 @@ pub(super) fn is_undone_with(path: &Path, part: Part) -> bool {
     classify(path).unwrap_or(Part::Config) == part || is_of_kubelet && part == Part::Kubelet
 }
 
-/// Returns all files to save, sorted, as paths relative to `root`.
-pub(super) fn all(root: &Path, sources: &[PathBuf]) -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    walk(root, Path::new(KUBERNETES), &mut found);
-    for path in KUBELET.map(PathBuf::from).iter().chain(sources) {
-        // The target of a link is not saved.
-        if fs::symlink_metadata(root.join(path)).is_ok_and(|metadata| metadata.is_file()) {
-            found.push(path.clone());
-        }
-    }
-    let stopped =
-        Path::new(STOPPED_MANIFESTS).strip_prefix("/").unwrap_or(Path::new(STOPPED_MANIFESTS));
-    found.retain(|path| {
-        !path.starts_with(stopped) && EXCLUDED.iter().all(|dir| !path.starts_with(dir))
-    });
-    found.sort();
-    found.dedup();
-    found
-}
-
 /// Returns the certificates among the saved files.
 pub(super) fn certificates(root: &Path) -> Vec<Certificate> {
     let mut all = pki::certificates(root);
     all.retain(|certificate| Path::new(&certificate.path).starts_with(root.join(KUBERNETES)));
     all
-}
-
-/// Collects the files below a directory; symbolic links are skipped.
-fn walk(root: &Path, dir: &Path, found: &mut Vec<PathBuf>) {
-    for entry in fs::read_dir(root.join(dir)).into_iter().flatten().flatten() {
-        let path = dir.join(entry.file_name());
-        match entry.file_type() {
-            Ok(kind) if kind.is_dir() => walk(root, &path, found),
-            Ok(kind) if kind.is_file() => found.push(path),
-            _ => {}
-        }
-    }
-}
-
-/// Returns the regular files of an unpacked archive.
-pub(super) fn unpacked(root: &Path) -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    walk(root, Path::new(""), &mut found);
-    found.sort();
-    found
 }
 
 /// Returns a SHA-256 over the names, modes, owners and contents of the files.

@@ -267,11 +267,6 @@ fn versions_of(now: Now, saved: &[Record]) -> Result<Versions, Failure> {
     Ok(Versions { now, saved, interrupted })
 }
 
-/// Returns the files that a state would have, relative to a root, without the package sources.
-pub(super) fn paths(root: &Path) -> Vec<PathBuf> {
-    files::all(root, &[])
-}
-
 /// Returns all saved states, the latest last.
 fn saved(dir: &Path) -> Result<Vec<Record>, Failure> {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::record::Record;
 use super::undo::{self, Undo};
 use super::{HostState, Part, Undone, archive, encryption, files, previous};
-use crate::module_utils::args::HostPath;
+use crate::module_utils::args::{self, HostPath};
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::{Context, Diff, Failure, Outcome, packages};
 use crate::node::changes::{self, Store};
@@ -112,8 +112,7 @@ impl HostState {
 }
 
 fn version(record: &Record) -> Result<Version, Failure> {
-    Version::parse(&record.version)
-        .ok_or_else(|| Failure::new(format!("invalid version '{}'", record.version)))
+    args::version(&record.version)
 }
 
 /// Checks the files of an unpacked archive.

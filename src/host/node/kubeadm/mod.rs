@@ -26,7 +26,7 @@ use serde::Deserialize;
 use super::changes;
 use super::edits::record::Record;
 use super::emulation::Step;
-use crate::module_utils::args::{Flag, Number, Text, TextList};
+use crate::module_utils::args::{self, Flag, Number, Text, TextList};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
@@ -217,8 +217,6 @@ impl Kubeadm {
                     .to_lowercase(),
             ));
         };
-        Version::parse(&text.0).ok_or_else(|| {
-            Failure::new(format!("invalid version '{}': must have the form 1.31.2", text.0))
-        })
+        args::version(&text.0)
     }
 }

@@ -274,6 +274,8 @@ impl Node {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     fn change(component: &str, path: &str, before: Option<Json>, value: Option<Json>) -> Change {

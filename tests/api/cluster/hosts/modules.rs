@@ -81,9 +81,14 @@ impl Script {
         let milestones = Milestone::packages(&before.packages, &host.packages);
         let outcome = Outcome { result, changed: before != *host, ..Outcome::default() };
         let saved = (request.module == "host_state" && operation == Some("saved")).then(|| {
-            Milestone::Saved { version: before.kubelet.clone(), at: String::new(), is_repository_switched: false }
+            Milestone::Saved {
+                version: before.kubelet.clone(),
+                at: String::new(),
+                is_repository_switched: false,
+            }
         });
-        Ok(outcome.with_milestones(saved)
+        Ok(outcome
+            .with_milestones(saved)
             .with_milestones(milestones.into_iter().filter(|_| before.packages != host.packages)))
     }
 
@@ -176,7 +181,8 @@ impl Script {
 
 fn facts(host: &Host) -> Facts {
     let clock = SystemTime::UNIX_EPOCH.elapsed().expect("a time").as_secs_f64();
-    let manifest = |name: &String| Manifest { file: format!("{name}.yaml"), pod: Some(name.clone()) };
+    let manifest =
+        |name: &String| Manifest { file: format!("{name}.yaml"), pod: Some(name.clone()) };
     let manifests = host.components.keys().map(manifest).collect();
     Facts { clock, manifests, versions: Some(versions(host)), etcd: etcd(host), ..Facts::default() }
 }

@@ -25,7 +25,8 @@ impl Objects {
         cluster.apply(&map("kubeadm-config", json!({})));
         cluster.apply(&map("kubelet-config", json!({"kubelet": kubelet})));
 
-        let kubeconfig: Json = serde_json::from_str(&cluster.control_plane.kubeconfig).expect("JSON");
+        let kubeconfig: Json =
+            serde_json::from_str(&cluster.control_plane.kubeconfig).expect("JSON");
         let server = kubeconfig["clusters"][0]["cluster"]["server"].as_str().expect("a server");
         for component in COMPONENTS {
             cluster.apply(&json!({

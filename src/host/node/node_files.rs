@@ -1,0 +1,55 @@
+//! The files of a node that an upgrade can change.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::layout::{self, STOPPED_MANIFESTS};
+
+/// Backups and temporary files of kubeadm itself, which are not saved.
+const EXCLUDED: [&str; 1] = [layout::relative(layout::KUBEADM_BACKUPS)];
+/// The instance's own configuration exists from 1.34 on.
+pub(super) const KUBELET: [&str; 3] = [
+    "var/lib/kubelet/config.yaml",
+    "var/lib/kubelet/instance-config.yaml",
+    "var/lib/kubelet/kubeadm-flags.env",
+];
+
+/// Returns these files and the package `sources`, sorted, as paths relative to `root`.
+pub(super) fn all(root: &Path, sources: &[PathBuf]) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    walk(root, Path::new(layout::relative(layout::CONFIGURATION)), &mut found);
+    for path in KUBELET.map(PathBuf::from).iter().chain(sources) {
+        // The target of a link is not saved.
+        if fs::symlink_metadata(root.join(path)).is_ok_and(|metadata| metadata.is_file()) {
+            found.push(path.clone());
+        }
+    }
+    let stopped =
+        Path::new(STOPPED_MANIFESTS).strip_prefix("/").unwrap_or(Path::new(STOPPED_MANIFESTS));
+    found.retain(|path| {
+        !path.starts_with(stopped) && EXCLUDED.iter().all(|dir| !path.starts_with(dir))
+    });
+    found.sort();
+    found.dedup();
+    found
+}
+
+/// Returns the regular files below a directory, sorted and relative to it.
+pub(super) fn below(root: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    walk(root, Path::new(""), &mut found);
+    found.sort();
+    found
+}
+
+/// Collects the files below a directory; symbolic links are skipped.
+fn walk(root: &Path, dir: &Path, found: &mut Vec<PathBuf>) {
+    for entry in fs::read_dir(root.join(dir)).into_iter().flatten().flatten() {
+        let path = dir.join(entry.file_name());
+        match entry.file_type() {
+            Ok(kind) if kind.is_dir() => walk(root, &path, found),
+            Ok(kind) if kind.is_file() => found.push(path),
+            _ => {}
+        }
+    }
+}
