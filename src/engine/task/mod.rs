@@ -193,7 +193,7 @@ impl HostTask<'_> {
                 finished.includes.extend(outcome.include);
                 finished.notifications = outcome.notifications;
             }
-            Ok(Some(items)) => self.run_loop(items, &mut finished).await,
+            Ok(Some(items)) => Box::pin(self.run_loop(items, &mut finished)).await,
             Err(failure) => finished.result = result::from_failure(failure),
         }
         finished.status = self.status(&finished.result, &scope);

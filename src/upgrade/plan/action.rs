@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use futures::stream::{self, StreamExt};
+use futures::future::try_join3;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -19,9 +19,6 @@ use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::emulation::Step;
 use kup_host::node::host_state::HostState;
 use kup_host::version::Version;
-
-/// Number of hosts that are asked in parallel.
-const CONCURRENCY: usize = 50;
 
 /// Plans the upgrade of the play's hosts as `precheck` does, without its checks. Fails only if the versions do not allow the
 /// upgrade. The result has the fields of [`kup.plan`](run-state.md).
@@ -85,7 +82,7 @@ impl UpgradePlan {
     async fn observe(&self, context: &Context) -> Result<Observed, Error> {
         let api = cluster::api(context, None, None).await?;
         let (nodes, pods, emulated) =
-            tokio::try_join!(node::all(&api), system_pods(&api), emulation::of_apiservers(&api))?;
+            try_join3(node::all(&api), system_pods(&api), emulation::of_apiservers(&api)).await?;
         let configuration = cluster_configuration(&api).await;
         let view = ApiView {
             version: "",
@@ -95,22 +92,17 @@ impl UpgradePlan {
             emulated: &emulated,
         };
 
-        let hosts = cluster::hosts_in(context, "ansible_play_hosts_all");
-        let asked = hosts.into_iter().map(|host| async move {
-            let access = self.ask(context, &host).await?;
-            Ok::<_, Error>((host, access))
-        });
-        let answers: Vec<_> = stream::iter(asked).buffer_unordered(CONCURRENCY).collect().await;
-        let access = answers.into_iter().collect::<Result<BTreeMap<_, _>, _>>()?;
+        let hosts = cluster::hosts_in(context, "ansible_play_hosts_all").into_iter();
+        let calls = hosts.map(|host| (host, HostState::list(self.folder.as_deref()))).collect();
+        let mut access = BTreeMap::new();
+        for (host, listed) in context.call_all(calls).await {
+            match listed {
+                Ok(listed) => access.insert(host, Access::from(&listed.versions)),
+                Err(Error::Unreachable(_)) => access.insert(host, Access::Unreachable),
+                Err(error) => return Err(error),
+            };
+        }
 
         Ok(Observed::new(&view, &Inventory::from_context(context), access))
-    }
-
-    async fn ask(&self, context: &Context, host: &str) -> Result<Access, Error> {
-        match context.call(host, HostState::list(self.folder.as_deref())).await {
-            Ok(listed) => Ok(Access::from(&listed.versions)),
-            Err(Error::Unreachable(_)) => Ok(Access::Unreachable),
-            Err(error) => Err(error),
-        }
     }
 }
