@@ -15,6 +15,35 @@ const FAULTS: [(&str, &str, usize); 5] = [
     ("w1", "systemd", 0),
 ];
 
+/// Tasks of modules on the controller that fail once: file, beginning of the module's line, and host.
+/// Without `KUP_ALL_FAULTS=1`, only the first two do.
+const CONTROLLER_FAULTS: [(&str, &str, &str); 24] = [
+    ("tasks/node.yml", "kubectl_drain:", "w1"),
+    ("backup.yml", "backup_check:", "cp1"),
+    ("upgrade.yml", "lock_cluster:", "cp1"),
+    ("tasks/version.yml", "upgrade_path:", "cp1"),
+    ("tasks/precheck.yml", "precheck:", "cp1"),
+    ("tasks/baseline.yml", "k8s_health:", "cp1"),
+    ("backup.yml", "backup_directory:", "cp1"),
+    ("backup.yml", "fetch:", "w1"),
+    ("backup.yml", "k8s_export:", "cp1"),
+    ("download.yml", "k8s_info:", "cp1"),
+    ("tasks/trial.yml", "trial:", "cp1"),
+    ("edits.yml", "keep_edits:", "cp1"),
+    ("upgrade-cp.yml", "cluster_changes: {state: begun", "cp1"),
+    ("upgrade-cp.yml", "upgrade_guard:", "cp1"),
+    ("upgrade-cp.yml", "cluster_changes: {state: ended", "cp1"),
+    ("upgrade-worker.yml", "awaiting_nodes:", "w1"),
+    ("tasks/node.yml", "upgrade_guard:", "cp1"),
+    ("tasks/node.yml", "upgrade_guard:", "w1"),
+    ("tasks/node.yml", "kubectl_drain:", "cp1"),
+    ("tasks/node.yml", "node_ready:", "cp1"),
+    ("tasks/node.yml", "node_ready:", "w1"),
+    ("tasks/node.yml", "kubectl_drain: {state: restored", "w1"),
+    ("verify.yml", "verify_versions:", "cp1"),
+    ("verify.yml", "k8s_health:", "cp1"),
+];
+
 fn upgrade(user: &Test) -> Test {
     user.args("upgrade --yes --to").arg(number(new()))
 }
@@ -265,6 +294,40 @@ fn upgrade_is_resumed_after_each_fault() {
         }
         assert_upgraded(&cluster, &hosts);
     }
+}
+
+#[test]
+fn upgrade_is_resumed_after_each_fault_on_the_controller() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let count = if std::env::var_os("KUP_ALL_FAULTS").is_some() { usize::MAX } else { 2 };
+
+    for (file, module, host) in CONTROLLER_FAULTS.into_iter().take(count) {
+        println!("{file}: {module} on {host}");
+        hosts.reset();
+        let user = with_failing_task(&hosts.user(&cluster), file, module, host);
+
+        upgrade(&user).code(2).run();
+        cluster.assert_restored();
+
+        user.file("fixed", "").args("resume --yes").run();
+        assert_upgraded(&cluster, &hosts);
+    }
+}
+
+/// Returns a user with a copy of the playbooks in which a task fails after its module has run, until
+/// the file `fixed` exists.
+fn with_failing_task(user: &Test, file: &str, module: &str, host: &str) -> Test {
+    user.args("init").run();
+    let text = user.read(file);
+    let line = text.lines().find(|line| line.trim_start().starts_with(module)).expect("the task");
+    let indent = &line[..line.len() - line.trim_start().len()];
+
+    let fixed = user.path("fixed");
+    let condition =
+        format!("inventory_hostname == '{host}' and '{}' is not exists", fixed.display());
+    let failing = format!("\n{indent}failed_when: {condition}\n{line}\n");
+    user.file(file, text.replacen(&format!("\n{line}\n"), &failing, 1))
 }
 
 fn sample() -> Vec<Call> {
