@@ -39,7 +39,7 @@ impl Context {
             let result = self.call(&host, call).await;
             (host, result)
         });
-        stream::iter(calls.collect::<Vec<_>>()).buffered(CONCURRENCY).collect().await
+        on_hosts(calls.collect()).await
     }
 
     /// Prints the warnings of a host whose result is not that of the task.
@@ -53,6 +53,18 @@ impl Context {
     pub(crate) fn request_for<T>(&self, call: Call<T>) -> Request {
         self.request(call.module, call.arguments)
     }
+}
+
+/// Waits for work on many hosts, which runs concurrently. The results have the order of the work.
+pub(crate) async fn on_hosts<T>(work: Vec<impl Future<Output = T>>) -> Vec<T> {
+    let work =
+        work.into_iter().enumerate().map(|(position, work)| async move { (position, work.await) });
+
+    // With `buffered`, a host that does not respond would keep the later ones from beginning.
+    let mut results: Vec<_> =
+        stream::iter(work.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY).collect().await;
+    results.sort_by_key(|(position, _)| *position);
+    results.into_iter().map(|(_, result)| result).collect()
 }
 
 /// Returns the result of a [`Call`] that was sent in another way.

@@ -11,11 +11,13 @@ use serde_json::{Map, Value as Json, json};
 use super::tunnels::Tunnels;
 use super::{Context, Error, Failure, Remote};
 use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::journal::Access;
 use crate::kubernetes::{Api, ApiError, Source, connect, server_url};
 use crate::secret::Secret;
 use crate::template::Variable;
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::args::Text;
+use kup_host::module_utils::coerced;
 
 /// Common names of the group with the control plane nodes.
 const CONTROL_PLANE_GROUPS: [&str; 6] =
@@ -47,15 +49,24 @@ impl From<ApiError> for Error {
     }
 }
 
-/// Returns the API client for a kubeconfig: the one of the task, the one in K8S_AUTH_KUBECONFIG, or
-/// else admin.conf of the first reachable control plane node, through an SSH tunnel. All tasks of
-/// the run share the connections.
-pub(crate) async fn api(
-    context: &Context,
-    kubeconfig: Option<&str>,
-    kube_context: Option<&str>,
-) -> Result<Api, Error> {
-    let api = persistent_api(context, kubeconfig, kube_context).await?;
+/// Arguments with which a task selects its cluster.
+pub(super) const ACCESS_ARGUMENTS: [&str; 2] = ["kubeconfig", "context"];
+
+/// Reads the arguments of a task that select its cluster.
+pub(crate) fn access(arguments: &Map<String, Json>) -> serde_json::Result<Access> {
+    let given = ACCESS_ARGUMENTS
+        .iter()
+        .filter_map(|name| Some(((*name).to_owned(), arguments.get(*name)?.clone())));
+    serde_json::from_value(coerced::<Access>(given.collect()))
+}
+
+/// Returns the API client for the task's cluster. All tasks of the run share the connections.
+pub(crate) async fn api(context: &Context) -> Result<Api, Error> {
+    api_for(context, &context.access).await
+}
+
+pub(super) async fn api_for(context: &Context, access: &Access) -> Result<Api, Error> {
+    let api = persistent_api_for(context, access).await?;
     Ok(match context.is_retried {
         true => api.with_patience(PATIENCE_OF_ATTEMPT),
         false => api,
@@ -64,12 +75,15 @@ pub(crate) async fn api(
 
 /// Returns an API client for operations that outlive an attempt of the task: the lock, and cleanup
 /// at the end of the run.
-pub(crate) async fn persistent_api(
-    context: &Context,
-    kubeconfig: Option<&str>,
-    kube_context: Option<&str>,
-) -> Result<Api, Error> {
-    let named = named_kubeconfig(kubeconfig);
+pub(crate) async fn persistent_api(context: &Context) -> Result<Api, Error> {
+    persistent_api_for(context, &context.access).await
+}
+
+/// Connects with the kubeconfig in `access`, the one in K8S_AUTH_KUBECONFIG, or else admin.conf of
+/// the first reachable control plane node, through an SSH tunnel.
+pub(super) async fn persistent_api_for(context: &Context, access: &Access) -> Result<Api, Error> {
+    let named = named_kubeconfig(access.kubeconfig.as_deref());
+    let kube_context = access.context.as_deref();
     let key = format!("{named:?} {kube_context:?}");
     // Held while connecting, so that the hosts of a batch share one connection attempt.
     let mut clusters = context.session.clusters.lock().await;
@@ -121,12 +135,8 @@ pub(crate) fn is_known(context: &Context, kubeconfig: Option<&str>) -> bool {
 }
 
 /// Checks once, without retries, that the API is ready.
-pub(crate) async fn is_up(
-    context: &Context,
-    kubeconfig: Option<&str>,
-    kube_context: Option<&str>,
-) -> Result<(), Error> {
-    let api = api(context, kubeconfig, kube_context).await?;
+pub(crate) async fn is_up(context: &Context, access: &Access) -> Result<(), Error> {
+    let api = api_for(context, access).await?;
     Ok(api.ready().await?)
 }
 

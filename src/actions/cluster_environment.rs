@@ -14,6 +14,7 @@ use super::cluster::{self, GROUP};
 use super::{Context, Error, Remote};
 use crate::events::Event;
 use crate::inventory::WORKERS;
+use crate::journal::Access;
 use crate::kubernetes::read_kubeconfig;
 use crate::transport::ConnectionKind;
 
@@ -25,13 +26,6 @@ const DEFAULT_KUBECONFIG: &str = "~/.kube/config";
 /// Arguments, each with its aliases.
 const KUBECONFIG_ARGUMENT: [&str; 2] = ["kubeconfig", "kubeconfig_path"];
 const CONTEXT_ARGUMENT: [&str; 2] = ["context", "kube_context"];
-
-/// Values of the arguments that select a cluster. The default is the cluster of the run.
-#[derive(Clone, Default)]
-struct Choice {
-    kubeconfig: Option<String>,
-    context: Option<String>,
-}
 
 /// The API server of a context.
 #[derive(PartialEq)]
@@ -75,7 +69,7 @@ pub(crate) async fn apply(
     let text = |value: Option<&Json>| value.and_then(Json::as_str).map(str::to_owned);
     let kube_context = text(kube_context).or_else(|| variable(context, AUTH_CONTEXT));
     let choice = match text(kubeconfig) {
-        Some(kubeconfig) => Choice { kubeconfig: Some(kubeconfig), context: kube_context },
+        Some(kubeconfig) => Access { kubeconfig: Some(kubeconfig), context: kube_context },
         None => choose(context, kube_context).await?,
     };
 
@@ -98,7 +92,7 @@ fn is_local(context: &Context) -> bool {
 }
 
 /// Chooses the cluster of a task without the argument `kubeconfig`.
-async fn choose(context: &Context, kube_context: Option<String>) -> Result<Choice, Error> {
+async fn choose(context: &Context, kube_context: Option<String>) -> Result<Access, Error> {
     let of_run = cluster::named_kubeconfig(None);
     let named = variable(context, AUTH_KUBECONFIG);
     // The first of several files takes precedence.
@@ -107,20 +101,20 @@ async fn choose(context: &Context, kube_context: Option<String>) -> Result<Choic
 
     let is_inherited = !context.environment.contains_key(AUTH_KUBECONFIG);
     if of_run.is_some() && is_inherited && (named.is_some() || listed.is_none()) {
-        return Ok(Choice { kubeconfig: None, context: kube_context });
+        return Ok(Access { kubeconfig: None, context: kube_context });
     }
     let path = named.or(listed).unwrap_or_else(|| DEFAULT_KUBECONFIG.to_owned());
     if path.starts_with(GROUP) {
-        return Ok(Choice { kubeconfig: Some(path), context: kube_context });
+        return Ok(Access { kubeconfig: Some(path), context: kube_context });
     }
     let is_on_node = is_node(context, &context.remote.host);
     if path == ADMIN_CONF && is_on_node && of_run.is_none() && kube_context.is_none() {
-        return Ok(Choice::default());
+        return Ok(Access::default());
     }
 
     let file = on_this_machine(context, &path);
     let is_readable = File::open(&file).is_ok();
-    let here = Choice { kubeconfig: Some(file.display().to_string()), context: kube_context };
+    let here = Access { kubeconfig: Some(file.display().to_string()), context: kube_context };
     if is_local(context) && is_readable {
         return Ok(here);
     }
@@ -131,7 +125,7 @@ async fn choose(context: &Context, kube_context: Option<String>) -> Result<Choic
             if let Some(of_run) = of_run {
                 warn(context, format!("cannot read {path} on {}: using {of_run}", context.host));
             }
-            Ok(Choice::default())
+            Ok(Access::default())
         }
         None if is_readable && path != ADMIN_CONF => Ok(here),
         None => Err(Error::failed(format!(
@@ -192,8 +186,8 @@ async fn equivalent(
     context: &Context,
     source: &str,
     text: &str,
-    here: Choice,
-) -> Result<Choice, Error> {
+    here: Access,
+) -> Result<Access, Error> {
     let kubeconfig = Kubeconfig::from_yaml(text).unwrap_or_default();
     let Some(wanted) = Server::from_kubeconfig(&kubeconfig, here.context.as_deref()) else {
         let name =
@@ -201,12 +195,12 @@ async fn equivalent(
         return Err(Error::failed(format!("cannot use {source}: it has no {name} with a server")));
     };
 
-    let mut choices = vec![Choice::default()];
+    let mut choices = vec![Access::default()];
     if cluster::named_kubeconfig(None).is_some() {
-        choices.push(Choice { kubeconfig: None, context: here.context.clone() });
+        choices.push(Access { kubeconfig: None, context: here.context.clone() });
         let group = cluster::control_plane_group_name(context);
         choices
-            .push(Choice { kubeconfig: group.map(|name| GROUP.to_owned() + name), context: None });
+            .push(Access { kubeconfig: group.map(|name| GROUP.to_owned() + name), context: None });
     }
     choices.push(here);
 
@@ -233,7 +227,7 @@ async fn equivalent(
 }
 
 /// Returns the server that a task with these arguments uses.
-async fn server(context: &Context, choice: &Choice) -> Option<Server> {
+async fn server(context: &Context, choice: &Access) -> Option<Server> {
     let named = cluster::named_kubeconfig(choice.kubeconfig.as_deref());
     let control_planes = match named.as_deref().map(|name| (name, name.strip_prefix(GROUP))) {
         Some((path, None)) => {

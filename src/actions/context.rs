@@ -10,6 +10,7 @@ use serde_json::{Map, Value as Json};
 use super::session::Session;
 use super::{Error, Failure, Milestone, Outcome};
 use crate::events::Event;
+use crate::journal::Access;
 use crate::source::Span;
 use crate::template::{Scope, Templar, Value, Variable, python_text};
 use crate::transport::{Become, ConnectionError, Contents, Endpoint, FileSource, Pending, Pool};
@@ -38,6 +39,8 @@ pub(crate) struct Context {
     /// Directories in which `files/`, `templates/` and relative paths are searched, nearest first.
     pub search: Vec<PathBuf>,
     pub session: Arc<Session>,
+    /// Cluster that the arguments of the task select.
+    pub access: Access,
     /// The task's arguments as rendered, before they became JSON.
     pub rendered: Value,
     /// Position of the task in its file.
@@ -115,6 +118,7 @@ impl Context {
             session,
             rendered: Value::UNDEFINED,
             span: None,
+            access: Access::default(),
             effects,
             milestones: Mutex::default(),
         }

@@ -9,6 +9,7 @@ use serde_json::{Map, Value as Json, json};
 use super::{
     Action, ClusterEffect, Context, Declaration, Error, Group, Locking, Outcome, Repeat, cluster,
 };
+use crate::journal::Access;
 use crate::kubernetes::{CollectionPath, Query, helm};
 use crate::source;
 use kup_host::module_utils::args::{Flag, Text, TextList};
@@ -53,8 +54,8 @@ impl Action for HelmInfo {
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let access = Access { kubeconfig: self.kubeconfig.clone(), context: self.context.clone() };
+        let api = cluster::api_for(context, &access).await?;
         let secrets = CollectionPath::new("v1", Some(&self.release_namespace.0), "secrets")?;
         let selector = format!("owner=helm,name={}", self.release_name.0);
         let secrets = api.list(&secrets, &Query::default().with_labels(&selector)).await?;

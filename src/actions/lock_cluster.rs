@@ -12,12 +12,6 @@ use kup_host::module_utils::args::Flag;
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LockCluster {
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
     /// This run has brought the API back. Connect to it anew, and take over its Lease, which can be that of a run from before a
     /// restored snapshot. Default: false.
     #[serde(default)]
@@ -28,16 +22,12 @@ impl Action for LockCluster {
     const DECLARATION: Declaration =
         Declaration::new("lock_cluster", Repeat::Converges, Locking::Takes, ClusterEffect::Changes);
     const ONCE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     /// The engine locks the cluster before each task that needs it.
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if self.restored.0 && !context.check {
-            super::lock::enter_restored(
-                context,
-                self.kubeconfig.as_deref(),
-                self.context.as_deref(),
-            )
-            .await?;
+            super::lock::enter_restored(context).await?;
         }
         Ok(Outcome::default())
     }

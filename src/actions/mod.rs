@@ -60,7 +60,7 @@ pub(crate) use registry::Registry;
 use registry::sender;
 pub(crate) use registry::spec;
 pub(crate) use registry::{OnController, Runner};
-pub(crate) use session::{Hosts, Session};
+pub(crate) use session::{Hosts, Roles, Session};
 
 /// The actions that are not part of the upgrade. To add an action, declare it above and add it here.
 pub(crate) static ACTIONS: &[Spec<OnController>] = &[
@@ -116,6 +116,8 @@ pub(crate) trait Action: DeserializeOwned + JsonSchema + Send {
     /// True if Ctrl-C stops the action immediately. Actions that change hosts are completed first.
     const INTERRUPTIBLE: bool = false;
 
+    /// True if the action also accepts `kubeconfig` and `context`, which become [`Context::access`].
+    const NAMES_CLUSTER: bool = false;
     /// Schemas of its results, for the reference.
     const RESULTS: &'static [kup_host::module_utils::SchemaOf] = &[];
 

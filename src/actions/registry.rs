@@ -1,15 +1,19 @@
 //! Type-independent access to the built-in modules.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt;
+use std::marker::PhantomData;
 use std::path::PathBuf;
 
 use futures::future::{BoxFuture, FutureExt};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::Value as Json;
 
 use super::{
-    ACTIONS, Action, ClusterEffect, Context, Declaration, Error, HostCall, Outcome, Sends,
+    ACTIONS, Action, ClusterEffect, Context, Declaration, Error, HostCall, Outcome, Sends, cluster,
 };
+use crate::journal::Access;
 use crate::playbook::Statement;
 use kup_host::module_utils::{Module, Spec, args, coerced};
 use kup_host::modules::{self, argument_names};
@@ -45,20 +49,19 @@ pub(crate) const fn spec<A: Action>() -> Spec<OnController> {
         free_form: A::FREE_FORM,
         null_is_meant: true,
         secrets: &[],
-        arguments: argument_names::<A>,
-        validate: |arguments| {
-            serde_json::from_value::<A>(coerced::<A>(arguments))
-                .map(drop)
-                .map_err(|e| e.to_string())
+        arguments: || match A::NAMES_CLUSTER {
+            true => modules::argument_names_with::<A>(&cluster::ACCESS_ARGUMENTS),
+            false => argument_names::<A>(),
         },
+        validate: |arguments| parse::<A>(arguments).map(drop).map_err(|error| error.to_string()),
         // A task with invalid arguments fails in any case.
         repeat: |arguments| {
             action::<A>(arguments).map_or(A::DECLARATION.repeat, |action| action.repeat())
         },
         removed_user: |_| None,
-        schema: || schemars::schema_for!(A),
+        schema: || schemars::schema_for!(AllArguments<A>),
         results: A::RESULTS,
-        defaults: modules::argument_defaults::<A>,
+        defaults: modules::argument_defaults::<AllArguments<A>>,
         run: OnController {
             run: |arguments, context| {
                 async move { action::<A>(arguments)?.run(context).await }.boxed()
@@ -74,8 +77,36 @@ pub(crate) const fn spec<A: Action>() -> Spec<OnController> {
 }
 
 fn action<A: Action>(arguments: Json) -> Result<A, Error> {
+    parse(arguments).map_err(|error| args::wrong(A::DECLARATION.name, &error).into())
+}
+
+fn parse<A: Action>(mut arguments: Json) -> serde_json::Result<A> {
+    if let Some(given) = arguments.as_object_mut().filter(|_| A::NAMES_CLUSTER) {
+        cluster::access(given)?;
+        given.retain(|name, _| !cluster::ACCESS_ARGUMENTS.contains(&name.as_str()));
+    }
     serde_json::from_value(coerced::<A>(arguments))
-        .map_err(|e| args::wrong(A::DECLARATION.name, &e).into())
+}
+
+/// The arguments of an action, with those that select its cluster.
+struct AllArguments<A>(PhantomData<A>);
+
+impl<A: Action> JsonSchema for AllArguments<A> {
+    fn schema_name() -> Cow<'static, str> {
+        A::schema_name()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let mut schema = A::json_schema(generator);
+        if A::NAMES_CLUSTER {
+            let schemas =
+                [schema.remove("properties"), Access::json_schema(generator).remove("properties")];
+            let properties = schemas.iter().flatten().filter_map(Json::as_object).flatten();
+            let properties = properties.map(|(name, property)| (name.clone(), property.clone()));
+            schema.insert("properties".to_owned(), properties.collect());
+        }
+        schema
+    }
 }
 
 /// Describes an action whose arguments are validated by the host module.

@@ -43,7 +43,27 @@ pub(crate) trait Hosts: Send + Sync {
     fn variable(&self, host: &str, name: &str) -> Option<Value>;
 }
 
+/// The hosts of a cluster, by their role.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Roles {
+    pub control_planes: Vec<String>,
+    /// Without the control plane nodes, which are often in both groups.
+    pub workers: Vec<String>,
+}
+
+impl Roles {
+    pub(crate) fn new(control_planes: Vec<String>, mut workers: Vec<String>) -> Self {
+        workers.retain(|host| !control_planes.contains(host));
+        Self { control_planes, workers }
+    }
+}
+
 impl Session {
+    /// Returns the hosts in the groups with these names.
+    pub(crate) fn roles(&self, control_planes: &str, workers: &str) -> Roles {
+        Roles::new(self.hosts.group(control_planes), self.hosts.group(workers))
+    }
+
     pub(crate) fn new(
         pool: Arc<Pool>,
         events: Events,

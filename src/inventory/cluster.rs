@@ -9,7 +9,7 @@ use serde_json::{Map, Value as Json, json};
 use super::cluster_name::{is_generic, stem};
 use super::load::Reader;
 use super::settings::plain;
-use crate::kubernetes::{Api, ApiError, Source, connect, is_ready, node, server_of};
+use crate::kubernetes::{Api, ApiError, Node, Source, connect, node, server_of};
 use crate::secret::Secret;
 use crate::source::Error;
 use crate::template::{Variable, from_json};
@@ -134,7 +134,7 @@ pub(super) fn read(reader: &mut Reader<'_>, cluster: &Cluster<'_>) -> Result<(),
     Ok(())
 }
 
-fn nodes(source: &Source) -> Result<Vec<Json>, ApiError> {
+fn nodes(source: &Source) -> Result<Vec<Node>, ApiError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| ApiError::Other(error.to_string()))?;
     let nodes = runtime.block_on(async {
@@ -146,8 +146,8 @@ fn nodes(source: &Source) -> Result<Vec<Json>, ApiError> {
     nodes
 }
 
-fn add(reader: &mut Reader<'_>, node: &Json) -> Result<(), Error> {
-    let name = text(node, "/metadata/name").unwrap_or_default();
+fn add(reader: &mut Reader<'_>, node: &Node) -> Result<(), Error> {
+    let name = node.name();
     if name.is_empty() {
         return Err(Error::new("cannot add a node: it has no name"));
     }
@@ -170,13 +170,13 @@ fn add(reader: &mut Reader<'_>, node: &Json) -> Result<(), Error> {
 
 /// Returns the groups of a node: control plane or worker, and one for each role, for its zone, its
 /// region and its labels without a prefix, which users define themselves.
-fn groups(node: &Json) -> Vec<String> {
-    let first = if node::is_control_plane(node) { CONTROL_PLANES } else { WORKERS };
+fn groups(node: &Node) -> Vec<String> {
+    let first = if node.is_control_plane() { CONTROL_PLANES } else { WORKERS };
     let mut groups = vec![first.to_owned()];
-    groups.extend(node::roles(node).iter().map(|role| format!("role_{role}")));
+    groups.extend(node.roles().iter().map(|role| format!("role_{role}")));
     groups.extend(label(node, ZONE).map(|zone| format!("zone_{zone}")));
     groups.extend(label(node, REGION).map(|region| format!("region_{region}")));
-    let labels = labels(node).filter(|(name, _)| !name.contains('/'));
+    let labels = node.labels().filter(|(name, _)| !name.contains('/'));
     groups.extend(labels.map(|(name, value)| match value {
         "" => format!("label_{name}"),
         value => format!("label_{name}_{value}"),
@@ -184,55 +184,41 @@ fn groups(node: &Json) -> Vec<String> {
     groups.iter().map(|name| plain(name).into_owned()).collect()
 }
 
-fn variables(node: &Json) -> Map<String, Json> {
-    let info = |key: &str| text(node, &format!("/status/nodeInfo/{key}"));
+fn variables(node: &Node) -> Map<String, Json> {
+    let info = &node.status.node_info;
+    let reported = |text: &str| (!text.is_empty()).then(|| json!(text));
     let labels: Map<_, _> =
-        labels(node).map(|(name, value)| (name.to_owned(), json!(value))).collect();
-    let taints = node.pointer("/spec/taints").cloned().unwrap_or_else(|| json!([]));
-    let mut variables = Map::new();
-    let mut set = |name: &str, value: Option<Json>| {
-        if let Some(value) = value {
-            variables.insert(name.to_owned(), value);
-        }
-    };
-    set("ansible_host", address(node).map(|address| json!(address)));
-    set("node_kubelet_version", info("kubeletVersion").map(|text| json!(text)));
-    set("node_container_runtime", info("containerRuntimeVersion").map(|text| json!(text)));
-    set("node_os_image", info("osImage").map(|text| json!(text)));
-    set("node_operating_system", info("operatingSystem").map(|text| json!(text)));
-    set("node_kernel_version", info("kernelVersion").map(|text| json!(text)));
-    set("node_architecture", info("architecture").map(|text| json!(text)));
-    set("node_roles", Some(json!(node::roles(node))));
-    set("node_labels", Some(Json::Object(labels)));
-    set("node_taints", Some(taints));
-    set("node_zone", label(node, ZONE).map(|zone| json!(zone)));
-    set("node_region", label(node, REGION).map(|region| json!(region)));
-    set("node_cordoned", Some(json!(node::is_cordoned(node))));
-    set("node_ready", Some(json!(is_ready(node))));
-    variables
-}
+        node.labels().map(|(name, value)| (name.to_owned(), json!(value))).collect();
 
-fn text<'a>(node: &'a Json, path: &str) -> Option<&'a str> {
-    node.pointer(path)?.as_str()
-}
-
-fn labels(node: &Json) -> impl Iterator<Item = (&str, &str)> {
-    let labels = node.pointer("/metadata/labels").and_then(Json::as_object).into_iter().flatten();
-    labels.filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)))
+    let variables = [
+        ("ansible_host", address(node).map(Json::from)),
+        ("node_kubelet_version", reported(&info.kubelet_version)),
+        ("node_container_runtime", reported(&info.container_runtime_version)),
+        ("node_os_image", reported(&info.os_image)),
+        ("node_operating_system", reported(&info.operating_system)),
+        ("node_kernel_version", reported(&info.kernel_version)),
+        ("node_architecture", reported(&info.architecture)),
+        ("node_roles", Some(json!(node.roles()))),
+        ("node_labels", Some(Json::Object(labels))),
+        ("node_taints", Some(json!(node.spec.taints))),
+        ("node_zone", label(node, ZONE).map(Json::from)),
+        ("node_region", label(node, REGION).map(Json::from)),
+        ("node_cordoned", Some(json!(node.is_cordoned()))),
+        ("node_ready", Some(json!(node.is_ready()))),
+    ];
+    variables.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
 }
 
 /// Returns the value of the first of the two labels that the node has.
-fn label<'a>(node: &'a Json, names: [&str; 2]) -> Option<&'a str> {
-    let find = |wanted: &str| labels(node).find(|(name, _)| *name == wanted);
-    names.into_iter().find_map(find).map(|(_, value)| value).filter(|value| !value.is_empty())
+fn label<'a>(node: &'a Node, names: [&str; 2]) -> Option<&'a str> {
+    names.into_iter().find_map(|name| node.label(name)).filter(|value| !value.is_empty())
 }
 
 /// Returns the address to connect to, preferably the internal one.
-fn address(node: &Json) -> Option<&str> {
-    let addresses = node.pointer("/status/addresses")?.as_array()?;
+fn address(node: &Node) -> Option<&str> {
     let with_type = |kind: &str| {
-        let mut found = addresses.iter().filter(|address| text(address, "/type") == Some(kind));
-        found.find_map(|address| text(address, "/address").filter(|text| !text.is_empty()))
+        let found = node.status.addresses.iter().filter(|address| address.kind == kind);
+        found.map(|address| address.address.as_str()).find(|text| !text.is_empty())
     };
     with_type("InternalIP").or_else(|| with_type("ExternalIP"))
 }
@@ -243,8 +229,8 @@ mod tests {
 
     /// A node as kubeadm 1.20 registers it, with user-defined labels and a cloud provider's
     /// addresses.
-    fn worker() -> Json {
-        json!({
+    fn worker() -> Node {
+        let node = json!({
             "metadata": {"name": "w1", "labels": {
                 "beta.kubernetes.io/arch": "amd64",
                 "failure-domain.beta.kubernetes.io/region": "eu-west",
@@ -265,7 +251,8 @@ mod tests {
                 "conditions": [{"type": "Ready", "status": "True"}],
                 "nodeInfo": {"kubeletVersion": "v1.20.2", "architecture": "amd64"},
             },
-        })
+        });
+        Node::read(&node).expect("a node")
     }
 
     #[test]
@@ -282,9 +269,9 @@ mod tests {
                 "label_spot"
             ]
         );
-        node["metadata"]["labels"] = json!({"node-role.kubernetes.io/master": ""});
+        node.metadata.labels = json!({"node-role.kubernetes.io/master": ""});
         assert_eq!(groups(&node), ["kube_control_plane", "role_master"]);
-        assert_eq!(groups(&json!({})), ["kube_node"]);
+        assert_eq!(groups(&Node::default()), ["kube_node"]);
     }
 
     #[test]
@@ -307,9 +294,9 @@ mod tests {
     #[test]
     fn external_address_is_used_when_there_is_no_internal_one() {
         let mut node = worker();
-        node["status"]["addresses"] = json!([{"type": "ExternalIP", "address": "203.0.113.21"}]);
+        node.status.addresses.retain(|address| address.kind != "InternalIP");
         assert_eq!(address(&node), Some("203.0.113.21"));
-        node["status"]["addresses"] = json!([{"type": "Hostname", "address": "w1"}]);
+        node.status.addresses.retain(|address| address.kind == "Hostname");
         assert_eq!(address(&node), None);
     }
 

@@ -10,6 +10,7 @@ use super::data::is_localhost;
 use super::range;
 use super::settings::Mismatch;
 use crate::source::{self, Error, suggest};
+use kup_host::module_utils::glob;
 use kup_host::python_regex::{self, Flags};
 
 /// Selection of hosts from the result of a pattern.
@@ -225,6 +226,7 @@ impl Inventory {
 /// Matcher for host and group names.
 enum Matcher {
     Regex(Regex),
+    Glob(String),
     Name(String),
 }
 
@@ -233,9 +235,7 @@ impl Matcher {
         let flags = Flags { anchored: true, ..Flags::default() };
         let regex = match pattern.strip_prefix('~') {
             Some(regex) => python_regex::compile(regex, flags),
-            None if pattern.contains(['*', '?', '[']) => {
-                python_regex::compile(&glob(pattern), flags)
-            }
+            None if pattern.contains(['*', '?', '[']) => return Ok(Self::Glob(pattern.to_owned())),
             None => return Ok(Self::Name(pattern.to_owned())),
         };
         let regex = regex.map_err(|reason| {
@@ -252,38 +252,10 @@ impl Matcher {
             Self::Regex(regex) => {
                 map.keys().filter(|name| regex.is_match(name).unwrap_or(false)).collect()
             }
+            Self::Glob(pattern) => map.keys().filter(|name| glob::matches(pattern, name)).collect(),
             Self::Name(name) => map.get_key_value(name).into_iter().map(|(name, _)| name).collect(),
         }
     }
-}
-
-/// Translates shell wildcards to a regular expression.
-fn glob(pattern: &str) -> String {
-    let mut regex = "^(?s:".to_owned();
-    let mut rest = pattern;
-    while let Some(c) = rest.chars().next() {
-        rest = rest.get(c.len_utf8()..).unwrap_or_default();
-        match c {
-            '*' => regex.push_str(".*"),
-            '?' => regex.push('.'),
-            '[' => match rest.get(1..).and_then(|inner| inner.find(']')) {
-                Some(end) => {
-                    let (class, after) = rest.split_at(end + 1);
-                    let (not, class) = match class.strip_prefix('!') {
-                        Some(class) => ("^", class),
-                        None => ("", class),
-                    };
-                    let class = class.replace('\\', "\\\\").replace('[', "\\[");
-                    regex.push_str(&format!("[{not}{class}]"));
-                    rest = after.get(1..).unwrap_or_default();
-                }
-                None => regex.push_str("\\["),
-            },
-            other => regex.push_str(&regex::escape(other.encode_utf8(&mut [0; 4]))),
-        }
-    }
-    regex.push_str(")$");
-    regex
 }
 
 /// Splits a pattern at its commas. Without any, splits at colons that are not in brackets, before a

@@ -72,7 +72,7 @@ impl Cluster {
             name: String::new(),
             version: text(&version, "/gitVersion"),
             apiservers: apiservers.iter().filter_map(tag).collect(),
-            nodes: nodes.iter().map(|node| text(node, "/metadata/name")).collect(),
+            nodes: nodes.iter().map(|node| node.name().to_owned()).collect(),
             served: discovery::served(api).await?,
         })
     }

@@ -8,6 +8,8 @@ use kup_host::version::Version;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use crate::Node;
+
 /// Last day on which each minor version gets patches (kubernetes.io/releases). Earlier ones have ended.
 const ENDS: &[(u32, Date)] = &[
     (32, Date::constant(2026, 2, 28)),
@@ -54,26 +56,24 @@ pub struct Support {
 }
 
 /// Returns the components of nodes and of the pods in kube-system.
-pub fn from_cluster(nodes: &[Json], pods: &[Json]) -> Vec<Component> {
+pub fn from_cluster(nodes: &[Node], pods: &[Json]) -> Vec<Component> {
     let text = |object: &Json, pointer: &str| {
         object.pointer(pointer).and_then(Json::as_str).unwrap_or_default().to_owned()
     };
     let mut found = Vec::new();
     for node in nodes {
-        let host = text(node, "/metadata/name");
-        let info = |key: &str| text(node, &format!("/status/nodeInfo/{key}"));
-        let runtime = info("containerRuntimeVersion");
-        let (runtime, version) = runtime.split_once("://").unwrap_or(("runtime", &runtime));
-        let kubelet = info("kubeletVersion");
+        let info = &node.status.node_info;
+        let (runtime, version) =
+            node.runtime().split_once("://").unwrap_or(("runtime", node.runtime()));
         let versions = [
-            ("kubelet", kubelet.trim_start_matches('v')),
+            ("kubelet", info.kubelet_version.trim_start_matches('v')),
             (runtime, version),
-            ("kernel", &info("kernelVersion")),
-            ("system", &info("osImage")),
+            ("kernel", &info.kernel_version),
+            ("system", &info.os_image),
         ];
         found.extend(versions.map(|(name, version)| Component {
             name: name.to_owned(),
-            host: host.clone(),
+            host: node.name().to_owned(),
             version: version.to_owned(),
             ..Component::default()
         }));
@@ -245,7 +245,7 @@ mod tests {
             pod("component", "etcd", "registry:5000/etcd@sha256:00"),
             pod("k8s-app", "other", "other:1"),
         ];
-        let found = from_cluster(&[node], &pods);
+        let found = from_cluster(&[Node::read(&node).expect("a node")], &pods);
         let found: Vec<_> =
             found.iter().map(|one| format!("{} {}", one.name, one.version)).collect();
         assert_eq!(

@@ -21,6 +21,10 @@ pub(super) fn check(object: &Json) -> Result<(), ApiError> {
     let name = format!("{} {}", text("/kind"), text("/metadata/name"));
     let annotations = object.pointer("/metadata/annotations");
     let version = annotations.and_then(|annotations| annotations.get(FORMAT_ANNOTATION));
-    let checked = FORMAT.check(name.trim_start(), version);
-    checked.map_err(|newer| ApiError::Other(newer.to_string()))
+    check_version(name.trim_start(), version)
+}
+
+/// Rejects a newer value of [`FORMAT_ANNOTATION`] in the object with this kind and name.
+pub(super) fn check_version(object: &str, version: Option<&Json>) -> Result<(), ApiError> {
+    FORMAT.check(object, version).map_err(|newer| ApiError::Other(newer.to_string()))
 }

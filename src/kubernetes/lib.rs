@@ -39,6 +39,7 @@ mod watch;
 pub use api::{Api, ApiError, Reconnect};
 pub use connect::{Source, client, connect, read_kubeconfig, server_of, server_url};
 pub use discovery::Resource;
+pub use node::Node;
 pub use path::{ApiPath, CollectionPath, ObjectPath, Query};
 pub use pod::Pod;
 pub use ready::is_ready;

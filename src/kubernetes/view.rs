@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::drain::budget::Budget;
 use super::drain::filters::{self, Kind, Rules};
-use super::{Pod, is_ready, node};
+use super::{Node, Pod};
 
 /// Number of pods, budgets and events that are listed.
 const LISTED: usize = 8;
@@ -14,7 +14,7 @@ const LISTED: usize = 8;
 /// Objects of a cluster.
 #[derive(Debug, Default)]
 pub struct View {
-    pub nodes: Vec<Json>,
+    pub nodes: Vec<Node>,
     pub pods: Vec<Pod>,
     pub budgets: Vec<Budget>,
     pub events: Vec<Json>,
@@ -25,21 +25,20 @@ pub struct View {
 impl View {
     /// Returns the node that a run has cordoned, or else the first that is not ready.
     pub fn current_node(&self) -> Option<&str> {
-        let find = |is_it: fn(&Json) -> bool| self.nodes.iter().find(|node| is_it(node));
-        let node = find(node::is_cordoned_by_run).or_else(|| find(|node| !is_ready(node)))?;
-        Some(text(node, "/metadata/name"))
+        let cordoned = self.nodes.iter().find(|node| node.is_cordoned_by_run());
+        cordoned.or_else(|| self.nodes.iter().find(|node| !node.is_ready())).map(Node::name)
     }
 
     /// Formats the state for a terminal.
     pub fn text(&self) -> String {
         let mut out = String::new();
-        let width = self.nodes.iter().map(|node| text(node, "/metadata/name").len()).max();
+        let width = self.nodes.iter().map(|node| node.name().len()).max();
         let width = width.unwrap_or(0).max(4);
         // Writing to a String cannot fail, here and below.
         let _ = writeln!(out, "{:width$}  KUBELET     STATUS", "NODE");
         for node in &self.nodes {
-            let name = text(node, "/metadata/name");
-            let version = node::kubelet_version(node);
+            let name = node.name();
+            let version = node.kubelet_version();
             let _ = writeln!(out, "{name:width$}  {version:10}  {}", status(node));
         }
         let lines = [
@@ -69,8 +68,7 @@ impl View {
 
     /// Returns the pods that are ending, have no node yet, or have to leave a cordoned node.
     fn moving(&self) -> Vec<String> {
-        let cordoned: Vec<_> =
-            self.nodes.iter().filter(|node| node::is_cordoned_by_run(node)).collect();
+        let cordoned: Vec<_> = self.nodes.iter().filter(|node| node.is_cordoned_by_run()).collect();
         let rules = Rules { ignore_daemonsets: true, delete_emptydir_data: true, force: true };
         let describe = |pod: &Pod| {
             let node = pod.spec.node_name.as_str();
@@ -78,7 +76,7 @@ impl View {
                 format!("is ending on {node}")
             } else if node.is_empty() {
                 "waits for a node".to_owned()
-            } else if cordoned.iter().any(|one| text(one, "/metadata/name") == node)
+            } else if cordoned.iter().any(|one| one.name() == node)
                 && matches!(filters::classify(pod, rules), Kind::Evictable)
             {
                 format!("has to leave {node}")
@@ -138,14 +136,14 @@ fn time(event: &Json) -> &str {
         .unwrap_or_default()
 }
 
-fn status(node: &Json) -> String {
-    let mut words = vec![if is_ready(node) { "Ready" } else { "not Ready" }];
-    if node::is_cordoned_by_run(node) {
+fn status(node: &Node) -> String {
+    let mut words = vec![if node.is_ready() { "Ready" } else { "not Ready" }];
+    if node.is_cordoned_by_run() {
         words.push("cordoned by kup-play");
-    } else if node::is_cordoned(node) {
+    } else if node.is_cordoned() {
         words.push("cordoned");
     }
-    if node::is_control_plane(node) {
+    if node.is_control_plane() {
         words.push("control plane");
     }
     words.join(", ")
@@ -168,9 +166,9 @@ mod tests {
                 "nodeInfo": {"kubeletVersion": "v1.35.6"}, "conditions": [{"type": "Ready", "status": "True"}]}});
             if cordoned {
                 node["spec"]["unschedulable"] = true.into();
-                node["metadata"]["annotations"][node::CORDONED_BEFORE] = "false".into();
+                node["metadata"]["annotations"][crate::node::CORDONED_BEFORE] = "false".into();
             }
-            node
+            Node::read(&node).expect("a node")
         };
         let pod = |name: &str, node: &str| {
             let pod = json!({"metadata": {"name": name, "namespace": "shop", "ownerReferences": [

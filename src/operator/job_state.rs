@@ -10,7 +10,7 @@ use crate::exit_code;
 use crate::kubernetes::health::UPGRADE_LABEL;
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::ready::obstacle;
-use crate::kubernetes::{Api, ApiError, CollectionPath, Query};
+use crate::kubernetes::{Api, ApiError, CollectionPath, Query, node};
 use crate::report::failure_in_log;
 
 /// Exit codes of a process that SIGKILL or SIGTERM has ended.
@@ -181,13 +181,10 @@ async fn last_warning(api: &Api, namespace: &str, object: &Json) -> Option<Strin
 
 /// Returns the reason why a node cannot tell anything about its pods.
 async fn node_problem(api: &Api, name: &str) -> Option<String> {
-    let path = CollectionPath::fixed("/api/v1/nodes").object(name).ok()?;
-    let Some(node) = api.get_opt(&path).await.ok()? else {
+    let Some(node) = node::find(api, name).await.ok()? else {
         return Some(format!("node {name} no longer exists"));
     };
-    let mut conditions = node.pointer("/status/conditions")?.as_array()?.iter();
-    let is_unknown = |one: &Json| one["type"] == "Ready" && one["status"] == "Unknown";
-    conditions.any(is_unknown).then(|| format!("node {name} does not respond"))
+    (node.condition("Ready")?.status == "Unknown").then(|| format!("node {name} does not respond"))
 }
 
 fn is_active(pod: &Json) -> bool {

@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use jiff::SignedDuration;
-use serde_json::Value as Json;
 
 use super::job_state::{self, State};
 use super::resource::{ClusterUpgrade, Phase, Stage, UpgradeRun, UpgradeStatus};
 use super::{IDLE, Operator, PROGRESS, job, soak, start};
-use crate::kubernetes::{ApiError, node};
+use crate::kubernetes::{ApiError, Node, node};
 
 /// Number of Jobs of a run. Each node can stop a pod once; more Jobs mean that the run makes no progress.
 const JOBS: u32 = 30;
@@ -138,7 +137,7 @@ impl Operator {
         Ok(PROGRESS)
     }
 
-    async fn nodes(&self, upgrade: &ClusterUpgrade) -> Result<Vec<Json>, ApiError> {
+    async fn nodes(&self, upgrade: &ClusterUpgrade) -> Result<Vec<Node>, ApiError> {
         node::all(&self.cluster(upgrade).await?).await
     }
 }
@@ -161,8 +160,8 @@ fn numbers(version: &str) -> Vec<u32> {
 }
 
 /// Formats the numbers of nodes by version: `2 v1.35.6, 1 v1.36.2`.
-fn count_versions(nodes: &[Json]) -> String {
-    let mut versions: Vec<_> = nodes.iter().map(node::kubelet_version).collect();
+fn count_versions(nodes: &[Node]) -> String {
+    let mut versions: Vec<_> = nodes.iter().map(Node::kubelet_version).collect();
     versions.sort_by_key(|version| numbers(version));
     let groups = versions.chunk_by(|a, b| a == b);
     let groups: Vec<_> = groups.map(|group| format!("{} {}", group.len(), group[0])).collect();
@@ -170,12 +169,15 @@ fn count_versions(nodes: &[Json]) -> String {
 }
 
 /// Returns the names of the nodes with the newest version, if there are others.
-fn newest(nodes: &[Json]) -> Vec<String> {
-    let newest = nodes.iter().map(node::kubelet_version).max_by_key(|version| numbers(version));
+fn newest(nodes: &[Node]) -> Vec<String> {
+    let newest = nodes.iter().map(Node::kubelet_version).max_by_key(|version| numbers(version));
     let (new, old): (Vec<_>, Vec<_>) =
-        nodes.iter().partition(|node| Some(node::kubelet_version(node)) == newest);
-    let name = |node: &&Json| Some(node.pointer("/metadata/name")?.as_str()?.to_owned());
-    if old.is_empty() { Vec::new() } else { new.iter().filter_map(name).collect() }
+        nodes.iter().partition(|node| Some(node.kubelet_version()) == newest);
+    if old.is_empty() {
+        Vec::new()
+    } else {
+        new.iter().map(|node| node.name().to_owned()).collect()
+    }
 }
 
 #[cfg(test)]
@@ -186,7 +188,10 @@ mod tests {
 
     #[test]
     fn nodes_are_counted_and_chosen_by_version() {
-        let node = |name: &str, version: &str| json!({"metadata": {"name": name}, "status": {"nodeInfo": {"kubeletVersion": version}}});
+        let node = |name: &str, version: &str| {
+            let node = json!({"metadata": {"name": name}, "status": {"nodeInfo": {"kubeletVersion": version}}});
+            Node::read(&node).expect("a node")
+        };
         let mixed = [node("a", "v1.10.1"), node("b", "v1.9.12"), node("c", "v1.9.12")];
         assert_eq!(count_versions(&mixed), "2 v1.9.12, 1 v1.10.1");
         assert_eq!(newest(&mixed), ["a"]);

@@ -3,13 +3,12 @@
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use kube::core::DynamicObject;
-use serde_json::Value as Json;
 
 use super::Operator;
 use super::resource::ClusterUpgrade;
 use super::{start, stored};
 use crate::kubernetes::health::Health;
-use crate::kubernetes::{ApiError, is_ready, node};
+use crate::kubernetes::{ApiError, node};
 
 /// Time after a change in which the earlier waves are expected to change too: `kubectl apply` and others send
 /// one object after the other.
@@ -67,9 +66,8 @@ async fn health(
 ) -> Result<(Vec<String>, Vec<String>), ApiError> {
     let api = operator.cluster(upgrade).await?;
     let nodes = node::all(&api).await?;
-    let name =
-        |node: &Json| node.pointer("/metadata/name").and_then(Json::as_str).map(str::to_owned);
-    let down: Vec<_> = nodes.iter().filter(|node| !is_ready(node)).filter_map(name).collect();
+    let down = nodes.iter().filter(|node| !node.is_ready());
+    let down: Vec<_> = down.map(|node| node.name().to_owned()).collect();
     // The operator may not read the applications of its own cluster.
     if upgrade.spec.kubeconfig.is_none() {
         return Ok((Vec::new(), down));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::edits::Plan;
@@ -14,11 +14,13 @@ use crate::actions::{
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::Api;
-use kup_host::module_utils::args::{self, HostPath};
+use kup_host::module_utils::args::HostPath;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::Source;
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::edits_host::{EditsHost, Packages};
 use kup_host::node::emulation::Step;
+use kup_host::version::Version;
 
 /// Keeps edits by hand in what an upgrade writes anew on the hosts of the play. Edits of all nodes go into the cluster's
 /// configuration, the others into patches on the hosts. Add-ons that are absent, switched off or managed by something else
@@ -27,7 +29,7 @@ use kup_host::node::emulation::Step;
 #[serde(deny_unknown_fields)]
 pub(crate) struct KeepEdits {
     /// Kubernetes version to upgrade to, with or without a leading `v`.
-    version: Text,
+    version: Version,
     /// Keep the edits. Otherwise only the user's patches are used. Default: `true`.
     keep: Option<Flag>,
     /// Patterns of edits that are given up, such as `kube-apiserver:--v` or `kubelet:*`. Default: none.
@@ -47,25 +49,30 @@ pub(crate) struct KeepEdits {
     /// Step of an upgrade in two steps. Default: `whole`.
     #[serde(default)]
     step: Step,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are in this
-    /// inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Kept {
+    /// Findings about the edits, as `precheck` returns them.
+    findings: Vec<Finding>,
+    /// The findings, one line each.
+    lines: Vec<String>,
 }
 
 impl Action for KeepEdits {
     const DECLARATION: Declaration =
-        Declaration::new("keep_edits", Repeat::Converges, Locking::Takes, ClusterEffect::Changes);
+        Declaration::new("keep_edits", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
+            .step();
     const ONCE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Kept>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let target = args::version(&self.version.0)?;
+        let target = self.version;
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let keep = self.keep.unwrap_or(Flag(true));
         let settings = edit_plan::settings(keep, &self.drop, self.patches.as_ref(), self.step)?;
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let hosts = cluster::hosts_in(context, "ansible_play_hosts");
         let package =
             self.package_version.map_or_else(|| format!("{target}-*"), |version| version.0);
@@ -91,7 +98,7 @@ impl Action for KeepEdits {
             Err(_) => false,
         };
         let lines: Vec<_> = report.findings.iter().map(Finding::line).collect();
-        Ok(Outcome::changed(changed).with("findings", json!(report.findings)).with("lines", lines))
+        Ok(Outcome::changed(changed).with_output(&Kept { findings: report.findings, lines }))
     }
 }
 

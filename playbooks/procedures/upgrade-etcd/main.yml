@@ -44,11 +44,7 @@
 
     # The next upgrade of Kubernetes writes the manifest anew, unless the etcd that belongs to it is older.
     - name: Change the image in the manifest
-      replace:
-        path: /etc/kubernetes/manifests/etcd.yaml
-        regexp: "{{ 'image: ' ~ kup_etcd_before.member.image | regex_escape }}$"
-        replace: "image: {{ etcd_image }}"
-
+      static_pods: {name: etcd, state: started, image: "{{ etcd_image }}", timeout: "{{ ready_timeout }}"}
     - name: Wait until the member runs the new version
       k8s_info:
         api_version: v1

@@ -18,22 +18,16 @@ pub(crate) struct K8sClusterInfo {
     /// Accepted for compatibility; there is no cache between tasks.
     #[serde(default = "Flag::yes", rename = "invalidate_cache")]
     _invalidate_cache: Flag,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 impl Action for K8sClusterInfo {
     const DECLARATION: Declaration =
         Declaration::new("k8s_cluster_info", Repeat::Reads, Locking::None, ClusterEffect::None);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let server = api.get(&ApiPath::fixed("/version")).await?;
         let version =
             json!({"client": env!("CARGO_PKG_VERSION"), "server": {"kubernetes": server}});

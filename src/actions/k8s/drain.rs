@@ -30,12 +30,6 @@ pub(crate) struct K8sDrain {
     #[serde(default)]
     /// Options for the eviction of pods.
     delete_options: DeleteOptions,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -82,11 +76,11 @@ impl Action for K8sDrain {
     .with_groups(&[Group::K8s])
     .with_part(Part::Drain);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
-        let api = cluster::persistent_api(context, kubeconfig, kube_context).await?;
-        let was_cordoned = node::is_cordoned(&node::get(&api, &self.name).await?);
+        let api = cluster::persistent_api(context).await?;
+        let was_cordoned = node::get(&api, &self.name).await?.is_cordoned();
         let (name, state) = (self.name.clone(), self.state);
         let outcome = self.translated().run(context).await?;
         let marked = |word: &str, already: bool| {
@@ -124,8 +118,6 @@ impl K8sDrain {
             timeout: options.wait_timeout.unwrap_or_default(),
             pod_selector: self.pod_selectors,
             disable_eviction: options.disable_eviction,
-            kubeconfig: self.kubeconfig,
-            context: self.context,
             ..KubectlDrain::default()
         }
     }

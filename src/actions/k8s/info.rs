@@ -53,12 +53,6 @@ pub(crate) struct K8sInfo {
     /// from them. Default: none.
     #[serde(default)]
     wait_changed_since: Vec<Json>,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 /// Reads a string; None if it is empty.
@@ -72,10 +66,10 @@ impl Action for K8sInfo {
         Declaration::new("k8s_info", Repeat::Reads, Locking::None, ClusterEffect::None)
             .with_groups(&[Group::K8s]);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         // The object may be the API server's own pod.
         let resource = match Resource::find_opt(&api, &self.api_version, &self.kind).await? {
             Some(resource) => resource,

@@ -37,12 +37,6 @@ pub(crate) struct K8sJsonPatch {
     wait_sleep: Number,
     /// Condition to wait for. Default: the object is ready by the rules of its kind.
     wait_condition: Option<WaitCondition>,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 impl Action for K8sJsonPatch {
@@ -50,6 +44,7 @@ impl Action for K8sJsonPatch {
         Declaration::new("k8s_json_patch", Repeat::Unsafe, Locking::None, ClusterEffect::Changes)
             .harmless_with("a patch that neither adds elements to lists nor removes them");
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     fn repeat(&self) -> Repeat {
         match self.patch.iter().any(moves_elements) {
@@ -59,8 +54,7 @@ impl Action for K8sJsonPatch {
     }
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let namespace = self.namespace.as_deref();
         let target =
             Target::find(&api, &self.api_version, &self.kind, namespace, &self.name).await?;

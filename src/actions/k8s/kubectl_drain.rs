@@ -15,6 +15,7 @@ use serde_json::{Map, json};
 use tokio::sync::Notify;
 
 pub(crate) use crate::actions::k8s::drain::K8sDrain;
+use crate::actions::k8s::drain_results::{Completed, Evictions, Named, Preview, Remaining};
 use crate::actions::selectors::Selectors;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
@@ -28,6 +29,7 @@ use crate::kubernetes::operators::Operators;
 use crate::kubernetes::{Api, node};
 use kup_host::module_utils::Drained;
 use kup_host::module_utils::args::{Flag, Number, TextList};
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Cordons a node, drains it, or restores its previous scheduling state.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -105,12 +107,6 @@ pub(crate) struct KubectlDrain {
     /// outage of the API, it may not look at its pods for more than a minute. Default: false.
     #[serde(default)]
     pub(crate) restart_kubelet: Flag,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    pub(crate) kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    pub(crate) context: Option<String>,
 }
 
 /// Policy for the PodDisruptionBudgets of a namespace.
@@ -193,29 +189,40 @@ impl Action for KubectlDrain {
     )
     .with_part(Part::Drain);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[
+        schema_of::<Named>,
+        schema_of::<Evictions>,
+        schema_of::<Completed>,
+        schema_of::<Remaining>,
+        schema_of::<Preview>,
+    ];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
-        let api = cluster::persistent_api(context, kubeconfig, kube_context).await?;
+        let api = cluster::persistent_api(context).await?;
         let cluster = match context.check {
             true => String::new(),
-            false => lock::enter(context, kubeconfig, kube_context).await?,
+            false => lock::enter(context).await?,
         };
         let name = self.name.clone().unwrap_or_else(|| context.host.clone());
         match self.state {
-            State::Restored if !node::is_cordoned_by_run(&node::get(&api, &name).await?) => {
-                Ok(Outcome::default().with("name", &*name).with_milestones([back(name)]))
+            State::Restored if !node::get(&api, &name).await?.is_cordoned_by_run() => {
+                Ok(Outcome::default()
+                    .with_output(&Named { name: &name })
+                    .with_milestones([back(name)]))
             }
             State::Restored | State::Uncordoned | State::Schedulable => {
                 if self.state == State::Schedulable && !context.check {
                     node::forget_cordon(&api, &name).await?;
                 }
                 let changed = uncordon(&api, &name, &cluster, context).await?;
-                Ok(Outcome::changed(changed).with("name", &*name).with_milestones([back(name)]))
+                Ok(Outcome::changed(changed)
+                    .with_output(&Named { name: &name })
+                    .with_milestones([back(name)]))
             }
             State::Cordoned => {
                 let changed = cordon(&api, &name, &cluster, context).await?;
-                Ok(Outcome::changed(changed).with("name", name))
+                Ok(Outcome::changed(changed).with_output(&Named { name: &name }))
             }
             State::Drained => self.drain(&api, &name, &cluster, context).await,
         }
@@ -244,7 +251,7 @@ fn drained(node: &str, result: &DrainResult) -> Milestone {
 async fn cordon(api: &Api, name: &str, cluster: &str, context: &Context) -> Result<bool, Error> {
     if !context.check {
         let guard = &context.session.guard;
-        let before = node::is_cordoned(&node::get(api, name).await?);
+        let before = node::get(api, name).await?.is_cordoned();
         guard.record_cordon(cluster, name, before).await?;
         guard.undo_cordon(api, cluster, name, context);
     }
@@ -326,9 +333,8 @@ impl KubectlDrain {
             let cordons = node::cordon(api, name, true).await?;
             let changed = cordons || !plan.evicted.is_empty() || !plan.left.is_empty();
             return Ok(Outcome::changed(changed)
-                .with("name", name)
-                .with("would_evict", json!(plan.evicted))
-                .with("blocked", json!(plan.left)));
+                .with_output(&Named { name })
+                .with_output(&Preview { would_evict: &plan.evicted, blocked: &plan.left }));
         }
         if std::env::var(drain::OWN_NODE).is_ok_and(|own| own == name) {
             return leave_node(name, context).await;
@@ -365,13 +371,9 @@ impl KubectlDrain {
         };
         Ok(outcome
             .with_milestones([drained(name, &result)])
-            .with("name", name)
-            .with("node_skipped", false)
-            .with("forced", json!(result.forced))
-            .with("evicted", json!(result.evicted))
-            .with("replaced", json!(result.replaced))
-            .with("unreplaced", json!(result.unreplaced))
-            .with("waited_for", json!(result.waited)))
+            .with_output(&Named { name })
+            .with_output(&Evictions::new(&result, false))
+            .with_output(&Completed::from(&result)))
     }
 
     /// Returns the result for a skipped node, which has been restored. Pods that were already
@@ -382,13 +384,11 @@ impl KubectlDrain {
         let msg = format!("skipped node {name}: {}", list(blocked));
         Outcome::changed(!result.evicted.is_empty())
             .with_milestones([drained(name, result)])
-            .with("name", name)
-            .with("node_skipped", true)
+            .with_output(&Named { name })
+            .with_output(&Evictions::new(result, true))
+            .with_output(&Remaining { left: &result.left })
             .with("warnings", json!([msg]))
             .with("msg", msg)
-            .with("left", json!(result.left))
-            .with("forced", json!(result.forced))
-            .with("evicted", json!(result.evicted))
     }
 }
 

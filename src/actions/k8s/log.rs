@@ -43,12 +43,6 @@ pub(crate) struct K8sLog {
     previous: Flag,
     /// Number of lines to read from the end of the log. Default: all lines.
     tail_lines: Option<Number>,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 fn pod() -> String {
@@ -60,10 +54,10 @@ impl Action for K8sLog {
         Declaration::new("k8s_log", Repeat::Reads, Locking::None, ClusterEffect::None)
             .with_groups(&[Group::K8s]);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let name = self.pod(&api).await?;
         let mut log = String::new();
         match self.all_containers.0 {

@@ -3,6 +3,7 @@
 mod cluster_info;
 mod definitions;
 pub(crate) mod drain;
+mod drain_results;
 pub(crate) mod info;
 mod json_patch;
 pub(crate) mod kubectl_drain;
@@ -110,12 +111,6 @@ pub(super) struct K8s {
     /// Fields that the objects must contain, with these values. List elements are matched by name
     /// or type. Default: none.
     wait_definition: Option<Json>,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -169,13 +164,13 @@ impl Action for K8s {
             .with_groups(&[Group::K8s]);
     /// The API server completes each request atomically.
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if self.apply.0 && self.merge_type.is_some() {
             return Err(Error::failed("parameters are mutually exclusive: merge_type|apply"));
         }
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let objects = definitions::from_arguments(&self, context)?;
         let mut whole = Outcome::default();
         let mut results = Vec::new();

@@ -33,12 +33,6 @@ pub(crate) struct K8sRollback {
     /// Field selectors of the objects. Default: none.
     #[serde(default)]
     field_selectors: Selectors,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 fn apps() -> String {
@@ -49,14 +43,14 @@ impl Action for K8sRollback {
     const DECLARATION: Declaration =
         Declaration::new("k8s_rollback", Repeat::Unsafe, Locking::None, ClusterEffect::Changes);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if !["Deployment", "DaemonSet"].contains(&self.kind.as_str()) {
             let msg = format!("Cannot perform rollback on resource of kind {}", self.kind);
             return Err(Error::failed(msg));
         }
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let resource = Resource::find(&api, &self.api_version, &self.kind).await?;
         let namespace = self.namespace.as_deref().unwrap_or("default");
         let (labels, fields) = (self.label_selectors.all(), self.field_selectors.all());

@@ -36,12 +36,6 @@ pub(crate) struct Rollout {
     /// Interval between reads in seconds while the API server does not report changes. Default: 1.
     #[serde(default = "wait::sleep")]
     wait_sleep: Number,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -70,6 +64,7 @@ impl Action for Rollout {
         Declaration::new("rollout", Repeat::Unsafe, Locking::None, ClusterEffect::Changes)
             .harmless_with("another `command` than `restart`; `undo` with `to_revision`");
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     fn repeat(&self) -> Repeat {
         match self.command {
@@ -82,8 +77,7 @@ impl Action for Rollout {
     }
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let target =
             Target::find(&api, APPS, &self.kind, self.namespace.as_deref(), &self.name).await?;
         let kind = target.resource.kind.clone();

@@ -40,12 +40,6 @@ pub(crate) struct K8sScale {
     /// Interval between reads in seconds while the API server does not report changes. Default: 1.
     #[serde(default = "wait::sleep")]
     wait_sleep: Number,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 fn default_timeout() -> Number {
@@ -57,10 +51,10 @@ impl Action for K8sScale {
         Declaration::new("k8s_scale", Repeat::Converges, Locking::None, ClusterEffect::Changes)
             .with_groups(&[Group::K8s]);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let namespace = self.namespace.as_deref();
         let target =
             Target::find(&api, &self.api_version, &self.kind, namespace, &self.name).await?;

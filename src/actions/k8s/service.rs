@@ -41,12 +41,6 @@ pub(crate) struct K8sService {
     force: Flag,
     /// Patch types for an existing Service, as in the module `k8s`.
     merge_type: Option<TextList>,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, JsonSchema)]
@@ -63,6 +57,7 @@ impl Action for K8sService {
         Declaration::new("k8s_service", Repeat::Converges, Locking::None, ClusterEffect::Changes)
             .with_groups(&[Group::K8s]);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let module = json!({"kind": "Service", "name": self.name, "namespace": self.namespace});
@@ -78,8 +73,6 @@ impl Action for K8sService {
             apply: self.apply,
             force: self.force,
             merge_type: self.merge_type,
-            kubeconfig: self.kubeconfig,
-            context: self.context,
             ..module
         }
         .run(context)

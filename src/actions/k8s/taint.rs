@@ -25,12 +25,6 @@ pub(crate) struct K8sTaint {
     /// When a taint is added, remove all taints that are not listed. Default: false.
     #[serde(default)]
     replace: Flag,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -66,6 +60,7 @@ impl Action for K8sTaint {
     const DECLARATION: Declaration =
         Declaration::new("k8s_taint", Repeat::Converges, Locking::None, ClusterEffect::Changes);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if self.state == State::Present
@@ -75,8 +70,7 @@ impl Action for K8sTaint {
                 format!("cannot add taint {}: effect is required for the state present", taint.key);
             return Err(Error::failed(msg));
         }
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let target = Target::find(&api, "v1", "Node", None, &self.name).await?;
         let Some(node) = api.get_opt(&target.path).await? else {
             return Err(Error::failed(format!("Node '{}' has not been found.", self.name)));

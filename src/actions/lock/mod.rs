@@ -255,38 +255,36 @@ fn record_restored(journal: Option<&Journal>, cluster: &str, node: &str, early: 
     }
 }
 
-/// Locks the cluster of a kubeconfig until the end of the run, unless that has been done. Returns the
+/// Locks the task's cluster until the end of the run, unless that has been done. Returns the
 /// UID of the kube-system namespace, which identifies the cluster.
-pub(crate) async fn enter(
-    context: &Context,
-    kubeconfig: Option<&str>,
-    kube_context: Option<&str>,
-) -> Result<String, Error> {
+pub(crate) async fn enter(context: &Context) -> Result<String, Error> {
+    enter_for(context, &context.access).await
+}
+
+async fn enter_for(context: &Context, access: &Access) -> Result<String, Error> {
     let guard = &context.session.guard;
-    let named = |name: Option<&str>| name.map(str::to_owned);
-    let access = Access { kubeconfig: named(kubeconfig), context: named(kube_context) };
     let mut entered = guard.entered.lock().await;
-    let api = cluster::persistent_api(context, kubeconfig, kube_context).await?;
+    let api = cluster::persistent_api_for(context, access).await?;
     // The playbook may have created the cluster anew.
     let namespace = api.get(&KUBE_SYSTEM).await?;
     let uid = namespace.pointer("/metadata/uid").and_then(Json::as_str).unwrap_or_default();
-    if let Some(known) = guard.run.clusters.get(&access).filter(|known| *known != uid) {
+    if let Some(known) = guard.run.clusters.get(access).filter(|known| *known != uid) {
         let reason = format!(
             "the run began on the cluster with the UID {known}, and this is another one ({uid})"
         );
         let hint = "check the kubeconfig and the inventory; resume with --changed if the cluster was created again";
         return Err(guard.refuse((reason, hint.to_owned())));
     }
-    let known = entered.get(&access).filter(|known| known.uid == uid);
+    let known = entered.get(access).filter(|known| known.uid == uid);
     let relation = match known.map(|known| known.relation.clone()) {
         Some(relation) if relation != Relation::Unknown => relation,
-        _ => kubeconfig::relation(&api, &access, context).await,
+        _ => kubeconfig::relation(&api, access, context).await,
     };
     relation.check(context)?;
     if !entered.values().any(|known| known.uid == uid) {
         let file = match relation {
             Relation::Other(_) => None,
-            Relation::Same | Relation::Unknown => lock_file(context, &access),
+            Relation::Same | Relation::Unknown => lock_file(context, access),
         };
         // A cluster that was locked only with the lock file now gets its Lease too.
         let taken = holding::acquire(guard, Ok(&api), file, context).await?;
@@ -308,45 +306,38 @@ pub(crate) async fn enter(
             stale_cordons::restore_nodes_of(&holder, guard, &api, context).await;
         }
     }
-    entered.insert(access, Entered { uid: uid.to_owned(), relation });
+    entered.insert(access.clone(), Entered { uid: uid.to_owned(), relation });
     Ok(uid.to_owned())
 }
 
 /// Locks a cluster whose etcd or certificates this run has restored. If it began without the API, it has only the lock file so far.
-pub(crate) async fn enter_restored(
-    context: &Context,
-    kubeconfig: Option<&str>,
-    kube_context: Option<&str>,
-) -> Result<(), Error> {
+pub(crate) async fn enter_restored(context: &Context) -> Result<(), Error> {
     // The clients can have expired certificates.
     context.session.clusters.lock().await.clear();
-    let api = cluster::api(context, kubeconfig, kube_context).await?;
+    let api = cluster::api(context).await?;
     holding::replace(&api, &context.session.guard.identity()).await?;
-    enter(context, kubeconfig, kube_context).await.map(drop)
+    enter(context).await.map(drop)
 }
 
 /// Locks a cluster like [`enter`] before a task changes its hosts. Such tasks also work without an
 /// API, while a cluster is being created or repaired. Then the file on the first control plane node
 /// serves as the lock, and the only error is a run that must stop. Without `needs_cluster`, it is no
 /// problem if the inventory has no control plane.
-pub(crate) async fn enter_hosts(
-    context: &Context,
-    access: Access,
-    needs_cluster: bool,
-) -> Result<(), Failure> {
+pub(crate) async fn enter_hosts(context: &Context, needs_cluster: bool) -> Result<(), Failure> {
+    let access = &context.access;
     let guard = &context.session.guard;
     // Held until the lock is acquired, so that no other host continues before that.
     let mut without_api = guard.without_api.lock().await;
-    let known = guard.entered.lock().await.get(&access).cloned();
+    let known = guard.entered.lock().await.get(access).cloned();
     if let Some(known) = known {
         return known.relation.check(context).map_err(|error| Failure::new(error.message()));
     }
     let has_cluster = || needs_cluster || cluster::is_known(context, access.kubeconfig.as_deref());
-    if !without_api.contains(&access)
+    if !without_api.contains(access)
         && has_cluster()
-        && !enter_or_lock_file(context, &access).await?
+        && !enter_or_lock_file(context, access).await?
     {
-        without_api.insert(access);
+        without_api.insert(access.clone());
     }
     Ok(())
 }
@@ -355,9 +346,8 @@ pub(crate) async fn enter_hosts(
 /// or a warning explains why there is no lock.
 async fn enter_or_lock_file(context: &Context, access: &Access) -> Result<bool, Failure> {
     let guard = &context.session.guard;
-    let (kubeconfig, kube_context) = (access.kubeconfig.as_deref(), access.context.as_deref());
-    let why = match cluster::is_up(context, kubeconfig, kube_context).await {
-        Ok(()) => match enter(context, kubeconfig, kube_context).await {
+    let why = match cluster::is_up(context, access).await {
+        Ok(()) => match enter_for(context, access).await {
             Ok(_) => return Ok(true),
             Err(error) => error.message(),
         },

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio::time::timeout;
 
 use super::holding::RELEASE;
-use super::{Guard, enter, enter_or_lock_file};
+use super::{Guard, enter_for, enter_or_lock_file};
 use crate::actions::{Context, Failure};
 use crate::journal::Access;
 
@@ -54,9 +54,8 @@ pub(super) async fn settle(guard: &Guard) {
     let silent = std::mem::take(&mut guard.had.lock().await.silent);
     for (access, context) in silent {
         if guard.refused().is_none() && !guard.has_entered(&access).await {
-            let (kubeconfig, name) = (access.kubeconfig.as_deref(), access.context.as_deref());
             // If the API still does not respond, the Lease remains.
-            let _ = timeout(RELEASE, enter(&context, kubeconfig, name)).await;
+            let _ = timeout(RELEASE, enter_for(&context, &access)).await;
         }
     }
 }

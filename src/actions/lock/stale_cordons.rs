@@ -80,11 +80,11 @@ fn describe(who: &str, node: &str, left: Result<NodeState, ApiError>) -> String 
 /// well after that run.
 async fn restore_left_by(api: &Api, name: &str, at: &str) -> Result<NodeState, ApiError> {
     let node = node::get(api, name).await?;
-    if !node::is_cordoned_by_run(&node) {
+    if !node.is_cordoned_by_run() {
         return Ok(NodeState::Alone);
     }
     let by_run = at.parse::<Timestamp>().ok();
-    if let (Some(now), Some(by_run)) = (node::cordoned_at(&node), by_run)
+    if let (Some(now), Some(by_run)) = (node.cordoned_at(), by_run)
         && now.duration_since(by_run) > SKEW
     {
         node::forget_cordon(api, name).await?;
@@ -109,11 +109,11 @@ pub(super) async fn restore_nodes_of(holder: &Holder, guard: &Guard, api: &Api, 
         }
     };
     let since = holder.since.parse::<Timestamp>().ok();
-    let name = |node| serde_json::Value::pointer(node, "/metadata/name")?.as_str();
-    for node in nodes.iter().filter(|node| node::is_cordoned_by_run(node)) {
-        let Some(name) = name(node) else { continue };
+    for node in nodes.iter().filter(|node| node.is_cordoned_by_run()) {
+        let name = node.name();
         let own = guard.run.left.iter().any(|(_, left)| left == name);
-        let by_holder = node::cordoned_at(node)
+        let by_holder = node
+            .cordoned_at()
             .zip(since)
             .is_some_and(|(at, since)| since.duration_since(at) <= BEFORE);
         if own || !by_holder {

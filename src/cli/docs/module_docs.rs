@@ -1,9 +1,12 @@
 //! Documentation of modules, from the types of their arguments.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value as Json, json};
 
 use crate::actions::Registry;
 use crate::upgrade::MODULES;
+use kup_host::module_utils::SchemaOf;
 
 /// A module and its arguments.
 pub(crate) struct ModuleDoc {
@@ -74,7 +77,7 @@ pub(crate) fn find(registry: &Registry, name: &str) -> Option<ModuleDoc> {
         name,
         description: description(&schema),
         arguments: arguments.collect(),
-        results: spec.results.iter().flat_map(|schema| results(&schema().to_value())).collect(),
+        results: all_results(spec.results),
     })
 }
 
@@ -89,10 +92,19 @@ fn results(schema: &Json) -> Vec<ReturnValue> {
     values.filter(|value| !value.description.is_empty()).collect()
 }
 
+/// Returns the results of all kinds of calls. A name that several of them have is described once.
+fn all_results(schemas: &[SchemaOf]) -> Vec<ReturnValue> {
+    let mut all: Vec<_> = schemas.iter().flat_map(|schema| results(&schema().to_value())).collect();
+    let mut names = BTreeSet::new();
+    all.retain(|value| names.insert(value.name.clone()));
+    all
+}
+
 /// Returns whether serde takes both names for one argument.
 fn is_alias(alias: &str, name: &str, validate: fn(Json) -> Result<(), String>) -> bool {
     let duplicate = format!("duplicate field `{name}`");
-    [json!("0"), json!([]), json!({}), json!("yes"), json!("sha1")].into_iter().any(|value| {
+    let values = [json!("0"), json!([]), json!({}), json!("yes"), json!("sha1"), json!("1.0.0")];
+    values.into_iter().any(|value| {
         let both = validate(json!({name: value, alias: value}));
         both.is_err_and(|error| error.contains(&duplicate))
     })

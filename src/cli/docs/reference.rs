@@ -26,9 +26,13 @@ fn update_generated(page: &str, text: &str) {
 
 #[test]
 fn modules_page_matches_the_schemas() {
-    let modules = module_docs::all(&MODULES);
-    let sections: Vec<_> = modules.map(|module| section(&module)).collect();
-    update_generated("reference/modules.md", &sections.join("\n"));
+    for (page, is_step) in [("reference/modules.md", false), ("reference/steps.md", true)] {
+        let modules = module_docs::all(&MODULES).filter(|module| {
+            MODULES.find(module.name).is_some_and(|spec| spec.declaration.is_step == is_step)
+        });
+        let sections: Vec<_> = modules.map(|module| section(&module)).collect();
+        update_generated(page, &sections.join("\n"));
+    }
 }
 
 pub(crate) fn section(module: &ModuleDoc) -> String {

@@ -38,6 +38,7 @@ use keywords::{
     BOOLEAN_KEYWORDS, BooleanKeyword, IGNORE_ERRORS, IGNORE_UNREACHABLE, is_no_log, render_string,
     render_value,
 };
+use kup_host::module_utils::args;
 
 pub(super) use notification::Notification;
 
@@ -386,7 +387,7 @@ impl HostTask<'_> {
                 actions::cluster::resolve_kubeconfig(arguments, directory);
             }
         }
-        choose_cluster(&mut invocation, &context).await?;
+        context.access = choose_cluster(&mut invocation, &context).await?;
         self.ask_supervisor(&invocation, &context, scope)?;
         self.lock_cluster(&invocation, &context).await?;
         self.record_begin(key, &invocation, no_log).await?;
@@ -403,15 +404,9 @@ impl HostTask<'_> {
         invocation: &Invocation,
         context: &Context,
     ) -> Result<(), Failure> {
-        let (module, arguments, access) = match invocation {
-            Invocation::Module { spec, arguments } => {
-                (spec.declaration, arguments, Access::default())
-            }
-            Invocation::Action { spec, arguments, .. } => {
-                let text = |name| arguments.get(name).and_then(Json::as_str).map(str::to_owned);
-                let access = Access { kubeconfig: text("kubeconfig"), context: text("context") };
-                (spec.declaration, arguments, access)
-            }
+        let (module, arguments) = match invocation {
+            Invocation::Module { spec, arguments } => (spec.declaration, arguments),
+            Invocation::Action { spec, arguments, .. } => (spec.declaration, arguments),
             _ => return Ok(()),
         };
         if context.check || !module.locking.is_taken_before(arguments) {
@@ -420,19 +415,25 @@ impl HostTask<'_> {
         // Packages and images may also be those of a host without Kubernetes.
         let needs_cluster = module.cluster != ClusterEffect::None;
         tokio::select! {
-            locked = lock::enter_hosts(context, access, needs_cluster) => locked,
+            locked = lock::enter_hosts(context, needs_cluster) => locked,
             () = self.services.interrupt.wait() => Err(actions::interrupted(Interruption::User)),
         }
     }
 }
 
-/// Directs an action with the argument `kubeconfig` to the cluster in the task's environment.
-async fn choose_cluster(invocation: &mut Invocation, context: &Context) -> Result<(), Failure> {
-    let Invocation::Action { spec, arguments, .. } = invocation else { return Ok(()) };
-    if context.environment.is_empty() || !(spec.arguments)().contains(&"kubeconfig") {
-        return Ok(());
+/// Returns the cluster of an action with the argument `kubeconfig`, which the task's environment can name too.
+async fn choose_cluster(invocation: &mut Invocation, context: &Context) -> Result<Access, Failure> {
+    let Invocation::Action { spec, arguments, .. } = invocation else {
+        return Ok(Access::default());
+    };
+    if !(spec.arguments)().contains(&"kubeconfig") {
+        return Ok(Access::default());
     }
-    // Boxed, because the future of every task would otherwise have its size.
-    let applied = Box::pin(actions::cluster_environment::apply(arguments, context)).await;
-    applied.map_err(|error| Failure::new(error.message()))
+
+    if !context.environment.is_empty() {
+        // Boxed, because the future of every task would otherwise have its size.
+        let applied = Box::pin(actions::cluster_environment::apply(arguments, context)).await;
+        applied.map_err(|error| Failure::new(error.message()))?;
+    }
+    actions::cluster::access(arguments).map_err(|error| args::wrong(spec.declaration.name, &error))
 }

@@ -1,10 +1,11 @@
 //! Argument types that accept the same values as Ansible: templates yield strings where a number or
 //! boolean is expected, and a single value where a list is.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value as Json;
@@ -137,7 +138,24 @@ pub fn wrong(module: &str, error: &serde_json::Error) -> Failure {
     })
 }
 
-/// Parses a version of Kubernetes in an argument or a record.
+impl<'de> Deserialize<'de> for Version {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let Text(text) = Text::deserialize(deserializer)?;
+        version(&text).map_err(|failure| D::Error::custom(failure.msg))
+    }
+}
+
+impl JsonSchema for Version {
+    fn schema_name() -> Cow<'static, str> {
+        "Version".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        String::json_schema(generator)
+    }
+}
+
+/// Parses a version of Kubernetes in a record, or in an argument that has other values too.
 pub fn version(text: &str) -> Result<Version, Failure> {
     Version::parse(text).ok_or_else(|| {
         Failure::new(format!("invalid version '{text}': expected a version such as 1.34.9"))

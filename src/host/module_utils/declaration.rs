@@ -202,6 +202,8 @@ pub struct Declaration {
     pub quirks: Quirks,
     /// Only other modules call the module.
     pub is_internal: bool,
+    /// The module is one step of a built-in playbook, and of little use elsewhere.
+    pub is_step: bool,
 }
 
 impl Declaration {
@@ -225,6 +227,7 @@ impl Declaration {
             part: Part::Other,
             quirks: Quirks::NONE,
             is_internal: false,
+            is_step: false,
         }
     }
 
@@ -246,6 +249,10 @@ impl Declaration {
 
     pub const fn with_quirks(self, quirks: Quirks) -> Self {
         Self { quirks, ..self }
+    }
+
+    pub const fn step(self) -> Self {
+        Self { is_step: true, ..self }
     }
 
     pub const fn internal(self) -> Self {

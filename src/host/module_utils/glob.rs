@@ -1,5 +1,38 @@
 //! Shell-style patterns with the semantics of Python's `fnmatch`.
 
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// Returns the files and directories that match a pattern, sorted. A pattern without wildcards
+/// yields the file itself, if it exists. A leading dot must be matched explicitly.
+pub fn files_matching(pattern: &Path) -> Vec<PathBuf> {
+    let mut found = vec![PathBuf::new()];
+    for part in pattern.components() {
+        let name = part.as_os_str();
+        found = match name.to_str().filter(|text| text.contains(['*', '?', '['])) {
+            None => found.into_iter().map(|directory| directory.join(name)).collect(),
+            Some(pattern) => {
+                found.iter().flat_map(|directory| entries(directory, pattern)).collect()
+            }
+        };
+    }
+
+    found.retain(|path| fs::symlink_metadata(path).is_ok());
+    found.sort();
+    found
+}
+
+fn entries(directory: &Path, pattern: &str) -> Vec<PathBuf> {
+    let read =
+        fs::read_dir(if directory.as_os_str().is_empty() { Path::new(".") } else { directory });
+    let names = read.into_iter().flatten().flatten().map(|entry| entry.file_name());
+    let names = names.filter(|name| {
+        let name = name.to_string_lossy();
+        (pattern.starts_with('.') || !name.starts_with('.')) && matches(pattern, &name)
+    });
+    names.map(|name| directory.join(name)).collect()
+}
+
 /// Matches a pattern: `*` is any string, `?` any character, `[a-z]` a character class, `[!a-z]` its
 /// complement.
 pub fn matches(pattern: &str, text: &str) -> bool {
@@ -96,5 +129,26 @@ mod tests {
         assert!(matches("eth[0-9]", "eth1") && !matches("eth[!0-9]", "eth1"));
         assert!(matches("a?c", "abc") && !matches("a?c", "ac"));
         assert!(matches("[]x]", "]") && matches("[", "["));
+        assert!(matches("*a*b*", "xxaxxb") && !matches("*a*b", "xxaxxbc"));
+    }
+
+    #[test]
+    fn files_matching_skips_hidden_files() {
+        let dir = tempfile::tempdir().unwrap();
+        for name in ["a.conf", "b.conf", ".c.conf", "d[1"] {
+            fs::write(dir.path().join(name), "").unwrap();
+        }
+        let matching = |pattern: &str| {
+            let found = files_matching(&dir.path().join(pattern));
+            found
+                .iter()
+                .map(|p| p.file_name().unwrap().to_str().unwrap().to_owned())
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(matching("*.conf"), ["a.conf", "b.conf"]);
+        assert_eq!(matching("[!a].conf"), ["b.conf"]);
+        assert_eq!(matching(".*.conf"), [".c.conf"]);
+        assert_eq!(matching("d[1"), ["d[1"]);
+        assert!(matching("nosuch").is_empty());
     }
 }

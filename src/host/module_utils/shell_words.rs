@@ -1,9 +1,7 @@
-//! Shell syntax without a shell: splits command lines and expands `~`, `$VARIABLE` and file
-//! patterns.
+//! Shell syntax without a shell: splits command lines and expands `~` and `$VARIABLE`.
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
@@ -107,66 +105,6 @@ pub fn expand_user(text: &str, environment: &BTreeMap<String, String>) -> String
     }
 }
 
-/// Returns the files that match a pattern (`*`, `?`, `[a-z]`), sorted. A pattern without wildcards
-/// yields the file itself, if it exists. A leading dot must be matched explicitly.
-pub fn files_matching(pattern: &Path) -> Vec<PathBuf> {
-    let mut found = vec![PathBuf::new()];
-    for part in pattern.components() {
-        let name = part.as_os_str();
-        let magic = name.to_str().filter(|text| text.contains(['*', '?', '[']));
-        found = match magic.and_then(name_pattern) {
-            None => found.into_iter().map(|dir| dir.join(name)).collect(),
-            Some(regex) => found.iter().flat_map(|dir| entries(dir, &regex)).collect(),
-        };
-    }
-    found.retain(|path| fs::symlink_metadata(path).is_ok());
-    found.sort();
-    found
-}
-
-/// Prefix of the regular expression for a pattern that starts with a dot.
-const HIDDEN: &str = "(?s)^\\.";
-
-fn entries(dir: &Path, regex: &regex::Regex) -> Vec<PathBuf> {
-    let read = fs::read_dir(if dir.as_os_str().is_empty() { Path::new(".") } else { dir });
-    let names = read.into_iter().flatten().flatten().map(|entry| entry.file_name());
-    let hidden = regex.as_str().starts_with(HIDDEN);
-    names
-        .filter(|name| {
-            name.to_str().is_some_and(|n| regex.is_match(n) && (hidden || !n.starts_with('.')))
-        })
-        .map(|name| dir.join(name))
-        .collect()
-}
-
-/// Converts a pattern to a regular expression; returns `None` if it is not a pattern (an unclosed
-/// bracket).
-fn name_pattern(text: &str) -> Option<regex::Regex> {
-    let mut pattern = String::from("(?s)^");
-    let mut rest = text.chars();
-    while let Some(c) = rest.next() {
-        match c {
-            '*' => pattern.push_str(".*"),
-            '?' => pattern.push('.'),
-            '[' => match rest.as_str().char_indices().skip(1).find(|(_, c)| *c == ']') {
-                Some((end, _)) => {
-                    let class = rest.as_str().get(..end)?;
-                    let class = class.strip_prefix('!').map_or_else(
-                        || regex::escape(class).replace("\\-", "-"),
-                        |negated| format!("^{}", regex::escape(negated).replace("\\-", "-")),
-                    );
-                    pattern.push_str(&format!("[{class}]"));
-                    rest = rest.as_str().get(end + 1..)?.chars();
-                }
-                None => pattern.push_str("\\["),
-            },
-            c => pattern.push_str(&regex::escape(&c.to_string())),
-        }
-    }
-    pattern.push('$');
-    regex::Regex::new(&pattern).ok()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -200,25 +138,5 @@ mod tests {
         assert_eq!(expand("a~"), "a~");
         assert_eq!(expand("~no-such-user/x"), "~no-such-user/x");
         assert_eq!(expand("~root"), "/root");
-    }
-
-    #[test]
-    fn files_matching_skips_hidden_files() {
-        let dir = tempfile::tempdir().unwrap();
-        for name in ["a.conf", "b.conf", ".c.conf", "d[1"] {
-            fs::write(dir.path().join(name), "").unwrap();
-        }
-        let matching = |pattern: &str| {
-            let found = files_matching(&dir.path().join(pattern));
-            found
-                .iter()
-                .map(|p| p.file_name().unwrap().to_str().unwrap().to_owned())
-                .collect::<Vec<_>>()
-        };
-        assert_eq!(matching("*.conf"), ["a.conf", "b.conf"]);
-        assert_eq!(matching("[!a].conf"), ["b.conf"]);
-        assert_eq!(matching(".*.conf"), [".c.conf"]);
-        assert_eq!(matching("d[1"), ["d[1"]);
-        assert!(matching("nosuch").is_empty());
     }
 }

@@ -9,9 +9,10 @@ use serde::Deserialize;
 
 use crate::module_utils::args::{Flag, HostPath, Text, TextList};
 use crate::module_utils::files::{self, Attributes};
+use crate::module_utils::glob::files_matching;
 use crate::module_utils::mode::Mode;
 use crate::module_utils::process::Process;
-use crate::module_utils::shell_words::{expand_user, expand_variables, files_matching};
+use crate::module_utils::shell_words::{expand_user, expand_variables};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands, glob,
 };

@@ -10,8 +10,9 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value as Json, json};
 
 use crate::module_utils::coerce;
+use crate::module_utils::glob::files_matching;
 use crate::module_utils::process::{Output, Process};
-use crate::module_utils::shell_words::{expand_user, expand_variables, files_matching, split};
+use crate::module_utils::shell_words::{expand_user, expand_variables, split};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Quirks, Repeat,
 };

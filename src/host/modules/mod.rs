@@ -73,7 +73,10 @@ mod yum_repository;
 mod zypper;
 
 use crate::module_utils::Spec;
-pub use registry::{OnHost, argument_defaults, argument_names, find, name_of_alias, names, spec};
+pub use registry::{
+    OnHost, argument_defaults, argument_names, argument_names_with, find, name_of_alias, names,
+    spec,
+};
 
 /// The host modules of Ansible. To add a module, declare it above and add it here.
 static MODULES: &[Spec<OnHost>] = &[

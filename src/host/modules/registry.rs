@@ -115,15 +115,22 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 }
 
 fn module_arguments<M: Module>() -> &'static [&'static str] {
+    match M::WRITES_FILES {
+        true => argument_names_with::<M>(file_args::ARGUMENTS),
+        false => argument_names::<M>(),
+    }
+}
+
+/// Returns the names of a struct's arguments, followed by those that its module has in common with others.
+pub fn argument_names_with<T: de::DeserializeOwned + schemars::JsonSchema>(
+    common: &[&'static str],
+) -> &'static [&'static str] {
     static KNOWN: Mutex<BTreeMap<&'static str, &'static [&'static str]>> =
         Mutex::new(BTreeMap::new());
-    let own = argument_names::<M>();
-    if !M::WRITES_FILES {
-        return own;
-    }
+    let own = argument_names::<T>();
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    // Leaked once for each module, for the whole run.
-    known.entry(M::DECLARATION.name).or_insert_with(|| [own, file_args::ARGUMENTS].concat().leak())
+    // Leaked once for each type, for the whole run.
+    known.entry(std::any::type_name::<T>()).or_insert_with(|| [own, common].concat().leak())
 }
 
 /// Returns the names of a struct's arguments, including aliases; empty if it accepts any name.

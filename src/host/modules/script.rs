@@ -8,8 +8,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::module_utils::args::HostPath;
+use crate::module_utils::glob::files_matching;
 use crate::module_utils::process::{Output, Process};
-use crate::module_utils::shell_words::files_matching;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, bounded_output,
 };

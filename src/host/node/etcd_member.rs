@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::edits::render::Texts;
@@ -18,7 +18,8 @@ use super::wait::{self, Limit};
 use crate::module_utils::args::{Number, Text, TextList};
 use crate::module_utils::files::{cannot, write_private};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
+    schema_of,
 };
 
 const PAUSE: Duration = Duration::from_secs(1);
@@ -64,9 +65,25 @@ enum State {
     Promoted,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Added {
+    /// After a member was added: all members as `NAME=URL`, separated by commas.
+    initial_cluster: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Defragmented {
+    /// Size of the database before its defragmentation, in bytes.
+    before: u64,
+    /// Its size afterwards.
+    after: u64,
+}
+
 impl Module for EtcdMember {
     const DECLARATION: Declaration =
-        Declaration::new("etcd_member", Repeat::Converges, Locking::Takes, ClusterEffect::Changes);
+        Declaration::new("etcd_member", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
+            .step();
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Added>, schema_of::<Defragmented>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         self.run_in(context, Root::HOST)
@@ -76,7 +93,9 @@ impl Module for EtcdMember {
 impl EtcdMember {
     fn run_in(&self, context: &Context, root: Root) -> Result<Outcome, Failure> {
         if context.check {
-            return Ok(Outcome::changed(true).with("initial_cluster", ""));
+            return Ok(
+                Outcome::changed(true).with_output(&Added { initial_cluster: String::new() })
+            );
         }
         let own = LocalMember::find(context, root, None, None);
         match self.state {
@@ -170,8 +189,7 @@ impl EtcdMember {
             after.database >> 20
         );
         Ok(Outcome::changed(true)
-            .with("before", before.database)
-            .with("after", after.database)
+            .with_output(&Defragmented { before: before.database, after: after.database })
             .with("msg", msg))
     }
 
@@ -230,7 +248,8 @@ impl EtcdMember {
             .iter()
             .flat_map(|it| it.peer_urls.iter().map(|url| format!("{}={url}", it.name)));
         let all: Vec<_> = others.chain([format!("{name}={url}")]).collect();
-        Ok(Outcome::changed(known.is_empty()).with("initial_cluster", all.join(",")))
+        Ok(Outcome::changed(known.is_empty())
+            .with_output(&Added { initial_cluster: all.join(",") }))
     }
 
     fn clear(&self, root: Root, own: &LocalMember) -> Result<Outcome, Failure> {

@@ -1,12 +1,13 @@
 //! `host_updates`: updates of the operating system, with any package manager.
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::module_utils::packages::{self, Change, LOCK_TIMEOUT};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
+    schema_of,
 };
 
 /// Updates all packages of a host that are not held, or looks for updates. Returns in `available` whether there were
@@ -29,10 +30,19 @@ enum State {
     Ignored,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Updates {
+    /// Whether the host had updates.
+    available: bool,
+    /// Whether it has to be rebooted.
+    reboot_required: bool,
+}
+
 impl Module for HostUpdates {
     const DECLARATION: Declaration =
         Declaration::new("host_updates", Repeat::Converges, Locking::None, ClusterEffect::None)
             .with_part(Part::Packages);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Updates>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let manager = packages::of_host(context).filter(|_| self.state != State::Ignored);
@@ -47,9 +57,11 @@ impl Module for HostUpdates {
             None => None,
         };
         let available = change.is_some();
-        let outcome = Outcome::changed(available && self.state == State::Installed)
-            .with("available", available)
-            .with("reboot_required", packages::is_reboot_required(context)?);
+        let outcome =
+            Outcome::changed(available && self.state == State::Installed).with_output(&Updates {
+                available,
+                reboot_required: packages::is_reboot_required(context)?,
+            });
         let Some(Change { planned, stdout, note }) = change else { return Ok(outcome) };
         let outcome = outcome.with("changes", json!(planned)).with("stdout", stdout);
         Ok(note.into_iter().fold(outcome, |outcome, note| outcome.with("msg", note)))

@@ -3,7 +3,7 @@
 use std::fs;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_yaml::Mapping;
 
 use super::layout::Root;
@@ -14,7 +14,8 @@ use crate::module_utils::files::cannot;
 use crate::module_utils::process::Process;
 use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
+    schema_of,
 };
 use crate::yaml;
 
@@ -37,9 +38,16 @@ pub(super) struct KubeImages {
     configuration: Option<String>,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Listed<'a> {
+    /// Images that this host needs for the version.
+    images: Vec<&'a str>,
+}
+
 impl Module for KubeImages {
     const DECLARATION: Declaration =
         Declaration::new("kube_images", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Listed>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let version = format!("v{}", self.version.0.trim_start_matches('v'));
@@ -71,7 +79,7 @@ impl Module for KubeImages {
             !image.is_empty()
                 && (is_control_plane || name.is_some_and(|name| EVERYWHERE.contains(&name)))
         });
-        Ok(Outcome::default().with("images", images.collect::<Vec<_>>()))
+        Ok(Outcome::from_output(&Listed { images: images.collect() }))
     }
 }
 

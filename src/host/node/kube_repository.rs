@@ -3,8 +3,7 @@
 use std::path::Path;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::json;
+use serde::{Deserialize, Serialize};
 
 use crate::module_utils::args::{self, Text};
 use crate::module_utils::files::write;
@@ -13,7 +12,7 @@ use crate::module_utils::packages::{
 };
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Locking, Milestone, Module, Outcome, Part,
-    Repeat,
+    Repeat, SchemaOf, schema_of,
 };
 use crate::version::Version;
 
@@ -46,16 +45,23 @@ impl KubeRepository {
     }
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Switched {
+    /// Files that were changed.
+    files: Vec<String>,
+}
+
 impl Module for KubeRepository {
     const DECLARATION: Declaration =
         Declaration::new("kube_repository", Repeat::Converges, Locking::Takes, ClusterEffect::None)
             .with_part(Part::Packages);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Switched>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let version = args::version(&self.version.0)?;
         let manager = packages::of_kubelet(context).filter(|manager| manager.has_repositories());
         let Some(manager) = manager else {
-            return Ok(Outcome::default().with("files", json!([])));
+            return Ok(Outcome::from_output(&Switched { files: Vec::new() }));
         };
         let host = Host { context, manager, version };
         let mut changes = host.changes(&self.address.0)?;
@@ -84,7 +90,7 @@ impl Module for KubeRepository {
             }
             files.push(path);
         }
-        Ok(outcome.with("files", files))
+        Ok(outcome.with_output(&Switched { files }))
     }
 }
 

@@ -3,12 +3,13 @@
 use std::fs;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::module_utils::files::{cannot, write};
 use crate::module_utils::packages::{self, Apt, Expiry, PackageManager};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
+    schema_of,
 };
 
 /// Renews the key of apt's repository of Kubernetes if it has expired, or does so within a month. Downloads `Release.key`
@@ -18,6 +19,12 @@ use crate::module_utils::{
 #[serde(deny_unknown_fields)]
 pub(super) struct KubeRepositoryKey {}
 
+#[derive(Serialize, JsonSchema)]
+struct Renewed {
+    /// Files whose key was renewed.
+    files: Vec<String>,
+}
+
 impl Module for KubeRepositoryKey {
     const DECLARATION: Declaration = Declaration::new(
         "kube_repository_key",
@@ -25,7 +32,9 @@ impl Module for KubeRepositoryKey {
         Locking::Takes,
         ClusterEffect::None,
     )
-    .with_part(Part::Packages);
+    .with_part(Part::Packages)
+    .step();
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Renewed>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let mut files = Vec::new();
@@ -48,6 +57,6 @@ impl Module for KubeRepositoryKey {
                 )));
             }
         }
-        Ok(Outcome::changed(!files.is_empty()).with("files", files))
+        Ok(Outcome::changed(!files.is_empty()).with_output(&Renewed { files }))
     }
 }

@@ -1,17 +1,18 @@
 //! `static_pods`: stops static pods of the control plane on this host by moving their manifests
 //! away from the kubelet's directory, and starts them by moving the manifests back.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-use super::static_pod;
+use super::static_pod::{self, Component};
 use super::wait::{self, Limit};
 use crate::module_utils::args::{Number, TextList};
 use crate::module_utils::process::Process;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
+    schema_of,
 };
 use crate::node::layout::Root;
 
@@ -26,6 +27,9 @@ pub(super) struct StaticPods {
     names: TextList,
     /// Desired state: `stopped` or `started`.
     state: State,
+    /// Image that the pod is to run, for `started` with one name. If it has another one, waits until the new
+    /// process is healthy. Default: the image in its manifest.
+    image: Option<String>,
     /// Seconds to wait for each pod. Default: `180`.
     #[serde(default = "three_minutes")]
     timeout: Number,
@@ -42,14 +46,25 @@ fn three_minutes() -> Number {
     Number(180)
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Moved {
+    /// Pods that this task has stopped or started.
+    moved: Vec<String>,
+}
+
 impl Module for StaticPods {
     const DECLARATION: Declaration =
         Declaration::new("static_pods", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
             .with_part(Part::Kubernetes);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Moved>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         if let Some(name) = self.names.0.iter().find(|name| name.contains('/') || name.is_empty()) {
             return Err(Failure::new(format!("invalid static pod name '{name}'")));
+        }
+
+        if self.image.is_some() && (self.state != State::Started || self.names.0.len() != 1) {
+            return Err(Failure::new("image requires state started and one name"));
         }
 
         let mut moved = Vec::new();
@@ -68,11 +83,28 @@ impl Module for StaticPods {
                     .map_err(|failure| Failure { changed: !moved.is_empty(), ..failure })?;
             }
         }
-        Ok(Outcome::changed(!moved.is_empty()).with("moved", moved))
+
+        let is_replaced = match (&self.image, self.names.0.first()) {
+            (Some(image), Some(name)) => self.replace_image(name, image, context)?,
+            _ => false,
+        };
+        Ok(Outcome::changed(!moved.is_empty() || is_replaced).with_output(&Moved { moved }))
     }
 }
 
 impl StaticPods {
+    fn replace_image(&self, name: &str, image: &str, context: &Context) -> Result<bool, Failure> {
+        let since = SystemTime::now();
+        let is_replaced = static_pod::set_image(Root::HOST, name, image, context.check)?;
+
+        let component = Component::all(Root::HOST).into_iter().find(|one| one.name == name);
+        if let Some(component) = component.filter(|_| is_replaced && !context.check) {
+            let limit = Duration::from_secs(u64::try_from(self.timeout.0).unwrap_or(0));
+            component.wait(since, limit).map_err(|failure| Failure { changed: true, ..failure })?;
+        }
+        Ok(is_replaced)
+    }
+
     /// Waits for the process, since containers are processes of the host with any container
     /// runtime.
     fn wait(&self, name: &str, context: &Context) -> Result<(), Failure> {

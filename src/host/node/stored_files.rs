@@ -5,13 +5,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::edits::record;
 use crate::deletion::Stored;
 use crate::module_utils::args::{HostPath, Number, TextList};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
+    schema_of,
 };
 use crate::node::layout;
 
@@ -42,6 +43,12 @@ enum State {
     Absent,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Found {
+    /// Files and directories that were found, or deleted.
+    files: Vec<String>,
+}
+
 impl Module for StoredFiles {
     const DECLARATION: Declaration = Declaration::new(
         "stored_files",
@@ -49,6 +56,7 @@ impl Module for StoredFiles {
         Locking::TakesUnless(&["listed"]),
         ClusterEffect::None,
     );
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Found>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let deletes = self.state == State::Absent && !context.check;
@@ -70,7 +78,8 @@ impl Module for StoredFiles {
         }
         files.sort();
         files.dedup();
-        Ok(Outcome::changed(self.state == State::Absent && !files.is_empty()).with("files", files))
+        Ok(Outcome::changed(self.state == State::Absent && !files.is_empty())
+            .with_output(&Found { files }))
     }
 }
 

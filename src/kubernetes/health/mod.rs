@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::try_join_all;
 use jiff::Timestamp;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
@@ -60,12 +61,14 @@ impl Unhealthy {
 }
 
 /// Health of a cluster at some time.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Health {
     /// Time in RFC 3339 format.
     pub at: String,
     /// Number of objects that were checked.
     pub checked: usize,
+    /// Each `object` that is not healthy, with the `reason`.
+    #[schemars(with = "Vec<BTreeMap<String, String>>")]
     pub unhealthy: Vec<Unhealthy>,
     /// Time at which each unhealthy object was created.
     #[serde(skip)]

@@ -9,7 +9,7 @@ use kup_host::deletion::BACKUP_BEGUN;
 use kup_host::module_utils::files::digest_of;
 use kup_host::paths;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 use tar::Archive;
 
@@ -19,6 +19,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::restore;
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Saved state of a host, in a directory with its name.
 const STATE: &str = "state.tar.gz";
@@ -41,10 +42,21 @@ struct Content {
     snapshot: Option<String>,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Readable {
+    /// Number of exported objects.
+    objects: usize,
+    /// Hosts whose state is in the backup.
+    hosts: Vec<String>,
+    /// SHA-256 of the snapshot of etcd, if there is one.
+    snapshot_sha256: Option<String>,
+}
+
 impl Action for BackupCheck {
     const DECLARATION: Declaration =
         Declaration::new("backup_check", Repeat::Converges, Locking::None, ClusterEffect::None);
     const ONCE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Readable>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let path = paths::expand_home(&self.path);
@@ -66,10 +78,7 @@ impl Action for BackupCheck {
             hosts.len(),
             if snapshot.is_some() { "the snapshot of etcd" } else { "no snapshot" }
         );
-        Ok(Outcome::default()
-            .with("objects", objects)
-            .with("hosts", hosts)
-            .with("snapshot_sha256", snapshot)
+        Ok(Outcome::from_output(&Readable { objects, hosts, snapshot_sha256: snapshot })
             .with("msg", msg))
     }
 }

@@ -20,6 +20,7 @@ use crate::actions::{
     lock,
 };
 use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Format version of the mark of an incomplete backup.
 const BEGUN_FORMAT: Format = Format(1);
@@ -38,14 +39,24 @@ pub(crate) struct BackupDirectory {
     path: String,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Chosen {
+    /// User, machine and path, as the hosts record them.
+    location: String,
+    /// Path of the directory on this machine.
+    path: String,
+}
+
 impl Action for BackupDirectory {
     const DECLARATION: Declaration = Declaration::new(
         "backup_directory",
         Repeat::Converges,
         Locking::Takes,
         ClusterEffect::None,
-    );
+    )
+    .step();
     const ONCE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Chosen>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if self.path.trim().is_empty() {
@@ -56,8 +67,8 @@ impl Action for BackupDirectory {
         let path = match context.check {
             true => wanted,
             false => {
-                let uid = lock::enter(context, None, None).await?;
-                let api = cluster::api(context, None, None).await?;
+                let uid = lock::enter(context).await?;
+                let api = cluster::api(context).await?;
                 let now = Cluster { name: context.cluster_name(), ..Cluster::read(&api).await? };
                 let hosts = cluster::hosts_in(context, "ansible_play_hosts");
                 let begun = Begun {
@@ -85,9 +96,8 @@ impl Action for BackupDirectory {
         };
         let shown = path.display().to_string();
         context.effect(Effect::Chosen(Map::from_iter([("backup_dir".to_owned(), json!(shown))])));
-        Ok(Outcome::default()
-            .with("location", format!("{}:{shown}", crate::journal::operator()))
-            .with("path", shown))
+        let location = format!("{}:{shown}", crate::journal::operator());
+        Ok(Outcome::from_output(&Chosen { location, path: shown }))
     }
 }
 

@@ -11,7 +11,7 @@ use flate2::write::GzEncoder;
 use kup_host::deletion::Stored;
 use kup_host::paths;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use tar::{Archive, Builder};
 
 use super::SNAPSHOT_SUM;
@@ -22,6 +22,7 @@ use crate::actions::{
 use crate::kubernetes::cluster::CLUSTER;
 use crate::secret::Secret;
 use crate::vault::{self, Sealer};
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// File that contains all others of an encrypted backup.
 const ARCHIVE: &str = "backup.tar.gz.vault";
@@ -55,14 +56,25 @@ enum State {
     Opened,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Readable {
+    /// For `opened`: the directory from which the backup can be read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    path: Option<String>,
+    /// Whether the task has decrypted the backup.
+    decrypted: bool,
+}
+
 impl Action for BackupEncryption {
     const DECLARATION: Declaration = Declaration::new(
         "backup_encryption",
         Repeat::Converges,
         Locking::None,
         ClusterEffect::None,
-    );
+    )
+    .step();
     const ONCE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Readable>];
 
     fn repeat(&self) -> Repeat {
         match self.state {
@@ -118,7 +130,7 @@ impl Action for BackupEncryption {
             })?;
         }
         let decrypted = matches!(self.state, State::Decrypted) && was_encrypted;
-        Ok(Outcome::changed(changes).with("decrypted", decrypted))
+        Ok(Outcome::changed(changes).with_output(&Readable { path: None, decrypted }))
     }
 }
 
@@ -153,7 +165,7 @@ async fn open_copy(
     let opened =
         opened.map_err(|error| Error::failed(format!("cannot decrypt {shown}: {error}")))?;
     let Some(copy) = opened else {
-        return Ok(Outcome::default().with("path", shown).with("decrypted", false));
+        return Ok(Outcome::from_output(&Readable { path: Some(shown), decrypted: false }));
     };
     let directory = copy.path().display().to_string();
     let what = format!("the backup {shown}, which was decrypted in {directory}");
@@ -161,7 +173,7 @@ async fn open_copy(
     context.session.undo.register(what, move || {
         Box::pin(async move { copy.delete().map_err(|error| error.to_string()) })
     });
-    Ok(Outcome::default().with("path", directory).with("decrypted", true))
+    Ok(Outcome::from_output(&Readable { path: Some(directory), decrypted: true }))
 }
 
 /// Returns the files of a backup that have to be encrypted. Files that are not part of it stay as they are.

@@ -10,9 +10,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 use sha2::Sha256;
 
-use crate::actions::{Action, Context, Declaration, Error, Failure, Milestone, Outcome, fetch};
-use kup_host::module_utils::Module;
+use crate::actions::{
+    Action, Context, Declaration, Error, Failure, Milestone, Outcome, fetch, output,
+};
 use kup_host::module_utils::files::digest_of;
+use kup_host::module_utils::{Module, SchemaOf};
+use kup_host::node::etcd_snapshot::Snapshot;
 
 /// Takes, verifies, copies and restores snapshots of etcd.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -64,6 +67,7 @@ enum State {
 
 impl Action for EtcdSnapshot {
     const DECLARATION: Declaration = node::etcd_snapshot::EtcdSnapshot::DECLARATION;
+    const RESULTS: &'static [SchemaOf] = node::etcd_snapshot::EtcdSnapshot::RESULTS;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let dest = match (self.state, &self.dest) {
@@ -77,10 +81,7 @@ impl Action for EtcdSnapshot {
         let Some(dest) = dest.filter(|_| !context.check) else {
             return Ok(outcome);
         };
-        let text = |key: &str| outcome.result.get(key).and_then(Json::as_str).map(str::to_owned);
-        let (Some(source), Some(sha256)) = (text("path"), text("sha256")) else {
-            return Err(Error::failed("the host did not return the path of the snapshot"));
-        };
+        let Snapshot { path: source, sha256, revision, .. } = output::parse(&outcome.result)?;
         fetch::download(context, Path::new(&source), &dest).await?;
         let failed = |error: std::io::Error| Error::failed(format!("{}: {error}", dest.display()));
         let copied = digest_of::<Sha256>(&dest).map_err(failed)?;
@@ -97,7 +98,7 @@ impl Action for EtcdSnapshot {
         let backup = Milestone::Backup {
             directory: dest.parent().unwrap_or(&dest).display().to_string(),
             sha256: Some(sha256),
-            revision: outcome.result.get("revision").and_then(Json::as_u64),
+            revision: revision.try_into().ok(),
         };
         Ok(outcome.with_milestones([backup]).with("dest", dest.display().to_string()))
     }

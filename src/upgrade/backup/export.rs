@@ -2,7 +2,7 @@
 
 use kup_host::paths;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Part, Repeat,
@@ -10,6 +10,7 @@ use crate::actions::{
 };
 use crate::kubernetes::export;
 use kup_host::module_utils::args::Flag;
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Saves every object that can be listed, except events and metrics.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -21,12 +22,15 @@ pub(crate) struct K8sExport {
     /// Include Secrets. Default: true.
     #[serde(default = "Flag::yes")]
     secrets: Flag,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Exported {
+    /// Directory of the export.
+    dest: String,
+    /// Number of objects, except in check mode.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    objects: Option<usize>,
 }
 
 impl Action for K8sExport {
@@ -34,19 +38,20 @@ impl Action for K8sExport {
         Declaration::new("k8s_export", Repeat::Converges, Locking::None, ClusterEffect::None)
             .with_part(Part::Backup);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Exported>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let dest = paths::expand_home(&self.dest);
         let shown = dest.display().to_string();
         if context.check {
-            return Ok(Outcome::changed(true).with("dest", shown));
+            return Ok(Outcome::changed(true).with_output(&Exported { dest: shown, objects: None }));
         }
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let objects = export::export(&api, &dest, self.secrets.0, context.cluster_name()).await?;
         let directory = dest.parent().unwrap_or(&dest).display().to_string();
         let backup = Milestone::Backup { directory, sha256: None, revision: None };
         let outcome = Outcome::changed(true).with_milestones([backup]);
-        Ok(outcome.with("dest", shown).with("objects", objects))
+        Ok(outcome.with_output(&Exported { dest: shown, objects: Some(objects) }))
     }
 }

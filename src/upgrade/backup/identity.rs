@@ -5,20 +5,19 @@ use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use flate2::read::GzDecoder;
 use kup_host::node::layout;
 use kup_host::paths;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json, json};
+use serde_json::Value as Json;
 use tar::Archive;
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::cluster::{CLUSTER, FORMAT, KUBE_SYSTEM};
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Time for the API to answer: it may be the reason for the restore.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -36,12 +35,6 @@ const STATE: &str = "state.tar.gz";
 pub(crate) struct BackupCluster {
     /// Directory on this machine: a backup, its exported objects, or a directory with a snapshot.
     path: String,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 /// The part of `cluster.json` that tells people which cluster it is.
@@ -55,11 +48,25 @@ struct Description {
     nodes: Vec<String>,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Compared {
+    /// Whether the backup is of this cluster; none if that cannot be known.
+    is_same: Option<bool>,
+    /// The backup's cluster and time, in words.
+    description: String,
+    /// The description that the backup has of its cluster.
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
+    backup: Option<Description>,
+}
+
 impl Action for BackupCluster {
     const DECLARATION: Declaration =
-        Declaration::new("backup_cluster", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("backup_cluster", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .step();
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Compared>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let path = paths::expand_home(&self.path);
@@ -80,19 +87,15 @@ impl Action for BackupCluster {
             Some(saved) => saved.to_string(),
             None => "an unknown cluster, at an unknown time".to_owned(),
         };
-        Ok(Outcome::default()
-            .with("is_same", json!(is_same))
-            .with("description", description)
-            .with("backup", json!(saved)))
+        Ok(Outcome::from_output(&Compared { is_same, description, backup: saved }))
     }
 }
 
 impl BackupCluster {
     /// Reads the UID of the cluster.
     async fn uid(&self, context: &Context) -> Result<String, Error> {
-        let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
         let read = async {
-            let api = cluster::api(context, kubeconfig, kube_context).await?;
+            let api = cluster::api(context).await?;
             let namespace = api.with_patience(PATIENCE).get(&KUBE_SYSTEM).await?;
             let uid = namespace.pointer("/metadata/uid").and_then(Json::as_str);
             uid.map(str::to_owned).ok_or_else(|| Error::failed("the namespace has no UID"))
@@ -150,12 +153,10 @@ fn saved_keys(backup: &Path) -> Vec<String> {
 async fn has_one_of(context: &Context, keys: &[String]) -> Option<bool> {
     let mut found = None;
     for key in KEYS {
-        let arguments = Map::from_iter([("src".to_owned(), json!(format!("/{key}")))]);
-        let reply = context.remote.call(context.request("slurp", arguments), Vec::new()).await;
-        let Ok(Ok(outcome)) = reply else { continue };
-        let content = outcome.result.get("content").and_then(Json::as_str);
-        let text = content.and_then(|text| String::from_utf8(STANDARD.decode(text).ok()?).ok());
-        let is_known = text.is_some_and(|text| keys.iter().any(|key| key == text.trim()));
+        let Ok(Ok(text)) = cluster::read_file(&context.remote, &format!("/{key}")).await else {
+            continue;
+        };
+        let is_known = keys.iter().any(|key| key == text.trim());
         found = Some(found.unwrap_or(false) || is_known);
     }
     found

@@ -4,7 +4,7 @@ use kup_host::paths;
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use crate::actions::selectors::Selectors;
@@ -16,6 +16,7 @@ use crate::kubernetes::restore::{self, Done, ObjectResult, Options};
 use kup_host::module_utils::Diff;
 use kup_host::module_utils::args::{Flag, TextList};
 use kup_host::module_utils::glob;
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Maximum number of objects and fields that a warning names.
 const NAMED: usize = 10;
@@ -62,12 +63,18 @@ pub(crate) struct K8sRestore {
     /// Default: none.
     #[serde(default)]
     real: TextList,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Restored<'a> {
+    /// Objects that were created or changed.
+    restored: Vec<String>,
+    /// Number of objects that were as in the backup already.
+    unchanged: usize,
+    /// Objects with fields that keep their present values, each with these fields.
+    kept: BTreeMap<&'a String, &'a Vec<String>>,
+    /// Objects that were not restored, by the reason.
+    left_out: BTreeMap<&'a str, Vec<&'a str>>,
 }
 
 impl Action for K8sRestore {
@@ -77,6 +84,8 @@ impl Action for K8sRestore {
         Locking::TakesItself,
         ClusterEffect::Changes,
     );
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Restored>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if self.prune.0 && self.include.all().is_empty() {
@@ -85,10 +94,9 @@ impl Action for K8sRestore {
                  deleted\nhint: set include to the objects to prune",
             ));
         }
-        let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
-        let api = cluster::api(context, kubeconfig, kube_context).await?;
+        let api = cluster::api(context).await?;
         if !context.check {
-            lock::enter(context, kubeconfig, kube_context).await?;
+            lock::enter(context).await?;
         }
         let named =
             |list: &[String], name: &str| list.iter().any(|pattern| glob::matches(pattern, name));
@@ -152,16 +160,13 @@ fn outcome(put: &[ObjectResult], shows: bool) -> Result<Outcome, Error> {
         }
     }
     outcome.changed = !changed.is_empty();
-    let mut outcome = outcome
-        .with("msg", summary(changed.len(), unchanged, &left_out))
-        .with("restored", json!(changed))
-        .with("unchanged", unchanged);
+    let mut outcome = outcome.with("msg", summary(changed.len(), unchanged, &left_out));
     if !kept.is_empty() {
         outcome = outcome.with("warnings", json!([differences(&kept)]));
     }
-    let outcome = outcome.with("kept", json!(kept));
+    let outcome = outcome.with_output(&Restored { restored: changed, unchanged, kept, left_out });
     if failed.is_empty() {
-        return Ok(outcome.with("left_out", json!(left_out)));
+        return Ok(outcome);
     }
     let msg = format!("cannot restore {} objects: {}", failed.len(), failed.join("; "));
     let Outcome { changed, result, .. } = outcome;

@@ -5,9 +5,10 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use kup_host::module_utils::args::Number;
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::paths;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::directory::{Backup, Begun, delete, time_of};
 use crate::actions::{
@@ -25,10 +26,18 @@ pub(crate) struct OldBackups {
     keep: Number,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Deleted {
+    /// Directories of the backups that were deleted.
+    deleted: Vec<String>,
+}
+
 impl Action for OldBackups {
     const DECLARATION: Declaration =
-        Declaration::new("old_backups", Repeat::Converges, Locking::Takes, ClusterEffect::None);
+        Declaration::new("old_backups", Repeat::Converges, Locking::Takes, ClusterEffect::None)
+            .step();
     const ONCE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Deleted>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let directory = paths::expand_home(&self.path);
@@ -39,7 +48,7 @@ impl Action for OldBackups {
         if keep == 0 || context.check {
             return Ok(Outcome::default());
         }
-        let uid = lock::enter(context, None, None).await?;
+        let uid = lock::enter(context).await?;
         let failed = |error: io::Error| {
             Error::failed(format!("cannot delete old backups in {}: {error}", directory.display()))
         };
@@ -48,7 +57,7 @@ impl Action for OldBackups {
             delete(path, &Begun { uid: uid.clone(), ..Begun::default() }).map_err(failed)?;
         }
         let deleted: Vec<_> = old.iter().map(|path| path.display().to_string()).collect();
-        Ok(Outcome::changed(!deleted.is_empty()).with("deleted", deleted))
+        Ok(Outcome::changed(!deleted.is_empty()).with_output(&Deleted { deleted }))
     }
 }
 

@@ -88,19 +88,12 @@ pub(crate) async fn create(
         addon.left_alone(&maps.configuration.cluster, find(addon.kind), find("ConfigMap").is_some())
     });
     let left_alone = left_alone.collect();
-    let nodes = node::all(api).await?.into_iter().map(|node| {
-        let metadata = &node["metadata"];
-        let is = |role: &str| {
-            metadata["labels"].get(format!("node-role.kubernetes.io/{role}")).is_some()
-        };
-        (
-            metadata["name"].as_str().unwrap_or_default().to_owned(),
-            is("control-plane") || is("master"),
-        )
-    });
     let planes = cluster::control_plane_names(context);
-    let nodes =
-        nodes.map(|(name, is_plane)| (name.clone(), is_plane || planes.contains(&name))).collect();
+    let nodes = node::all(api).await?.into_iter().map(|node| {
+        let is_control_plane = node.is_control_plane() || planes.contains(&node.metadata.name);
+        (node.metadata.name, is_control_plane)
+    });
+    let nodes = nodes.collect();
     let mut plan = Plan::new(target, settings, maps, left_alone);
 
     let first = planes.iter().find(|host| hosts.contains(host));

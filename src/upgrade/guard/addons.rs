@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 
 use super::reason::{Kind, Reason};
 use crate::kubernetes::health::Health;
-use crate::kubernetes::{Api, ApiError, CollectionPath, ObjectPath, Query, is_ready};
+use crate::kubernetes::{Api, ApiError, CollectionPath, Node, ObjectPath, Query};
 use kup_host::module_utils::glob;
 
 static DEPLOYMENTS: CollectionPath =
@@ -16,7 +16,7 @@ static PROXY: ObjectPath =
 /// Returns the add-ons that are not rolled out. A cluster can lack either.
 pub(super) async fn reasons(
     api: &Api,
-    nodes: &[Json],
+    nodes: &[Node],
     before: Option<&Health>,
     ignored: &[String],
 ) -> Result<Vec<Reason>, ApiError> {
@@ -24,7 +24,7 @@ pub(super) async fn reasons(
     let (dns, proxy) = tokio::join!(api.list_brief(&DEPLOYMENTS, &query), api.get_opt(&PROXY));
     let dns = dns.or_else(|error| if error.is_hidden() { Ok(Vec::new()) } else { Err(error) })?;
     let proxy = proxy.or_else(|error| if error.is_hidden() { Ok(None) } else { Err(error) })?;
-    let away = i64::try_from(nodes.iter().filter(|node| !is_ready(node)).count()).unwrap_or(0);
+    let away = i64::try_from(nodes.iter().filter(|node| !node.is_ready()).count()).unwrap_or(0);
     let dns = dns.iter().map(|it| ("deployments.apps", it, dns_problem(it)));
     let all = dns.chain(proxy.iter().map(|it| ("daemonsets.apps", it, proxy_problem(it, away))));
     let reasons = all.filter_map(|(kind, object, problem)| {

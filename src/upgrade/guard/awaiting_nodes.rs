@@ -2,14 +2,14 @@
 
 use futures::FutureExt;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, lock,
 };
 use crate::kubernetes::node;
-use crate::upgrade::plan;
-use kup_host::module_utils::args::{self, Text};
+use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::version::Version;
 
 /// Name of the marks in cleanup messages.
 const MARKS: &str = "the taints of the nodes that wait for their upgrade";
@@ -21,13 +21,13 @@ const MARKS: &str = "the taints of the nodes that wait for their upgrade";
 #[serde(deny_unknown_fields)]
 pub(crate) struct AwaitingNodes {
     /// Version to which the kubelets are upgraded.
-    version: Text,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
+    version: Version,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Marked {
+    /// Nodes that wait for their upgrade.
+    nodes: Vec<String>,
 }
 
 impl Action for AwaitingNodes {
@@ -36,41 +36,39 @@ impl Action for AwaitingNodes {
         Repeat::Converges,
         Locking::TakesItself,
         ClusterEffect::Changes,
-    );
+    )
+    .step();
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Marked>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let version = args::version(&self.version.0)?;
-        let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
-        let api = cluster::persistent_api(context, kubeconfig, kube_context).await?;
+        let version = self.version;
+        let api = cluster::persistent_api(context).await?;
         if !context.check {
             // Removes the marks of earlier runs, so it comes before the nodes are read.
-            lock::enter(context, kubeconfig, kube_context).await?;
+            lock::enter(context).await?;
         }
         let hosts = cluster::hosts_in(context, "ansible_play_hosts_all");
-        let nodes = node::all(&api).await?;
-        let nodes = nodes.iter().filter(|node| plan::kubelet(node) != Some(version));
-        let nodes =
-            nodes.filter_map(|node| Some((node.pointer("/metadata/name")?.as_str()?, node)));
-        let nodes: Vec<_> =
-            nodes.filter(|(name, _)| hosts.iter().any(|host| host == name)).collect();
-        let names: Vec<_> = nodes.iter().map(|(name, _)| *name).collect();
+        let mut nodes = node::all(&api).await?;
+        nodes.retain(|node| node.kubelet() != Some(version) && hosts.contains(&node.metadata.name));
+        let names: Vec<_> = nodes.iter().map(|node| node.name().to_owned()).collect();
         if context.check || names.is_empty() {
-            return Ok(Outcome::default().with("nodes", names));
+            return Ok(Outcome::default().with_output(&Marked { nodes: names }));
         }
         let cleanup = api.clone();
         context.session.undo.register_temporary(MARKS, move || {
             async move { node::unmark_all(&cleanup).await.map_err(|error| error.to_string()) }
                 .boxed()
         });
-        let unmarked = nodes.iter().filter(|(_, node)| !node::awaits_upgrade(node));
-        let unmarked: Vec<_> = unmarked.map(|(name, _)| (*name).to_owned()).collect();
+        let unmarked = nodes.iter().filter(|node| !node.awaits_upgrade());
+        let unmarked: Vec<_> = unmarked.map(|node| node.name().to_owned()).collect();
         let changed = !unmarked.is_empty();
         let mark = async move { node::set_all_await_upgrade(&api, &unmarked, true).await };
         let marked = context.session.undo.complete(mark).await;
         marked
             .ok_or_else(|| Error::failed("cannot taint the nodes: the task was interrupted"))??;
-        Ok(Outcome::changed(changed).with("nodes", names))
+        Ok(Outcome::changed(changed).with_output(&Marked { nodes: names }))
     }
 }

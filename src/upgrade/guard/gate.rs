@@ -13,15 +13,15 @@ use super::reason::{Kind, Limits, Reason};
 use super::workers::{availability_problem, control_plane_among};
 use super::{addons, alerts, workloads};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
-    lock,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, Roles,
+    cluster, lock,
 };
 use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::health::Health;
 use crate::kubernetes::leaders::Leaders;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
-use crate::kubernetes::{Api, node};
+use crate::kubernetes::{Api, Node, node};
 use crate::playbook::serial;
 use crate::upgrade::precheck::{Ignore, Tolerated};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
@@ -90,12 +90,6 @@ pub(crate) struct UpgradeGuard {
     /// Conditions on objects of any kind that have to hold before a drain. Default: none.
     #[serde(default)]
     wait_for_objects: Vec<Condition>,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -136,6 +130,7 @@ impl Action for UpgradeGuard {
         Declaration::new("upgrade_guard", Repeat::Reads, Locking::Guards, ClusterEffect::None);
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let gate = self.gate(context).await?;
@@ -248,7 +243,7 @@ impl Gate<'_> {
         &self,
         api: &Api,
         new: &NewKubelets,
-        nodes: &[Json],
+        nodes: &[Node],
     ) -> Result<(Vec<String>, Option<String>), Error> {
         let Self { settings, context, planes, workers, batch, kubelet, .. } = self;
         let mut reasons: Vec<_> = new.reasons().collect();
@@ -288,10 +283,8 @@ impl Gate<'_> {
 impl UpgradeGuard {
     /// Checks the arguments and the batch, and locks the cluster.
     async fn gate<'a>(&'a self, context: &'a Context) -> Result<Gate<'a>, Error> {
-        let hosts = &context.session.hosts;
-        let planes = hosts.group(&self.control_planes.0);
-        let mut workers = hosts.group(&self.workers.0);
-        workers.retain(|host| !planes.contains(host));
+        let Roles { control_planes: planes, workers } =
+            context.session.roles(&self.control_planes.0, &self.workers.0);
         let batch = cluster::hosts_in(context, "ansible_play_batch");
         if let Some(host) =
             batch.iter().find(|host| !planes.contains(host) && !workers.contains(host))
@@ -302,8 +295,7 @@ impl UpgradeGuard {
         let before = workloads::baseline(self.health_before.as_ref())?;
         let default = if kubelet.is_some() { Conditions::Drain } else { Conditions::Components };
         let conditions = self.conditions.unwrap_or(default);
-        let (kubeconfig, name) = (self.kubeconfig.as_deref(), self.context.as_deref());
-        let api = cluster::api(context, kubeconfig, name).await?;
+        let api = cluster::api(context).await?;
         let down: Vec<_> = batch.iter().filter(|host| planes.contains(host)).cloned().collect();
         if conditions != Conditions::Data {
             if down.len() > 1 {
@@ -314,7 +306,7 @@ impl UpgradeGuard {
             }
             if !context.check {
                 // The following tasks change hosts, so lock the cluster now.
-                lock::enter(context, kubeconfig, name).await?;
+                lock::enter(context).await?;
             }
         }
         let settings = self;

@@ -1,24 +1,21 @@
 //! The number of workers that may be unavailable.
 
-use serde_json::Value as Json;
-
-use crate::kubernetes::{is_ready, node};
+use crate::kubernetes::Node;
 
 /// Returns the reason if too many workers would be unavailable: those that are not Ready, those
 /// that a run has cordoned, and the batch. Without a limit, `serial` defines the allowed number;
 /// any other unavailable worker is a failure that must not get worse.
 pub(super) fn availability_problem(
-    nodes: &[Json],
+    nodes: &[Node],
     workers: &[String],
     batch: &[String],
     limit: Option<usize>,
 ) -> Option<String> {
-    let name = |node: &Json| node.pointer("/metadata/name")?.as_str().map(str::to_owned);
     let going = batch.iter().filter(|host| workers.contains(host)).count();
     let away: Vec<_> = nodes
         .iter()
-        .filter(|node| !is_ready(node) || node::is_cordoned_by_run(node))
-        .filter_map(name)
+        .filter(|node| !node.is_ready() || node.is_cordoned_by_run())
+        .map(|node| node.name().to_owned())
         .filter(|node| workers.contains(node) && !batch.contains(node))
         .collect();
     if going == 0 || going + away.len() <= limit.unwrap_or(going) {
@@ -40,13 +37,13 @@ pub(super) fn availability_problem(
 
 /// Returns a control plane node of the batch that the inventory calls a worker.
 pub(super) fn control_plane_among<'a>(
-    nodes: &'a [Json],
+    nodes: &'a [Node],
     workers: &[String],
     batch: &[String],
 ) -> Option<&'a str> {
-    let planes = nodes.iter().filter(|node| node::is_control_plane(node));
+    let planes = nodes.iter().filter(|node| node.is_control_plane());
     planes
-        .filter_map(|node| node.pointer("/metadata/name")?.as_str())
+        .map(Node::name)
         .find(|name| [workers, batch].iter().all(|hosts| hosts.iter().any(|host| host == name)))
 }
 
@@ -55,9 +52,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::kubernetes::node::CORDONED_BEFORE;
 
-    fn node(name: &str, ready: &str) -> Json {
-        json!({"metadata": {"name": name}, "status": {"conditions": [{"type": "Ready", "status": ready}]}})
+    fn node(name: &str, ready: &str) -> Node {
+        let node = json!({"metadata": {"name": name}, "status": {"conditions": [{"type": "Ready", "status": ready}]}});
+        Node::read(&node).expect("a node")
     }
 
     fn names(all: &[&str]) -> Vec<String> {
@@ -85,7 +84,7 @@ mod tests {
         let workers = names(&["w1", "w2", "w3", "w4"]);
         let mut nodes = vec![node("cp1", "False"), node("w1", "True"), node("w2", "True")];
         nodes.extend([node("w3", "True"), node("w4", "False")]);
-        let refused = |nodes: &[Json], batch: &[&str]| {
+        let refused = |nodes: &[Node], batch: &[&str]| {
             availability_problem(nodes, &workers, &names(batch), None).unwrap_or_default()
         };
         assert!(refused(&nodes, &["w1", "w2"]).starts_with("w4 already unavailable"));
@@ -93,7 +92,7 @@ mod tests {
         assert_eq!(refused(&nodes, &["cp1"]), "", "control plane nodes are not workers");
         nodes[4] = node("w4", "True");
         assert_eq!(refused(&nodes, &["w1", "w2", "w3"]), "");
-        nodes[3]["metadata"]["annotations"] = json!({node::CORDONED_BEFORE: "false"});
+        nodes[3].metadata.annotations.insert(CORDONED_BEFORE.to_owned(), "false".to_owned());
         assert!(
             refused(&nodes, &["w1"]).contains("w3 already unavailable"),
             "a run has cordoned it"
@@ -103,7 +102,7 @@ mod tests {
     #[test]
     fn control_plane_is_found_among_workers() {
         let mut nodes = [node("a", "True"), node("b", "True")];
-        nodes[0]["metadata"]["labels"] = json!({"node-role.kubernetes.io/control-plane": ""});
+        nodes[0].metadata.labels = json!({"node-role.kubernetes.io/control-plane": ""});
         let workers = names(&["a", "b"]);
         assert_eq!(control_plane_among(&nodes, &workers, &names(&["a"])), Some("a"));
         assert_eq!(control_plane_among(&nodes, &workers, &names(&["b"])), None);

@@ -9,13 +9,13 @@ use serde_json::{Map, Value as Json, json};
 
 pub(crate) use self::choice::TargetVersion;
 use self::choice::{Installed, Kubelets, Offered};
-use super::plan::{self, Inventory, component_versions, system_pods};
+use super::plan::{self, component_versions, system_pods, usual_roles};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Effect, Error, Failure, Locking, Milestone,
-    Outcome, Part, Repeat, cluster, output,
+    Outcome, Part, Repeat, Roles, cluster, output,
 };
 use crate::events::EXPLANATION;
-use crate::kubernetes::{Api, ApiPath, node};
+use crate::kubernetes::{Api, ApiPath, Node, node};
 use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{SchemaOf, schema_of};
@@ -52,12 +52,6 @@ pub(crate) struct UpgradePath {
     /// Default: `whole`.
     #[serde(default)]
     step: Step,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 /// The versions on the way to the one that the user wants.
@@ -102,10 +96,12 @@ fn switch() -> Text {
 impl Action for UpgradePath {
     const DECLARATION: Declaration =
         Declaration::new("upgrade_path", Repeat::Reads, Locking::None, ClusterEffect::None)
-            .with_part(Part::Upgrade);
+            .with_part(Part::Upgrade)
+            .step();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Path>];
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let newest =
@@ -194,15 +190,13 @@ fn choose(context: &Context, path: &Path) -> Result<Outcome, Error> {
 
 impl UpgradePath {
     async fn installed(&self, context: &Context) -> Result<Installed, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         installed(context, &api).await
     }
 
     /// Returns the version of the newest API server.
     async fn newest(&self, context: &Context) -> Result<String, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let newest = plan::apiservers(&system_pods(&api).await?).into_values().max();
         newest
             .map(|version| version.to_string())
@@ -241,10 +235,10 @@ async fn installed(context: &Context, api: &Api) -> Result<Installed, Error> {
     let version =
         oldest.or(served).ok_or_else(|| Error::failed("cannot find the version of the cluster"))?;
 
-    let Inventory { control_planes, workers } = Inventory::from_context(context);
+    let Roles { control_planes, workers } = usual_roles(context);
     let nodes = node::all(api).await?;
-    let own = nodes.iter().filter(|node| {
-        control_planes.iter().chain(&workers).any(|host| node["metadata"]["name"] == **host)
-    });
-    Ok(Installed { version, kubelet: own.filter_map(plan::kubelet).min() })
+    let own = nodes
+        .iter()
+        .filter(|node| control_planes.iter().chain(&workers).any(|host| node.name() == *host));
+    Ok(Installed { version, kubelet: own.filter_map(Node::kubelet).min() })
 }

@@ -7,8 +7,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::{
-    Access, ApiView, Inventory, Observed, Plan, Refusal, Request, cluster_configuration, refusals,
-    system_pods,
+    Access, ApiView, Observed, Plan, Refusal, Request, cluster_configuration, refusals,
+    system_pods, usual_roles,
 };
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, output,
@@ -42,7 +42,7 @@ pub(crate) struct UpgradePlan {
 
 impl Action for UpgradePlan {
     const DECLARATION: Declaration =
-        Declaration::new("upgrade_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("upgrade_plan", Repeat::Reads, Locking::None, ClusterEffect::None).step();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Plan>];
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
@@ -80,7 +80,7 @@ impl Action for UpgradePlan {
 
 impl UpgradePlan {
     async fn observe(&self, context: &Context) -> Result<Observed, Error> {
-        let api = cluster::api(context, None, None).await?;
+        let api = cluster::api(context).await?;
         let (nodes, pods, emulated) =
             try_join3(node::all(&api), system_pods(&api), emulation::of_apiservers(&api)).await?;
         let configuration = cluster_configuration(&api).await;
@@ -103,6 +103,6 @@ impl UpgradePlan {
             };
         }
 
-        Ok(Observed::new(&view, &Inventory::from_context(context), access))
+        Ok(Observed::new(&view, &usual_roles(context), access))
     }
 }

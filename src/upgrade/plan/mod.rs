@@ -14,8 +14,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::observed::{
-    Access, ApiView, Inventory, Observed, apiservers, cluster_configuration, component_versions,
-    configured_emulation, kubelet, system_pods,
+    Access, ApiView, Observed, apiservers, cluster_configuration, component_versions,
+    configured_emulation, system_pods, usual_roles,
 };
 use self::observed::{Node, Role};
 pub(crate) use self::refusal::{Refusal, refusals};

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use crate::actions::{Context, cluster};
-use crate::kubernetes::node::kubelet_version;
-use crate::kubernetes::{Api, ApiError, CollectionPath, ObjectPath, Pod, Query};
+use crate::actions::{Context, Roles};
+use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::kubernetes::{self, Api, ApiError, CollectionPath, ObjectPath, Pod, Query};
 use kup_host::node::emulation;
 use kup_host::node::host_state::Versions;
 use kup_host::node::layout::COMPONENTS;
@@ -83,7 +83,7 @@ pub(crate) struct Host {
 pub(crate) struct ApiView<'a> {
     /// Version of the API server that has answered.
     pub version: &'a str,
-    pub nodes: &'a [Json],
+    pub nodes: &'a [kubernetes::Node],
     /// At least the pods in `kube-system`.
     pub pods: &'a [Pod],
     /// kubeadm's `ClusterConfiguration`.
@@ -92,31 +92,19 @@ pub(crate) struct ApiView<'a> {
     pub emulated: &'a BTreeMap<String, Version>,
 }
 
-/// The hosts of the inventory, by their role.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Inventory {
-    pub control_planes: Vec<String>,
-    /// Workers that are not control plane nodes too.
-    pub workers: Vec<String>,
+/// Returns the hosts in the usual groups.
+pub(crate) fn usual_roles(context: &Context) -> Roles {
+    context.session.roles(CONTROL_PLANES, WORKERS)
 }
 
-impl Inventory {
-    /// Reads the usual groups.
-    pub(crate) fn from_context(context: &Context) -> Self {
-        let hosts = &context.session.hosts;
-        let control_planes = hosts.group(&cluster::control_plane_group().0);
-        let mut workers = hosts.group(&cluster::worker_group().0);
-        workers.retain(|host| !control_planes.contains(host));
-        Self { control_planes, workers }
-    }
-
-    fn role(&self, name: &str) -> Role {
-        if self.control_planes.iter().any(|host| host == name) {
-            Role::ControlPlane
-        } else if self.workers.iter().any(|host| host == name) {
-            Role::Worker
+impl Role {
+    fn new(roles: &Roles, name: &str) -> Self {
+        if roles.control_planes.iter().any(|host| host == name) {
+            Self::ControlPlane
+        } else if roles.workers.iter().any(|host| host == name) {
+            Self::Worker
         } else {
-            Role::Unlisted
+            Self::Unlisted
         }
     }
 }
@@ -126,14 +114,10 @@ impl Observed {
     /// are not selected.
     pub(crate) fn new(
         api: &ApiView<'_>,
-        inventory: &Inventory,
+        inventory: &Roles,
         mut access: BTreeMap<String, Access>,
     ) -> Self {
-        let objects: BTreeMap<&str, &Json> = api
-            .nodes
-            .iter()
-            .filter_map(|node| Some((node["metadata"]["name"].as_str()?, node)))
-            .collect();
+        let objects: BTreeMap<_, _> = api.nodes.iter().map(|node| (node.name(), node)).collect();
         let mut components = component_versions(api.pods);
 
         // A control plane node comes first even if it has no Node, so that no other one takes its place.
@@ -146,12 +130,11 @@ impl Observed {
         }
 
         let nodes = names.into_iter().map(|name| {
-            let object = objects.get(name.as_str()).copied().unwrap_or(&Json::Null);
-            let runtime = object["status"]["nodeInfo"]["containerRuntimeVersion"].as_str();
+            let object = objects.get(name.as_str());
             Node {
-                role: inventory.role(&name),
-                kubelet: kubelet(object),
-                runtime: runtime.unwrap_or_default().to_owned(),
+                role: Role::new(inventory, &name),
+                kubelet: object.and_then(|node| node.kubelet()),
+                runtime: object.map(|node| node.runtime().to_owned()).unwrap_or_default(),
                 components: components.remove(&name).unwrap_or_default(),
                 emulated: api.emulated.get(&name).copied(),
                 access: access.remove(&name).unwrap_or(Access::NotSelected),
@@ -242,11 +225,6 @@ pub(crate) fn configured_emulation(configuration: &Json) -> Option<Version> {
         let argument = arguments.iter().find(|argument| argument["name"] == emulation::VERSION)?;
         emulation::parse(argument["value"].as_str()?)
     })
-}
-
-/// Returns the version of a Node's kubelet.
-pub(crate) fn kubelet(node: &Json) -> Option<Version> {
-    Version::parse(kubelet_version(node))
 }
 
 /// Returns the versions of the static pods of Kubernetes, by node and by component.
@@ -366,11 +344,12 @@ mod tests {
 
     fn observe(pods: &[Pod], configuration: &Json) -> Observed {
         let nodes = ["w1", "cp1", "other"].map(|name| json!({"metadata": {"name": name}}));
+        let nodes = nodes.map(|node| kubernetes::Node::read(&node).expect("a node"));
         let emulated = BTreeMap::new();
         let api =
             ApiView { version: "v1.33.4", nodes: &nodes, pods, configuration, emulated: &emulated };
         let inventory =
-            Inventory { control_planes: vec!["cp1".to_owned()], workers: vec!["w1".to_owned()] };
+            Roles { control_planes: vec!["cp1".to_owned()], workers: vec!["w1".to_owned()] };
         Observed::new(&api, &inventory, [("w1".to_owned(), Access::Unreachable)].into())
     }
 

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::future::join;
-use futures::stream::{self, StreamExt};
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,11 +13,11 @@ use super::{
     Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, Ignore, LeftOut, Plan, Report, World,
 };
 use super::{batches, evictions, stateful};
-use crate::actions::call::parse_response;
+use crate::actions::call::{on_hosts, parse_response};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
-    Repeat, cluster, output,
+    Repeat, Roles, cluster, output,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::conditions::Condition;
@@ -30,16 +29,15 @@ use crate::upgrade::edits::edit_plan;
 use crate::upgrade::plan::{self, Request};
 use crate::upgrade::precheck;
 use kup_host::module_utils::Call;
-use kup_host::module_utils::args::{self, Flag, Number, Text, TextList};
+use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::programs::{SAVED_STATES, Source};
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::emulation::Step;
 use kup_host::node::image_pull::{ImagePull, Pulled};
 use kup_host::node::precheck_host::disk;
 use kup_host::node::precheck_host::{Facts, PrecheckHost};
 use kup_host::version::Version;
 
-/// Number of hosts that are checked in parallel.
-const CONCURRENCY: usize = 50;
 /// Interval between checks while temporary problems may resolve themselves.
 const PAUSE: Duration = Duration::from_secs(5);
 
@@ -49,10 +47,10 @@ const PAUSE: Duration = Duration::from_secs(5);
 pub(crate) struct Precheck {
     /// Kubernetes version to upgrade to, with or without a leading `v`.
     #[serde(alias = "kube_version", alias = "to")]
-    version: Text,
+    version: Version,
     /// Last version of an upgrade over several minor versions. What would stop a later step is reported now. Default:
     /// `version`.
-    final_version: Option<Text>,
+    final_version: Option<Version>,
     /// Findings to ignore: an id, or `ID:OBJECT`. Default: none.
     #[serde(default)]
     ignore: TextList,
@@ -155,12 +153,6 @@ pub(crate) struct Precheck {
     /// Step of an upgrade in two steps. Default: `whole`.
     #[serde(default)]
     step: Step,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -201,11 +193,12 @@ impl Action for Precheck {
         Declaration::new("precheck", Repeat::Reads, Locking::None, ClusterEffect::None);
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Report>, schema_of::<Output>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let target = version(&self.version)?;
-        let last =
-            self.final_version.as_ref().map(version).transpose()?.filter(|last| *last > target);
+        let target = self.version;
+        let last = self.final_version.filter(|last| *last > target);
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let plan = Plan { last, ..self.plan(context, self.containerd()?) };
         let settings = edit_plan::settings(
@@ -216,8 +209,7 @@ impl Action for Precheck {
         )?;
         let names = names(context, &plan);
         if !self.wait_for_objects.is_empty() {
-            let api =
-                cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+            let api = cluster::api(context).await?;
             stateful::check_conditions(context, &api, &self.wait_for_objects).await?;
         }
         let (hosts, (cluster, edits)) = join(
@@ -281,7 +273,7 @@ impl Action for Precheck {
 }
 
 /// The result of a precheck without errors, in addition to its report.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Output {
     /// The findings, one line each.
     pub lines: Vec<String>,
@@ -291,13 +283,10 @@ pub(crate) struct Output {
     pub missing_images: BTreeMap<String, Vec<String>>,
     /// The plan that the playbooks follow; none if the API does not answer.
     pub upgrade: Option<plan::Plan>,
-    /// The workers in their order, and the sizes of their batches.
+    /// The workers in their order.
     pub workers: Vec<String>,
+    /// The sizes of their batches.
     pub serial: Vec<usize>,
-}
-
-fn version(Text(text): &Text) -> Result<Version, Error> {
-    Ok(args::version(text)?)
 }
 
 impl Precheck {
@@ -337,9 +326,8 @@ impl Precheck {
         let is_default = self.control_planes == cluster::control_plane_group()
             && self.workers == cluster::worker_group();
         let hosts = &context.session.hosts;
-        let control_planes = hosts.group(&self.control_planes.0);
-        let mut workers = hosts.group(&self.workers.0);
-        workers.retain(|host| !control_planes.contains(host));
+        let Roles { control_planes, workers } =
+            context.session.roles(&self.control_planes.0, &self.workers.0);
         let address =
             |host: &String| Some(hosts.variable(host, "ansible_host")?.as_str()?.to_owned());
         let with_address = |host: &String| Some((host.clone(), address(host)?));
@@ -426,7 +414,7 @@ impl Precheck {
                 (host, asked.unwrap_or_else(unreachable))
             }
         });
-        stream::iter(asked).buffer_unordered(CONCURRENCY).collect().await
+        on_hosts(asked.collect()).await.into_iter().collect()
     }
 
     /// Reads the cluster like [`Self::cluster`], and asks its operators and webhooks about the planned drains.
@@ -439,8 +427,7 @@ impl Precheck {
     ) -> (Result<Cluster, String>, Option<Result<edits::Plan, String>>) {
         let (mut cluster, edits) = self.cluster(context, target, edits).await;
         if let Ok(cluster) = &mut cluster
-            && let Ok(api) =
-                cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await
+            && let Ok(api) = cluster::api(context).await
         {
             stateful::collect(context, &api, &plan.operators, &self.health_ignore.0, cluster).await;
             evictions::collect(&api, plan, cluster).await;
@@ -456,8 +443,7 @@ impl Precheck {
         edits: Option<(&[String], &edits::Settings)>,
     ) -> (Result<Cluster, String>, Option<Result<edits::Plan, String>>) {
         let read = async {
-            let api =
-                cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+            let api = cluster::api(context).await?;
             let mut cluster = precheck::collect(&api, target.minor).await?;
             let Some((hosts, settings)) = edits else { return Ok((cluster, None)) };
             let plan = edit_plan::create(context, &api, hosts, target, settings.clone(), None);
@@ -520,7 +506,7 @@ async fn pull(context: &Context, world: &mut World, report: &Report) -> bool {
         };
         (host, answer.unwrap_or_else(none))
     });
-    let answers: Vec<_> = stream::iter(answers).buffer_unordered(CONCURRENCY).collect().await;
+    let answers = on_hosts(answers.collect()).await;
     let mut any = false;
     for (host, Pulled { pulled, refused, .. }) in answers {
         any |= !pulled.is_empty();

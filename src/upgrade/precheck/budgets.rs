@@ -4,16 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World, name};
+use super::input::{Cluster, World};
 use super::owner;
 use super::scheduling::{Scheduler, is_local};
-use crate::kubernetes::Pod;
 use crate::kubernetes::drain::budget::Budget;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::drain::replacement::{Case, Obstacle};
-use crate::kubernetes::is_ready;
-use crate::kubernetes::node::kubelet_version;
 use crate::kubernetes::pod::Metadata;
+use crate::kubernetes::{Node, Pod};
 use kup_host::version::Version;
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
@@ -191,7 +189,7 @@ impl BlockingBudget<'_> {
             BudgetAction::Force => evidence += "; the drain policy is to delete the pod anyway",
         }
         let is_starting = budget.current_healthy < budget.expected_pods.max(budget.desired_healthy)
-            || !cluster.nodes.iter().all(is_ready);
+            || !cluster.nodes.iter().all(Node::is_ready);
         Finding::warning(Id::BudgetBlocksDrain, object, evidence)
             .error_if(policy == BudgetAction::Wait)
             .may_heal_if(is_starting)
@@ -207,9 +205,9 @@ pub(super) fn drained(world: &World, cluster: &Cluster, batch: &[String]) -> BTr
     }
     let target = format!("v{}", world.target);
     let nodes = cluster.nodes.iter().filter(|node| {
-        batch.iter().any(|host| host == name(node)) && kubelet_version(node) != target
+        batch.iter().any(|host| host == node.name()) && node.kubelet_version() != target
     });
-    nodes.map(|node| name(node).to_owned()).collect()
+    nodes.map(|node| node.name().to_owned()).collect()
 }
 
 fn unschedulable(drained: &BTreeSet<String>, pods: &[&Pod]) -> Finding {
@@ -286,7 +284,7 @@ mod tests {
         one_starts.expected_pods = 3;
         assert!(found(&three_nodes(vec![one_starts]))[0].may_heal);
         let mut cluster = three_nodes(vec![budget("app", 0, 3, 3)]);
-        cluster.nodes[2]["status"]["conditions"][0]["status"] = json!("Unknown");
+        cluster.nodes[2].status.conditions[0].status = "Unknown".to_owned();
         assert!(found(&cluster)[0].may_heal);
     }
 
@@ -300,8 +298,8 @@ mod tests {
     fn budget_is_exhausted_when_no_other_node_is_available() {
         let mut cluster = three_nodes(vec![budget("app", 1, 3, 2)]);
         for node in &mut cluster.nodes {
-            if name(node) != "w1" {
-                node["spec"]["unschedulable"] = json!(true);
+            if node.name() != "w1" {
+                node.spec.unschedulable = true;
             }
         }
         let found = found(&cluster);

@@ -3,8 +3,7 @@
 use std::fs;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::json;
+use serde::{Deserialize, Serialize};
 
 use super::{check_manifest, find_manifests};
 use crate::actions::{
@@ -12,9 +11,11 @@ use crate::actions::{
 };
 use crate::kubernetes::export;
 use crate::source;
-use kup_host::module_utils::args::{self, Text, TextList};
+use kup_host::module_utils::args::TextList;
 use kup_host::module_utils::glob;
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::paths;
+use kup_host::version::Version;
 
 /// Converts YAML files whose API versions a Kubernetes version does not serve, in place. The result lists
 /// the converted files, and those that have to be changed by hand, with the reasons.
@@ -24,19 +25,28 @@ pub(crate) struct K8sConvert {
     /// Directory on this machine, such as an export of `k8s_export`.
     path: String,
     /// Kubernetes version that has to serve the objects, with or without a leading `v`.
-    version: Text,
+    version: Version,
     /// Patterns for objects to leave as they are, matched against `NAMESPACE/KIND.GROUP/NAME`. Default: none.
     #[serde(default)]
     exclude: TextList,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Converted {
+    /// Objects that were converted, each with its file.
+    converted: Vec<String>,
+    /// Objects that need a manual change, each with the reason.
+    left: Vec<String>,
 }
 
 impl Action for K8sConvert {
     const DECLARATION: Declaration =
         Declaration::new("k8s_convert", Repeat::Converges, Locking::None, ClusterEffect::None);
     const ONCE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Converted>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let target = args::version(&self.version.0)?;
+        let target = self.version;
         let directory = paths::expand_home(&self.path);
         let files = find_manifests(&directory).map_err(|error| {
             Error::failed(format!("cannot read {}: {error}", directory.display()))
@@ -70,6 +80,6 @@ impl Action for K8sConvert {
             }
         }
         let changed = !converted.is_empty();
-        Ok(Outcome::changed(changed).with("converted", json!(converted)).with("left", json!(left)))
+        Ok(Outcome::changed(changed).with_output(&Converted { converted, left }))
     }
 }

@@ -7,18 +7,18 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::input::name;
 use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, batches, collect, stateful};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, output,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, Roles, cluster,
+    output,
 };
+use crate::kubernetes::Api;
 use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
-use crate::kubernetes::{Api, is_ready};
-use crate::upgrade::plan::Inventory;
+use crate::upgrade::plan::usual_roles;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::version::Version;
@@ -66,25 +66,19 @@ pub(crate) struct DrainPlan {
     /// Time in seconds for data to recover before they are reported. Default: 0.
     #[serde(default)]
     settle: Number,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 impl Action for DrainPlan {
     const DECLARATION: Declaration =
-        Declaration::new("drain_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("drain_plan", Repeat::Reads, Locking::None, ClusterEffect::None).step();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Drains>];
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
         if !self.repair.0 {
             stateful::check_conditions(context, &api, &self.wait_for_objects).await?;
@@ -137,14 +131,14 @@ impl DrainPlan {
         api: &Api,
         of_play: &[String],
     ) -> Result<(World, Vec<Finding>), Error> {
-        let Inventory { control_planes, mut workers } = Inventory::from_context(context);
+        let Roles { control_planes, mut workers } = usual_roles(context);
         let operators = self.operators.with_known();
         let mut cluster = collect::workloads(api).await?;
         stateful::collect(context, api, &operators, &self.health_ignore.0, &mut cluster).await;
         if self.repair.0 {
             // Data that have a copy there cannot recover before.
             workers.sort_by_cached_key(|host| {
-                cluster.nodes.iter().any(|node| name(node) == host && is_ready(node))
+                cluster.nodes.iter().any(|node| node.name() == host && node.is_ready())
             });
         }
         let plan = Plan {

@@ -1,8 +1,9 @@
 //! Upgrades in two steps, and control planes that emulate an earlier version.
 
 use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World, name};
-use crate::upgrade::plan::{apiservers, configured_emulation, kubelet};
+use super::input::{Cluster, World};
+use crate::kubernetes::Node;
+use crate::upgrade::plan::{apiservers, configured_emulation};
 use kup_host::node::emulation::{self, SINCE, Step};
 use kup_host::version::Version;
 
@@ -18,7 +19,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     });
     let Some(emulated) = cluster.emulated.values().min() else { return found };
     for node in &cluster.nodes {
-        let Some(version) = kubelet(node).filter(|version| version.minor > emulated.minor) else {
+        let Some(version) = node.kubelet().filter(|version| version.minor > emulated.minor) else {
             continue;
         };
         let evidence = format!(
@@ -26,7 +27,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
             emulation::text(*emulated)
         );
         found.push(
-            Finding::error(Id::KubeletTooNew, name(node), evidence)
+            Finding::error(Id::KubeletTooNew, node.name(), evidence)
                 .error_if(step != Step::Finish)
                 .fix(
                     "end the emulation with kup-play upgrade --finish, or install an older kubelet",
@@ -71,7 +72,8 @@ fn obstacle(world: &World, cluster: &Cluster) -> Option<String> {
         .map(|(node, version)| *cluster.emulated.get(&node).unwrap_or(&version));
     let effective: Vec<_> = effective.map(|version| version.minor).collect();
     let (oldest, newest) = (*effective.iter().min()?, *effective.iter().max()?);
-    let is_upgraded = cluster.nodes.iter().filter_map(kubelet).all(|version| version == target);
+    let is_upgraded =
+        cluster.nodes.iter().filter_map(Node::kubelet).all(|version| version == target);
     match () {
         () if is_upgraded && oldest == target.minor => None,
         () if target.minor < SINCE => {

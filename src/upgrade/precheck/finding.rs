@@ -1,5 +1,6 @@
 //! Findings of the checks.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use super::finding_id::Id;
@@ -25,9 +26,11 @@ impl Severity {
 }
 
 /// A problem found by a check.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Finding {
+    #[schemars(with = "String")]
     pub id: Id,
+    #[schemars(with = "String")]
     pub severity: Severity,
     /// Host or object that is affected.
     pub object: String,

@@ -11,13 +11,14 @@ use super::finding::Finding;
 use super::owner::Controllers;
 use super::removed_apis::{Release, Requested, Written};
 use super::webhooks::Webhook;
-use crate::kubernetes::Pod;
+use crate::actions::Roles;
 use crate::kubernetes::drain::budget::Budget;
 use crate::kubernetes::drain::policy::Policies;
 use crate::kubernetes::drain::replacement::Deployment;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::service::Services;
-use crate::upgrade::plan::{Access, ApiView, Inventory, Observed, Request};
+use crate::kubernetes::{Node, Pod};
+use crate::upgrade::plan::{Access, ApiView, Observed, Request};
 use kup_host::node::emulation::Step;
 use kup_host::node::precheck_host::{Disk, Facts};
 use kup_host::version::Version;
@@ -118,7 +119,7 @@ pub(crate) struct Cluster {
     pub version: String,
     /// Versions that API servers emulate, by node.
     pub emulated: BTreeMap<String, Version>,
-    pub nodes: Vec<Json>,
+    pub nodes: Vec<Node>,
     pub pods: Vec<Pod>,
     pub budgets: Vec<Budget>,
     pub controllers: Controllers,
@@ -192,7 +193,7 @@ impl World {
             configuration: &cluster.configuration,
             emulated: &cluster.emulated,
         };
-        let inventory = Inventory {
+        let inventory = Roles {
             control_planes: self.plan.control_planes.clone(),
             workers: self.plan.workers.clone(),
         };
@@ -259,11 +260,4 @@ pub(super) fn name(object: &Json) -> &str {
 /// Iterates over the list at a pointer.
 pub(super) fn list<'a>(object: &'a Json, pointer: &str) -> impl Iterator<Item = &'a Json> {
     value(object, pointer).and_then(Json::as_array).into_iter().flatten()
-}
-
-/// Returns the status of a condition: `True`, `False` or `Unknown`.
-pub(super) fn condition<'a>(object: &'a Json, kind: &str) -> &'a str {
-    list(object, "/status/conditions")
-        .find(|condition| text(condition, "/type") == kind)
-        .map_or("", |condition| text(condition, "/status"))
 }

@@ -1,7 +1,7 @@
 //! Kubelets of control plane nodes that connect to the API servers through a load balancer.
 
 use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World, list, name, text};
+use super::input::{Cluster, World};
 
 /// Reports kubelets that are upgraded before all API servers: an older API server may respond to
 /// them, which the version skew policy does not allow (kubernetes/kubernetes#127316).
@@ -32,18 +32,16 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Option<Finding> {
 fn is_own(cluster: &Cluster, host: &str, server: &str) -> bool {
     let Ok(uri) = server.parse::<http::Uri>() else { return false };
     let address = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-    let node = cluster.nodes.iter().find(|node| name(node) == host);
-    let mut known = node.into_iter().flat_map(|node| list(node, "/status/addresses"));
+    let node = cluster.nodes.iter().find(|node| node.name() == host);
     matches!(address, "localhost" | "127.0.0.1" | "::1")
-        || known.any(|known| text(known, "/address") == address)
+        || node.is_some_and(|node| node.has_address(address))
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
 
     use super::*;
-    use crate::upgrade::precheck::testing::{cluster, node, world_with};
+    use crate::upgrade::precheck::testing::{cluster, internal, node, world_with};
     use kup_host::node::precheck_host::Facts;
 
     fn kubelet_facts(server: &str) -> Facts {
@@ -55,7 +53,7 @@ mod tests {
         cluster.nodes = ["a", "b", "c"].map(|name| node(name, "v1.30.1")).to_vec();
         for (number, node) in cluster.nodes.iter_mut().enumerate() {
             let address = format!("10.0.0.{}", number + 1);
-            node["status"]["addresses"] = json!([{"type": "InternalIP", "address": address}]);
+            node.status.addresses = vec![internal(&address)];
         }
         let [a, b, c] = servers.map(kubelet_facts);
         check(&world_with("1.31.0", vec![("a", a), ("b", b), ("c", c)]), &cluster)

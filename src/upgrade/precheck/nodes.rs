@@ -1,10 +1,8 @@
 //! Nodes: their health, and differences between the cluster and the inventory.
 
-use serde_json::Value as Json;
-
 use super::finding::{Finding, Id, few};
-use super::input::{Cluster, LeftOut, World, condition, list, name, text};
-use crate::kubernetes::node;
+use super::input::{Cluster, LeftOut, World};
+use crate::kubernetes::Node;
 
 /// Conditions that indicate a problem if they are true.
 const PRESSURES: [&str; 4] =
@@ -14,7 +12,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut found = Vec::new();
     let plan = &world.plan;
     for host in plan.control_planes.iter().chain(&plan.workers) {
-        if !cluster.nodes.iter().any(|node| name(node) == host) {
+        if !cluster.nodes.iter().any(|node| node.name() == host) {
             found.push(missing(world, cluster, host));
         }
     }
@@ -34,17 +32,15 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
 
 fn missing(world: &World, cluster: &Cluster, host: &str) -> Finding {
     let address = world.plan.addresses.get(host).map_or(host, String::as_str);
-    let same = cluster.nodes.iter().find(|node| {
-        list(node, "/status/addresses").any(|known| text(known, "/address") == address)
-    });
-    let names = few(cluster.nodes.iter().map(name));
+    let same = cluster.nodes.iter().find(|node| node.has_address(address));
+    let names = few(cluster.nodes.iter().map(Node::name));
     let (evidence, fix) = match same {
         Some(node) => (
             format!(
                 "the cluster has no node with this name; {address} belongs to node {}",
-                name(node)
+                node.name()
             ),
-            format!("name the host {} in the inventory, with ansible_host: {address}", name(node)),
+            format!("name the host {} in the inventory, with ansible_host: {address}", node.name()),
         ),
         None => (
             format!("the cluster has no node with this name; its nodes are {names}"),
@@ -54,29 +50,27 @@ fn missing(world: &World, cluster: &Cluster, host: &str) -> Finding {
     Finding::error(Id::NodeMissing, host, evidence).fix(fix)
 }
 
-fn node_findings(world: &World, node: &Json) -> Vec<Finding> {
+fn node_findings(world: &World, node: &Node) -> Vec<Finding> {
     let mut found = Vec::new();
-    let host = name(node);
+    let host = node.name();
     if !world.plan.is_known(host) {
         found.push(match world.plan.left_out.iter().find(|other| is_node_of(node, other)) {
             Some(other) => in_other_group(world, node, other),
             None => not_in_inventory(node),
         });
     }
-    let ready = condition(node, "Ready");
-    if ready != "True" {
-        let why = list(node, "/status/conditions")
-            .find(|condition| text(condition, "/type") == "Ready")
-            .map_or("", |condition| text(condition, "/message"));
-        let status = if ready.is_empty() { "has no Ready condition" } else { "is not Ready" };
+    if !node.is_ready() {
+        let (status, why) = match node.condition("Ready") {
+            Some(ready) => ("is not Ready", ready.message.as_str()),
+            None => ("has no Ready condition", ""),
+        };
         let fix = format!(
             "repair it: see kubectl describe node {host}, and journalctl -u kubelet on the host"
         );
         let finding = Finding::error(Id::NodeNotReady, host, format!("the node {status}: {why}"));
         found.push(finding.fix(fix).may_heal_if(true));
     }
-    let pressures: Vec<_> =
-        PRESSURES.into_iter().filter(|kind| condition(node, kind) == "True").collect();
+    let pressures: Vec<_> = PRESSURES.into_iter().filter(|kind| node.has_condition(kind)).collect();
     if !pressures.is_empty() {
         let evidence = format!("the node reports {}", pressures.join(", "));
         found.push(
@@ -84,20 +78,19 @@ fn node_findings(world: &World, node: &Json) -> Vec<Finding> {
                 .fix("free up resources: pods that move to this node may be rejected or evicted"),
         );
     }
-    found.extend(node::is_cordoned(node).then(|| cordoned(node, host)));
+    found.extend(node.is_cordoned().then(|| cordoned(node, host)));
     found
 }
 
-fn is_node_of(node: &Json, other: &LeftOut) -> bool {
-    let addresses = || list(node, "/status/addresses").map(|known| text(known, "/address"));
+fn is_node_of(node: &Node, other: &LeftOut) -> bool {
     let address = other.address.as_deref().unwrap_or(&other.host);
-    name(node) == other.host || addresses().any(|known| known == address)
+    node.name() == other.host || node.has_address(address)
 }
 
 /// Reports a node that the upgrade would silently leave out, because its host is in another group.
-fn in_other_group(world: &World, node: &Json, other: &LeftOut) -> Finding {
+fn in_other_group(world: &World, node: &Node, other: &LeftOut) -> Finding {
     let [control_planes, workers] = &world.plan.groups;
-    let group = if node::is_control_plane(node) { control_planes } else { workers };
+    let group = if node.is_control_plane() { control_planes } else { workers };
     let groups = match other.groups.as_slice() {
         [] => "no group".to_owned(),
         groups => format!("the inventory group {}", few(groups)),
@@ -108,23 +101,23 @@ fn in_other_group(world: &World, node: &Json, other: &LeftOut) -> Finding {
         other.host
     );
     let fix = format!("add the host, or its group, to {group} in the inventory");
-    Finding::error(Id::NodeInOtherGroup, name(node), evidence).fix(fix)
+    Finding::error(Id::NodeInOtherGroup, node.name(), evidence).fix(fix)
 }
 
-fn not_in_inventory(node: &Json) -> Finding {
-    let control_plane = node::is_control_plane(node);
+fn not_in_inventory(node: &Node) -> Finding {
+    let control_plane = node.is_control_plane();
     let (what, stays) = match control_plane {
         true => ("control plane node", "its API server would stay at the old version"),
         false => ("node", "it would stay at the old version"),
     };
     let evidence = format!("the {what} is not in the inventory: {stays}");
-    Finding::warning(Id::NodeNotInInventory, name(node), evidence)
+    Finding::warning(Id::NodeNotInInventory, node.name(), evidence)
         .error_if(control_plane)
         .fix("add it to the group kube_control_plane or kube_node in the inventory")
 }
 
-fn cordoned(node: &Json, host: &str) -> Finding {
-    let (evidence, fix) = match node::is_cordoned_by_run(node) {
+fn cordoned(node: &Node, host: &str) -> Finding {
+    let (evidence, fix) = match node.is_cordoned_by_run() {
         true => (
             "cordoned by a kup-play run that has not restored it",
             "nothing to do: the next run that changes the cluster restores its scheduling state"
@@ -142,7 +135,8 @@ fn cordoned(node: &Json, host: &str) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upgrade::precheck::testing::{cluster, ids, node, world};
+    use crate::kubernetes::node::CORDONED_BEFORE;
+    use crate::upgrade::precheck::testing::{cluster, ids, internal, node, part, world};
     use serde_json::json;
 
     #[test]
@@ -156,9 +150,9 @@ mod tests {
     fn mismatched_hosts_and_nodes_are_reported() {
         let mut cluster = cluster();
         let mut plane = node("cp9", "v1.20.2");
-        plane["metadata"]["labels"] = json!({"node-role.kubernetes.io/master": ""});
+        plane.metadata.labels = json!({"node-role.kubernetes.io/master": ""});
         let mut other = node("ip-10-0-0-5", "v1.20.2");
-        other["status"]["addresses"] = json!([{"type": "InternalIP", "address": "10.0.0.5"}]);
+        other.status.addresses = vec![internal("10.0.0.5")];
         cluster.nodes = vec![plane, other, node("a", "v1.20.2")];
         let mut world = world("1.21.2", &["a", "b"], &["w5"]);
         world.plan.addresses.insert("w5".to_owned(), "10.0.0.5".to_owned());
@@ -175,7 +169,7 @@ mod tests {
     fn node_whose_host_is_in_another_group_is_an_error() {
         let mut cluster = cluster();
         let mut other = node("ip-10-0-0-5", "v1.20.2");
-        other["status"]["addresses"] = json!([{"type": "InternalIP", "address": "10.0.0.5"}]);
+        other.status.addresses = vec![internal("10.0.0.5")];
         cluster.nodes = ["a", "b", "w1"].map(|name| node(name, "v1.20.2")).to_vec();
         cluster.nodes.push(other);
         let mut world = world("1.21.2", &["a", "b"], &[]);
@@ -198,14 +192,14 @@ mod tests {
     fn unhealthy_nodes_are_reported() {
         let mut cluster = cluster();
         let mut sick = node("a", "v1.20.2");
-        sick["status"]["conditions"] = json!([
+        sick.status.conditions = part(json!([
             {"type": "Ready", "status": "Unknown", "message": "Kubelet stopped posting node status."},
             {"type": "DiskPressure", "status": "True"},
-        ]);
+        ]));
         let mut cordoned = node("b", "v1.20.2");
-        cordoned["spec"]["unschedulable"] = json!(true);
+        cordoned.spec.unschedulable = true;
         let mut left = cordoned.clone();
-        left["metadata"] = json!({"name": "c", "annotations": {node::CORDONED_BEFORE: "false"}});
+        left.metadata = part(json!({"name": "c", "annotations": {CORDONED_BEFORE: "false"}}));
         cluster.nodes = vec![sick, cordoned, left];
         let found = check(&world("1.21.2", &["a", "b"], &["c"]), &cluster);
         assert_eq!(

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::budgets::{Budgets, drained, obstacle};
@@ -17,7 +18,7 @@ const SHOWN: usize = 15;
 const ONE_NODE: &str = "with a volume that only one node can use";
 
 /// Expected effects of the drains.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Forecast {
     /// Sentences about the Services that will be down.
     pub outages: Vec<String>,

@@ -7,9 +7,8 @@ use jiff::Timestamp;
 use super::finding::{Finding, Id, Severity, few};
 use super::input::{Cluster, World, name};
 use super::scheduling::is_local;
-use crate::kubernetes::Pod;
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
-use crate::kubernetes::node::kubelet_version;
+use crate::kubernetes::{Node, Pod};
 
 /// Seconds after its grace period from which a pod is stuck. A kubelet can need minutes to unmount volumes.
 const STUCK: i64 = 300;
@@ -51,8 +50,8 @@ fn pods_to_drain<'a>(world: &'a World, cluster: &'a Cluster) -> impl Iterator<It
     let nodes: BTreeSet<_> = cluster
         .nodes
         .iter()
-        .filter(|node| kubelet_version(node) != target)
-        .map(name)
+        .filter(|node| node.kubelet_version() != target)
+        .map(Node::name)
         .filter(|node| world.plan.is_known(node))
         .collect();
     cluster.pods.iter().filter(move |pod| nodes.contains(pod.spec.node_name.as_str()))

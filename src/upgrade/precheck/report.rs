@@ -1,5 +1,6 @@
 //! Report with all findings of a precheck, sorted and counted.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::finding::{Finding, Id, Severity, few};
@@ -16,21 +17,25 @@ use kup_host::version::Version;
 pub(crate) const FINDINGS_WIDTH: usize = 68;
 
 /// Result of the precheck.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Report {
     /// Current version of the cluster, if the API responded.
     pub version: Option<String>,
+    /// Version that was checked.
     pub target: String,
     /// Hosts that were checked.
     pub hosts: Vec<String>,
-    /// Findings, errors first.
+    /// Findings, errors first, each with its `id`, `severity`, `object`, `evidence` and `fix`, and whether it is `ignored`.
     pub findings: Vec<Finding>,
+    /// Number of findings that stop the upgrade.
     pub errors: usize,
     pub warnings: usize,
     pub infos: usize,
+    /// Number of findings that the user ignores.
     pub ignored: usize,
     /// Nodes in the order of the upgrade.
     #[serde(default)]
+    #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
     pub steps: Vec<Step>,
     /// True if the steps are those of a later version: for this one, no node is drained.
     #[serde(default)]

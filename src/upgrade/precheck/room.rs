@@ -4,14 +4,13 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
 
 use super::budgets::drained;
 use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World, name, value};
+use super::input::{Cluster, World};
 use super::scheduling::{Places, Scheduler};
-use crate::kubernetes::Pod;
 use crate::kubernetes::resources::Amounts;
+use crate::kubernetes::{Node, Pod};
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let room = Room::new(cluster);
@@ -74,7 +73,7 @@ pub(crate) struct Load {
 
 impl<'a> Room<'a> {
     pub(super) fn new(cluster: &'a Cluster) -> Self {
-        let names: Vec<_> = cluster.nodes.iter().map(name).collect();
+        let names: Vec<_> = cluster.nodes.iter().map(Node::name).collect();
         let positions: HashMap<_, _> = names.iter().copied().zip(0..).collect();
         let mut used = vec![Amounts::default(); names.len()];
         for pod in cluster.pods.iter().filter(|pod| !pod.is_finished()) {
@@ -82,7 +81,8 @@ impl<'a> Room<'a> {
                 used[*position].add(&pod.requests());
             }
         }
-        Self { names, capacity: cluster.nodes.iter().map(allocatable).collect(), used }
+        let capacity = cluster.nodes.iter().map(|node| node.status.allocatable.clone()).collect();
+        Self { names, capacity, used }
     }
 
     /// Finds a place for each pod, as the scheduler would: the largest first, on the node that has most left. Pods
@@ -133,10 +133,6 @@ impl<'a> Room<'a> {
     }
 }
 
-fn allocatable(node: &Json) -> Option<Amounts> {
-    Amounts::deserialize(value(node, "/status/allocatable")?).ok()
-}
-
 /// Returns the used share of the resource of which the least is left.
 fn fullest(used: &Amounts, capacity: &Amounts) -> i64 {
     percent(used.cpu, capacity.cpu).max(percent(used.memory, capacity.memory))
@@ -149,8 +145,8 @@ fn percent(used: i64, capacity: i64) -> i64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upgrade::precheck::testing::{cluster, ids, node, pod, typed, world};
-    use serde_json::json;
+    use crate::upgrade::precheck::testing::{cluster, ids, node, part, pod, typed, world};
+    use serde_json::{Value as Json, json};
     use std::collections::BTreeSet;
 
     fn sized(name: &str, on: &str, cpu: &str, memory: &str) -> Json {
@@ -164,7 +160,7 @@ mod tests {
         let mut cluster = cluster();
         cluster.nodes = ["w1", "w2"].map(|name| node(name, "v1.20.2")).to_vec();
         for node in &mut cluster.nodes {
-            node["status"]["allocatable"] = json!({"cpu": "2", "memory": "4Gi", "pods": "3"});
+            node.status.allocatable = part(json!({"cpu": "2", "memory": "4Gi", "pods": "3"}));
         }
         cluster.pods = pods.iter().map(typed).collect();
         cluster

@@ -1,19 +1,19 @@
 //! Container runtimes and control groups that the target version does not support.
 
-use serde_json::Value as Json;
-
 use super::finding::{Finding, Id};
-use super::input::{Cluster, World, name, text};
+use super::input::{Cluster, World};
 use super::releases::containerd::{
     NEEDS_CRI_V1, NEEDS_RUNTIME_CONFIG, WITH_CRI_V1, WITH_RUNTIME_CONFIG, is_supported_step,
 };
-use crate::upgrade::plan;
+use crate::kubernetes::Node;
 use kup_host::version::Version;
 
 /// First minor version without dockershim.
 const WITHOUT_DOCKERSHIM: u32 = 24;
 /// First minor version whose kubelet refuses cgroup v1 by default.
 const WITHOUT_CGROUP_V1: u32 = 35;
+/// Annotation in which kubeadm stores the socket of the runtime.
+const SOCKET: &str = "kubeadm.alpha.kubernetes.io/cri-socket";
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut found: Vec<_> = cluster.nodes.iter().flat_map(|node| runtime(node, world)).collect();
@@ -36,30 +36,27 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     found
 }
 
-fn runtime(node: &Json, world: &World) -> Vec<Finding> {
-    let reported = text(node, "/status/nodeInfo/containerRuntimeVersion");
-    match reported.split_once("://") {
+fn runtime(node: &Node, world: &World) -> Vec<Finding> {
+    match node.runtime().split_once("://") {
         Some(("docker", version)) => docker(node, version, world).into_iter().collect(),
         Some(("containerd", version)) => Version::parse(version)
-            .map_or_else(Vec::new, |version| containerd(name(node), version, world)),
-        Some(("cri-o", version)) => crio(name(node), version, world.target).into_iter().collect(),
+            .map_or_else(Vec::new, |version| containerd(node.name(), version, world)),
+        Some(("cri-o", version)) => crio(node.name(), version, world.target).into_iter().collect(),
         _ => Vec::new(),
     }
 }
 
-fn docker(node: &Json, version: &str, world: &World) -> Option<Finding> {
+fn docker(node: &Node, version: &str, world: &World) -> Option<Finding> {
     let target = world.target;
     // cri-dockerd reports the same name.
-    let socket = "/metadata/annotations/kubeadm.alpha.kubernetes.io~1cri-socket";
+    let socket = node.annotation(SOCKET).unwrap_or_default();
     // From 1.34 on, kubeadm removes the annotation. A kubelet without dockershim cannot use it anyway.
-    let has_shim = plan::kubelet(node).is_none_or(|version| version.minor < WITHOUT_DOCKERSHIM);
-    let refused = target.minor >= WITHOUT_DOCKERSHIM
-        && has_shim
-        && !text(node, socket).contains("cri-dockerd");
+    let has_shim = node.kubelet().is_none_or(|version| version.minor < WITHOUT_DOCKERSHIM);
+    let refused = target.minor >= WITHOUT_DOCKERSHIM && has_shim && !socket.contains("cri-dockerd");
     refused.then(|| {
         let evidence =
             format!("the node runs Docker {version}, which v{target} does not support by itself");
-        Finding::error(Id::RuntimeUnsupported, name(node), evidence)
+        Finding::error(Id::RuntimeUnsupported, node.name(), evidence)
             .fix("migrate the node to containerd, or install cri-dockerd")
     })
 }
@@ -131,7 +128,7 @@ mod tests {
     #[test]
     fn docker_is_accepted_without_annotation_when_kubelet_has_no_dockershim() {
         let mut node = node("w1", "v1.34.3");
-        node["status"]["nodeInfo"]["containerRuntimeVersion"] = "docker://28.2.2".into();
+        node.status.node_info.container_runtime_version = "docker://28.2.2".into();
         assert_eq!(runtime(&node, &world("1.35.1", &[], &["w1"])), []);
     }
 
@@ -139,9 +136,8 @@ mod tests {
     fn runtimes_are_refused_from_the_version_that_drops_them() {
         let found = |runtime: &str, socket: &str, target: &str| {
             let mut node = node("w1", "v1.23.1");
-            node["status"]["nodeInfo"]["containerRuntimeVersion"] = runtime.into();
-            node["metadata"]["annotations"]["kubeadm.alpha.kubernetes.io/cri-socket"] =
-                socket.into();
+            node.status.node_info.container_runtime_version = runtime.into();
+            node.metadata.annotations.insert(SOCKET.to_owned(), socket.to_owned());
             let mut cluster = cluster();
             cluster.nodes = vec![node];
             ids(&check(&world(target, &[], &["w1"]), &cluster))
@@ -161,8 +157,7 @@ mod tests {
 
         let mut cluster = cluster();
         cluster.nodes = vec![node("w1", "v1.25.1")];
-        cluster.nodes[0]["status"]["nodeInfo"]["containerRuntimeVersion"] =
-            "containerd://1.5.9".into();
+        cluster.nodes[0].status.node_info.container_runtime_version = "containerd://1.5.9".into();
         let mut world = world("1.26.1", &[], &["w1"]);
         world.plan.containerd = Version::parse("1.6.20");
         assert_eq!(check(&world, &cluster), [], "the upgrade replaces it");

@@ -6,11 +6,12 @@ use std::rc::Rc;
 
 use serde_json::{Value as Json, json};
 
-use super::input::{Cluster, condition, list, name, text, value};
+use super::input::{Cluster, list, text, value};
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
+use crate::kubernetes::node::Taint;
 use crate::kubernetes::pod::Toleration;
 use crate::kubernetes::selector;
-use crate::kubernetes::{Pod, node};
+use crate::kubernetes::{Node, Pod};
 
 /// Scheduler for the pods of all drains. It remembers what does not depend on the drained nodes, because an upgrade of
 /// a large cluster has thousands of drains.
@@ -62,7 +63,7 @@ impl<'a> Scheduler<'a> {
     }
 
     pub(super) fn places<'s>(&'s self, drained: &BTreeSet<String>) -> Places<'a, 's> {
-        let is_drained = self.cluster.nodes.iter().map(|node| drained.contains(name(node)));
+        let is_drained = self.cluster.nodes.iter().map(|node| drained.contains(node.name()));
         Places { scheduler: self, is_drained: is_drained.collect(), known: RefCell::default() }
     }
 
@@ -71,8 +72,8 @@ impl<'a> Scheduler<'a> {
             return Rc::clone(known);
         }
         let nodes = self.cluster.nodes.iter().enumerate().filter(|(_, node)| {
-            !node::is_cordoned(node)
-                && condition(node, "Ready") == "True"
+            !node.is_cordoned()
+                && node.is_ready()
                 && matches_node_selector(pod, node)
                 && required_nodes(self.cluster, pod).all(|required| has_node(required, node))
                 && tolerates_all(pod, node)
@@ -85,8 +86,8 @@ impl<'a> Scheduler<'a> {
 
     fn repelled(&self, pod: &Pod) -> Vec<(String, Vec<usize>)> {
         let terms = anti_affinity(pod).map(|term| {
-            let has_repelled = |node: &Json| {
-                let mut others = self.pods.get(name(node)).into_iter().flatten();
+            let has_repelled = |node: &Node| {
+                let mut others = self.pods.get(node.name()).into_iter().flatten();
                 others.any(|other| !other.is_finished() && is_repelled_by(term, pod, other))
             };
             let nodes = self.cluster.nodes.iter().enumerate();
@@ -106,7 +107,7 @@ impl<'a> Places<'a, '_> {
     /// Returns the nodes that can run the pod and are not drained.
     pub(super) fn nodes_for(&self, pod: &Pod) -> impl ExactSizeIterator<Item = &'a str> {
         let (nodes, positions) = (&self.scheduler.cluster.nodes, self.positions_for(pod));
-        (0..positions.len()).map(move |index| name(&nodes[positions[index]]))
+        (0..positions.len()).map(move |index| nodes[positions[index]].name())
     }
 
     /// Returns the positions of these nodes in the list of nodes.
@@ -122,12 +123,14 @@ impl<'a> Places<'a, '_> {
             .iter()
             .map(|(key, near)| {
                 let near = near.iter().filter(|position| !self.is_drained[**position]);
-                let values = near.map(|position| label(&nodes[*position], key));
+                let values = near.filter_map(|position| nodes[*position].label(key));
                 (key.as_str(), values.filter(|value| !value.is_empty()).collect())
             })
             .collect();
         let is_repelled = |position: usize| {
-            repelled.iter().any(|(key, values)| values.contains(label(&nodes[position], key)))
+            repelled.iter().any(|(key, values)| {
+                nodes[position].label(key).is_some_and(|value| values.contains(value))
+            })
         };
         let found = suitable.nodes.iter().copied();
         let found = found.filter(|position| !self.is_drained[*position] && !is_repelled(*position));
@@ -151,11 +154,6 @@ fn anti_affinity(pod: &Pod) -> impl Iterator<Item = &Json> {
     list(&pod.spec.affinity, "/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution")
 }
 
-fn label<'a>(node: &'a Json, key: &str) -> &'a str {
-    let labels = value(node, "/metadata/labels");
-    labels.and_then(|labels| labels.get(key)?.as_str()).unwrap_or_default()
-}
-
 /// Returns whether a term of the pod's anti-affinity means the other pod.
 fn is_repelled_by(term: &Json, pod: &Pod, other: &Pod) -> bool {
     let namespace = &other.metadata.namespace;
@@ -168,10 +166,9 @@ fn is_repelled_by(term: &Json, pod: &Pod, other: &Pod) -> bool {
     is_near && selector::matches(selector, &other.metadata.labels)
 }
 
-fn matches_node_selector(pod: &Pod, node: &Json) -> bool {
-    let labels = value(node, "/metadata/labels");
+fn matches_node_selector(pod: &Pod, node: &Node) -> bool {
     let mut wanted = pod.spec.node_selector.as_object().into_iter().flatten();
-    wanted.all(|(key, value)| labels.and_then(|labels| labels.get(key)) == Some(value))
+    wanted.all(|(key, value)| node.metadata.labels.get(key) == Some(value))
 }
 
 /// Returns the node selectors in the affinities of a pod and of its volumes.
@@ -191,13 +188,13 @@ pub(super) fn is_local(cluster: &Cluster, volume: &Json) -> bool {
         || required.is_some_and(|required| nodes(required) < 2)
 }
 
-fn has_node(required: &Json, node: &Json) -> bool {
-    let labels = value(node, "/metadata/labels").unwrap_or(&Json::Null);
+fn has_node(required: &Json, node: &Node) -> bool {
+    let labels = &node.metadata.labels;
     // One of the terms is sufficient. Their only field is the node's name.
     let has_fields = |fields: &Json| {
         selector::matches(
             &json!({"matchExpressions": fields}),
-            &json!({"metadata.name": name(node)}),
+            &json!({"metadata.name": node.name()}),
         )
     };
     list(required, "/nodeSelectorTerms").any(|term| {
@@ -205,32 +202,31 @@ fn has_node(required: &Json, node: &Json) -> bool {
     })
 }
 
-pub(crate) fn tolerates_all(pod: &Pod, node: &Json) -> bool {
-    let mut hard =
-        list(node, "/spec/taints").filter(|taint| text(taint, "/effect") != "PreferNoSchedule");
+pub(crate) fn tolerates_all(pod: &Pod, node: &Node) -> bool {
+    let mut hard = node.spec.taints.iter().filter(|taint| taint.effect != "PreferNoSchedule");
     hard.all(|taint| pod.spec.tolerations.iter().any(|toleration| tolerates(toleration, taint)))
 }
 
-fn tolerates(toleration: &Toleration, taint: &Json) -> bool {
+fn tolerates(toleration: &Toleration, taint: &Taint) -> bool {
     let Toleration { key, operator, value, effect } = toleration;
     let is_any = operator == "Exists";
     // Exists without a key tolerates every taint.
-    let same_key = key == text(taint, "/key") || (key.is_empty() && is_any);
-    let same_effect = effect.is_empty() || effect == text(taint, "/effect");
-    same_key && same_effect && (is_any || value == text(taint, "/value"))
+    let same_key = *key == taint.key || (key.is_empty() && is_any);
+    let same_effect = effect.is_empty() || *effect == taint.effect;
+    same_key && same_effect && (is_any || *value == taint.value)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upgrade::precheck::testing::{cluster, node, pod, typed};
+    use crate::upgrade::precheck::testing::{cluster, node, part, pod, typed};
 
     #[test]
     fn taints_and_node_selectors_are_respected() {
         let mut cluster = cluster();
         let mut tainted = node("cp1", "v1.20.2");
-        tainted["spec"]["taints"] =
-            json!([{"key": "node-role.kubernetes.io/master", "effect": "NoSchedule"}]);
+        tainted.spec.taints =
+            part(json!([{"key": "node-role.kubernetes.io/master", "effect": "NoSchedule"}]));
         cluster.nodes = vec![tainted, node("w1", "v1.20.2")];
         let drained = BTreeSet::from(["w1".to_owned()]);
         let scheduler = Scheduler::new(&cluster);
@@ -248,7 +244,7 @@ mod tests {
     fn required_affinity_is_respected() {
         let mut cluster = cluster();
         cluster.nodes = ["w1", "w2", "w3"].map(|name| node(name, "v1.20.2")).to_vec();
-        cluster.nodes[2]["metadata"]["labels"]["disk"] = json!("ssd");
+        cluster.nodes[2].metadata.labels["disk"] = json!("ssd");
         cluster.pods = [pod("a", "w1"), pod("b", "w2")].iter().map(typed).collect();
         let drained = BTreeSet::from(["w1".to_owned()]);
         let scheduler = Scheduler::new(&cluster);

@@ -4,15 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
 
 use super::budgets::drained;
 use super::finding::few;
-use super::input::{World, name};
+use super::input::World;
 use super::room::{Load, Room};
 use super::scheduling::{Places, Scheduler};
-use crate::kubernetes::Pod;
-use crate::kubernetes::node::kubelet_version;
+use crate::kubernetes::{self, Pod};
 
 /// Minutes that an upgrade takes, from the figures in docs/versions.md.
 const MINUTES_PER_CONTROL_PLANE: usize = 3;
@@ -64,7 +62,7 @@ pub(super) fn from_world(world: &World) -> Vec<Step> {
         let drained = drained(world, cluster, batch);
         let evicted = scheduler.evicted(&drained);
         let places = scheduler.places(&drained);
-        let nodes = cluster.nodes.iter().filter(|node| drained.contains(name(node)));
+        let nodes = cluster.nodes.iter().filter(|node| drained.contains(node.name()));
         let is_control_plane = batch.iter().any(|host| world.plan.is_control_plane(host));
         let minutes = if is_control_plane { MINUTES_PER_CONTROL_PLANE } else { MINUTES_PER_BATCH };
         let mut loads = room.place(&places, &evicted).loads;
@@ -78,11 +76,11 @@ pub(super) fn from_world(world: &World) -> Vec<Step> {
 }
 
 impl Node {
-    fn new(node: &Json, evicted: &[&Pod], places: &Places<'_, '_>) -> Self {
-        let name = name(node);
+    fn new(node: &kubernetes::Node, evicted: &[&Pod], places: &Places<'_, '_>) -> Self {
+        let name = node.name();
         let mut found = Self {
             name: name.to_owned(),
-            version: kubelet_version(node).to_owned(),
+            version: node.kubelet_version().to_owned(),
             pods: Vec::new(),
             destinations: BTreeMap::new(),
             more_destinations: BTreeMap::new(),
@@ -171,7 +169,7 @@ pub(super) fn lines(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upgrade::precheck::testing::{cluster, node, pod, typed, world};
+    use crate::upgrade::precheck::testing::{cluster, node, part, pod, typed, world};
     use serde_json::json;
 
     #[test]
@@ -189,7 +187,7 @@ mod tests {
         ];
         cluster.pods = [pod("a", "w1"), pod("b", "w2"), pod("c", "w3")].iter().map(typed).collect();
         for node in &mut cluster.nodes {
-            node["status"]["allocatable"] = json!({"cpu": "2", "memory": "4Gi", "pods": "110"});
+            node.status.allocatable = part(json!({"cpu": "2", "memory": "4Gi", "pods": "110"}));
         }
         world.cluster = Ok(cluster);
         let steps = from_world(&world);

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use serde::de::DeserializeOwned;
 use serde_json::{Value as Json, json};
 
 use super::finding::{Finding, Id};
 use super::input::{Cluster, Host, Plan, World};
-use crate::kubernetes::Pod;
+use crate::kubernetes::node::Address;
+use crate::kubernetes::{Node, Pod};
 use kup_host::node::precheck_host::Facts;
 use kup_host::version::Version;
 
@@ -49,15 +51,25 @@ pub(crate) fn cluster() -> Cluster {
 }
 
 /// Returns a node that is ready and schedulable.
-pub(crate) fn node(name: &str, kubelet: &str) -> Json {
-    json!({
+pub(crate) fn node(name: &str, kubelet: &str) -> Node {
+    let node = json!({
         "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}},
         "spec": {},
         "status": {
             "conditions": [{"type": "Ready", "status": "True"}],
             "nodeInfo": {"kubeletVersion": kubelet},
         },
-    })
+    });
+    Node::read(&node).expect("a node")
+}
+
+pub(crate) fn internal(address: &str) -> Address {
+    Address { kind: "InternalIP".to_owned(), address: address.to_owned() }
+}
+
+/// Parses a part of an object.
+pub(crate) fn part<T: DeserializeOwned>(value: Json) -> T {
+    serde_json::from_value(value).expect("a part of an object")
 }
 
 /// Returns a ready pod of ReplicaSet `app-1` with the label `app: app`.

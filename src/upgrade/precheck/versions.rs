@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::emulation;
 use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World, name};
+use super::input::{Cluster, World};
 use super::releases::{self, COMPLETE_TO, KNOWN_TO};
-use crate::upgrade::plan::{Plan, Refusal, apiservers, component_versions, kubelet, refusals};
+use crate::upgrade::plan::{Plan, Refusal, apiservers, component_versions, refusals};
 use kup_host::version::Version;
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
@@ -23,7 +23,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     found.extend(different_components(cluster));
 
     let kubelets: Vec<_> =
-        cluster.nodes.iter().filter_map(|node| Some((name(node), kubelet(node)?))).collect();
+        cluster.nodes.iter().filter_map(|node| Some((node.name(), node.kubelet()?))).collect();
     for (node, version) in &kubelets {
         found.extend(kubelet_ahead(node, *version, current, target));
         found.extend(newer_patch(node, *version, target));

@@ -238,7 +238,7 @@ mod tests {
         assert!(ids(&moves) == [Id::WebhookBlocksPods] && !moves[0].stops());
         assert!(moves[0].evidence.ends_with("until they have started on another node"));
         let mut cluster = with_webhook(&["w1"], without_itself);
-        cluster.nodes[1]["spec"]["unschedulable"] = json!(true);
+        cluster.nodes[1].spec.unschedulable = true;
         assert!(
             check(&world("1.21.2", &[], &["w1", "w2"]), &cluster)[0].stops(),
             "it has no other node"

@@ -5,7 +5,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::{by_line, on_each, outcome};
+use super::{by_line, outcome};
+use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
@@ -57,7 +58,8 @@ struct Plan {
 
 impl Action for CertificatePlan {
     const DECLARATION: Declaration =
-        Declaration::new("certificate_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("certificate_plan", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .step();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Renewal>];
     const ONCE: bool = true;
 
@@ -67,7 +69,7 @@ impl Action for CertificatePlan {
             let listed = context.call(host, NodeCertificates::list(self.user.clone())).await;
             listed.map(|listed| listed.certificates)
         };
-        let listed = on_each(hosts.iter().map(list).collect())
+        let listed = on_hosts(hosts.iter().map(list).collect())
             .await
             .into_iter()
             .collect::<Result<Vec<_>, _>>()?;
@@ -88,7 +90,7 @@ impl Action for CertificatePlan {
                 problems.join("\n")
             )));
         }
-        let has_api = cluster::is_up(context, None, None).await.is_ok();
+        let has_api = cluster::is_up(context, &context.access).await.is_ok();
         let configuration = if has_api { configuration(context).await? } else { Json::Null };
         outcome(&Renewal { plan, api: has_api, configuration })
     }
@@ -96,7 +98,7 @@ impl Action for CertificatePlan {
 
 /// Returns the part of the `ClusterConfiguration` that certificates depend on.
 async fn configuration(context: &Context) -> Result<Json, Error> {
-    let maps = edit_plan::read_maps(&cluster::api(context, None, None).await?).await;
+    let maps = edit_plan::read_maps(&cluster::api(context).await?).await;
     let cluster = maps.ok().and_then(Result::ok).unwrap_or_default().configuration.cluster;
     Ok(FIELDS.into_iter().map(|field| (field, cluster[field].clone())).collect())
 }

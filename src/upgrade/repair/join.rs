@@ -4,16 +4,17 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::poll::Poll;
-use crate::kubernetes::{Api, is_ready, node};
+use crate::kubernetes::{Api, Node, node};
 use crate::upgrade::edits::edit_plan;
 use kup_host::module_utils::args::{Text, TextList};
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::join_host::{Description, JoinHost};
 
 /// Number of seconds within which the cluster notices that a node has lost its kubelet.
@@ -47,17 +48,25 @@ enum State {
     Joined,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Checked {
+    /// For `checked`: the version of the cluster.
+    version: String,
+}
+
 impl Action for ControlPlaneJoin {
     const DECLARATION: Declaration = Declaration::new(
         "control_plane_join",
         Repeat::Converges,
         Locking::TakesUnless(&["checked"]),
         ClusterEffect::Changes,
-    );
+    )
+    .step();
     const ONCE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Checked>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let (api, host) = (cluster::api(context, None, None).await?, &self.host.0);
+        let (api, host) = (cluster::api(context).await?, &self.host.0);
         let patches = || self.patches.as_ref().map(|directory| PathBuf::from(&directory.0));
         let bundle = context.call(&self.source.0, JoinHost::bundle(patches())).await?;
         let own = context.call(host, JoinHost::describe(None)).await?;
@@ -67,7 +76,7 @@ impl Action for ControlPlaneJoin {
                 edit_plan::read_maps(&api).await?.map_err(Error::failed)?.configuration.cluster;
             let version = check(&own, &cluster)
                 .map_err(|why| Error::failed(format!("cannot join {host}: {why}")))?;
-            return Ok(Outcome::default().with("version", version));
+            return Ok(Outcome::from_output(&Checked { version }));
         }
         if context.check {
             return Ok(Outcome::changed(true));
@@ -76,11 +85,9 @@ impl Action for ControlPlaneJoin {
             json!({"name": host, "ignorePreflightErrors": self.ignore_preflight_errors});
         if let Some(node) = former_node(context, &api, host, own.is_node).await? {
             // kubeadm adds its own taint unless it gets a list.
-            let taints = node["spec"]["taints"].as_array().into_iter().flatten();
-            let is_of_role = |taint: &&Json| {
-                taint["key"].as_str().is_some_and(|it| it.starts_with("node-role."))
-            };
-            registration["taints"] = taints.filter(is_of_role).cloned().collect();
+            let mut taints = node.spec.taints;
+            taints.retain(|taint| taint.key.starts_with("node-role."));
+            registration["taints"] = json!(taints);
         }
         let mut others = Vec::new();
         for other in cluster::control_plane_names(context).iter().filter(|other| *other != host) {
@@ -122,15 +129,14 @@ async fn former_node(
     api: &Api,
     name: &str,
     has_joined: bool,
-) -> Result<Option<Json>, Error> {
+) -> Result<Option<Node>, Error> {
     let poll = Poll::new(NOTICED, Duration::from_secs(1));
     while !poll.has_expired() {
-        match node::get(api, name).await {
-            Err(error) if error.is_not_found() => return Ok(None),
-            Ok(node) if is_ready(&node) && !has_joined => {
+        match node::find(api, name).await? {
+            Some(node) if node.is_ready() && !has_joined => {
                 context.progress(format!("waiting until {name} is not Ready"));
             }
-            node => return Ok(Some(node?)),
+            node => return Ok(node),
         }
         poll.pause().await;
     }

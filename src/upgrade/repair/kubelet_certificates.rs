@@ -38,7 +38,8 @@ impl Action for KubeletCertificates {
         Repeat::Converges,
         Locking::Takes,
         ClusterEffect::Changes,
-    );
+    )
+    .step();
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if context.check {

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::Value as Json;
+use serde::{Deserialize, Serialize};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
@@ -14,10 +13,10 @@ use crate::kubernetes::drain::pod::apiservers;
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::service::Services;
-use crate::kubernetes::{Api, ApiError, CollectionPath, Pod, Query, is_ready, node};
+use crate::kubernetes::{Api, ApiError, CollectionPath, Node, Pod, Query, node};
 use crate::upgrade::precheck::{few, tolerates_all};
 use kup_host::module_utils::args::Flag;
-use kup_host::version::Version;
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// First minor version whose kubelet keeps the readiness of its pods when it restarts.
 const KEEPS_READINESS: u32 = 35;
@@ -37,13 +36,23 @@ pub(crate) struct KubeletRestart {
     drain: Flag,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Restart<'a> {
+    /// Whether the node has to be drained first.
+    drain: bool,
+    /// Services that a restart without a drain interrupts.
+    services: &'a [String],
+}
+
 impl Action for KubeletRestart {
     const DECLARATION: Declaration =
-        Declaration::new("kubelet_restart", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("kubelet_restart", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .step();
     const INTERRUPTIBLE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Restart>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api = cluster::api(context, None, None).await?;
+        let api = cluster::api(context).await?;
         let host = &context.host;
 
         let poll = Poll::new(RECOVERY, Duration::from_secs(1));
@@ -61,7 +70,7 @@ impl Action for KubeletRestart {
         if drains && !context.check {
             await_proxies(context, &api).await?;
         }
-        let mut outcome = Outcome::default().with("drain", drains);
+        let mut outcome = Outcome::from_output(&Restart { drain: drains, services: &services });
         if !drains && !services.is_empty() {
             let text = format!(
                 "the restart of the kubelet on {host} interrupts {} until the next probe",
@@ -69,7 +78,7 @@ impl Action for KubeletRestart {
             );
             outcome = outcome.with("warnings", vec![text]);
         }
-        Ok(outcome.with("services", services))
+        Ok(outcome)
     }
 }
 
@@ -98,8 +107,8 @@ struct Exposure {
 impl Exposure {
     async fn find(api: &Api, host: &str) -> Result<Self, ApiError> {
         let (own, others): (Vec<_>, Vec<_>) =
-            node::all(api).await?.into_iter().partition(|node| node["metadata"]["name"] == host);
-        let version = own.first().and_then(|own| Version::parse(node::kubelet_version(own)));
+            node::all(api).await?.into_iter().partition(|node| node.name() == host);
+        let version = own.first().and_then(Node::kubelet);
         if version.is_none_or(|version| version.minor >= KEEPS_READINESS) {
             return Ok(Self::default());
         }
@@ -132,8 +141,8 @@ impl Exposure {
 }
 
 /// Returns whether a replacement can run on one of these nodes before the pod ends.
-fn can_move(pod: &Pod, nodes: &[Json]) -> bool {
+fn can_move(pod: &Pod, nodes: &[Node]) -> bool {
     pod.metadata.controller().is_some_and(|owner| owner.kind == "ReplicaSet")
         && !pod.has_writable_volume()
-        && nodes.iter().any(|node| is_ready(node) && tolerates_all(pod, node))
+        && nodes.iter().any(|node| node.is_ready() && tolerates_all(pod, node))
 }

@@ -9,18 +9,8 @@ pub(super) mod reconfigure;
 
 use std::collections::BTreeMap;
 
-use futures::stream::{self, StreamExt};
-
 use super::precheck::few;
 use crate::actions::output::outcome;
-
-/// Number of hosts that are asked in parallel.
-const CONCURRENCY: usize = 50;
-
-/// Waits for the work on all hosts, and keeps their order.
-async fn on_each<T>(work: Vec<impl Future<Output = T>>) -> Vec<T> {
-    stream::iter(work).buffered(CONCURRENCY).collect().await
-}
 
 /// Returns each distinct line once, below the hosts that have it.
 fn by_line<'a>(lines: impl IntoIterator<Item = (&'a str, String)>) -> Vec<String> {

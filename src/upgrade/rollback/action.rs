@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures::stream::{self, StreamExt};
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,14 +11,14 @@ use serde_json::json;
 use super::input::Node;
 use super::objects::Recorded;
 use super::{Case, Host, Plan, World, backups, losses, nodes, preview};
+use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
-    Repeat, cluster, output,
+    Repeat, Roles, cluster, output,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::cluster::Cluster;
-use crate::kubernetes::{Api, ApiError, discovery, is_ready, node};
-use crate::upgrade::plan::kubelet;
+use crate::kubernetes::{Api, ApiError, discovery, node};
 use kup_host::module_utils::PlannedStep;
 use kup_host::module_utils::args::{self, Flag, Text, TextList};
 use kup_host::module_utils::programs::SAVED_STATES;
@@ -28,8 +27,6 @@ use kup_host::node::changes::Side;
 use kup_host::node::etcd_status::EtcdStatus;
 use kup_host::node::host_state::HostState;
 
-/// Number of hosts that are queried in parallel.
-pub(super) const CONCURRENCY: usize = 20;
 /// Number of attempts to reach the API, and the delay between them.
 const TRIES: usize = 3;
 const PAUSE: Duration = Duration::from_secs(3);
@@ -70,12 +67,6 @@ pub(crate) struct RollbackPlan {
     /// Return the reasons why a rollback is not possible as `problems`, instead of failing. Default: false.
     #[serde(default)]
     tolerant: Flag,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 /// The plan of a rollback, as it is shown.
@@ -98,19 +89,21 @@ fn folder() -> Text {
 impl Action for RollbackPlan {
     const DECLARATION: Declaration =
         Declaration::new("rollback_plan", Repeat::Reads, Locking::None, ClusterEffect::None)
-            .with_part(Part::Rollback);
+            .with_part(Part::Rollback)
+            .step();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Rollback>];
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let given = self.version.as_ref().map(|text| text.0.as_str()).filter(|t| !t.is_empty());
         let wanted = given.map(args::version);
         let inventory = &context.session.hosts;
         let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
-        let mut control_planes = inventory.group(&self.control_planes.0);
-        let mut workers = inventory.group(&self.workers.0);
-        workers.retain(|host| !control_planes.contains(host) && of_play.contains(host));
+        let Roles { mut control_planes, mut workers } =
+            context.session.roles(&self.control_planes.0, &self.workers.0);
+        workers.retain(|host| of_play.contains(host));
         control_planes.retain(|host| of_play.contains(host));
         let all = control_planes.iter().chain(&workers).cloned().collect();
         let (hosts, api) = tokio::join!(self.hosts(context, all), self.api(context));
@@ -204,10 +197,10 @@ impl RollbackPlan {
         names: Vec<String>,
     ) -> BTreeMap<String, Result<Host, String>> {
         let asked = names.into_iter().map(|name| async move {
-            let host = self.host(context, &name).await.map_err(|error| message(&error));
+            let host = self.host(context, &name).await.map_err(Error::message);
             (name, host)
         });
-        stream::iter(asked).buffer_unordered(CONCURRENCY).collect().await
+        on_hosts(asked.collect()).await.into_iter().collect()
     }
 
     async fn host(&self, context: &Context, name: &str) -> Result<Host, Error> {
@@ -227,9 +220,8 @@ impl RollbackPlan {
 
     /// Returns a client, or the reason why the API is not available.
     async fn api(&self, context: &Context) -> Result<Api, String> {
-        let (kubeconfig, kube_context) = (self.kubeconfig.as_deref(), self.context.as_deref());
-        let api = cluster::api(context, kubeconfig, kube_context).await;
-        let api = api.map_err(|error| message(&error))?;
+        let api = cluster::api(context).await;
+        let api = api.map_err(Error::message)?;
         check_api(&api).await?;
         Ok(api)
     }
@@ -244,11 +236,10 @@ async fn read_cluster(api: &Api) -> Result<(Cluster, BTreeMap<String, Node>), Ap
     let (mut cluster, foreign, nodes) =
         tokio::try_join!(Cluster::read(api), discovery::foreign_groups(api), node::all(api))?;
     cluster.served.retain(|kind| !foreign.contains(&kind.group));
-    let nodes = nodes.iter().filter_map(|node| {
-        let created =
-            node["metadata"]["creationTimestamp"].as_str().and_then(|time| time.parse().ok());
-        let state = Node { created, kubelet: kubelet(node), is_ready: is_ready(node) };
-        Some((node["metadata"]["name"].as_str()?.to_owned(), state))
+    let nodes = nodes.iter().map(|node| {
+        let created = node.metadata.creation_timestamp;
+        let state = Node { created, kubelet: node.kubelet(), is_ready: node.is_ready() };
+        (node.name().to_owned(), state)
     });
     Ok((cluster, nodes.collect()))
 }
@@ -256,22 +247,13 @@ async fn read_cluster(api: &Api) -> Result<(Cluster, BTreeMap<String, Node>), Ap
 /// Checks that the API responds, with fewer retries than other requests, to detect an unavailable
 /// API quickly.
 async fn check_api(api: &Api) -> Result<(), String> {
-    let mut last_error = String::new();
-    for _ in 0..TRIES {
-        match api.ready().await {
-            Ok(()) => return Ok(()),
-            Err(error) => last_error = error.to_string(),
+    for _ in 1..TRIES {
+        if api.ready().await.is_ok() {
+            return Ok(());
         }
         tokio::time::sleep(PAUSE).await;
     }
-    Err(last_error)
-}
-
-fn message(error: &Error) -> String {
-    match error {
-        Error::Failed(failure) => failure.msg.clone(),
-        Error::Unreachable(msg) => msg.clone(),
-    }
+    api.ready().await.map_err(|error| error.to_string())
 }
 
 fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, Error> {

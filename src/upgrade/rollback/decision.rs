@@ -6,10 +6,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, json};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat,
+    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat, Roles,
 };
-use crate::upgrade::plan::Inventory;
+use crate::upgrade::plan::usual_roles;
 use kup_host::module_utils::args::{Flag, Number};
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Variable with the reasons for a rollback.
 const REASONS: &str = "rollback_reasons";
@@ -94,7 +95,7 @@ impl Decision {
     /// Reads the variables in which older copies of the playbooks have it.
     fn from_variables(context: &Context) -> Self {
         let hosts = &context.session.hosts;
-        let Inventory { control_planes, workers } = Inventory::from_context(context);
+        let Roles { control_planes, workers } = usual_roles(context);
         let sources = [
             (FailedPart::ControlPlane, &control_planes, "upgrade_failed"),
             (FailedPart::Worker, &workers, "upgrade_failed"),
@@ -117,10 +118,18 @@ impl Decision {
     }
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Decided {
+    /// Reasons to roll back; empty if the upgrade continues.
+    reasons: Vec<String>,
+}
+
 impl Action for RollbackDecision {
     const DECLARATION: Declaration =
-        Declaration::new("rollback_decision", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("rollback_decision", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .step();
     const ONCE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Decided>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if !self.enabled.0 {
@@ -139,7 +148,7 @@ impl Action for RollbackDecision {
         let variables =
             [(REASONS.to_owned(), json!(reasons)), ("failed_steps".to_owned(), json!(failed))];
         context.effect(Effect::Chosen(Map::from_iter(variables)));
-        Ok(Outcome::default().with("reasons", reasons))
+        Ok(Outcome::from_output(&Decided { reasons }))
     }
 }
 

@@ -13,6 +13,7 @@ use crate::kubernetes::objects::recreatable;
 use crate::kubernetes::{Api, ApiError, Query, Resource, discovery};
 use kup_host::module_utils::args::{self, Text, TextList};
 use kup_host::module_utils::glob;
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::changes::objects::ChangesHost;
 use kup_host::node::changes::{Change, Side, State, Undone};
 use kup_host::version::Version;
@@ -72,14 +73,22 @@ pub(crate) struct Recorded {
     change: Change,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Restored {
+    /// For `undone`: the objects that were restored.
+    restored: Vec<String>,
+}
+
 impl Action for ClusterChanges {
     const DECLARATION: Declaration = Declaration::new(
         "cluster_changes",
         Repeat::Converges,
         Locking::TakesUnless(&["listed"]),
         ClusterEffect::Changes,
-    );
+    )
+    .step();
     const ONCE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Restored>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let text = &self.version.0;
@@ -98,7 +107,7 @@ impl Action for ClusterChanges {
             _ if context.check => return Ok(Outcome::default()),
             Step::Forgotten => ChangesHost::forget(version),
             Step::Begun | Step::Ended => {
-                let api = cluster::api(context, None, None).await?;
+                let api = cluster::api(context).await?;
                 let objects = comparable(&Live::read(&api, &self.include.0).await?);
                 if self.state == Step::Ended {
                     ChangesHost::end(version, objects)
@@ -122,9 +131,9 @@ impl Action for ClusterChanges {
 impl ClusterChanges {
     async fn undo(&self, context: &Context, version: Version) -> Result<Outcome, Error> {
         let Some(recorded) = Recorded::read(context, version).await? else {
-            return Ok(Outcome::default().with("restored", json!([])));
+            return Ok(Outcome::from_output(&Restored { restored: Vec::new() }));
         };
-        let api = cluster::api(context, None, None).await?;
+        let api = cluster::api(context).await?;
         let (mut restored, mut attempts) = (Vec::new(), 0);
         loop {
             attempts += 1;
@@ -148,7 +157,9 @@ impl ClusterChanges {
                 Err(error) if error.code() == Some(409) && attempts < ATTEMPTS => {}
                 Err(error) => return Err(error.into()),
                 Ok(()) => {
-                    return Ok(Outcome::changed(!restored.is_empty()).with("restored", restored));
+                    return Ok(
+                        Outcome::changed(!restored.is_empty()).with_output(&Restored { restored })
+                    );
                 }
             }
         }

@@ -1,13 +1,12 @@
 //! The part of a rollback's plan that compares three states: later changes that are kept, and conflicts.
 
-use futures::stream::{self, StreamExt};
 use serde_json::Value as Json;
 
 use super::World;
-use super::action::CONCURRENCY;
 use super::case::Case;
 use super::host_plan::HostPlan;
 use super::plan::Plan;
+use crate::actions::call::on_hosts;
 use crate::actions::{Context, Error};
 use crate::kubernetes::Api;
 use kup_host::node::changes::Side;
@@ -36,14 +35,12 @@ pub(super) async fn add(
             .filter(|(is_restored, _)| *is_restored)
             .map(|(_, arguments)| (name.clone(), arguments))
     });
-    let asked = questions.collect::<Vec<_>>().into_iter().map(|(name, arguments)| async move {
+    let asked = questions.map(|(name, arguments)| async move {
         let answer = ask(context, &name, &arguments, is_restore).await;
         (name, arguments, answer)
     });
     let (mut problems, mut unknown) = (Vec::new(), Vec::new());
-    for (name, arguments, answer) in
-        stream::iter(asked).buffered(CONCURRENCY).collect::<Vec<_>>().await
-    {
+    for (name, arguments, answer) in on_hosts(asked.collect()).await {
         let (preview, back) = match (answer, plan.hosts.get_mut(&name)) {
             (Ok(preview), Some(back)) => (preview, back),
             (answer, _) => {

@@ -37,7 +37,7 @@ pub(crate) struct Members {
 
 impl Action for RestorePlan {
     const DECLARATION: Declaration =
-        Declaration::new("restore_plan", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("restore_plan", Repeat::Reads, Locking::None, ClusterEffect::None).step();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Members>];
     const ONCE: bool = true;
 
@@ -114,7 +114,7 @@ struct Checked {
 
 impl Action for RestoreCheck {
     const DECLARATION: Declaration =
-        Declaration::new("restore_check", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("restore_check", Repeat::Reads, Locking::None, ClusterEffect::None).step();
     const ONCE: bool = true;
 
     async fn run(self, _: &Context) -> Result<Outcome, Error> {

@@ -1,15 +1,14 @@
 //! Module `rollback_trial`: starts the previous version with today's data and settings.
 
-use futures::stream::{self, StreamExt};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::action::CONCURRENCY;
 use super::case::Case;
 use super::host_plan::HostPlan;
 use super::losses;
 use super::plan::Plan;
+use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
@@ -47,7 +46,8 @@ pub(crate) struct RollbackTrial {
 
 impl Action for RollbackTrial {
     const DECLARATION: Declaration =
-        Declaration::new("rollback_trial", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("rollback_trial", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .step();
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
 
@@ -68,9 +68,7 @@ impl Action for RollbackTrial {
             .hosts
             .iter()
             .map(|(name, back)| self.try_host(context, &plan, (name, back), reader == Some(name)));
-        for tried in
-            stream::iter(hosts.collect::<Vec<_>>()).buffered(CONCURRENCY).collect::<Vec<_>>().await
-        {
+        for tried in on_hosts(hosts.collect()).await {
             let mut tried = tried?;
             tried.findings.append(&mut examination.findings);
             examination = if tried.kinds > 0 {
@@ -138,7 +136,7 @@ impl RollbackTrial {
 }
 
 async fn examine(context: &Context, copy: &Copy<'_>, version: &str) -> Result<Examination, Error> {
-    let (current, previous) = (cluster::api(context, None, None).await?, copy.connect().await?.api);
+    let (current, previous) = (cluster::api(context).await?, copy.connect().await?.api);
     context.progress("reading all objects with the previous API server");
     let mut examination = read_all(&current, &previous).await?;
     examination.findings.extend(losses::compare(&current, &previous, version).await?);

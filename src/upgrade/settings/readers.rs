@@ -30,7 +30,9 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
         "drain_budget_policies" => budget_policies,
         "drain_order" => |value| pod_groups("order", value),
         "drain_wait_for" => |value| pod_groups("wait_for", value),
-        "kube_programs" => |value| accepts("precheck", json!({"version": "", "programs": value})),
+        "kube_programs" => {
+            |value| accepts("precheck", json!({"version": "1.0.0", "programs": value}))
+        }
         "kube_version" => target,
         "maintenance_window" => window,
         "notifications" => notifications,

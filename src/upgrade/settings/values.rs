@@ -3,6 +3,7 @@
 use serde_json::Value as Json;
 
 use super::{Settings, UserSetting, readers};
+use crate::actions::Roles;
 use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::playbook::serial;
 use crate::source::{Error, Node, suggest};
@@ -87,10 +88,7 @@ impl Settings<'_> {
     /// Returns the workers without those that are control planes too.
     fn workers(&self) -> Vec<String> {
         let inventory = self.prepared.manager.inventory();
-        let control_planes = inventory.group_hosts(CONTROL_PLANES);
-        let mut workers = inventory.group_hosts(WORKERS);
-        workers.retain(|host| !control_planes.contains(host));
-        workers
+        Roles::new(inventory.group_hosts(CONTROL_PLANES), inventory.group_hosts(WORKERS)).workers
     }
 
     /// Checks that the canary is a worker.

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use serde_json::{Map, Value as Json, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::actions::{Context, Error, Failure, Outcome, Remote, cluster};
 use crate::events::EXPLANATION;
@@ -123,25 +124,29 @@ pub(crate) fn skipped_in_check_mode() -> Outcome {
         .with("msg", "the trial downloads images, which check mode does not")
 }
 
+/// The extent of a trial.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Extent<'a> {
+    /// Number of kinds that the API server has read.
+    pub kinds: usize,
+    /// Number of objects that it has read.
+    pub objects: usize,
+    /// Number of manifests that were tried.
+    pub manifests: usize,
+    /// Memory that the trial has used.
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
+    pub memory: &'a Option<Usage>,
+}
+
 /// Builds the outcome; findings that prevent the upgrade fail the task.
 pub(crate) fn outcome(
     report: &Report,
     examination: &Examination,
     manifests: usize,
 ) -> Result<Outcome, Error> {
-    let result = serde_json::to_value(report).map_err(|error| Error::failed(error.to_string()))?;
-    let Json::Object(mut result) = result else {
-        return Err(Error::failed("the report is not a mapping"));
-    };
-    let summary: Map<String, Json> = [
-        ("kinds".to_owned(), json!(examination.kinds)),
-        ("objects".to_owned(), json!(examination.objects)),
-        ("manifests".to_owned(), json!(manifests)),
-        ("memory".to_owned(), json!(examination.memory)),
-    ]
-    .into_iter()
-    .collect();
-    result.extend(summary);
+    let Examination { kinds, objects, memory, .. } = examination;
+    let extent = Extent { kinds: *kinds, objects: *objects, manifests, memory };
+    let Outcome { result, .. } = Outcome::from_output(report).with_output(&extent);
     let lines: Vec<_> = report.findings.iter().map(Finding::line).collect();
     if report.errors == 0 {
         let outcome = Outcome { result, ..Outcome::default() };

@@ -19,11 +19,13 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Remote, Repeat, cluster,
 };
 use crate::kubernetes::{Api, ApiPath};
-use kup_host::module_utils::args::{self, HostPath};
+use kup_host::module_utils::args::HostPath;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::emulation::Step;
 use kup_host::node::trial_host::TrialHost;
+use kup_host::version::Version;
 
 /// Starts etcd and the API server of the next version on a copy of the cluster, isolated on the first control plane,
 /// and fails if a component refuses its settings, an object cannot be read, or a manifest is refused. The cluster is
@@ -33,7 +35,7 @@ use kup_host::node::trial_host::TrialHost;
 pub(super) struct Trial {
     /// Kubernetes version to try, with or without a leading `v`.
     #[serde(alias = "kube_version", alias = "to")]
-    version: Text,
+    version: Version,
     /// Version of the packages, exact or with `*` as a wildcard. Default: any package of the version.
     package_version: Option<Text>,
     /// Package repository, as `address` of `kube_repository`. Default: `switch`.
@@ -63,11 +65,6 @@ pub(super) struct Trial {
     /// Step of an upgrade in two steps. Default: `whole`.
     #[serde(default)]
     step: Step,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are in this
-    /// inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 fn switch() -> Text {
@@ -79,9 +76,11 @@ impl Action for Trial {
         Declaration::new("trial", Repeat::Reads, Locking::None, ClusterEffect::None);
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Report>, schema_of::<copy::Extent>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let target = args::version(&self.version.0)?;
+        let target = self.version;
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         // Mistakes in files are found before anything starts.
         let paths: Vec<_> = self.manifests.0.iter().map(PathBuf::from).collect();
@@ -89,9 +88,8 @@ impl Action for Trial {
         if context.check {
             return Ok(copy::skipped_in_check_mode());
         }
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
-        let remote = cluster::control_plane_of(context, self.kubeconfig.as_deref())?;
+        let api = cluster::api(context).await?;
+        let remote = cluster::control_plane_of(context, context.access.kubeconfig.as_deref())?;
         let version = api.get(&ApiPath::fixed("/version")).await?;
         let version = version.get("gitVersion").and_then(Json::as_str).map(str::to_owned);
         let mut planes = cluster::control_plane_names(context);

@@ -16,6 +16,7 @@ use crate::kubernetes::patience::Patience;
 use crate::kubernetes::poll::Poll;
 use crate::upgrade::guard::workloads::baseline;
 use kup_host::module_utils::args::{Flag, Number, TextList};
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Longest interval between checks while objects may recover.
 const PAUSE: Duration = Duration::from_secs(3);
@@ -47,22 +48,17 @@ pub(crate) struct K8sHealth {
     /// List the unhealthy objects in the summary of the run. Default: false.
     #[serde(default)]
     report: Flag,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 impl Action for K8sHealth {
     const DECLARATION: Declaration =
         Declaration::new("k8s_health", Repeat::Reads, Locking::None, ClusterEffect::None);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Health>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let before = baseline(self.before.as_ref())?;
         let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
         let timeout = Duration::from_secs(seconds);
@@ -152,9 +148,7 @@ fn outcome(
             format!("{count} objects were healthy before and are not any more: {}", named(broken))
         }
     };
-    let Json::Object(result) = json!(health) else {
-        return Err(Error::failed("the health is not a mapping"));
-    };
+    let Outcome { result, .. } = Outcome::from_output(health);
     if broken.is_empty() {
         return Ok(Outcome { result, ..Outcome::default() }
             .with("msg", msg)

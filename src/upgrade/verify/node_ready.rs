@@ -10,7 +10,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::poll::Poll;
-use crate::kubernetes::{Api, CollectionPath, is_ready, node};
+use crate::kubernetes::{Api, CollectionPath, Node, node};
 use kup_host::module_utils::args::{Number, Text};
 
 /// Longest interval between checks.
@@ -29,26 +29,19 @@ pub(crate) struct NodeReady {
     /// Maximum time to wait in seconds. Default: 300.
     #[serde(default = "super::default_timeout")]
     timeout: Number,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 impl Action for NodeReady {
     const DECLARATION: Declaration =
         Declaration::new("node_ready", Repeat::Reads, Locking::None, ClusterEffect::None);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if context.check {
             return Ok(Outcome::default());
         }
-        let api =
-            cluster::persistent_api(context, self.kubeconfig.as_deref(), self.context.as_deref())
-                .await?;
+        let api = cluster::persistent_api(context).await?;
         let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
         let poll = Poll::new(Duration::from_secs(seconds), PAUSE).with_backoff();
         let (api, name) = (api.with_end(poll.end()), &context.host);
@@ -92,14 +85,13 @@ async fn has_renewed(api: &Api, name: &str, first: &mut Option<Json>) -> Result<
 }
 
 /// Returns the reason why a node is not Ready with this version of the kubelet, which can be empty.
-pub(super) fn obstacle(node: &Json, version: &str) -> Option<String> {
-    let running = node::kubelet_version(node);
+pub(super) fn obstacle(node: &Node, version: &str) -> Option<String> {
+    let running = node.kubelet_version();
     if !version.is_empty() && running.trim_start_matches('v') != version {
         return Some(format!("it runs kubelet {running}, not v{version}"));
     }
-    let conditions = node["status"]["conditions"].as_array().into_iter().flatten();
     let message =
-        conditions.filter(|it| it["type"] == "Ready").find_map(|it| it["message"].as_str());
+        node.condition("Ready").map(|ready| &ready.message).filter(|text| !text.is_empty());
     let message = message.map(|text| format!(": {text}")).unwrap_or_default();
-    (!is_ready(node)).then(|| format!("it is not Ready{message}"))
+    (!node.is_ready()).then(|| format!("it is not Ready{message}"))
 }

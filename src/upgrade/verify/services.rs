@@ -23,20 +23,15 @@ const START: Duration = Duration::from_secs(10);
 /// a ready pod. It also starts while the API is away, and does nothing in check mode.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct WatchServices {
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
-}
+pub(crate) struct WatchServices {}
 
 impl Action for WatchServices {
     const DECLARATION: Declaration =
-        Declaration::new("watch_services", Repeat::InRun, Locking::None, ClusterEffect::None);
+        Declaration::new("watch_services", Repeat::InRun, Locking::None, ClusterEffect::None)
+            .step();
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let undo = &context.session.undo;
@@ -44,8 +39,7 @@ impl Action for WatchServices {
         let Some(journal) = context.session.guard.journal().filter(|_| is_needed) else {
             return Ok(Outcome::default());
         };
-        let (kubeconfig, name) = (self.kubeconfig.as_deref(), self.context.as_deref());
-        let api = cluster::persistent_api(context, kubeconfig, name).await;
+        let api = cluster::persistent_api(context).await;
         let observed = Arc::new(Notify::new());
         let first = observed.clone();
         let record = move |observation| {

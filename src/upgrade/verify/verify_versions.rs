@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::node_ready::obstacle;
@@ -12,9 +12,9 @@ use crate::actions::{
 };
 use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::poll::Poll;
-use crate::kubernetes::{CollectionPath, Query, components, is_ready, node};
-use crate::upgrade::plan;
+use crate::kubernetes::{CollectionPath, Node, Query, components, is_ready, node};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::emulation;
 use kup_host::node::layout::{COMPONENTS, STATIC_PODS};
 
@@ -43,12 +43,6 @@ pub(crate) struct VerifyVersions {
     /// Seconds to wait for components, and for nodes that were Ready a moment ago. Default: 300.
     #[serde(default = "super::default_timeout")]
     timeout: Number,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 /// A reason why the cluster is not as expected.
@@ -61,14 +55,23 @@ struct Problem {
 /// Time for which a node with the right version may become Ready: an interrupted run may just have restarted its kubelet.
 const NODE_TIME: Duration = Duration::from_secs(30);
 
+#[derive(Serialize, JsonSchema)]
+struct Verified<'a> {
+    /// Version of the control plane.
+    version: &'a str,
+    /// Minor version that it emulates, if any.
+    emulates: Option<&'a str>,
+}
+
 impl Action for VerifyVersions {
     const DECLARATION: Declaration =
         Declaration::new("verify_versions", Repeat::Reads, Locking::None, ClusterEffect::None);
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Verified>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let inventory = &context.session.hosts;
         let hosts = [inventory.group(CONTROL_PLANES), inventory.group(WORKERS)].concat();
         let query =
@@ -78,7 +81,7 @@ impl Action for VerifyVersions {
         loop {
             let mut nodes = node::all(&api).await?;
             // Other nodes were not changed.
-            nodes.retain(|node| hosts.iter().any(|host| node["metadata"]["name"] == **host));
+            nodes.retain(|node| hosts.iter().any(|host| node.name() == *host));
             let own = match self.expected(&nodes, &context.host) {
                 Err(_) if context.check => return Ok(Outcome::default()),
                 version => version?,
@@ -96,16 +99,13 @@ impl Action for VerifyVersions {
                 emulating.filter(|_| self.version.0.is_empty()).map_or(&own, |it| &it.version);
             let problems = nodes.iter().filter_map(|node| too_new(node, emulates?));
             let problems = problems.chain(nodes.iter().filter_map(|node| {
-                let is_exempt =
-                    self.any_kubelet.0.iter().any(|name| node["metadata"]["name"] == **name);
+                let is_exempt = self.any_kubelet.0.iter().any(|name| node.name() == *name);
                 node_problem(node, if is_exempt { "" } else { kubelet }, waits)
             }));
             let problems: Vec<_> =
                 problems.chain(pods.iter().filter_map(|pod| pod_problem(pod, version))).collect();
             if problems.is_empty() || context.check {
-                return Ok(Outcome::default()
-                    .with("version", version.clone())
-                    .with("emulates", emulates));
+                return Ok(Outcome::from_output(&Verified { version, emulates }));
             }
             let texts: Vec<_> = problems.iter().map(|problem| &*problem.text).collect();
             if poll.has_expired() || problems.iter().any(|problem| !problem.may_heal) {
@@ -119,9 +119,9 @@ impl Action for VerifyVersions {
 
 impl VerifyVersions {
     /// Returns the expected version, without `v`.
-    fn expected(&self, nodes: &[Json], host: &str) -> Result<String, Error> {
-        let own = nodes.iter().find(|node| node["metadata"]["name"] == host);
-        let own = own.map(node::kubelet_version).filter(|version| !version.is_empty());
+    fn expected(&self, nodes: &[Node], host: &str) -> Result<String, Error> {
+        let own = nodes.iter().find(|node| node.name() == host);
+        let own = own.map(Node::kubelet_version).filter(|version| !version.is_empty());
         let version = Some(&*self.version.0).filter(|version| !version.is_empty()).or(own);
         version.map(|version| version.trim_start_matches('v').to_owned()).ok_or_else(|| {
             Error::failed(format!("cannot determine the version: the cluster has no node {host}"))
@@ -130,9 +130,9 @@ impl VerifyVersions {
 }
 
 /// Checks a node; `waits` if there is time for it to become Ready.
-fn node_problem(node: &Json, kubelet: &str, waits: bool) -> Option<Problem> {
-    let name = node["metadata"]["name"].as_str().unwrap_or_default();
-    if node::is_cordoned_by_run(node) {
+fn node_problem(node: &Node, kubelet: &str, waits: bool) -> Option<Problem> {
+    let name = node.name();
+    if node.is_cordoned_by_run() {
         return Some(Problem {
             text: format!("node {name}: kup-play has left it cordoned"),
             may_heal: false,
@@ -143,10 +143,10 @@ fn node_problem(node: &Json, kubelet: &str, waits: bool) -> Option<Problem> {
     Some(Problem { text: format!("node {name}: {reason}"), may_heal: waits && is_only_unready })
 }
 
-fn too_new(node: &Json, emulated: &str) -> Option<Problem> {
+fn too_new(node: &Node, emulated: &str) -> Option<Problem> {
     let limit = emulation::parse(emulated)?;
-    let version = plan::kubelet(node).filter(|version| version.minor > limit.minor)?;
-    let name = node["metadata"]["name"].as_str()?;
+    let version = node.kubelet().filter(|version| version.minor > limit.minor)?;
+    let name = node.name();
     let text =
         format!("node {name}: its kubelet {version} is newer than the emulated version {emulated}");
     Some(Problem { text, may_heal: false })
@@ -181,10 +181,11 @@ mod tests {
     #[test]
     fn node_needs_the_version_and_is_awaited_only_with_it() {
         let node = |version: &str, is_ready| {
-            json!({"metadata": {"name": "w1"},
-                "status": {"nodeInfo": {"kubeletVersion": version}, "conditions": conditions(is_ready)}})
+            let node = json!({"metadata": {"name": "w1"},
+                "status": {"nodeInfo": {"kubeletVersion": version}, "conditions": conditions(is_ready)}});
+            Node::read(&node).expect("a node")
         };
-        let check = |node: Json, kubelet| found(node_problem(&node, kubelet, true));
+        let check = |node: Node, kubelet| found(node_problem(&node, kubelet, true));
         assert_eq!(check(node("v1.33.4", true), "1.33.4"), None);
         assert_eq!(check(node("v1.32.3", true), ""), None);
         let older = "node w1: it runs kubelet v1.32.3, not v1.33.4".to_owned();

@@ -1,20 +1,20 @@
 //! Module `k8s_versions`: versions of all components of a cluster.
 
-use futures::stream::{self, StreamExt};
+use std::collections::BTreeMap;
+
 use jiff::ZonedDateTime;
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Map, json};
+use serde::{Deserialize, Serialize};
 
+use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::components::{self, Component};
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, node};
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::host_state::HostState;
 
-/// Number of hosts that are queried in parallel.
-const CONCURRENCY: usize = 20;
 static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 /// Packages that are not part of a node's status.
 const PACKAGES: [&str; 2] = ["kubeadm", "kubectl"];
@@ -23,13 +23,20 @@ const PACKAGES: [&str; 2] = ["kubeadm", "kubectl"];
 /// compares them with the version skew policy, and tells how long the version is supported.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct K8sVersions {
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
+pub(crate) struct K8sVersions {}
+
+#[derive(Serialize, JsonSchema)]
+struct Versions {
+    /// Each component with its `name`, `host` and `version`, and the `problem` if it violates the skew policy.
+    #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
+    components: Vec<Component>,
+    /// The minor `version`, the day on which its support `ends`, and whether it `has_ended`.
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
+    support: Option<components::Support>,
+    /// Number of components with a problem.
+    problems: usize,
+    /// Hosts that could not be asked, each with the reason.
+    unread: BTreeMap<String, String>,
 }
 
 impl Action for K8sVersions {
@@ -37,32 +44,28 @@ impl Action for K8sVersions {
         Declaration::new("k8s_versions", Repeat::Reads, Locking::None, ClusterEffect::None);
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Versions>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let hosts = cluster::hosts_in(context, "ansible_play_hosts_all");
         let asked = hosts.into_iter().map(|host| async move {
             (packages(context, &host).await.map_err(Error::message), host)
         });
-        let (pods, hosts) =
-            tokio::join!(read(&api), stream::iter(asked).buffered(CONCURRENCY).collect::<Vec<_>>());
+        let (pods, hosts) = tokio::join!(read(&api), on_hosts(asked.collect()));
         let mut found = pods?;
-        let mut unread = Map::new();
+        let mut unread = BTreeMap::new();
         for (packages, host) in hosts {
             match packages {
                 Ok(packages) => found.extend(packages),
-                Err(why) => drop(unread.insert(host, why.into())),
+                Err(why) => drop(unread.insert(host, why)),
             }
         }
         components::check(&mut found);
         let support = components::support(&found, ZonedDateTime::now().date());
         let problems = found.iter().filter(|component| component.problem.is_some()).count();
-        Ok(Outcome::default()
-            .with("components", json!(found))
-            .with("support", json!(support))
-            .with("problems", problems)
-            .with("unread", unread))
+        Ok(Outcome::from_output(&Versions { components: found, support, problems, unread }))
     }
 }
 

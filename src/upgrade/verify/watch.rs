@@ -31,12 +31,6 @@ pub(crate) struct K8sWatch {
     /// Print one view and end. Default: false.
     #[serde(default)]
     once: Flag,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<String>,
 }
 
 fn two() -> Number {
@@ -48,10 +42,10 @@ impl Action for K8sWatch {
         Declaration::new("k8s_watch", Repeat::Reads, Locking::None, ClusterEffect::None);
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let api =
-            cluster::api(context, self.kubeconfig.as_deref(), self.context.as_deref()).await?;
+        let api = cluster::api(context).await?;
         let api = api.with_patience(PATIENCE);
         let pause = Duration::from_secs(u64::try_from(self.interval.0).unwrap_or(0).max(1));
         loop {

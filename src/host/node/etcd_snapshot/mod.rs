@@ -2,6 +2,7 @@
 //! restores a member from one.
 
 mod restore;
+mod results;
 mod revision;
 mod status;
 mod verify;
@@ -18,13 +19,15 @@ use crate::deletion::is_snapshot;
 use crate::module_utils::args::Number;
 use crate::module_utils::files::cannot;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
 };
 use crate::node::etcd::data::free_space;
 use crate::node::etcd::tool::Tool;
 use crate::node::etcd::{Client, LocalMember};
 use crate::node::layout::Root;
 use restore::{Restore, cluster_text};
+pub use results::Snapshot;
+use results::{Checked, Preview, Saved};
 use status::Status;
 
 /// Prefix of snapshot names.
@@ -88,6 +91,7 @@ impl Module for EtcdSnapshot {
         ClusterEffect::Changes,
     )
     .with_part(Part::Backup);
+    const RESULTS: &'static [SchemaOf] = results::ALL;
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         match self.state {
@@ -124,7 +128,7 @@ impl EtcdSnapshot {
             let name = member.image.rsplit_once(':').map_or(&*member.image, |(name, _)| name);
             member.image = format!("{name}:{tag}");
         }
-        let outcome = describe_snapshot(Outcome::default(), path)?;
+        let snapshot = describe_snapshot(path)?;
         // Whoever names an etcd wants to restore the snapshot.
         let tool = Tool::find(context, &member.image);
         let bumps = match (tool, &self.image_tag) {
@@ -134,16 +138,16 @@ impl EtcdSnapshot {
         if self.image_tag.is_some() {
             restore::check_space(&member.data_dir, path)?;
         }
-        let outcome = outcome.with("bumps", bumps);
-        match (&self.sha256, outcome.result.get("sha256").and_then(Json::as_str)) {
-            (Some(wanted), Some(is)) if !wanted.eq_ignore_ascii_case(is) => {
-                let path = path.display();
-                Err(Failure::new(format!(
-                    "checksum mismatch of {path}: its SHA-256 is {is}, not {wanted}"
-                )))
-            }
-            _ => Ok(outcome),
+
+        if let Some(wanted) =
+            self.sha256.as_ref().filter(|wanted| !wanted.eq_ignore_ascii_case(&snapshot.sha256))
+        {
+            let Snapshot { path, sha256, .. } = snapshot;
+            return Err(Failure::new(format!(
+                "checksum mismatch of {path}: its SHA-256 is {sha256}, not {wanted}"
+            )));
         }
+        Ok(Outcome::from_output(&snapshot).with_output(&Checked { bumps }))
     }
 
     fn restore(&self, context: &Context) -> Result<Outcome, Failure> {
@@ -172,7 +176,7 @@ impl EtcdSnapshot {
             require_space(shared, database)?;
         }
         if context.check {
-            return Ok(Outcome::changed(true).with("database_size", database));
+            return Ok(Outcome::changed(true).with_output(&Preview { database_size: database }));
         }
         fs::DirBuilder::new()
             .recursive(true)
@@ -185,10 +189,10 @@ impl EtcdSnapshot {
         let saved = client.save(context, &partial).and_then(|()| {
             fs::set_permissions(&partial, fs::Permissions::from_mode(0o600))
                 .map_err(|error| cannot("set the permissions of", &partial, &error))?;
-            describe_snapshot(Outcome::changed(true), &partial)
+            describe_snapshot(&partial)
         });
-        let outcome = match saved {
-            Ok(outcome) => outcome,
+        let snapshot = match saved {
+            Ok(snapshot) => snapshot,
             Err(failure) => {
                 // Removes the incomplete snapshot, and the partial file of etcdctl.
                 let _ = fs::remove_file(&partial);
@@ -198,7 +202,8 @@ impl EtcdSnapshot {
         };
         fs::rename(&partial, &path).map_err(|error| cannot("create", &path, &error))?;
         let removed = self.remove_old()?;
-        Ok(outcome.with("path", path.display().to_string()).with("removed", removed))
+        let snapshot = Snapshot { path: path.display().to_string(), ..snapshot };
+        Ok(Outcome::changed(true).with_output(&snapshot).with_output(&Saved { removed }))
     }
 
     /// Removes the oldest snapshots beyond `keep`. Their names sort by time.
@@ -228,18 +233,12 @@ impl EtcdSnapshot {
     }
 }
 
-/// Verifies a snapshot, and adds its checksum and status to the result.
-fn describe_snapshot(outcome: Outcome, path: &Path) -> Result<Outcome, Failure> {
+/// Verifies a snapshot, and returns its checksum and status.
+fn describe_snapshot(path: &Path) -> Result<Snapshot, Failure> {
     let sha256 = verify::verify(path)?;
-    let status = Status::read(path)?;
+    let Status { hash, revision, total_keys } = Status::read(path)?;
     let size = fs::metadata(path).map_err(|error| cannot("read", path, &error))?.len();
-    Ok(outcome
-        .with("path", path.display().to_string())
-        .with("sha256", sha256)
-        .with("hash", status.hash)
-        .with("revision", status.revision)
-        .with("total_keys", status.total_keys)
-        .with("size", size))
+    Ok(Snapshot { path: path.display().to_string(), sha256, hash, revision, total_keys, size })
 }
 
 /// Checks that a directory has space for a snapshot.

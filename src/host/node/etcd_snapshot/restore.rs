@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use super::results::RestoredMember;
 use super::status::Status;
 use super::{require_space, verify};
 use crate::module_utils::files::cannot;
@@ -215,18 +216,18 @@ impl Restore<'_> {
     }
 
     fn outcome(&self, changed: bool, done: &Restored) -> Outcome {
-        let lost = done.revision_before.map(|before| before.saturating_sub(done.revision));
-        Outcome::changed(changed)
-            .with("path", self.snapshot.display().to_string())
-            .with("data_dir", self.member.data_dir.display().to_string())
-            .with("member", self.member.name.clone())
-            .with("sha256", done.sha256.clone())
-            .with("revision", done.revision)
-            .with("revision_before", done.revision_before)
-            .with("lost_revisions", lost)
-            .with("bumped", done.bumped)
-            .with("tool", done.tool.clone())
-            .with("kept", done.kept.as_ref().map(|path| path.display().to_string()))
+        Outcome::changed(changed).with_output(&RestoredMember {
+            path: self.snapshot.display().to_string(),
+            data_dir: self.member.data_dir.display().to_string(),
+            member: &self.member.name,
+            sha256: &done.sha256,
+            revision: done.revision,
+            revision_before: done.revision_before,
+            lost_revisions: done.revision_before.map(|before| before.saturating_sub(done.revision)),
+            bumped: done.bumped,
+            tool: &done.tool,
+            kept: done.kept.as_ref().map(|path| path.display().to_string()),
+        })
     }
 }
 

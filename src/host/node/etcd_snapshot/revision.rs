@@ -18,6 +18,7 @@ use serde_json::{Value as Json, json};
 use ureq::Agent;
 use ureq::tls::{Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, parse_pem};
 
+use super::results::Advanced;
 use crate::module_utils::process::stop_requested;
 use crate::module_utils::{Context, Failure, Outcome};
 use crate::node::etcd::{Credentials, LocalMember};
@@ -40,7 +41,7 @@ pub(super) fn advance(
     let before = etcd.ask("range", &json!({"key": STANDARD.encode(KEY)}))?;
     let missing = revision.saturating_add(1).saturating_sub(before);
     if missing <= 0 {
-        return Ok(Outcome::default().with("revision", before));
+        return Ok(Outcome::from_output(&Advanced { revision: before, writes: None }));
     }
     if missing > MAX_WRITES {
         // The restore has succeeded, and the control plane stays down until it is started, so this
@@ -50,15 +51,17 @@ pub(super) fn advance(
              is too far to catch up; once the API is available, restart everything that watches \
              it, on all nodes"
         );
-        return Ok(Outcome::default().with("revision", before).with("warnings", vec![warning]));
+        return Ok(Outcome::from_output(&Advanced { revision: before, writes: None })
+            .with("warnings", vec![warning]));
     }
     if context.check {
-        return Ok(Outcome::changed(true).with("revision", before).with("writes", missing));
+        return Ok(Outcome::changed(true)
+            .with_output(&Advanced { revision: before, writes: Some(missing) }));
     }
     etcd.write(missing)?;
     let after = etcd.ask("deleterange", &json!({"key": STANDARD.encode(KEY)}))?;
     etcd.ask("compaction", &json!({"revision": after.to_string()}))?;
-    Ok(Outcome::changed(true).with("revision", after).with("writes", missing))
+    Ok(Outcome::changed(true).with_output(&Advanced { revision: after, writes: Some(missing) }))
 }
 
 /// A client for etcd's JSON gateway.

@@ -164,8 +164,12 @@ impl Module for HostState {
         ClusterEffect::Changes,
     )
     .with_part(declaration::Part::Backup);
-    const RESULTS: &'static [SchemaOf] =
-        &[schema_of::<Listed>, schema_of::<Checked>, schema_of::<Undone>];
+    const RESULTS: &'static [SchemaOf] = &[
+        schema_of::<save::SavedState>,
+        schema_of::<Listed>,
+        schema_of::<Checked>,
+        schema_of::<Undone>,
+    ];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         // An upgrade started by a killed run continues without it, and would be saved half-way or

@@ -3,6 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use schemars::JsonSchema;
+use serde::Serialize;
+
 use super::previous::{has_minor, source_files};
 use super::record::{FORMAT, Now, Record, left};
 use super::{RECORD, archive, backups, files, read_record, saved};
@@ -152,6 +155,20 @@ fn write(path: &Path, record: &Record) -> Result<(), Failure> {
     write_private(path, &mut text.as_slice())
 }
 
+#[derive(Serialize, JsonSchema)]
+pub(super) struct SavedState<'a> {
+    /// Directory of the saved state on the host.
+    pub path: &'a str,
+    /// For `saved`: the path of its archive.
+    pub archive: String,
+    /// Version to which a rollback returns.
+    pub version: &'a str,
+    /// For `saved`: the versions of the packages.
+    pub packages: &'a std::collections::BTreeMap<String, String>,
+    /// For `saved`: the time at which the state was saved.
+    pub saved_at: &'a str,
+}
+
 fn outcome(changed: bool, record: &Record, is_repository_switched: bool) -> Outcome {
     let state = Path::new(&record.path);
     // A rollback returns to the version of the kubelet.
@@ -163,11 +180,13 @@ fn outcome(changed: bool, record: &Record, is_repository_switched: bool) -> Outc
             at,
             is_repository_switched,
         }])
-        .with("path", record.path.clone())
-        .with("archive", archive(state).display().to_string())
-        .with("version", version)
-        .with("packages", serde_json::json!(record.host.packages))
-        .with("saved_at", record.at.clone());
+        .with_output(&SavedState {
+            path: &record.path,
+            archive: archive(state).display().to_string(),
+            version: &version,
+            packages: &record.host.packages,
+            saved_at: &record.at,
+        });
     match is_repository_switched {
         true => outcome.with("repository_switched", true).with(
             "msg",

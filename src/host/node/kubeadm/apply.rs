@@ -1,7 +1,6 @@
 //! `kubeadm upgrade apply`: upgrades the first control plane and the cluster.
 
-use serde_json::json;
-
+use super::results::Manifests;
 use super::state::{self, ControlPlane};
 use super::{Kubeadm, upgrade};
 use crate::module_utils::{Context, Failure, Outcome};
@@ -16,7 +15,9 @@ impl Kubeadm {
         // Later steps of the upgrade may be missing even if all pods have the target version.
         let cluster = state::cluster_version(context, &self.kubeconfig, self.upgrades_addons());
         if self.has_pods(&before, target) && cluster == Some(target) {
-            return Ok(self.complete(context, target)?.with("versions", json!(before.versions())));
+            return Ok(self
+                .complete(context, target)?
+                .with_output(&Manifests { versions: before.versions() }));
         }
         let program = self.program_version(context)?;
         let mut words = ["upgrade", "apply"].map(str::to_owned).to_vec();

@@ -1,9 +1,11 @@
 //! `kubeadm certs check-expiration`: prints a table up to 1.29, then JSON.
 
+use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::Kubeadm;
+use super::results::{Expirations, Printed};
 use crate::module_utils::{Context, Failure, Outcome};
 
 impl Kubeadm {
@@ -16,10 +18,9 @@ impl Kubeadm {
         }
         let output = self.must(self.process(context, &words), "certs check-expiration")?;
         let certs = parse(&output.stdout).map_err(Failure::new)?;
-        Ok(Outcome::default()
-            .with("certificates", json!(certs.certificates))
-            .with("authorities", json!(certs.authorities))
-            .with("stdout", output.stdout))
+        let Certificates { certificates, authorities } = certs;
+        Ok(Outcome::from_output(&Expirations { certificates, authorities })
+            .with_output(&Printed { stdout: &output.stdout }))
     }
 }
 
@@ -29,7 +30,7 @@ pub(super) struct Certificates {
     pub authorities: Vec<Certificate>,
 }
 
-#[derive(Debug, PartialEq, Serialize)]
+#[derive(Debug, PartialEq, Serialize, JsonSchema)]
 pub(super) struct Certificate {
     pub name: String,
     /// Expiration time as kubeadm prints it (in a table: `Nov 23, 2027 17:50 UTC`).

@@ -1,6 +1,7 @@
 //! `kubeadm upgrade diff`: shows how the manifests of static pods would change.
 
 use super::Kubeadm;
+use super::results::{Compared, Printed};
 use crate::module_utils::{Context, Failure, Outcome};
 
 impl Kubeadm {
@@ -10,10 +11,8 @@ impl Kubeadm {
         words.push(format!("--kubeconfig={}", self.kubeconfig));
         let output = self.must(self.process(context, &words), "upgrade diff")?;
         let (text, files) = parse(&output.stdout);
-        Ok(Outcome::default()
-            .with("diff_text", text)
-            .with("files", files)
-            .with("stdout", output.stdout))
+        Ok(Outcome::from_output(&Compared { diff_text: text, files })
+            .with_output(&Printed { stdout: &output.stdout }))
     }
 }
 

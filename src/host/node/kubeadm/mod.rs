@@ -14,6 +14,7 @@ mod mark;
 mod node;
 mod plan;
 mod preflight;
+mod results;
 mod safeguard;
 mod state;
 mod upgrade;
@@ -29,7 +30,8 @@ use super::emulation::Step;
 use crate::module_utils::args::{self, Flag, Number, Text, TextList};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
+    schema_of,
 };
 use crate::node::layout::{self, Root};
 pub(super) use crate::version::Version;
@@ -117,6 +119,17 @@ impl Module for Kubeadm {
     const DECLARATION: Declaration =
         Declaration::new("kubeadm", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
             .with_part(Part::Kubernetes);
+    const RESULTS: &'static [SchemaOf] = &[
+        schema_of::<results::Installed>,
+        schema_of::<results::Planned>,
+        schema_of::<results::Compared>,
+        schema_of::<results::Expirations>,
+        schema_of::<results::Manifests>,
+        schema_of::<results::Kubelet>,
+        schema_of::<results::DryRun>,
+        schema_of::<results::Checks>,
+        schema_of::<results::Printed>,
+    ];
 
     fn run(mut self, context: &Context) -> Result<Outcome, Failure> {
         if matches!(self.command, Command::Plan | Command::Apply | Command::Node) {
@@ -125,7 +138,7 @@ impl Module for Kubeadm {
         match self.command {
             Command::Version => {
                 let version = self.program_version(context)?;
-                Ok(Outcome::default().with("version", version.to_string()))
+                Ok(Outcome::from_output(&results::Installed { version: version.to_string() }))
             }
             Command::Plan => self.plan(context),
             Command::Diff => self.diff(context),

@@ -1,7 +1,6 @@
 //! `kubeadm upgrade node`: upgrades another control plane, or the configuration of a worker.
 
-use serde_json::json;
-
+use super::results::Kubelet;
 use super::state::{self, ControlPlane};
 use super::{Kubeadm, upgrade};
 use crate::module_utils::{Context, Failure, Outcome};
@@ -22,14 +21,16 @@ impl Kubeadm {
         // version, the upgrade is complete.
         let kubelet = kubelet::version(context)?;
         if pods_are_done && (kubelet == Some(target) || self.step == Step::Soak) {
-            return Ok(self.complete(context, target)?.with("kubelet", target.to_string()));
+            return Ok(self
+                .complete(context, target)?
+                .with_output(&Kubelet { kubelet: Some(target.to_string()) }));
         }
         upgrade::check_kubelet_version(kubelet, target)?;
         let program = self.program_version(context)?;
         let mut words = ["upgrade", "node"].map(str::to_owned).to_vec();
         words.extend(self.node_flags(program)?);
         let outcome = self.upgrade(context, words, "upgrade node", program, target)?;
-        Ok(outcome.with("kubelet", json!(kubelet.map(|version| version.to_string()))))
+        Ok(outcome.with_output(&Kubelet { kubelet: kubelet.map(|version| version.to_string()) }))
     }
 
     fn node_flags(&self, program: crate::version::Version) -> Result<Vec<String>, Failure> {

@@ -1,9 +1,11 @@
 //! `kubeadm upgrade plan`: prints a table up to 1.24, then JSON in two different forms.
 
+use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
-use super::{Kubeadm, preflight};
+use super::Kubeadm;
+use super::results::{Checks, Planned, Printed};
 use crate::module_utils::{Context, Failure, Outcome};
 
 impl Kubeadm {
@@ -21,12 +23,10 @@ impl Kubeadm {
         let output = self.run_checked(&self.process(context, &words))?;
         let output = self.judge(output, "upgrade plan")?;
         let plan = parse(&output.stdout).map_err(Failure::new)?;
-        Ok(Outcome::default()
-            .with("components", json!(plan.components))
-            .with("manual_upgrades", json!(plan.manual))
-            .with("preflight", json!(preflight::findings(&output.stderr)))
-            .with("stdout", output.stdout)
-            .with("stderr", output.stderr))
+        let planned = Planned { components: plan.components, manual_upgrades: plan.manual };
+        Ok(Outcome::from_output(&planned)
+            .with_output(&Checks::from(&output))
+            .with_output(&Printed { stdout: &output.stdout }))
     }
 }
 
@@ -38,7 +38,7 @@ pub(super) struct Plan {
     pub manual: Vec<String>,
 }
 
-#[derive(Debug, PartialEq, Serialize)]
+#[derive(Debug, PartialEq, Serialize, JsonSchema)]
 pub(super) struct Component {
     pub name: String,
     /// `None` if the component is not installed.

@@ -1,12 +1,13 @@
 //! Parser for the results of kubeadm's preflight checks.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// Name of the check of the host's kernel and control groups.
 pub(super) const SYSTEM: &str = "SystemVerification";
 
 /// A finding. `id` is its name for `--ignore-preflight-errors`.
-#[derive(Debug, PartialEq, Serialize)]
+#[derive(Debug, PartialEq, Serialize, JsonSchema)]
 pub(super) struct Finding {
     pub id: String,
     /// `error` or `warning`.

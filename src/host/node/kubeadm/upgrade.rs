@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
+use super::results::{Checks, DryRun, Manifests, Printed};
 use super::state::{self, ControlPlane};
 use super::{Kubeadm, Safeguard, dry_run, preflight};
 use crate::module_utils::process::{Output, Process};
@@ -40,9 +41,8 @@ impl Kubeadm {
             let output = self.run_upgrade(&words, what, |words| self.process(context, words))?;
             let after = dry_run::files(&output.stdout);
             let outcome = Outcome::changed(true)
-                .with("would_write", json!(after.keys().collect::<Vec<_>>()))
-                .with("preflight", json!(preflight::findings(&output.stderr)))
-                .with("stderr", output.stderr);
+                .with_output(&DryRun { would_write: after.keys().collect() })
+                .with_output(&Checks::from(&output));
             return Ok(with_diffs(outcome, &before, &after, context));
         }
         // If interrupted, it could leave manifests out of place.
@@ -76,12 +76,11 @@ impl Kubeadm {
                 ))
                 .with("stdout", output.stdout));
             }
-            outcome = outcome.with("versions", json!(now.versions()));
+            outcome = outcome.with_output(&Manifests { versions: now.versions() });
         }
         let outcome = outcome
-            .with("preflight", json!(preflight::findings(&output.stderr)))
-            .with("stdout", output.stdout)
-            .with("stderr", output.stderr);
+            .with_output(&Checks::from(&output))
+            .with_output(&Printed { stdout: &output.stdout });
         Ok(with_diffs(outcome, &before, &after, context))
     }
 

@@ -84,7 +84,8 @@ impl Module for NodeCertificates {
         Repeat::Converges,
         Locking::TakesUnless(&["listed"]),
         ClusterEffect::Changes,
-    );
+    )
+    .step();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Listed>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {

@@ -51,7 +51,7 @@ pub struct PrecheckHost {
 
 impl Module for PrecheckHost {
     const DECLARATION: Declaration =
-        Declaration::new("precheck_host", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("precheck_host", Repeat::Reads, Locking::None, ClusterEffect::None).step();
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let begun = Instant::now();

@@ -5,6 +5,7 @@
 //! | read a manifest | [`Manifest`] |
 //! | stop a pod until it is started | [`stop`] and [`start`], which move the manifest; then wait with [`is_running`] |
 //! | restart a pod with the same manifest | [`terminate`](super::signal::terminate) with [`Component::process`]; the kubelet starts it again |
+//! | run another image | [`set_image`] |
 //! | replace a manifest, or let kubeadm do that | [`outage`] |
 //! | wait until a new process is healthy | [`Component::wait`] |
 
@@ -20,7 +21,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use super::layout::{self, Root};
-use crate::module_utils::files::cannot;
+use crate::module_utils::files::{self, cannot};
 use crate::module_utils::{Failure, processes};
 pub(crate) use component::Component;
 pub(crate) use manifest::{Manifest, Mount};
@@ -113,6 +114,34 @@ pub(crate) fn start(root: Root, name: &str, check: bool) -> Result<bool, Failure
     Ok(true)
 }
 
+/// Changes the image of a component in its manifest, and nothing else in the file. Returns whether it was another one.
+pub(crate) fn set_image(root: Root, name: &str, image: &str, check: bool) -> Result<bool, Failure> {
+    let path = running_path(root, name);
+    let text = fs::read_to_string(&path).map_err(|error| cannot("read", &path, &error))?;
+    let manifest = Manifest::parse(name, &text);
+    if manifest.image() == Some(image) {
+        return Ok(false);
+    }
+
+    // Other containers can have the same image, so each occurrence is tried.
+    let old = manifest.image().unwrap_or(image);
+    let mut candidates = text.match_indices(old).map(|(start, _)| {
+        let mut candidate = text.clone();
+        candidate.replace_range(start..start + old.len(), image);
+        candidate
+    });
+    let changed =
+        candidates.find(|candidate| Manifest::parse(name, candidate).image() == Some(image));
+    let changed = changed.ok_or_else(|| {
+        Failure::new(format!("cannot change the image of {name}: {} has none", path.display()))
+    })?;
+
+    if !check {
+        files::write(&path, &mut changed.as_bytes(), None, false)?;
+    }
+    Ok(true)
+}
+
 /// Returns whether the component is running. Static pods of the control plane use the host's
 /// network; a process of that name in another network namespace is unrelated (a virtual cluster, an
 /// application's etcd).
@@ -156,6 +185,22 @@ mod tests {
 
         assert_eq!((start(root, "etcd", false), start(root, "etcd", false)), (Ok(true), Ok(false)));
         assert_eq!(node.read(layout::ETCD_MANIFEST), "the pod");
+    }
+
+    #[test]
+    fn only_the_image_of_the_component_is_changed() {
+        let node = FakeNode::new();
+        let manifest = |image: &str| {
+            format!(
+                "# was etcd:1\r\nspec:\r\n  containers:\r\n  - {{name: backup, image: 'etcd:1'}}\r\n  \
+                 - {{name: etcd, image: '{image}'}}\r\n"
+            )
+        };
+        node.write(layout::ETCD_MANIFEST, &manifest("etcd:1"));
+        let set = |check| set_image(node.root(), "etcd", "etcd:2", check);
+
+        assert_eq!((set(true), set(false), set(false)), (Ok(true), Ok(true), Ok(false)));
+        assert_eq!(node.read(layout::ETCD_MANIFEST), manifest("etcd:2"));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::ZonedDateTime;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use self::window::{State, Window};
 use crate::actions::{
@@ -14,6 +14,7 @@ use crate::actions::{
 };
 use kup_host::module_utils::Quirks;
 use kup_host::module_utils::args::{Flag, Text, TextList};
+use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Longest time between two looks at the clock, which may be set.
 const PAUSE: Duration = Duration::from_secs(60);
@@ -42,12 +43,19 @@ impl MaintenanceWindow {
     }
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Opening {
+    /// Whether the window is open; false only in check mode.
+    open: bool,
+}
+
 impl Action for MaintenanceWindow {
     const DECLARATION: Declaration =
         Declaration::new("maintenance_window", Repeat::Reads, Locking::None, ClusterEffect::None)
             .with_quirks(Quirks { keeps_written: &["start", "end"], ..Quirks::NONE });
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Opening>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let window = self.window().map_err(Error::failed)?;
@@ -58,13 +66,13 @@ impl Action for MaintenanceWindow {
             let (opens, shown) = match &state {
                 State::Open { until } => {
                     let msg = format!("the maintenance window is open until {}", shown(until));
-                    return Ok(Outcome::default().with("open", true).with("msg", msg));
+                    return Ok(Outcome::from_output(&Opening { open: true }).with("msg", msg));
                 }
                 State::Closed { until } => (until, shown(until)),
             };
             let msg = format!("the maintenance window is closed until {shown}");
             if context.check {
-                return Ok(Outcome::default().with("open", false).with("msg", msg));
+                return Ok(Outcome::from_output(&Opening { open: false }).with("msg", msg));
             }
             if !self.wait.0 {
                 return Err(Error::failed(msg));

@@ -10,12 +10,13 @@ use serde_json::Value as Json;
 use super::plan::Plan;
 use super::proxy;
 use super::settings::{Input, Settings};
+use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::upgrade::edits::edit_plan;
 use crate::upgrade::precheck::{Examination, Finding, few, read_all};
-use crate::upgrade::repair::{by_line, on_each, outcome};
+use crate::upgrade::repair::{by_line, outcome};
 use crate::upgrade::trial::copy::Copy;
 use kup_host::module_utils::args::{Text, TextList};
 use kup_host::module_utils::files::write_private;
@@ -63,7 +64,8 @@ impl Action for ClusterSettings {
         Repeat::Converges,
         Locking::TakesUnless(&["exported", "planned", "tried"]),
         ClusterEffect::Changes,
-    );
+    )
+    .step();
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
@@ -118,7 +120,7 @@ async fn try_all(context: &Context, plan: &Plan, settings: &Settings) -> Result<
         )
     });
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    for ((host, _), tried) in changes.iter().zip(on_each(tried.collect()).await) {
+    for ((host, _), tried) in changes.iter().zip(on_hosts(tried.collect()).await) {
         let (findings, refusals) = tried?;
         errors.extend(refusals.into_iter().map(|text| (host.as_str(), text)));
         for finding in findings {
@@ -188,6 +190,6 @@ async fn store(context: &Context, plan: &Plan, settings: &Settings) -> Result<Ou
     }
     proxy::complete(settings).await?;
     let completed = plan.nodes.keys().map(|host| context.perform(host, SettingsHost::complete()));
-    on_each(completed.collect()).await.into_iter().try_for_each(|done| done.map(drop))?;
+    on_hosts(completed.collect()).await.into_iter().try_for_each(|done| done.map(drop))?;
     Ok(Outcome::changed(!patches.is_empty()))
 }

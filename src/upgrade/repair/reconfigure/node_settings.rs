@@ -52,7 +52,8 @@ impl Action for NodeSettings {
         Repeat::Converges,
         Locking::Takes,
         ClusterEffect::Changes,
-    );
+    )
+    .step();
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let plan = Plan::from_result(&self.plan)?;
@@ -62,7 +63,7 @@ impl Action for NodeSettings {
         let timeout = self.timeout.map_or(120, |it| it.0.try_into().unwrap_or(0));
         let restored = (self.state == State::Restored).then_some(Milestone::SettingsRestored);
         if self.part == Part::Proxy {
-            let api = cluster::api(context, None, None).await?;
+            let api = cluster::api(context).await?;
             if self.state == State::Restored {
                 proxy::restore(&api).await?;
             }

@@ -9,10 +9,11 @@ use serde_json::Value as Json;
 use super::file::{CLUSTER, KUBELET as KUBELET_KIND};
 use super::proxy;
 use super::settings::{Input, Settings};
+use crate::actions::call::on_hosts;
 use crate::actions::{Context, Error, cluster};
 use crate::upgrade::edits::{self, Fate, HostPlan, edit_plan, is_vital};
 use crate::upgrade::precheck::few;
-use crate::upgrade::repair::{by_line, on_each};
+use crate::upgrade::repair::by_line;
 use kup_host::node::edits::patches::would_pin;
 use kup_host::node::edits::{Edit, KUBELET, is_file};
 use kup_host::node::emulation;
@@ -184,7 +185,7 @@ impl Plan {
                 ))),
             }
         });
-        on_each(asked.collect()).await.into_iter().collect()
+        on_hosts(asked.collect()).await.into_iter().collect()
     }
 }
 

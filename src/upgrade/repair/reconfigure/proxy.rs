@@ -1,14 +1,14 @@
 //! The configuration of kube-proxy, which all nodes share, and the restart of its pods.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 
 use super::settings::Settings;
 use crate::actions::{Context, Error};
 use crate::kubernetes::path::field_is;
+use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, CollectionPath, ObjectPath, Query, is_ready};
-use kup_host::deadline;
 use kup_host::node::edits::{Edit, document};
 use kup_host::node::settings_host::Change;
 
@@ -77,19 +77,21 @@ pub(super) async fn restart(context: &Context, api: &Api, limit: Duration) -> Re
         api.delete(&PODS.object(pod["metadata"]["name"].as_str().unwrap_or_default())?, &json!({}))
             .await?;
     }
-    let (end, mut since) = (deadline::after(limit), Instant::now());
-    while !old.is_empty() && since.elapsed() < STEADY {
-        tokio::time::sleep(PAUSE).await;
+
+    let start = Poll::new(limit, PAUSE);
+    let mut steady = Poll::new(STEADY, PAUSE);
+    while !old.is_empty() && !steady.has_expired() {
+        steady.pause().await;
         let is_new =
             |pod: &Json| old.iter().all(|old| old["metadata"]["uid"] != pod["metadata"]["uid"]);
         let pod = api.list(&PODS, &query).await?.into_iter().find(is_new).unwrap_or_default();
         let has_ended = pod["status"]["containerStatuses"][0]["restartCount"].as_u64() > Some(0);
-        if has_ended || !is_ready(&pod) && Instant::now() >= end {
+        if has_ended || !is_ready(&pod) && start.has_expired() {
             let reason = if has_ended { "keeps ending" } else { "does not start" };
             return Err(Error::failed(format!("kube-proxy {reason} on {}", context.host)));
         }
         if !is_ready(&pod) {
-            since = Instant::now();
+            steady = Poll::new(STEADY, PAUSE);
         }
     }
     Ok(())

@@ -44,7 +44,7 @@ impl Settings {
             "" => Vec::new(),
             file => source::load_all(Path::new(file)).map_err(invalid)?,
         };
-        let api = cluster::api(context, None, None).await?;
+        let api = cluster::api(context).await?;
         let maps = edit_plan::read_maps(&api).await?;
         let maps = maps
             .map_err(|why| Error::failed(format!("cannot read the cluster's settings: {why}")))?;
