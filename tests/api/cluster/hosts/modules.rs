@@ -19,6 +19,7 @@ use kup_host::agent::protocol::Request;
 use kup_host::module_utils::files::digest_of;
 use kup_host::module_utils::{Failure, Milestone, Outcome, Reply};
 use kup_host::node::edits::survey::Survey;
+use kup_host::node::etcd_snapshot::Snapshot;
 use kup_host::node::etcd_status::{Etcd, Member};
 use kup_host::node::host_state::{Listed, Now, Versions};
 use kup_host::node::image_pull::Pulled;
@@ -112,7 +113,14 @@ impl Script {
             }
             "etcd_snapshot" => {
                 let path = self.files.snapshot();
-                json!({"sha256": digest_of::<Sha256>(&path).expect("a checksum"), "path": path, "revision": 1})
+                json!(Snapshot {
+                    path: path.display().to_string(),
+                    sha256: digest_of::<Sha256>(&path).expect("a checksum"),
+                    hash: 0,
+                    revision: 1,
+                    total_keys: 1,
+                    size: 1,
+                })
             }
             "stat" => {
                 let checksum = digest_of::<Sha1>(&self.files.archive()).expect("a checksum");
