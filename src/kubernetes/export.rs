@@ -14,6 +14,7 @@ use super::cluster::{CLUSTER, Cluster, FORMAT};
 use super::discovery::{self, Resource};
 use super::{Api, ApiError, Query};
 use kup_host::deletion::{EXPORT_BEGUN, Stored};
+use kup_host::format::Unreadable;
 use kup_host::yaml;
 
 /// Number of resources listed in parallel.
@@ -51,8 +52,17 @@ fn remove_previous(directory: &Path, cluster: &Cluster) -> Result<(), ApiError> 
     };
     let marker = directory.join(EXPORT_BEGUN);
     let begun = fs::read_to_string(&marker).ok();
-    let previous = FORMAT.read_whole::<Cluster>(&directory.join(CLUSTER));
-    let previous = previous.map_err(|newer| ApiError::Other(newer.to_string()))?;
+    let previous = match FORMAT.read::<Cluster>(&directory.join(CLUSTER)) {
+        Ok(previous) => Some(previous),
+        Err(Unreadable::Newer(newer)) => return Err(ApiError::Other(newer.to_string())),
+        Err(Unreadable::Damaged(..)) if begun.is_none() => {
+            return Err(refused(
+                "its cluster.json is damaged, so it may have the objects of another cluster",
+            ));
+        }
+        Err(_) => None,
+    };
+
     // Exports by earlier versions that are incomplete do not tell their cluster.
     let owner = previous.map(|previous| previous.uid).or_else(|| begun.clone()).unwrap_or_default();
     if !owner.is_empty() && owner != cluster.uid {
@@ -160,6 +170,22 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn export_with_damaged_description_is_replaced_only_when_it_is_ours() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let description = directory.path().join(CLUSTER);
+        let cluster = Cluster { uid: "ours".to_owned(), ..Cluster::default() };
+        fs::write(&description, "{").expect("a file");
+
+        let refused = remove_previous(directory.path(), &cluster).expect_err("a refusal");
+        assert!(refused.to_string().contains("is damaged"), "{refused}");
+        assert!(description.exists());
+
+        fs::write(directory.path().join(EXPORT_BEGUN), "ours").expect("a file");
+        remove_previous(directory.path(), &cluster).expect("an interrupted export is replaced");
+        assert!(!description.exists());
+    }
 
     #[test]
     fn object_is_found_by_its_name_when_its_file_has_a_shorter_one() {
