@@ -206,13 +206,16 @@ class Cluster:
         self.create(collection, {"metadata": {"name": f"app-{number}"}, "spec": spec}, {**healthy, "disruptionsAllowed": 10})
 
     def service(self, number):
-        """Creates the Deployment of an app, its Service and its EndpointSlice."""
+        """Creates the Deployment of an app, with its ReplicaSet, ConfigMaps, Service and EndpointSlice."""
         name, labels, place = f"app-{number}", {"app": f"app-{number}"}, f"namespaces/{namespace(number)}"
         containers = [container(kind, number) for kind in ["server", "proxy"]]
         template = {"metadata": {"labels": labels}, "spec": {"containers": containers, "volumes": volumes(number)}}
         spec = {"replicas": PODS_PER_APP, "selector": {"matchLabels": labels}, "template": template}
         status = dict.fromkeys(["replicas", "updatedReplicas", "readyReplicas", "availableReplicas"], PODS_PER_APP)
         self.create(f"/apis/apps/v1/{place}/deployments", {"metadata": {"name": name}, "spec": spec}, {**status, "observedGeneration": 1})
+        self.create(f"/apis/apps/v1/{place}/replicasets", {"metadata": {"name": f"{name}-5d4f8c7b9f"}, "spec": spec}, status)
+        for volume in volumes(number):
+            self.request("POST", f"/api/v1/{place}/configmaps", {"metadata": volume["configMap"], "data": {"key": "value"}})
         spec = {"clusterIP": "None", "selector": labels}
         self.request("POST", f"/api/v1/{place}/services", {"metadata": {"name": name}, "spec": spec})
         endpoints = [

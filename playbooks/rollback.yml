@@ -311,6 +311,15 @@
       failed_when: false
       when: kup.rollback.case != 'nothing' and not ansible_check_mode
 
+- name: Test the nodes that the upgrade has left cordoned
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tasks:
+    - import_tasks: tasks/untested-nodes.yml
+      vars: {node_procedure: rollback, kup_may_fail: true}
+      when: kup.rollback.case != 'nothing' and not kup.node.needs_drain
+
 - import_playbook: verify.yml
 
 # For the summary of a run that rolls back by itself.

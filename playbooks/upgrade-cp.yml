@@ -13,6 +13,16 @@
 
 - import_playbook: edits.yml
 
+- name: Measure the network
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Measure the network of some nodes
+      cluster_test: {state: measured}
+      register: kup_network
+      when: kup.has_work
+
 # First the components of all control plane nodes, then their kubelets: a load balancer can send a kubelet to any API
 # server, and none of them must be older than the kubelet (kubernetes/kubernetes#127316).
 # If a whole batch fails, the run ends before any worker is changed. any_errors_fatal is not set: as in Ansible, it counts
@@ -68,6 +78,35 @@
         - import_tasks: tasks/failure.yml
       rescued_when: rollback_automatically
 
+- name: Test the network
+  hosts: kube_control_plane[0]
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Decide whether to roll back
+      rollback_decision:
+
+    - when: kup_network.sample | default({}) | length > 0 and not kup.is_rolling_back
+      block:
+        - name: Wait for the new kube-proxy and CoreDNS
+          k8s_health:
+            before: "{{ kup.baseline or {} }}"
+            timeout: "{{ ready_timeout }}"
+            # A large cluster would wait for hours, for a kube-proxy that the next version replaces again.
+            accept_rollouts: "{{ not kup.upgrades_kubelets and kup.plan.hosts | length > 20 }}"
+
+        - name: Test the network of the same nodes
+          cluster_test: {state: passed, sample: "{{ kup_network.sample }}"}
+
+        - name: Check your applications
+          import_tasks: tasks/app-checks.yml
+          vars: {kup_checks: "{{ app_checks }}"}
+          when: kup.upgrades_kubelets
+      rescue:
+        - import_tasks: tasks/failure.yml
+          vars: {kup_is_verification: true}
+      rescued_when: rollback_automatically
+
 - name: Upgrade the control plane's kubelets
   hosts: kube_control_plane
   serial: 1
@@ -86,6 +125,9 @@
           vars:
             node_procedure: upgrade
             node_steps: ../kubeadm/control-plane-kubelet.yml
+
+        - import_tasks: tasks/after-batch.yml
+          when: app_checks | length > 0
       rescue:
         - import_tasks: tasks/failure.yml
       rescued_when: rollback_automatically

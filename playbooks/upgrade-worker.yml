@@ -69,6 +69,10 @@
         - name: Wait before the next batch
           pause: {seconds: "{{ soak_seconds }}"}
           when: soak_seconds > 0 and not (kup.node.is_in_last_batch or ansible_check_mode)
+
+        # The verification follows the last batch.
+        - import_tasks: tasks/after-batch.yml
+          when: app_checks | length > 0 and not kup.node.is_in_last_batch
       rescue:
         - import_tasks: tasks/failure.yml
       rescued_when: rollback_automatically

@@ -14,6 +14,11 @@
     - name: Lock the cluster until the end of the run
       lock_cluster:
 
+    # The precheck would find no room for the pods of other nodes.
+    - import_tasks: tasks/untested-nodes.yml
+      vars: {node_procedure: upgrade, kup_may_fail: false}
+      when: ansible_run_tags | intersect(['all', 'upgrade-cp', 'upgrade-worker']) | length > 0
+
 - import_playbook: precheck.yml
   tags: precheck
 

@@ -60,3 +60,21 @@
       include_tasks: "{{ kup.hook }}"
       vars: {moment: after_upgrade}
       when: kup.is_upgrading and not (kup.is_rolling_back or kup.decision.failures) and kup.hook is not none
+
+# An upgrade and a rollback have tested the nodes that they have changed.
+- name: Test the nodes
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tasks:
+    - when: not kup.is_upgrading and kup.rollback is none
+      block:
+        - name: Test each node
+          cluster_test: {state: reported}
+          register: kup_tested
+
+        - name: Show the results of the nodes
+          debug:
+            msg: "{{ kup_tested.lines }}"
+          run_once: true
+          when: kup_tested.lines | length > 0

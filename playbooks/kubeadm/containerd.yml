@@ -6,8 +6,3 @@
 
 - name: Restart containerd
   systemd: {name: containerd, state: restarted}
-
-# The kubelet is also Ready if containerd cannot start pods with its configuration.
-- name: Check that containerd can start a pod
-  import_tasks: start-pod.yml
-  when: kup.node.pause_image is not none and not ansible_check_mode

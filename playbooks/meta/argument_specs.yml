@@ -212,7 +212,7 @@ argument_specs:
         default: []
         no_log: true
         description: >-
-          Checks of your own applications, before and after an upgrade and after each node of a maintenance, from this machine or the host `from`. Each needs
+          Checks of your own applications, before an upgrade or a maintenance and after each batch, from this machine or the host `from`. Each needs
           `http`, `tcp` or `command`.
         options: &checks
           name:
@@ -250,7 +250,13 @@ argument_specs:
         type: list
         elements: str
         default: []
-        feeds: [precheck.health_ignore, drain_plan.health_ignore, upgrade_guard.health_ignore, k8s_health.ignore]
+        feeds:
+          - precheck.health_ignore
+          - drain_plan.health_ignore
+          - upgrade_guard.health_ignore
+          - k8s_health.ignore
+          - node_test.ignore
+          - cluster_test.ignore
         description: Patterns (`NAMESPACE/KIND.GROUP/NAME`) of objects whose health does not matter, such as `test/*`.
       precheck_ignore:
         type: list
@@ -262,6 +268,7 @@ argument_specs:
           - keep_edits.ignore
           - drain_plan.ignore
           - upgrade_guard.ignore
+          - kubectl_drain.ignore
           - rollback_trial.ignore
         description: "Findings to ignore: an id, or `ID:OBJECT` for one object, such as `budget-blocks-drain:shop/web`. `*` matches any text."
       trial:
@@ -442,12 +449,19 @@ argument_specs:
       ready_timeout:
         type: int
         default: 300
-        feeds: [kubeadm.ready_timeout, node_ready.timeout, verify_versions.timeout]
+        feeds: [kubeadm.ready_timeout, node_ready.timeout, verify_versions.timeout, node_test.timeout, cluster_test.timeout]
         feeds_when_set: [upgrade_guard.health_timeout]
         enables_when_unset: [k8s_health.extend_timeout]
         description: >-
-          Seconds to wait for a node to be Ready with the new version, and for objects to be healthy again. Unless you set it,
+          Seconds to wait for a node to be Ready with the new version, for its DaemonSet pods and devices, and for objects to be healthy again. Unless you set it,
           those for objects count from the last progress.
+      node_test:
+        type: bool
+        default: true
+        feeds: [node_test.enabled, cluster_test.enabled]
+        description: >-
+          [Test each drained node](node-test.md), and keep one cordoned that fails. Without it, a node is uncordoned when it
+          is Ready, and after any failure.
       node_tasks:
         type: path
         default: ""
@@ -487,7 +501,7 @@ argument_specs:
         type: int
         default: 180
         feeds: [precheck.replacement_timeout, drain_plan.replacement_timeout, kubectl_drain.replacement_timeout]
-        description: "Seconds for which the last ready pod of a Service waits for another one; 0: all pods are evicted at once."
+        description: "Seconds for which the last ready pod of a Service waits for another one; 0: all pods are evicted at once, also those that cannot come back."
       drain_grace_period:
         type: int
         default: -1
@@ -554,7 +568,7 @@ argument_specs:
         type: list
         elements: dict
         default: []
-        feeds: [kubectl_drain.wait_for]
+        feeds: [precheck.wait_for, drain_plan.wait_for, kubectl_drain.wait_for]
         description: >-
           Pods that are not evicted, such as `[{labels: {kind: report}}]` for jobs: the drain begins when they have finished.
           `drain_timeout` includes this time.

@@ -263,3 +263,8 @@ Prepare the kubelet's package:
   - Wait until an upgraded node is Ready
 Start the new version on a copy of the cluster:
   - Run the trial, unless it ran during the downloads
+Test the node:
+  - Check that containerd can start a pod
+  - Start and delete a pod
+  - Start a pod on this node
+  - Delete the pod

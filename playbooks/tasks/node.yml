@@ -11,15 +11,21 @@
   when: kup.node.has_api
 
 - name: Run your own tasks before the node is drained
-  include_tasks: &hook "{{ 'optional-hook.yml' if kup.node.is_repair else kup.hook }}"
+  include_tasks: "{{ 'optional-hook.yml' if kup.node.is_repair else kup.hook }}"
   vars: {moment: before_node}
   when: kup.hook is not none
+
+- name: Measure what works on the node
+  node_test: {state: measured}
+  register: kup_measured
+  when: not ansible_check_mode and kup.node.has_drain
 
 - block:
     - name: Drain the node
       kubectl_drain:
         state: drained
         restart_kubelet: true
+        worked: "{{ kup_measured.worked | default(omit) }}"
         # A node that a rollback skips would keep a kubelet that is newer than its API server.
         budget_policy: "{{ 'wait' if kup.node.procedure == 'rollback' and drain_budget_policy == 'skip' else drain_budget_policy }}"
       register: kup_drained
@@ -33,16 +39,11 @@
           node_ready: {kubelet_version: "{{ kup.node.kubelet_version }}"}
           when: kup.node.has_api
 
-        - name: Run your own tasks before the node is uncordoned
-          include_tasks: *hook
-          vars: {moment: before_uncordon}
-          when: kup.hook is not none
+        - import_tasks: node-test.yml
   always:
+    # After a failure, this tests a node that was drained.
     - name: Restore the node's scheduling state
       kubectl_drain: {state: restored}
       when: kup.node.has_drain
 
-- name: Run your own tasks after the node is back
-  include_tasks: *hook
-  vars: {moment: after_node}
-  when: kup.hook is not none
+- import_tasks: node-back.yml

@@ -23,6 +23,7 @@ pub(crate) mod k8s;
 mod keyboard;
 pub(crate) mod lock;
 mod lock_cluster;
+pub(crate) mod node_test;
 pub(crate) mod output;
 mod pause;
 mod raw;
@@ -87,6 +88,7 @@ pub(crate) static ACTIONS: &[Spec<OnController>] = &[
     spec::<k8s::kubectl_drain::K8sDrain>(),
     spec::<k8s::kubectl_drain::KubectlDrain>(),
     spec::<lock_cluster::LockCluster>(),
+    spec::<node_test::NodeTest>(),
     spec::<pause::Pause>(),
     spec::<raw::Raw>(),
     spec::<reboot::Reboot>(),

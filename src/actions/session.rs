@@ -7,6 +7,7 @@ use tokio::sync::Mutex;
 
 use super::decrypted_copy;
 use super::lock::{self, Guard};
+use super::node_test::SurroundingsReader;
 use super::undo::Undo;
 use super::{Failure, Remote};
 use crate::events::{Event, Events};
@@ -27,6 +28,8 @@ pub(crate) struct Session {
     pub clusters: Mutex<HashMap<String, Api>>,
     /// Coordination of concurrent drains.
     pub turns: Arc<Turns>,
+    /// Coordination of concurrent tests of nodes.
+    pub surroundings: SurroundingsReader,
     /// Maximum size in bytes of files that are shown in diffs.
     pub diff_limit: u64,
     /// True if the user's own playbooks run under Ansible's name.
@@ -85,6 +88,7 @@ impl Session {
             guard,
             clusters,
             turns: Arc::default(),
+            surroundings: SurroundingsReader::default(),
             diff_limit,
             is_ansible,
         }

@@ -48,6 +48,8 @@ pub struct Api {
     end: Option<Instant>,
     /// Do not retry a request that the server may have processed.
     is_unrepeatable: bool,
+    /// User in whose name the requests are sent.
+    impersonated: Option<String>,
 }
 
 struct Connection {
@@ -122,8 +124,13 @@ impl ApiError {
         matches!(self, Self::Unreachable(reason) if is_expired(reason))
     }
 
+    /// Returns true if the server has refused to create an object, or a webhook that decides about that does not respond.
+    pub(crate) fn is_of_admission(&self) -> bool {
+        matches!(self.code(), Some(400 | 403 | 422)) || self.is_of_webhook()
+    }
+
     /// Returns true if an admission or conversion webhook does not respond.
-    fn is_of_webhook(&self) -> bool {
+    pub(crate) fn is_of_webhook(&self) -> bool {
         matches!(self, Self::Status { code: 500, message, .. } if message.contains("webhook"))
     }
 }
@@ -160,6 +167,7 @@ impl Api {
             patience: PATIENCE,
             end: None,
             is_unrepeatable: false,
+            impersonated: None,
         }
     }
 
@@ -177,6 +185,11 @@ impl Api {
     /// change something else.
     pub fn unrepeatable(self) -> Self {
         Self { is_unrepeatable: true, ..self }
+    }
+
+    /// Sends the requests in the name of another user.
+    pub(crate) fn impersonating(self, user: &str) -> Self {
+        Self { impersonated: Some(user.to_owned()), ..self }
     }
 
     pub async fn get(&self, path: &ApiPath) -> Result<Json, ApiError> {
@@ -384,6 +397,9 @@ impl Api {
         body: Option<(&str, &Json)>,
     ) -> Result<Vec<u8>, ApiError> {
         let mut request = Request::builder().method(method.clone()).uri(path);
+        if let Some(user) = &self.impersonated {
+            request = request.header("Impersonate-User", user);
+        }
         let mut bytes = Vec::new();
         if let Some((kind, object)) = body {
             request = request.header(http::header::CONTENT_TYPE, kind);

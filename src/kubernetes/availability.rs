@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::convert::Infallible;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -32,11 +33,20 @@ pub enum Observation {
     Up { service: String },
 }
 
+/// An EndpointSlice.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Slice {
+pub(super) struct Slice {
     metadata: Metadata,
     endpoints: Option<Vec<Endpoint>>,
+    ports: Option<Vec<Port>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Port {
+    port: Option<u16>,
+    protocol: String,
 }
 
 #[derive(Default, Deserialize)]
@@ -57,9 +67,20 @@ struct Labels {
 
 /// An entry of an EndpointSlice.
 #[derive(Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 pub(super) struct Endpoint {
+    addresses: Vec<String>,
     conditions: Conditions,
+    node_name: Option<String>,
+    /// The place of the node's name before 1.21.
+    topology: Topology,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Topology {
+    #[serde(rename = "kubernetes.io/hostname")]
+    node: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -75,6 +96,14 @@ impl Endpoint {
         self.conditions.ready != Some(false)
     }
 
+    pub(super) fn address(&self) -> Option<IpAddr> {
+        self.addresses.first()?.parse().ok()
+    }
+
+    pub(super) fn node(&self) -> Option<&str> {
+        self.node_name.as_deref().or(self.topology.node.as_deref())
+    }
+
     /// Returns whether its pod is ready, even if it is terminating: without others, kube-proxy still uses it.
     fn is_serving(&self) -> bool {
         self.conditions.serving.unwrap_or_else(|| self.is_ready())
@@ -82,9 +111,30 @@ impl Endpoint {
 }
 
 impl Slice {
-    fn service(&self) -> String {
+    /// Returns `NAMESPACE/NAME` of its Service.
+    pub(super) fn service(&self) -> String {
         format!("{}/{}", self.metadata.namespace, self.metadata.labels.service)
     }
+
+    pub(super) fn ready(&self) -> impl Iterator<Item = &Endpoint> {
+        self.endpoints.iter().flatten().filter(|endpoint| endpoint.is_ready())
+    }
+
+    pub(super) fn has_port(&self, number: u16) -> bool {
+        self.ports.iter().flatten().any(|port| port.port == Some(number))
+    }
+
+    pub(super) fn tcp_port(&self) -> Option<u16> {
+        self.ports.iter().flatten().filter(|port| port.protocol == "TCP").find_map(|port| port.port)
+    }
+}
+
+/// Returns the path of all EndpointSlices. Their version v1 exists since Kubernetes 1.21.
+pub(super) async fn slices(api: &Api) -> Result<CollectionPath, ApiError> {
+    const CURRENT: &str = "discovery.k8s.io/v1";
+    let version =
+        if has_version(api, CURRENT).await? { CURRENT } else { "discovery.k8s.io/v1beta1" };
+    CollectionPath::new(version, None, "endpointslices")
 }
 
 /// The state of the Services, and the receiver of its changes.
@@ -128,11 +178,8 @@ async fn until_away(api: &Api) {
 impl<F: Fn(Observation)> Follower<F> {
     /// Reads all slices; returns their path and the version of the list.
     async fn list(&mut self) -> Result<(CollectionPath, String), ApiError> {
-        const CURRENT: &str = "discovery.k8s.io/v1";
         self.api.ready().await?;
-        let is_current = has_version(&self.api, CURRENT).await?;
-        let version = if is_current { CURRENT } else { "discovery.k8s.io/v1beta1" };
-        let path = CollectionPath::new(version, None, "endpointslices")?;
+        let path = slices(&self.api).await?;
         let (slices, version) = self.api.list_at::<Slice>(&path, &Query::default()).await?;
         self.serving.values_mut().for_each(BTreeSet::clear);
         for slice in &slices {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value as Json};
 
 use super::api::{collected, refusal};
+use super::pod::Metadata;
 use super::{Api, ApiError, CollectionPath, Query};
 
 /// Maximum number of objects of a page.
@@ -155,10 +156,32 @@ impl Api {
 
     /// Lets the server read all objects of a collection, and returns their number. It sends only their metadata.
     pub async fn count(&self, path: &CollectionPath) -> Result<usize, ApiError> {
-        let mut count = 0;
+        Ok(self.partial::<IgnoredAny>(path, SMALL_PAGE).await?.len())
+    }
+
+    /// Lists the metadata of all objects of a collection, without retries.
+    pub(crate) async fn list_metadata(
+        &self,
+        path: &CollectionPath,
+    ) -> Result<Vec<Metadata>, ApiError> {
+        #[derive(Deserialize)]
+        struct Object {
+            metadata: Metadata,
+        }
+
+        let objects = self.partial::<Object>(path, PAGE).await?;
+        Ok(objects.into_iter().map(|object| object.metadata).collect())
+    }
+
+    async fn partial<T: DeserializeOwned>(
+        &self,
+        path: &CollectionPath,
+        size: usize,
+    ) -> Result<Vec<T>, ApiError> {
+        let mut items = Vec::new();
         let mut next = String::new();
         loop {
-            let uri = page(Query::default(), SMALL_PAGE, &next).on(path);
+            let uri = page(Query::default(), size, &next).on(path);
             let request = Request::get(uri).header(http::header::ACCEPT, METADATA);
             let request =
                 request.body(Body::empty()).map_err(|error| ApiError::Other(error.to_string()))?;
@@ -166,10 +189,10 @@ impl Api {
             if !response.status().is_success() {
                 return Err(refusal(response).await?);
             }
-            let page = Page::<IgnoredAny>::parse(path, &collected(response.into_body()).await?)?;
-            count += page.items.map_or(0, |items| items.len());
+            let page = Page::parse(path, &collected(response.into_body()).await?)?;
+            items.extend(page.items.into_iter().flatten());
             if page.metadata.next.is_empty() {
-                return Ok(count);
+                return Ok(items);
             }
             next = page.metadata.next;
         }

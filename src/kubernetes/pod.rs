@@ -1,13 +1,21 @@
 //! Pods, with the fields that drains and checks use.
 
+use jiff::{SignedDuration, Timestamp};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use super::node::Taint;
+use super::path::field_is;
 use super::resources::Amounts;
-use super::{Api, ApiError, CollectionPath, Query};
+use super::{Api, ApiError, CollectionPath, Node, Query};
 
-static PODS: CollectionPath = CollectionPath::fixed("/api/v1/pods");
+/// Label by which a ReplicaSet of a Deployment selects its pods.
+pub(crate) const HASH: &str = "pod-template-hash";
+/// A container is unstable after this many restarts, until it has run for as long as the kubelet needs to forget them.
+const RESTARTS: u32 = 3;
+const STABLE: SignedDuration = SignedDuration::from_mins(10);
+pub(crate) static ALL: CollectionPath = CollectionPath::fixed("/api/v1/pods");
 
 /// A pod without most of its fields: tens of thousands of complete pods need gigabytes.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -49,12 +57,32 @@ struct Annotations {
     mirror: Option<IgnoredAny>,
     #[serde(rename = "kup-play.dev/replace-first")]
     replace_first: Option<Box<str>>,
+    #[serde(rename = "k8s.v1.cni.cncf.io/networks")]
+    networks: Networks,
+    #[serde(rename = "cni.projectcalico.org/ipAddrs")]
+    calico_addresses: Option<IgnoredAny>,
+    #[serde(rename = "cni.projectcalico.org/ipAddrsNoIpam")]
+    calico_own_addresses: Option<IgnoredAny>,
+}
+
+/// Facts about the further networks that a pod requests from Multus.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(from = "String")]
+struct Networks {
+    has_fixed_address: bool,
+}
+
+impl From<String> for Networks {
+    fn from(text: String) -> Self {
+        Self { has_fixed_address: text.contains("\"ips\"") || text.contains("\"mac\"") }
+    }
 }
 
 /// Owner of an object.
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 pub struct Owner {
+    pub api_version: String,
     pub kind: String,
     pub name: String,
     controller: bool,
@@ -70,6 +98,7 @@ pub struct Spec {
     pub tolerations: Vec<Toleration>,
     pub containers: Vec<Container>,
     pub init_containers: Vec<Container>,
+    pub priority: i64,
     host_network: bool,
     volumes: Volumes,
     /// Requests of the whole pod.
@@ -164,10 +193,52 @@ struct Store {
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 pub struct Status {
     pub phase: String,
     conditions: Conditions,
+    container_statuses: Crashes,
+}
+
+/// Facts about the containers of a pod that keep crashing.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(from = "Vec<ContainerStatus>")]
+struct Crashes {
+    last: Option<Timestamp>,
+}
+
+impl From<Vec<ContainerStatus>> for Crashes {
+    fn from(containers: Vec<ContainerStatus>) -> Self {
+        let restarted = containers.into_iter().filter(|own| own.restart_count >= RESTARTS);
+        let crashes = restarted.filter_map(|container| {
+            let Terminated { reason, started_at, finished_at } = container.last_state.terminated?;
+            // A reboot ends containers for an unknown reason.
+            let is_crash = reason != "Unknown" && finished_at?.duration_since(started_at?) < STABLE;
+            finished_at.filter(|_| is_crash)
+        });
+        Self { last: crashes.max() }
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct ContainerStatus {
+    restart_count: u32,
+    last_state: LastState,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct LastState {
+    terminated: Option<Terminated>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Terminated {
+    reason: String,
+    started_at: Option<Timestamp>,
+    finished_at: Option<Timestamp>,
 }
 
 /// Facts about the conditions of a pod that drains need.
@@ -194,7 +265,17 @@ struct Condition {
 
 /// Lists the pods of all namespaces.
 pub async fn all(api: &Api) -> Result<Vec<Pod>, ApiError> {
-    api.list_as(&PODS, &Query::default()).await
+    api.list_as(&ALL, &Query::default()).await
+}
+
+/// Lists the pods of a node from the API server's cache, which has an index for that.
+pub async fn on_node(api: &Api, node: &str) -> Result<Vec<Pod>, ApiError> {
+    api.list_as(&ALL, &query_for_node(node)?.with("resourceVersion", "0")).await
+}
+
+/// Returns the query that selects the pods on a node.
+pub(crate) fn query_for_node(node: &str) -> Result<Query, ApiError> {
+    Ok(Query::default().with("fieldSelector", &field_is("spec.nodeName", node)?))
 }
 
 impl Pod {
@@ -207,6 +288,46 @@ impl Pod {
     /// Returns `namespace/name`.
     pub fn name(&self) -> String {
         format!("{}/{}", self.metadata.namespace, self.metadata.name)
+    }
+
+    /// Returns `namespace/name` of its controller; for a ReplicaSet of a Deployment, that of the Deployment.
+    pub fn workload(&self) -> Option<String> {
+        let owner = self.metadata.controller()?;
+        let hash = self.metadata.labels[HASH].as_str().filter(|_| owner.kind == "ReplicaSet");
+        let above = hash.and_then(|hash| owner.name.strip_suffix(hash)?.strip_suffix('-'));
+        Some(format!("{}/{}", self.metadata.namespace, above.unwrap_or(&owner.name)))
+    }
+
+    pub fn is_of_daemon_set(&self) -> bool {
+        self.metadata.controller().is_some_and(|owner| owner.kind == "DaemonSet")
+    }
+
+    /// Returns whether one of its containers keeps crashing, even if it runs at this moment.
+    pub fn is_unstable(&self, now: Timestamp) -> bool {
+        self.status.container_statuses.last.is_some_and(|crash| now.duration_since(crash) < STABLE)
+    }
+
+    /// Returns whether its annotations request an address, which a second pod of its template would have too.
+    pub fn has_fixed_address(&self) -> bool {
+        let Annotations { networks, calico_addresses, calico_own_addresses, .. } =
+            &self.metadata.annotations;
+        networks.has_fixed_address || calico_addresses.is_some() || calico_own_addresses.is_some()
+    }
+
+    /// Returns whether the taints of a node let the scheduler place it there.
+    pub fn tolerates_all(&self, node: &Node) -> bool {
+        node.spec.taints.iter().all(|taint| self.tolerates(taint))
+    }
+
+    pub fn tolerates(&self, taint: &Taint) -> bool {
+        let matches = |Toleration { key, operator, value, effect }: &Toleration| {
+            let is_any = operator == "Exists";
+            // Exists without a key tolerates every taint.
+            let same_key = *key == taint.key || (key.is_empty() && is_any);
+            let same_effect = effect.is_empty() || *effect == taint.effect;
+            same_key && same_effect && (is_any || *value == taint.value)
+        };
+        taint.effect == "PreferNoSchedule" || self.spec.tolerations.iter().any(matches)
     }
 
     /// Returns whether the pod is static: the API has only a copy of it.
@@ -288,6 +409,27 @@ impl Pod {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn pod_is_unstable_only_after_recent_short_runs() {
+        let is_unstable = |restarts: u32, reason: &str, started: &str, finished: &str| {
+            let time = |time: &str| format!("2026-01-01T{time}:00Z");
+            let terminated =
+                json!({"reason": reason, "startedAt": time(started), "finishedAt": time(finished)});
+            let container =
+                json!({"restartCount": restarts, "lastState": {"terminated": terminated}});
+            let pod = Pod::read(&json!({"status": {"containerStatuses": [container]}}));
+            pod.expect("a pod").is_unstable(time("10:00").parse().expect("a time"))
+        };
+
+        assert!(is_unstable(5, "Error", "09:54", "09:55"));
+        assert!(!is_unstable(1, "Error", "09:54", "09:55"));
+        assert!(!is_unstable(5, "Unknown", "09:54", "09:55"), "its node has rebooted");
+        assert!(
+            !is_unstable(5, "Error", "08:00", "09:55")
+                && !is_unstable(5, "Error", "09:00", "09:01")
+        );
+    }
 
     #[test]
     fn init_containers_count_with_the_sidecars_before_them() {

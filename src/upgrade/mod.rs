@@ -60,6 +60,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<rollback::restore_plan::RestoreCheck>(),
     spec::<rollback::restore_plan::RestorePlan>(),
     spec::<trial::Trial>(),
+    spec::<verify::cluster_test::ClusterTest>(),
     spec::<verify::health::K8sHealth>(),
     spec::<verify::node_ready::NodeReady>(),
     spec::<verify::services::WatchServices>(),

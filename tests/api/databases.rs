@@ -17,7 +17,7 @@ const RECKLESS: &str =
 #[test]
 fn precheck_accepts_closed_budgets_of_operators() {
     let cluster = Cluster::start();
-    start_postgres(&cluster);
+    start_postgres(&cluster, "w2");
     start_longhorn(&cluster);
     let manager = json!({"longhorn.io/component": "instance-manager", "longhorn.io/node": "w1"});
     create_budget(&cluster, "manager", manager);
@@ -50,6 +50,18 @@ fn precheck_finds_objects_that_no_drain_can_move() {
     let output = precheck.args("--ignore operator-blocks-drain:default/clusters.*").run();
     output.assert_message("2 errors");
     output.assert_message("IGNORED operator-blocks-drain: default/clusters.postgresql.cnpg.io/pg");
+}
+
+#[test]
+fn precheck_finds_database_whose_instances_cannot_leave_one_node() {
+    let cluster = Cluster::start();
+    start_postgres(&cluster, "w1");
+
+    let output = precheck(&cluster).code(2).run();
+
+    output
+        .assert_message("operator-blocks-drain: default/pg CloudNativePG: all instances are on w1");
+    output.assert_no_message("makes way after the cordon");
 }
 
 #[test]
@@ -99,7 +111,7 @@ fn next_node_waits_for_a_new_status_of_ceph() {
 #[test]
 fn primary_is_not_forced_before_its_switchover() {
     let cluster = Cluster::start();
-    start_postgres(&cluster);
+    start_postgres(&cluster, "w2");
     // The deletion of these pods shows that the time for budgets has passed.
     cluster.deploy(App::new("web").replicas(2).min_available(2));
     let nodes = cluster.history(Kind::NODE);
@@ -167,11 +179,11 @@ fn assert_second_node_waits(cluster: &Cluster, fault: impl Fn(), message: &str, 
     cluster.assert_restored();
 }
 
-/// Starts a cluster of CloudNativePG with the primary pg-1 on w1, and the replica pg-2 on w2.
-fn start_postgres(cluster: &Cluster) {
+/// Starts a cluster of CloudNativePG with the primary pg-1 on w1, and the replica pg-2 on this node.
+fn start_postgres(cluster: &Cluster, replica: &'static str) {
     create(cluster, POSTGRES, "pg", json!({"instances": 2}), json!({"readyInstances": 2}));
     let labels = json!({"cnpg.io/cluster": "pg", "cnpg.io/podRole": "instance"});
-    for (name, node) in [("pg-1", "w1"), ("pg-2", "w2")] {
+    for (name, node) in [("pg-1", "w1"), ("pg-2", replica)] {
         cluster.deploy(App::new(name).pinned_to(node).with_labels(labels.clone()));
     }
 

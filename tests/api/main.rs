@@ -9,12 +9,16 @@ mod databases;
 mod docs;
 mod drains;
 mod gates;
+mod health;
+mod kured;
 mod locks;
 mod maintenance;
 mod modules;
+mod node_tests;
 mod operator;
 mod outages;
 mod precheck;
+mod recreation;
 mod restore;
 mod services;
 #[path = "../support/mod.rs"]

@@ -123,7 +123,7 @@ fn cluster_is_an_inventory_next_to_other_sources() {
 }
 
 /// Returns the severity and the object of each finding with this id.
-fn findings<'a>(report: &'a Json, id: &str) -> Vec<(&'a str, &'a str)> {
+pub(crate) fn findings<'a>(report: &'a Json, id: &str) -> Vec<(&'a str, &'a str)> {
     let text = |value: &'a Json| value.as_str().unwrap_or_default();
     let findings = report["findings"].as_array().into_iter().flatten();
     findings

@@ -1,5 +1,6 @@
 //! Services keep a ready pod while nodes are drained, and the run tells if they have not.
 
+use jiff::Timestamp;
 use serde_json::{Value as Json, json};
 
 use crate::cluster::{App, Breakpoint, Cluster, Hold, Kind, Pod, wait};
@@ -17,6 +18,19 @@ apiVersion: autoscaling/v1
 kind: HorizontalPodAutoscaler
 metadata: {name: single}
 spec: {maxReplicas: 2, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: single}}
+";
+
+/// A webhook for changes of pods, whose Service does not exist.
+const ABSENT_WEBHOOK: &str = "
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: policy}
+webhooks:
+  - name: policy.example.com
+    clientConfig: {service: {namespace: default, name: policy}}
+    rules: [{apiGroups: [''], apiVersions: [v1], operations: [UPDATE], resources: [pods]}]
+    admissionReviewVersions: [v1]
+    sideEffects: None
 ";
 
 #[test]
@@ -113,18 +127,45 @@ fn released_pod_is_restored_by_next_run_after_kill() {
 fn drain_continues_when_quota_forbids_the_replacement() {
     let cluster = Cluster::start();
     cluster.deploy(App::new("web").with_service());
-    cluster.apply(&json!({
-        "apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "pods"},
-        "spec": {"hard": {"pods": "1"}},
-    }));
-    cluster.wait_for(Kind("v1", "ResourceQuota"), "pods", |quota| {
-        quota["status"]["used"]["pods"] == "1"
-    });
+    cluster.limit_pods("default", 1);
 
     let output = cluster.play("w1", DRAIN).arg("-v").run();
 
     output.assert_message("whose replacement cannot be created (");
     output.assert_message("exceeded quota");
+    cluster.assert_restored();
+}
+
+#[test]
+fn eviction_waits_for_min_ready_seconds_of_the_replacement() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("web").with_service());
+    cluster.patch(Kind::DEPLOYMENT, "web", json!({"spec": {"minReadySeconds": 12}}));
+    cluster.wait_for(Kind::DEPLOYMENT, "web", |app| app["status"]["observedGeneration"] == 2);
+
+    cluster.play("w1", DRAIN).run();
+
+    let conditions = cluster.pod("web").object["status"]["conditions"].take();
+    let ready = conditions.as_array().into_iter().flatten().find(|one| one["type"] == "Ready");
+    let since = ready.and_then(|ready| ready["lastTransitionTime"].as_str()?.parse().ok());
+    assert!(Timestamp::now().duration_since(since.expect("a time")).as_secs() >= 12);
+}
+
+#[test]
+fn drain_outlasts_a_webhook_that_does_not_answer() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("web").with_service());
+    cluster.apply_yaml(ABSENT_WEBHOOK);
+    let pod = cluster.pod("web").object;
+    let touched = json!({"apiVersion": "v1", "kind": "Pod",
+        "metadata": {"name": pod["metadata"]["name"], "annotations": {"at": ""}}});
+    wait::until("the webhook", || cluster.try_apply(&touched).is_err());
+
+    let tasks = DRAIN.replace("state: drained", "state: drained, replacement_timeout: 3");
+    let output = cluster.play("w1", &tasks).arg("-v").run();
+
+    output.assert_message("which cannot be released from its ReplicaSet");
+    output.assert_message("failed calling webhook");
     cluster.assert_restored();
 }
 

@@ -28,6 +28,9 @@
           {{ 'reboot' if maintenance_reboot == 'always' or maintenance_reboot == 'required' and kup_updates.reboot_required else
              'reboot if required' if maintenance_reboot == 'required' and (kup_updates.available or node_tasks) else '' }}
 
+    - import_tasks: ../../tasks/untested-nodes.yml
+      vars: {node_procedure: maintenance, kup_may_fail: "{{ kup_maintenance_work | length > 0 }}"}
+
     - name: Plan the drains
       drain_plan:
         nodes: "{{ kup_planned | map(attribute='inventory_hostname') | list }}"

@@ -43,6 +43,9 @@
             kup_answer_with: reconfigure_confirm
             kup_question: The settings will be changed as shown above.
 
+        - import_tasks: ../../tasks/untested-nodes.yml
+          vars: {node_procedure: reconfigure, kup_may_fail: true}
+
         - import_tasks: ../../tasks/baseline.yml
 
         - name: Save the previous settings

@@ -1,6 +1,6 @@
 //! Results of `kubectl_drain`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -29,6 +29,10 @@ pub(super) struct Completed<'a> {
     pub replaced: &'a [String],
     /// Pods that were evicted although a Service needed them, each with the reason.
     pub unreplaced: &'a BTreeMap<String, String>,
+    /// New pods on the node, which tolerate its cordon or name it.
+    pub returned: &'a [String],
+    /// Workloads and Services whose last pod was evicted, and does not come back.
+    pub lost: &'a BTreeSet<String>,
     /// Seconds for which budgets have delayed evictions.
     pub waited_for: &'a BTreeMap<String, u64>,
 }
@@ -60,6 +64,8 @@ impl<'a> From<&'a DrainResult> for Completed<'a> {
         Self {
             replaced: &result.replaced,
             unreplaced: &result.unreplaced,
+            returned: &result.returned,
+            lost: &result.lost,
             waited_for: &result.waited,
         }
     }

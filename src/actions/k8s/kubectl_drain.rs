@@ -16,6 +16,8 @@ use tokio::sync::Notify;
 
 pub(crate) use crate::actions::k8s::drain::K8sDrain;
 use crate::actions::k8s::drain_results::{Completed, Evictions, Named, Preview, Remaining};
+use crate::actions::node_test::Tester;
+use crate::actions::node_test::release::{self, Release};
 use crate::actions::selectors::Selectors;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
@@ -24,9 +26,12 @@ use crate::actions::{
 use crate::kubernetes::drain::handover;
 use crate::kubernetes::drain::order::{Order, PodGroup};
 use crate::kubernetes::drain::policy::{BudgetAction, Policies, Policy};
-use crate::kubernetes::drain::{self, DrainError, DrainResult, Options, PodStatus};
+use crate::kubernetes::drain::{self, DrainError, DrainResult, Options, PodStatus, Survivor};
+use crate::kubernetes::node_test::Measurement;
 use crate::kubernetes::operators::Operators;
+use crate::kubernetes::recreation::{Accepted, FINDING};
 use crate::kubernetes::{Api, node};
+use crate::template;
 use kup_host::module_utils::Drained;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
@@ -66,7 +71,7 @@ pub(crate) struct KubectlDrain {
     #[serde(default = "Flag::yes")]
     pub(crate) replace_first: Flag,
     /// Seconds for which the last ready pod of a Service waits for another one, at most half of a `timeout` that is not
-    /// extended; 0 evicts all pods at once. Default: 180.
+    /// extended; 0 evicts all pods at once, also those that cannot come back. Default: 180.
     #[serde(default = "default_replacement_timeout")]
     pub(crate) replacement_timeout: Number,
     /// Operators of databases and storage, by name, in addition to the known ones. `force` does not delete their pods. Default:
@@ -107,6 +112,15 @@ pub(crate) struct KubectlDrain {
     /// outage of the API, it may not look at its pods for more than a minute. Default: false.
     #[serde(default)]
     pub(crate) restart_kubelet: Flag,
+    /// Result `worked` of `node_test`. After the drain, the node is restored only if it passes that test. Default: none.
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
+    pub(crate) worked: Option<Measurement>,
+    /// Findings that the precheck ignores. A workload's last pod that cannot come back is evicted only if `pod-cannot-return` is
+    /// among them. Default: the variable `precheck_ignore`.
+    pub(crate) ignore: Option<TextList>,
+    /// The task belongs to a rollback, which evicts such pods with a warning. Default: whether the variable `node_procedure` is
+    /// `rollback`.
+    pub(crate) rollback: Option<Flag>,
 }
 
 /// Policy for the PodDisruptionBudgets of a namespace.
@@ -171,7 +185,7 @@ pub(crate) enum State {
     #[default]
     #[serde(alias = "drain")]
     Drained,
-    /// Restored to its previous state if a run has cordoned it, otherwise unchanged.
+    /// Restored to its previous state if a run has cordoned it, otherwise unchanged. A node that fails its test stays cordoned.
     Restored,
     #[serde(alias = "uncordon")]
     Uncordoned,
@@ -212,13 +226,17 @@ impl Action for KubectlDrain {
                     .with_milestones([back(name)]))
             }
             State::Restored | State::Uncordoned | State::Schedulable => {
-                if self.state == State::Schedulable && !context.check {
-                    node::forget_cordon(&api, &name).await?;
+                if self.state != State::Restored && !context.check {
+                    discard_records(&api, &name, self.state).await?;
                 }
-                let changed = uncordon(&api, &name, &cluster, context).await?;
-                Ok(Outcome::changed(changed)
-                    .with_output(&Named { name: &name })
-                    .with_milestones([back(name)]))
+                let outcome = match uncordon(&api, &name, &cluster, context).await? {
+                    Release::Restored(changed) => {
+                        Outcome::changed(changed).with_milestones([back(name.clone())])
+                    }
+                    Release::Held(reason) => Outcome::default()
+                        .with("msg", format!("node {name} stays cordoned: {reason}")),
+                };
+                Ok(outcome.with_output(&Named { name: &name }))
             }
             State::Cordoned => {
                 let changed = cordon(&api, &name, &cluster, context).await?;
@@ -227,6 +245,17 @@ impl Action for KubectlDrain {
             State::Drained => self.drain(&api, &name, &cluster, context).await,
         }
     }
+}
+
+/// Removes the records that would keep a node cordoned although the user uncordons it.
+async fn discard_records(api: &Api, name: &str, state: State) -> Result<(), Error> {
+    if state == State::Schedulable {
+        node::forget_cordon(api, name).await?;
+    }
+    if node::get(api, name).await?.is_held() {
+        node::end_test(api, name).await?;
+    }
+    Ok(())
 }
 
 fn back(node: String) -> Milestone {
@@ -244,6 +273,8 @@ fn drained(node: &str, result: &DrainResult) -> Milestone {
         replaced: result.replaced.clone(),
         unreplaced: result.unreplaced.clone(),
         origins: result.origins.clone(),
+        deleted: result.deleted.clone(),
+        returned: result.returned.clone(),
     })
 }
 
@@ -274,20 +305,27 @@ async fn leave_node(node: &str, context: &Context) -> Result<Outcome, Error> {
     std::future::pending().await
 }
 
-/// Restores the scheduling state of a node.
-async fn uncordon(api: &Api, name: &str, cluster: &str, context: &Context) -> Result<bool, Error> {
+/// Restores the scheduling state of a node, unless it fails its test.
+async fn uncordon(
+    api: &Api,
+    name: &str,
+    cluster: &str,
+    context: &Context,
+) -> Result<Release, Error> {
+    if context.check {
+        return Ok(Release::Restored(node::uncordon(api, name, true).await?));
+    }
+
     // An uncordon lets the node controller write the taints, and old versions then restore a mark that was just removed.
-    let unmarked = match context.check {
-        true => Ok(false),
-        false => node::set_awaits_upgrade(api, name, false).await,
-    };
-    let changed = node::uncordon(api, name, context.check).await?;
+    let unmarked = node::set_awaits_upgrade(api, name, false).await;
+    let release = Box::pin(release::restore(&Tester::new(context, api, name))).await?;
     unmarked?;
-    if !context.check {
-        context.session.undo.done(&lock::undo_name(name));
+
+    context.session.undo.done(&lock::undo_name(name));
+    if matches!(release, Release::Restored(_)) {
         context.session.guard.record_uncordon(cluster, name);
     }
-    Ok(changed)
+    Ok(release)
 }
 
 impl KubectlDrain {
@@ -318,6 +356,24 @@ impl KubectlDrain {
         }
     }
 
+    /// Returns the workloads that may lose their last pod. Copies of earlier playbooks have only variables for that.
+    fn accepted(&self, context: &Context) -> Accepted {
+        let variable =
+            |expression: &str| context.templar.evaluate(expression, None, &context.scope).ok();
+        let is_rollback = self.rollback.map(|flag| flag.0).or_else(|| {
+            variable("node_procedure | default('') == 'rollback'").map(|value| value.is_true())
+        });
+        if is_rollback == Some(true) {
+            return Accepted::all();
+        }
+
+        let ignored = self.ignore.clone().or_else(|| {
+            let value = template::to_json(&variable("precheck_ignore | default([])")?).ok()?;
+            serde_json::from_value(value).ok()
+        });
+        Accepted::from_ignored(&ignored.unwrap_or_default().0)
+    }
+
     async fn drain(
         &self,
         api: &Api,
@@ -327,6 +383,8 @@ impl KubectlDrain {
     ) -> Result<Outcome, Error> {
         let mut options = self.options();
         options.handover.turns = context.session.turns.clone();
+        options.handover.accepted = self.accepted(context);
+        options.handover.batch = cluster::hosts_in(context, "ansible_play_batch");
         // Find pods that cannot be evicted before the node is cordoned.
         let plan = drain::plan(api, name, &options).await.map_err(|e| undrained(name, e))?;
         if context.check {
@@ -350,7 +408,7 @@ impl KubectlDrain {
         };
         let drain = drain::drain(api, name, &options, &progress);
         let drain = Box::pin(with_companion(drain, restart_kubelet(context, &late)));
-        let result = match without_released_pods(drain, api, name, context).await {
+        let mut result = match without_released_pods(drain, api, name, context).await {
             Ok(result) => result,
             Err(DrainError::Skipped(skipped)) => {
                 uncordon(api, name, cluster, context).await?;
@@ -358,12 +416,20 @@ impl KubectlDrain {
             }
             Err(error) => return Err(undrained(name, error)),
         };
-        let warnings = result.attached.iter().map(|(volume, claim)| {
+        if let Some(worked) = &self.worked {
+            node::require_test(api, name, worked).await?;
+        }
+        result.lost.extend(plan.doomed.iter().map(|doomed| doomed.workload.clone()));
+
+        let attached = result.attached.iter().map(|(volume, claim)| {
             format!(
                 "volume {volume} of claim {claim} is still attached to node {name}: pods that use it cannot start elsewhere yet"
             )
         });
-        let warnings: Vec<_> = warnings.collect();
+        let doomed = plan.doomed.iter().map(|Survivor { pod, workload, reason }| {
+            format!("evicted {pod}, the last working pod of {workload}, which cannot come back: {reason}")
+        });
+        let warnings: Vec<_> = attached.chain(doomed).collect();
         let outcome = Outcome::changed(cordoned || !result.evicted.is_empty());
         let outcome = match warnings.is_empty() {
             true => outcome,
@@ -399,6 +465,7 @@ fn undrained(name: &str, error: DrainError) -> Error {
             let msg = format!("cannot drain node {name}: {}", list(&refused));
             return Failure::new(msg).with("refused", json!(refused)).into();
         }
+        DrainError::Kept(result, pods) => return kept(name, &result, &pods),
         DrainError::Timeout(result, limit) => (result, format!(" within {limit}")),
         DrainError::Skipped(result) => (result, String::new()),
     };
@@ -407,6 +474,26 @@ fn undrained(name: &str, error: DrainError) -> Error {
     let failure = Failure { msg, changed: true, milestones, ..Failure::default() };
     let DrainResult { left, evicted, .. } = result;
     failure.with("left", json!(left)).with("evicted", json!(evicted)).into()
+}
+
+/// Returns the error for pods that would not come back.
+fn kept(name: &str, result: &DrainResult, pods: &[Survivor]) -> Error {
+    let reasons = pods.iter().map(|Survivor { pod, workload, reason }| {
+        (
+            pod.clone(),
+            format!("is the last working pod of {workload}, and would not come back: {reason}"),
+        )
+    });
+    let left: BTreeMap<_, _> = reasons.collect();
+    let findings: Vec<_> = pods.iter().map(|one| format!("{FINDING}:{}", one.workload)).collect();
+
+    let msg = format!(
+        "cannot drain node {name}: {}\nhint: repair the workload, or accept its outage: add {} to precheck_ignore",
+        list(&left),
+        findings.join(" and ")
+    );
+    let failure = Failure { msg, changed: !result.evicted.is_empty(), ..Failure::default() };
+    failure.with("left", json!(left)).with("evicted", json!(result.evicted)).into()
 }
 
 /// Runs a drain. Pods that it has released from their ReplicaSets and not evicted are restored, also after an interruption.

@@ -10,6 +10,7 @@ mod stale_cordons;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use futures::FutureExt;
 use jiff::Timestamp;
@@ -17,12 +18,14 @@ pub(crate) use previous_locks::enter_again;
 use serde_json::Value as Json;
 use tokio::sync::watch;
 
+use super::node_test::Tester;
+use super::node_test::release::{self, Release};
 use super::{Context, Error, Failure, Remote, cluster};
 use crate::events::Event;
 use crate::events::Events;
 use crate::journal::{self, Access, Journal, Record};
 use crate::kubernetes::cluster::KUBE_SYSTEM;
-use crate::kubernetes::{Api, node};
+use crate::kubernetes::{Api, ApiError, kured, node};
 use file::LockFile;
 use holding::{HeldLock, LockParts};
 use kubeconfig::Relation;
@@ -174,13 +177,18 @@ impl Guard {
 
     /// Restores a node at the end of the run if the playbook has not done so.
     pub(crate) fn undo_cordon(&self, api: &Api, cluster: &str, name: &str, context: &Context) {
-        let (api, node, cluster) = (api.clone(), name.to_owned(), cluster.to_owned());
+        let (tester, cluster) = (Tester::new(context, api, name).alone(), cluster.to_owned());
         let journal = self.run.journal.clone();
         context.session.undo.register(undo_name(name), move || {
             async move {
-                let uncordoned = node::uncordon(&api, &node, false).await;
-                uncordoned.map_err(|error| error.to_string())?;
-                record_restored(journal.as_deref(), &cluster, &node, true);
+                match release::restore(&tester).await.map_err(|error| error.to_string())? {
+                    Release::Restored(_) => {
+                        record_restored(journal.as_deref(), &cluster, &tester.name, true)
+                    }
+                    Release::Held(reason) => {
+                        return Err(format!("it has failed its test: {reason}"));
+                    }
+                }
                 Ok(())
             }
             .boxed()
@@ -292,6 +300,7 @@ async fn enter_for(context: &Context, access: &Access) -> Result<String, Error> 
         if let Some(held) = taken {
             guard.keep(held, access.clone(), uid);
         }
+        stale_cordons::end_tests(guard, &api, context).await;
         stale_cordons::restore_nodes(guard, &api, uid, context).await;
         // Only the holder of the lock marks nodes. This run does it again before its next drain.
         // A user without access to nodes has not marked any.
@@ -302,12 +311,29 @@ async fn enter_for(context: &Context, access: &Access) -> Result<String, Error> 
             guard.note(&context.session.events, text);
         }
         stale_cordons::restore_pods(guard, &api, context).await;
+        if from.is_some() || !guard.run.had.is_empty() {
+            release_kured_at_end(&api, context);
+        }
         if let Some(holder) = from {
             stale_cordons::restore_nodes_of(&holder, guard, &api, context).await;
         }
     }
     entered.insert(access.clone(), Entered { uid: uid.to_owned(), relation });
     Ok(uid.to_owned())
+}
+
+/// Releases the lock of kured at the end of the run, if this run or a killed one has taken it.
+pub(crate) fn release_kured_at_end(api: &Api, context: &Context) {
+    let api = api.clone().with_patience(Duration::from_secs(15));
+    let release = async move {
+        for lock in kured::find(&api).await? {
+            lock.release(&api).await?;
+        }
+        Ok::<_, ApiError>(())
+    };
+    context.session.undo.register_temporary("the lock of kured", move || {
+        release.map(|result| result.map_err(|error| error.to_string())).boxed()
+    });
 }
 
 /// Locks a cluster whose etcd or certificates this run has restored. If it began without the API, it has only the lock file so far.

@@ -3,9 +3,12 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Context, Guard, record_restored};
+use crate::actions::node_test::Tester;
+use crate::actions::node_test::release::{self, Release};
 use crate::journal::{State, Store};
-use crate::kubernetes::drain::release;
+use crate::kubernetes::drain::release::restore_all;
 use crate::kubernetes::lease::Holder;
+use crate::kubernetes::node_test::pod;
 use crate::kubernetes::{Api, ApiError, node};
 
 /// Maximum difference by which the cluster's clock may be ahead of this machine's.
@@ -20,6 +23,8 @@ enum NodeState {
     Restored,
     /// Cordoned again by a user, so it stays cordoned.
     Kept,
+    /// It stays cordoned, because it has failed its test for this reason.
+    Held(String),
     /// Not cordoned by a run, or already restored.
     Alone,
 }
@@ -50,13 +55,15 @@ pub(super) async fn restore_nodes(guard: &Guard, api: &Api, uid: &str, context: 
         }
         let cordons = history.cordons.iter().filter(|((cluster, _), _)| cluster == uid);
         for ((cluster, name), at) in cordons {
-            let left = restore_left_by(api, name, at).await;
-            if matches!(left, Ok(NodeState::Alone)) {
-                continue;
+            let left = restore_left_by(&Tester::new(context, api, name).alone(), at).await;
+            let is_settled = !matches!(left, Ok(NodeState::Held(_)) | Err(_));
+            if !matches!(left, Ok(NodeState::Alone)) {
+                guard.mark_uncordon();
+                guard.note(
+                    &context.session.events,
+                    describe(&format!("run {}", run.id), name, left),
+                );
             }
-            let is_settled = left.is_ok();
-            guard.mark_uncordon();
-            guard.note(&context.session.events, describe(&format!("run {}", run.id), name, left));
             if is_settled && let Ok(recording) = store.reopen(&run.id) {
                 record_restored(Some(&recording.journal), cluster, name, true);
             }
@@ -71,6 +78,7 @@ fn describe(who: &str, node: &str, left: Result<NodeState, ApiError>) -> String 
             "; its scheduling state was restored".to_owned()
         }
         Ok(NodeState::Kept) => "; it was cordoned again since then and stays cordoned".to_owned(),
+        Ok(NodeState::Held(reason)) => format!("; it has failed its test: {reason}"),
         Err(error) => format!("; cannot restore its scheduling state: {error}"),
     };
     format!("{who} had left node {node} cordoned{what}")
@@ -78,7 +86,8 @@ fn describe(who: &str, node: &str, left: Result<NodeState, ApiError>) -> String 
 
 /// Restores a node if its annotation shows that a run has cordoned it, unless it was cordoned again
 /// well after that run.
-async fn restore_left_by(api: &Api, name: &str, at: &str) -> Result<NodeState, ApiError> {
+async fn restore_left_by(tester: &Tester, at: &str) -> Result<NodeState, ApiError> {
+    let Tester { api, name, .. } = tester;
     let node = node::get(api, name).await?;
     if !node.is_cordoned_by_run() {
         return Ok(NodeState::Alone);
@@ -87,10 +96,40 @@ async fn restore_left_by(api: &Api, name: &str, at: &str) -> Result<NodeState, A
     if let (Some(now), Some(by_run)) = (node.cordoned_at(), by_run)
         && now.duration_since(by_run) > SKEW
     {
+        node::end_test(api, name).await?;
         node::forget_cordon(api, name).await?;
         return Ok(NodeState::Kept);
     }
-    node::uncordon(api, name, false).await.map(|_| NodeState::Restored)
+    restore(tester).await
+}
+
+async fn restore(tester: &Tester) -> Result<NodeState, ApiError> {
+    Ok(match Box::pin(release::restore(tester)).await? {
+        Release::Restored(_) => NodeState::Restored,
+        Release::Held(reason) => NodeState::Held(reason),
+    })
+}
+
+/// Removes the marks of nodes that a person has uncordoned before their test, and the pods of interrupted tests.
+pub(super) async fn end_tests(guard: &Guard, api: &Api, context: &Context) {
+    let ended = async {
+        for node in
+            node::marked_for_test(api).await?.iter().filter(|node| node.test_stage().is_none())
+        {
+            node::forget_cordon(api, node.name()).await?;
+            node::end_test(api, node.name()).await?;
+        }
+        pod::delete_left(api, None).await
+    };
+    // A user without access to nodes and pods has not tested any.
+    if let Err(error) = ended.await
+        && !error.is_hidden()
+    {
+        guard.note(
+            &context.session.events,
+            format!("cannot remove the marks of an earlier test: {error}"),
+        );
+    }
 }
 
 /// Restores nodes that were cordoned by a run whose lock was taken over, even if its journal is on
@@ -116,10 +155,10 @@ pub(super) async fn restore_nodes_of(holder: &Holder, guard: &Guard, api: &Api, 
             .cordoned_at()
             .zip(since)
             .is_some_and(|(at, since)| since.duration_since(at) <= BEFORE);
-        if own || !by_holder {
+        if own || !by_holder || node.test_failure().is_some() {
             continue;
         }
-        let left = node::uncordon(api, name, false).await.map(|_| NodeState::Restored);
+        let left = restore(&Tester::new(context, api, name).alone()).await;
         guard.mark_uncordon();
         guard.note(events, describe(&holder.identity, name, left));
     }
@@ -127,7 +166,7 @@ pub(super) async fn restore_nodes_of(holder: &Holder, guard: &Guard, api: &Api, 
 
 /// Returns the pods that a drain has released to their ReplicaSets. Only the holder of the lock releases pods.
 pub(super) async fn restore_pods(guard: &Guard, api: &Api, context: &Context) {
-    let text = match release::restore_all(api, None).await {
+    let text = match restore_all(api, None).await {
         Ok(pods) if pods.is_empty() => return,
         Ok(pods) => format!("an interrupted drain had released {}; restored", pods.join(", ")),
         // A user without access to pods has not released any.

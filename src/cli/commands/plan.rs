@@ -104,7 +104,7 @@ fn text(report: &Report, last: Option<&RunReport>) -> String {
             let _ = writeln!(text, "   {load}");
         }
     }
-    let notes = [report.forecast.replacements(), report.no_rollback()];
+    let notes = [report.forecast.jobs(), report.forecast.replacements(), report.no_rollback()];
     for (index, line) in report.forecast.outages.iter().chain(notes.iter().flatten()).enumerate() {
         let _ = writeln!(text, "{}{line}", if index == 0 { "\n" } else { "" });
     }

@@ -147,6 +147,12 @@ pub struct Drained {
     /// Origins of the evicted pods that have a controller, which creates them again.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub origins: Vec<Origin>,
+    /// Evicted pods that nothing replaces.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub deleted: Vec<String>,
+    /// New pods on the node, which tolerate its cordon or name it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub returned: Vec<String>,
 }
 
 /// Origin of a pod.

@@ -15,6 +15,7 @@ pub mod etcd_status;
 pub mod flags;
 pub mod host_state;
 mod host_updates;
+pub mod image_probe;
 pub mod image_pull;
 mod images;
 pub mod join_host;
@@ -32,6 +33,7 @@ pub mod layout;
 mod new_kubeadm;
 pub mod node_certificates;
 mod node_files;
+pub mod node_probe;
 mod pki;
 pub mod precheck_host;
 mod rpm_hold;
@@ -63,6 +65,7 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<etcd_status::EtcdStatus>(),
     spec::<host_state::HostState>(),
     spec::<host_updates::HostUpdates>(),
+    spec::<image_probe::ImageProbe>(),
     spec::<image_pull::ImagePull>(),
     spec::<join_host::JoinHost>(),
     spec::<kube_images::KubeImages>(),
@@ -74,6 +77,7 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<kubelet_status::KubeletStatus>(),
     spec::<node_certificates::KubeletHost>(),
     spec::<node_certificates::NodeCertificates>(),
+    spec::<node_probe::NodeProbe>(),
     spec::<precheck_host::PrecheckHost>(),
     spec::<rpm_hold::RpmHold>(),
     spec::<settings_host::SettingsHost>(),

@@ -9,6 +9,7 @@ use super::handover::Handovers;
 use super::openings::Openings;
 use super::policy::{self, BudgetAction};
 use super::refusals::Refusals;
+use super::survivors::Survivor;
 use super::{Options, pod};
 use crate::discovery::Resource;
 use crate::{Api, ApiError, ApiPath};
@@ -23,6 +24,8 @@ pub(super) enum Eviction {
     Forced(String),
     /// The policy is to skip the node.
     GivenUp,
+    /// The pod has to stay, because its replacement fails.
+    Kept(Survivor),
 }
 
 /// Data shared by the evictions of a drain.
@@ -99,7 +102,10 @@ pub(super) async fn evict(
     let path = Resource::pods().object(Some(namespace), short)?;
     let mut is_forced = false;
     loop {
-        let turn = handover.turn().await?;
+        let turn = match handover.turn().await? {
+            Ok(turn) => turn,
+            Err(survivor) => return Ok(Eviction::Kept(survivor)),
+        };
         let opening = openings.next(&budget);
         let answer = if options.disable_eviction || is_forced {
             api.delete(&path, &delete).await.map(drop)

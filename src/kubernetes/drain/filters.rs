@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::{DrainError, DrainResult, Options, pod, release};
-use crate::{Api, Pod};
+use crate::{Api, ApiError, Pod, node_test};
 
 /// Decision of a drain about a pod.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Kind {
     /// The pod is evicted.
     Evictable,
-    /// The pod stays on the node, as intended: static pods and pods of DaemonSets.
+    /// The pod stays on the node, as intended: static pods, pods of DaemonSets, and the pod of a node's test.
     Ignored,
     /// The pod cannot be evicted without this option.
     Refused { reason: &'static str, option: &'static str },
@@ -58,13 +58,31 @@ pub(super) async fn evictable(
     Err(DrainError::Refused(DrainResult { refused, ..DrainResult::default() }))
 }
 
+/// Returns the pods that controllers have created on a node during its drain: they tolerate its cordon, or name it.
+pub(super) async fn returned(
+    api: &Api,
+    node: &str,
+    options: &Options,
+) -> Result<Vec<String>, ApiError> {
+    if options.pod_selector.is_some() {
+        return Ok(Vec::new());
+    }
+    let rules = Rules { ignore_daemonsets: true, delete_emptydir_data: true, force: true };
+    let pods = crate::pod::on_node(api, node).await?.into_iter();
+    let running = pods.filter(|pod| !pod.is_finished() && !pod.is_ending());
+    Ok(running
+        .filter(|pod| classify(pod, rules) == Kind::Evictable)
+        .map(|pod| pod.name())
+        .collect())
+}
+
 /// Decides on a pod like `kubectl drain`.
 pub fn classify(pod: &Pod, rules: Rules) -> Kind {
-    if pod.is_mirror() {
+    if pod.is_mirror() || pod.metadata.labels.get(node_test::pod::LABEL).is_some() {
         return Kind::Ignored;
     }
     let controller = pod.metadata.controller();
-    if controller.is_some_and(|owner| owner.kind == "DaemonSet") && !pod.is_finished() {
+    if pod.is_of_daemon_set() && !pod.is_finished() {
         if rules.ignore_daemonsets {
             return Kind::Ignored;
         }

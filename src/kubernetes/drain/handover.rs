@@ -11,20 +11,18 @@ use serde_json::Value as Json;
 use tokio::sync::{OwnedMutexGuard, RwLock};
 
 use super::budget::Budget;
-use super::peers::{self, Peers};
+use super::peers::{self, Peers, Wait};
 use super::release;
 use super::replacement::{self, Case, Deployment, Obstacle};
+use super::successor::{self, Failure, PAUSE};
+use super::survivors::Survivor;
+use crate::poll::Poll;
+use crate::recreation::Accepted;
 use crate::service::{Service, Services};
-use crate::{Api, ApiError, ApiPath, CollectionPath, ObjectPath, Pod, Query};
+use crate::{Api, ApiError, ApiPath, CollectionPath, ObjectPath, Pod};
 use kup_host::deadline;
 use kup_host::version::Version;
 
-/// Longest interval between two looks at the other pods.
-const PAUSE: Duration = Duration::from_secs(1);
-/// Time for which a pod has to be stuck or missing before it is given up: room becomes free, and controllers take a moment.
-const DOUBT: Duration = Duration::from_secs(4);
-/// Time for a ReplicaSet to create a pod.
-const CREATION: Duration = Duration::from_secs(60);
 /// Time for which the eviction of a released pod can be refused although its replacement is ready.
 const REFUSED: Duration = Duration::from_secs(30);
 
@@ -35,6 +33,10 @@ pub struct Settings {
     pub timeout: Duration,
     /// Whether replacements are started before evictions.
     pub replaces: bool,
+    /// Workloads whose last pod is evicted although it cannot come back.
+    pub accepted: Accepted,
+    /// Nodes that are drained at the same time.
+    pub batch: Vec<String>,
     pub turns: Arc<Turns>,
 }
 
@@ -77,6 +79,8 @@ pub(super) struct Notes {
     pub replaced: Vec<String>,
     /// Pods that were evicted although a Service needed them, with the reasons.
     pub unreplaced: BTreeMap<String, String>,
+    /// Workloads and Services whose last pod was evicted for good.
+    pub lost: BTreeSet<String>,
 }
 
 /// The handovers of one drain.
@@ -86,6 +90,7 @@ pub(super) struct Handovers<'a> {
     services: Services,
     budgets: Vec<Budget>,
     notes: Mutex<Notes>,
+    began: Instant,
 }
 
 /// The handover of one pod.
@@ -96,9 +101,11 @@ pub(super) struct Handover<'a> {
     /// Time since which it waits for other pods of its Services.
     waits_since: Option<Instant>,
     /// Time at which its replacement was ready, or the reason why there is none; None before the attempt.
-    replaced: Option<Result<Instant, String>>,
+    replaced: Option<Result<Instant, Failure>>,
     /// Service that loses its last ready pod with the next eviction.
     exposed: Option<String>,
+    /// `minReadySeconds` of its controller, once it is known.
+    min_ready: Option<u64>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -124,31 +131,54 @@ impl<'a> Handovers<'a> {
             }
         }
         let (services, budgets) = (Services::new(services), budgets.to_vec());
-        Ok(Self { api, settings, services, budgets, notes: Mutex::default() })
+        Ok(Self {
+            api,
+            settings,
+            services,
+            budgets,
+            notes: Mutex::default(),
+            began: Instant::now(),
+        })
     }
 
     pub(super) fn notes(&self) -> MutexGuard<'_, Notes> {
         lock(&self.notes)
     }
 
+    fn wait(&self) -> Wait {
+        Wait { limit: self.settings.timeout, elapsed: self.began.elapsed() }
+    }
+
     pub(super) fn begin(&'a self, object: &'a Json) -> Result<Handover<'a>, ApiError> {
         let pod = Pod::read(object)?;
-        Ok(Handover { all: self, object, pod, waits_since: None, replaced: None, exposed: None })
+        Ok(Handover {
+            all: self,
+            object,
+            pod,
+            waits_since: None,
+            replaced: None,
+            exposed: None,
+            min_ready: None,
+        })
     }
 }
 
 impl Handover<'_> {
-    /// Waits until the pod can be evicted. No other pod of its Services is evicted until the result is dropped.
-    pub(super) async fn turn(&mut self) -> Result<Vec<OwnedMutexGuard<()>>, ApiError> {
+    /// Waits until the pod can be evicted, unless it has to stay. No other pod of its Services is evicted until the result is
+    /// dropped.
+    pub(super) async fn turn(
+        &mut self,
+    ) -> Result<Result<Vec<OwnedMutexGuard<()>>, Survivor>, ApiError> {
         let all = self.all;
         if all.settings.timeout.is_zero() || !self.pod.is_available() {
-            return Ok(Vec::new());
+            return Ok(Ok(Vec::new()));
         }
         if matches!(self.replaced, Some(Ok(since)) if since.elapsed() > REFUSED) {
-            release::restore(all.api, self.object).await?;
-            self.replaced =
-                Some(Err("whose eviction was refused next to its replacement".to_owned()));
+            self.restore().await?;
+            let reason = "whose eviction was refused next to its replacement";
+            self.replaced = Some(Err(Failure::passing(reason)));
         }
+
         let services = all.services.selecting(&self.pod);
         let mut coming: Option<Instant> = None;
         loop {
@@ -156,9 +186,12 @@ impl Handover<'_> {
             let exposed = self.exposed(&services).await?;
             self.exposed = exposed.as_ref().map(|(service, _)| service.clone());
             if let Some((service, peers)) = &exposed {
-                coming = if *peers == Peers::Coming { Some(Instant::now()) } else { coming };
+                if *peers >= Peers::Starting {
+                    coming = Some(Instant::now());
+                }
                 let since = *self.waits_since.get_or_insert_with(Instant::now);
-                if coming.is_some_and(|seen| seen.elapsed() < DOUBT)
+                let doubt = successor::doubt(matches!(peers, Peers::Failing(_)));
+                if coming.is_some_and(|seen| seen.elapsed() < doubt)
                     && since.elapsed() < all.settings.timeout
                 {
                     drop(turns);
@@ -169,23 +202,45 @@ impl Handover<'_> {
                     continue;
                 }
             }
+
             let is_required = self.budgets().iter().any(|budget| budget.requires_its_only_pod());
-            if self.replaced.is_some() || exposed.is_none() && !is_required {
+            if exposed.is_none() && !is_required || self.replaced.is_some() {
                 self.note(None);
-                return Ok(turns);
+                let survivor = self.survivor().filter(|_| exposed.is_some() || is_required);
+                let kept = survivor.filter(|one| !all.settings.accepted.has(&one.workload));
+                return Ok(kept.map_or(Ok(turns), Err));
             }
             drop(turns);
-            self.replaced = Some(self.replace(&services).await?);
+            self.replaced = Some(match exposed {
+                Some((_, Peers::Failing(reason))) => {
+                    Err(Failure::lasting(&reason).of_replacement())
+                }
+                _ => self.replace(&services).await?,
+            });
         }
+    }
+
+    /// Returns the pod with the reason, if its replacement has failed in a way that its eviction does not change.
+    fn survivor(&self) -> Option<Survivor> {
+        let failure =
+            self.replaced.as_ref()?.as_ref().err().filter(|failure| failure.is_lasting)?;
+        let reason = failure.reason.replacen("whose", "its", 1);
+        Some(Survivor { pod: self.pod.name(), workload: self.pod.workload()?, reason })
     }
 
     /// Records that the pod was evicted.
     pub(super) fn finish(self) {
         let mut notes = self.all.notes();
+        notes.lost.extend(self.survivor().map(|survivor| survivor.workload));
+        if self.pod.metadata.controller().is_none() && self.exposed.is_some() {
+            let services = self.all.services.selecting(&self.pod).into_iter();
+            notes.lost.extend(services.map(Service::name));
+        }
+
         match (self.exposed, self.replaced) {
             (None, Some(Ok(_))) => notes.replaced.push(self.pod.name()),
             (Some(service), replaced) => {
-                let reason = replaced.and_then(Result::err);
+                let reason = replaced.and_then(Result::err).map(|failure| failure.reason);
                 let reason = reason.as_deref().unwrap_or("whose replacement is not ready any more");
                 let text = format!("was the last ready pod of Service {service}, {reason}");
                 notes.unreplaced.insert(self.pod.name(), text);
@@ -207,52 +262,90 @@ impl Handover<'_> {
     }
 
     /// Returns a Service whose last ready pod this is, with the state of its other pods; first one that will have another.
-    async fn exposed(&self, services: &[&Service]) -> Result<Option<(String, Peers)>, ApiError> {
-        let (api, limit) = (self.all.api, self.all.settings.timeout);
+    async fn exposed(
+        &mut self,
+        services: &[&Service],
+    ) -> Result<Option<(String, Peers)>, ApiError> {
+        let all = self.all;
         let mut exposed = Vec::new();
         for service in services {
-            let (is_ready, peers) = peers::look(api, self.object, &service.query(), limit).await?;
-            if is_ready && peers != Peers::Ready {
-                exposed.push((service.name(), peers));
+            match peers::look(all.api, self.object, &service.query(), all.wait()).await? {
+                (false, _) => {}
+                (true, Peers::Ready(seconds)) if self.has_settled(seconds).await? => {}
+                (true, peers) => exposed.push((service.name(), peers)),
             }
         }
         Ok(exposed.into_iter().max_by(|(_, a), (_, b)| a.cmp(b)))
     }
 
-    /// Starts the replacement, and waits until it is ready. The inner error is the reason why there is none.
-    async fn replace(&self, services: &[&Service]) -> Result<Result<Instant, String>, ApiError> {
-        let (api, settings) = (self.all.api, self.all.settings);
+    /// Returns whether another pod has been ready for as long as a rollout of the controller would wait, or the time is up.
+    async fn has_settled(&mut self, seconds: u64) -> Result<bool, ApiError> {
+        let limit = self.all.settings.timeout;
+        let is_late = self.waits_since.is_some_and(|since| since.elapsed() >= limit);
+        if seconds >= limit.as_secs() || is_late || matches!(self.replaced, Some(Ok(_))) {
+            return Ok(true);
+        }
+
+        if self.min_ready.is_none() {
+            self.min_ready = Some(successor::min_ready(self.all.api, &self.pod).await?);
+        }
+        Ok(Some(seconds) >= self.min_ready)
+    }
+
+    /// Starts the replacement, and waits until it is ready.
+    async fn replace(&self, services: &[&Service]) -> Result<Result<Instant, Failure>, ApiError> {
         let released = async {
             let (set, deployment) = match self.replaceable(services).await? {
                 Ok(found) => found,
-                Err(obstacle) => return Ok(Err(obstacle.to_string())),
+                Err(obstacle) => return Ok(Err(Failure::passing(&obstacle.to_string()))),
             };
             self.note(Some("waits for its replacement to be ready".to_owned()));
-            settings.turns.has_released.store(true, Ordering::Relaxed);
-            let under_way = settings.turns.releases.clone().read_owned().await;
-            let (api, pod) = (api.clone(), self.object.clone());
+            self.release(Arc::new(deployment)).await.map(|()| Ok(set))
+        };
+        let set = match released.await {
+            Ok(Ok(set)) => set,
+            Ok(Err(failure)) => return Ok(Err(failure)),
+            // A policy can forbid changes of pods.
+            Err(error) if matches!(error.code(), Some(400..500)) || error.is_of_webhook() => {
+                let reason = format!("which cannot be released from its ReplicaSet: {error}");
+                return Ok(Err(Failure::passing(&reason)));
+            }
+            Err(error) => return Err(error),
+        };
+
+        let has_claims = !self.pod.claims().is_empty();
+        match successor::wait(self.all.api, self.object, &set, self.all.wait(), has_claims).await? {
+            Ok(()) => Ok(Ok(Instant::now())),
+            Err(failure) => self.restore().await.map(|()| Err(failure.of_replacement())),
+        }
+    }
+
+    /// Releases the pod from its ReplicaSet. Waits for a webhook that does not answer, which this drain may have evicted.
+    async fn release(&self, deployment: Arc<Deployment>) -> Result<(), ApiError> {
+        let Settings { timeout, turns, .. } = self.all.settings;
+        turns.has_released.store(true, Ordering::Relaxed);
+        let poll = Poll::new(*timeout, PAUSE);
+        loop {
+            let under_way = turns.releases.clone().read_owned().await;
+            let api = self.all.api.clone().with_end(poll.end());
+            let (pod, deployment) = (self.object.clone(), deployment.clone());
             // If the release were cancelled with the drain, it could take effect after the cleanup.
             let release = tokio::spawn(async move {
                 let _under_way = under_way;
                 release::release(&api, &pod, &deployment).await
             });
-            release.await.map_err(|error| ApiError::Other(error.to_string()))??;
-            Ok(Ok(set))
-        };
-        let set = match released.await {
-            Ok(Ok(set)) => set,
-            Ok(Err(reason)) => return Ok(Err(reason)),
-            // A policy can forbid changes of pods.
-            Err(error @ ApiError::Status { code: 400..500, .. }) => {
-                return Ok(Err(format!("which cannot be released from its ReplicaSet: {error}")));
+
+            match release.await.map_err(|error| ApiError::Other(error.to_string()))? {
+                Err(error) if error.is_of_webhook() && !poll.has_expired() => poll.pause().await,
+                result => return result,
             }
-            Err(error) => return Err(error),
-        };
-        let Some(reason) = self.await_replacement(&set).await? else {
-            return Ok(Ok(Instant::now()));
-        };
-        release::restore(api, self.object).await?;
-        Ok(Err(format!("whose replacement {reason}")))
+        }
+    }
+
+    /// Returns the pod to its ReplicaSet. If a webhook does not answer, its eviction or the cleanup of the drain ends the release.
+    async fn restore(&self) -> Result<(), ApiError> {
+        let restored = release::restore(self.all.api, self.object).await;
+        restored.or_else(|error| if error.is_of_webhook() { Ok(()) } else { Err(error) })
     }
 
     /// Returns the path of the pod's ReplicaSet and its Deployment, unless something forbids a replacement.
@@ -290,45 +383,5 @@ impl Handover<'_> {
         let Some(above) = owner(&set, "Deployment", "deployments") else { return Ok(None) };
         let deployment = api.get_opt(&above).await?.and_then(|it| Deployment::deserialize(it).ok());
         Ok(deployment.map(|deployment| (path, deployment)))
-    }
-
-    /// Waits until the ReplicaSet has a ready pod, or returns the reason why it will not.
-    async fn await_replacement(&self, set: &ObjectPath) -> Result<Option<String>, ApiError> {
-        let (api, limit) = (self.all.api, self.all.settings.timeout);
-        let (began, mut coming) = (Instant::now(), Instant::now());
-        loop {
-            let Some(set) = api.get_opt(set).await? else {
-                return Ok(Some("was not created".to_owned()));
-            };
-            let labels = set["spec"]["selector"]["matchLabels"].as_object().into_iter().flatten();
-            let terms =
-                labels.map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or_default()));
-            let query = Query::default().with_labels(&terms.collect::<Vec<_>>().join(","));
-            let mut conditions = set["status"]["conditions"].as_array().into_iter().flatten();
-            let refusal = conditions.find(|it| it["type"] == "ReplicaFailure");
-            let reason = match (peers::look(api, self.object, &query, limit).await?.1, refusal) {
-                (Peers::Ready, _) => return Ok(None),
-                (Peers::Stuck(reason), _) => Some(reason),
-                (_, Some(refusal)) => Some(format!(
-                    "cannot be created ({})",
-                    refusal["message"].as_str().unwrap_or_default()
-                )),
-                (Peers::None, None)
-                    if began.elapsed() > CREATION || set["spec"]["replicas"] == 0 =>
-                {
-                    Some("was not created".to_owned())
-                }
-                (Peers::None | Peers::Coming, None) => None,
-            };
-            match reason {
-                Some(reason) if coming.elapsed() >= DOUBT => return Ok(Some(reason)),
-                Some(_) => {}
-                None => coming = Instant::now(),
-            }
-            if began.elapsed() >= limit {
-                return Ok(Some(format!("is not ready after {} seconds", limit.as_secs())));
-            }
-            tokio::time::sleep(deadline::pause(began, PAUSE)).await;
-        }
     }
 }

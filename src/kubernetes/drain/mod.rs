@@ -15,21 +15,24 @@ pub mod release;
 pub mod replacement;
 mod state;
 mod status;
+mod successor;
+mod survivors;
 #[cfg(test)]
 mod tests;
 mod tracker;
 mod volumes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt};
 use serde::Serialize;
+use serde_json::Value as Json;
 use tokio::time::{sleep_until, timeout_at};
 
 use super::operators::Operators;
 use super::patience::Patience;
-use super::{Api, ApiError};
+use super::{Api, ApiError, Pod};
 use budget::Budget;
 use eviction::{Cover, Eviction, EvictionContext};
 use handover::Handovers;
@@ -41,6 +44,7 @@ use policy::Policies;
 use refusals::Refusals;
 use state::State;
 pub use status::PodStatus;
+pub use survivors::Survivor;
 use tracker::Tracker;
 
 /// Environment variable with the name of the node on which kup-play runs, if it runs in a pod of the
@@ -92,6 +96,15 @@ pub struct DrainResult {
     pub replaced: Vec<String>,
     /// Pods that were evicted although a Service needed them, each with the reason.
     pub unreplaced: BTreeMap<String, String>,
+    /// Evicted pods that nothing replaces: they had no controller, or had finished.
+    pub deleted: Vec<String>,
+    /// New pods on the node, which tolerate its cordon or name it.
+    pub returned: Vec<String>,
+    /// Workloads and Services, as `NAMESPACE/NAME`, whose last pod is evicted and does not come back.
+    pub lost: BTreeSet<String>,
+    /// Pods that are evicted although they cannot come back, each with the reason.
+    #[serde(skip)]
+    pub doomed: Vec<Survivor>,
     /// Seconds for which budgets have delayed evictions.
     pub waited: BTreeMap<String, u64>,
     /// Origins of the evicted pods that have a controller.
@@ -111,6 +124,8 @@ pub enum DrainError {
     Timeout(DrainResult, String),
     /// The policy for a budget is to skip the node.
     Skipped(DrainResult),
+    /// These pods are the last working ones of their workloads, and would not come back.
+    Kept(DrainResult, Vec<Survivor>),
 }
 
 impl From<ApiError> for DrainError {
@@ -125,7 +140,8 @@ pub async fn plan(api: &Api, node: &str, options: &Options) -> Result<DrainResul
     let mut pods = filters::evictable(api, node, options).await?;
     pods.retain(|pod| !options.order.waits_for(pod));
     let mut budgets = budget::all(api).await?;
-    let mut plan = DrainResult::default();
+    let mut plan =
+        DrainResult { doomed: doomed(api, &pods, options).await?, ..DrainResult::default() };
     for pod in &pods {
         let name = pod::name(pod);
         let covering = budgets.iter_mut().find(|budget| budget.covers(pod));
@@ -143,6 +159,19 @@ pub async fn plan(api: &Api, node: &str, options: &Options) -> Result<DrainResul
         }
     }
     Ok(plan)
+}
+
+/// Returns the last pods of workloads that cannot come back; fails unless the user accepts their outage.
+async fn doomed(api: &Api, pods: &[Json], options: &Options) -> Result<Vec<Survivor>, DrainError> {
+    let handover::Settings { timeout, batch, accepted, .. } = &options.handover;
+    if timeout.is_zero() {
+        return Ok(Vec::new());
+    }
+    let pods: Vec<_> = pods.iter().map(Pod::read).collect::<Result<_, _>>()?;
+    let survivors = survivors::find(api, &pods, batch).await?.into_iter();
+
+    let (doomed, kept): (Vec<_>, Vec<_>) = survivors.partition(|one| accepted.has(&one.workload));
+    if kept.is_empty() { Ok(doomed) } else { Err(DrainError::Kept(DrainResult::default(), kept)) }
 }
 
 /// Evicts the pods of a node and waits until they are gone. Calls `progress` with the remaining
@@ -189,6 +218,10 @@ pub async fn drain(
                     state.forced.push(name.clone());
                     state.sent.insert(name);
                 }
+                Eviction::Kept(survivor) => {
+                    state.left.retain(|name, _| !state.sent.contains(name));
+                    return Err(DrainError::Kept(state.result(), vec![survivor]));
+                }
                 Eviction::GivenUp => {
                     // Read the current status of the budgets for the message before the node is
                     // skipped.
@@ -224,9 +257,19 @@ pub async fn drain(
         // Without the right to see them, the drain is complete nevertheless.
         false => volumes::wait(api, node, &pods, options.volume_timeout).await.unwrap_or_default(),
     };
-    let origins = pods.iter().filter(|pod| !options.order.waits_for(pod)).filter_map(pod::origin);
-    let (waited, origins) = (refusals.waited(), origins.collect());
-    Ok(DrainResult { waited, origins, attached, ..state.result() })
+    let returned = filters::returned(api, node, options).await.unwrap_or_default();
+
+    let evicted = pods.iter().filter(|pod| !options.order.waits_for(pod));
+    let (moved, deleted): (Vec<_>, Vec<_>) =
+        evicted.partition(|pod| !has_finished(pod) && pod::origin(pod).is_some());
+    Ok(DrainResult {
+        waited: refusals.waited(),
+        origins: moved.into_iter().filter_map(pod::origin).collect(),
+        deleted: deleted.into_iter().map(pod::name).collect(),
+        returned,
+        attached,
+        ..state.result()
+    })
 }
 
 /// Waits until the next status update; returns the budgets if `asks` is set and the API responds.

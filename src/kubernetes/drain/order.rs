@@ -7,6 +7,8 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::{PodStatus, pod};
+use crate::Pod;
+use crate::pod::Metadata;
 
 /// Pods that have something in common. A pod has to match every field that is given.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -27,13 +29,11 @@ impl PodGroup {
         *self == Self::default()
     }
 
-    fn contains(&self, pod: &Json) -> bool {
-        let text = |pointer: &str| pod.pointer(pointer).and_then(Json::as_str);
-        let label = |name: &str| pod.pointer("/metadata/labels")?.get(name)?.as_str();
-        let priority = pod.pointer("/spec/priority").and_then(Json::as_i64).unwrap_or(0);
-        self.namespace.as_deref().is_none_or(|own| text("/metadata/namespace") == Some(own))
-            && self.labels.iter().all(|(name, value)| label(name) == Some(value))
-            && self.max_priority.is_none_or(|max| priority <= max)
+    pub fn contains(&self, pod: &Pod) -> bool {
+        let Metadata { namespace, labels, .. } = &pod.metadata;
+        self.namespace.as_ref().is_none_or(|own| own == namespace)
+            && self.labels.iter().all(|(name, value)| labels[name] == *value)
+            && self.max_priority.is_none_or(|max| pod.spec.priority <= max)
     }
 }
 
@@ -55,6 +55,10 @@ enum Turn {
 
 impl Order {
     fn turn(&self, pod: &Json) -> Turn {
+        if self.wait_for.is_empty() && self.groups.is_empty() {
+            return Turn::Evicted(0);
+        }
+        let pod = &Pod::read(pod).unwrap_or_default();
         if self.wait_for.iter().any(|group| group.contains(pod)) {
             return Turn::Finishes;
         }
@@ -157,8 +161,9 @@ mod tests {
     fn group_matches_all_of_its_fields() {
         let group =
             PodGroup { namespace: Some("a".to_owned()), max_priority: Some(10), ..app("web") };
-        assert!(group.contains(&pod("web", "web", 10)));
-        assert!(!group.contains(&pod("web", "web", 11)) && !group.contains(&pod("web", "db", 0)));
+        let has =
+            |app, priority| group.contains(&Pod::read(&pod("web", app, priority)).expect("a pod"));
+        assert!(has("web", 10) && !has("web", 11) && !has("db", 0));
         assert!(PodGroup::default().is_everything() && !group.is_everything());
     }
 }

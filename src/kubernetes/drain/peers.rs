@@ -8,24 +8,43 @@ use serde::Deserialize;
 use super::pod;
 use crate::{Api, ApiError, CollectionPath, Query};
 
-/// Reasons of waiting containers that do not pass by themselves.
-const FAILURES: [&str; 5] = [
+/// Reasons of waiting containers that do not pass by themselves, nor with the eviction of another pod.
+const FAILURES: [&str; 8] = [
     "CrashLoopBackOff",
+    "ErrImagePull",
     "ImagePullBackOff",
     "ErrImageNeverPull",
     "InvalidImageName",
     "CreateContainerConfigError",
+    "CreateContainerError",
+    "RunContainerError",
 ];
+/// Seconds by which the cluster's clock may be behind this machine's.
+const SKEW: u64 = 60;
 
-/// State of the other pods.
+/// State of the other pods, from the worst to the best.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Peers {
     None,
-    /// None can start, for this reason.
+    /// None becomes ready, for this reason, which an eviction may remove.
     Stuck(String),
-    /// One is starting, or is being replaced.
+    /// A new pod of the same controller fails, for this reason, as the next one would.
+    Failing(String),
+    /// One has not started a container yet.
+    Starting,
+    /// One runs, or is being replaced.
     Coming,
-    Ready,
+    /// One has been ready for this many seconds.
+    Ready(u64),
+}
+
+/// The wait for which other pods are looked at.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Wait {
+    /// Age up to which a pod counts as starting.
+    pub limit: Duration,
+    /// Time since the drain began.
+    pub elapsed: Duration,
 }
 
 #[derive(Default, Deserialize)]
@@ -47,6 +66,7 @@ struct Metadata {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Owner {
+    uid: String,
     controller: bool,
 }
 
@@ -61,18 +81,20 @@ struct Status {
 }
 
 #[derive(Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 struct Condition {
     #[serde(rename = "type")]
     kind: String,
     status: String,
     reason: String,
     message: String,
+    last_transition_time: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Container {
+    image: String,
     state: serde_json::Value,
 }
 
@@ -86,12 +108,8 @@ impl Peer {
             && self.condition("Ready").is_some_and(|ready| ready.status == "True")
     }
 
-    /// Returns its state. `limit` is the age up to which a pod counts as starting.
-    fn state(&self, limit: Duration) -> Peers {
-        let age = |time: &str| {
-            time.parse()
-                .map_or(0, |time: Timestamp| Timestamp::now().duration_since(time).as_secs())
-        };
+    /// Returns its state next to a pod of the controller with this UID.
+    fn state(&self, wait: Wait, controller: Option<&str>) -> Peers {
         let Metadata { creation_timestamp, deletion_timestamp, owner_references, .. } =
             &self.metadata;
         if matches!(self.status.phase.as_str(), "Succeeded" | "Failed")
@@ -107,24 +125,50 @@ impl Peer {
         let unschedulable = self.condition("PodScheduled").filter(|scheduled| {
             scheduled.reason == "Unschedulable" && self.status.nominated_node_name.is_empty()
         });
-        let containers =
+        let mut containers =
             self.status.init_container_statuses.iter().chain(&self.status.container_statuses);
-        let mut reasons = containers.filter_map(|it| it.state["waiting"]["reason"].as_str());
+        let has_started = containers.clone().any(|own| own.state.get("waiting").is_none());
+        let failure = containers.find_map(Container::failure);
+
+        // An older pod, or one of another template, says nothing about the next one.
+        let is_next = age(creation_timestamp) <= wait.elapsed.as_secs() + SKEW
+            && owner_references.iter().any(|owner| Some(owner.uid.as_str()) == controller);
         if self.is_ready() {
-            Peers::Ready
+            let since =
+                self.condition("Ready").and_then(|ready| ready.last_transition_time.as_ref());
+            Peers::Ready(since.map_or(u64::MAX, |time| age(time)))
         } else if let Some(Condition { message, .. }) = unschedulable {
-            Peers::Stuck(format!(
-                "finds no node ({})",
-                message.split(". ").next().unwrap_or(message)
-            ))
-        } else if let Some(reason) = reasons.find(|reason| FAILURES.contains(reason)) {
-            Peers::Stuck(format!("does not start ({reason})"))
-        } else if age(creation_timestamp).unsigned_abs() > limit.as_secs() {
-            Peers::Stuck(format!("is not ready after {} seconds", limit.as_secs()))
-        } else {
+            let cause = message.split(". ").next().unwrap_or(message);
+            Peers::Stuck(format!("finds no node ({cause})"))
+        } else if let Some(reason) = failure {
+            if is_next { Peers::Failing(reason) } else { Peers::Stuck(reason) }
+        } else if age(creation_timestamp) > wait.limit.as_secs() {
+            Peers::Stuck(format!("is not ready after {} seconds", wait.limit.as_secs()))
+        } else if has_started {
             Peers::Coming
+        } else {
+            Peers::Starting
         }
     }
+}
+
+impl Container {
+    fn failure(&self) -> Option<String> {
+        let waiting = &self.state["waiting"];
+        let reason = waiting["reason"].as_str().filter(|reason| FAILURES.contains(reason))?;
+        let message = waiting["message"].as_str().map(|text| format!(": {text}"));
+        Some(format!(
+            "does not start ({reason} with {}{})",
+            self.image,
+            message.unwrap_or_default()
+        ))
+    }
+}
+
+/// Returns the seconds since a time of the API.
+fn age(time: &str) -> u64 {
+    let since = time.parse().map(|time: Timestamp| Timestamp::now().duration_since(time));
+    since.map_or(0, |since| since.as_secs().try_into().unwrap_or(0))
 }
 
 /// Returns whether a pod is one of the ready pods that the query selects, and the state of the others.
@@ -132,11 +176,13 @@ pub(super) async fn look(
     api: &Api,
     pod: &serde_json::Value,
     query: &Query,
-    limit: Duration,
+    wait: Wait,
 ) -> Result<(bool, Peers), ApiError> {
     let path = CollectionPath::new("v1", pod["metadata"]["namespace"].as_str(), "pods")?;
     let (uid, all) = (pod::uid(pod), api.list_as::<Peer>(&path, query).await?);
     let (own, others): (Vec<_>, Vec<_>) = all.iter().partition(|peer| peer.metadata.uid == uid);
-    let best = others.iter().map(|peer| peer.state(limit)).max().unwrap_or(Peers::None);
-    Ok((own.iter().any(|own| own.is_ready()), best))
+
+    let controller = pod::origin(pod).map(|origin| origin.controller);
+    let best = others.iter().map(|peer| peer.state(wait, controller.as_deref())).max();
+    Ok((own.iter().any(|own| own.is_ready()), best.unwrap_or(Peers::None)))
 }

@@ -2,21 +2,15 @@
 
 use serde_json::Value as Json;
 
-use crate::path::field_is;
+pub(super) use crate::pod::{ALL, query_for_node as on_node};
 use crate::{Api, ApiError, CollectionPath, Query};
 use kup_host::module_utils::Origin;
 
-pub(super) static ALL: CollectionPath = CollectionPath::fixed("/api/v1/pods");
 static KUBE_SYSTEM: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 
 /// Lists the API servers that run as static pods.
 pub async fn apiservers(api: &Api) -> Result<Vec<Json>, ApiError> {
     api.list(&KUBE_SYSTEM, &Query::default().with_labels("component=kube-apiserver")).await
-}
-
-/// Returns the query that selects the pods on a node.
-pub(super) fn on_node(node: &str) -> Result<Query, ApiError> {
-    Ok(Query::default().with("fieldSelector", &field_is("spec.nodeName", node)?))
 }
 
 pub fn name(pod: &Json) -> String {

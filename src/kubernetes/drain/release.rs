@@ -7,10 +7,9 @@ use serde_json::{Value as Json, json};
 use super::pod;
 use super::replacement::Deployment;
 use crate::data_format::{self, FORMAT_ANNOTATION};
+use crate::pod::HASH;
 use crate::{Api, ApiError, CollectionPath, ObjectPath, Pod, Query, Resource};
 
-/// Label by which a ReplicaSet of a Deployment selects its pods.
-pub(super) const HASH: &str = "pod-template-hash";
 /// Label of a released pod, with the value that [`HASH`] had.
 const RELEASED: &str = "kup-play.dev/released";
 /// Number of attempts to change a pod that others change too.

@@ -7,8 +7,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::budget::Budget;
-use super::release::HASH;
-use crate::pod::Metadata;
+use crate::pod::{HASH, Metadata};
 use crate::service::Service;
 use crate::{Api, ApiError, CollectionPath, Pod, Query};
 
@@ -69,11 +68,14 @@ pub enum Obstacle {
     WritableVolume,
     HostPath,
     HostPort,
+    FixedAddress,
     NoDeployment,
     NoSurge,
     Rollout,
     Selector,
     RelativeBudget,
+    FullQuota,
+    CannotReturn,
 }
 
 impl fmt::Display for Obstacle {
@@ -84,6 +86,9 @@ impl fmt::Display for Obstacle {
             Self::WritableVolume => "with a volume to which it writes",
             Self::HostPath => "with a directory of its node",
             Self::HostPort => "with a port of its node",
+            Self::FixedAddress => "with a fixed address",
+            Self::FullQuota => "whose quota has no room for an additional pod",
+            Self::CannotReturn => "which cannot be created again",
             Self::NoDeployment => "which does not belong to a Deployment",
             Self::NoSurge => "whose Deployment never runs an additional pod",
             Self::Rollout => "whose Deployment is being rolled out",
@@ -103,6 +108,7 @@ impl Case<'_> {
             (pod.has_writable_volume(), Obstacle::WritableVolume),
             (pod.has_host_path(), Obstacle::HostPath),
             (pod.has_host_port(), Obstacle::HostPort),
+            (pod.has_fixed_address(), Obstacle::FixedAddress),
         ];
         if let Some((_, obstacle)) = of_pod.into_iter().find(|(applies, _)| *applies) {
             return Some(obstacle);
@@ -186,7 +192,14 @@ mod tests {
         let claim =
             |only: bool| json!({"persistentVolumeClaim": {"claimName": "a", "readOnly": only}});
         let off = || json!({"kup-play.dev/replace-first": "false"});
+        let networks = |text: &str| json!({"k8s.v1.cni.cncf.io/networks": text});
         let cases = [
+            ("/pod/metadata/annotations", networks("lan"), None),
+            (
+                "/pod/metadata/annotations",
+                networks(r#"[{"ips": ["10.0.0.9/24"]}]"#),
+                Some(Obstacle::FixedAddress),
+            ),
             ("/pod/spec/volumes/0", claim(true), None),
             ("/pod/spec/volumes/0", claim(false), Some(Obstacle::WritableVolume)),
             ("/pod/spec/volumes/0", json!({"nfs": {"path": "/"}}), Some(Obstacle::WritableVolume)),

@@ -101,6 +101,7 @@ impl<'a> State<'a> {
             forced: self.forced.clone(),
             replaced: notes.replaced.clone(),
             unreplaced: notes.unreplaced.clone(),
+            lost: notes.lost.clone(),
             ..DrainResult::default()
         }
     }

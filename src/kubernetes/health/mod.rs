@@ -1,5 +1,8 @@
 //! Health of everything that applications consist of: workloads, Services, volumes, webhooks, APIs.
 
+mod comparison;
+mod pods;
+mod services;
 mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,11 +11,13 @@ use futures::future::try_join_all;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
+use self::services::Services;
+pub(crate) use self::services::wants_no_pods;
 use super::catalog::Catalog;
 use super::ready::ExpectedState;
-use super::{Api, ApiError, CollectionPath, selector};
+use super::{Api, ApiError};
 use kup_host::module_utils::glob;
 
 /// Resources that are read, in the version that the cluster prefers.
@@ -30,26 +35,56 @@ const KINDS: &[(&str, &str)] = &[
     ("", "Service"),
 ];
 
-/// Kinds of workloads, with their plural names.
-const WORKLOADS: [(&str, &str); 3] =
-    [("DaemonSet", "daemonsets"), ("Deployment", "deployments"), ("StatefulSet", "statefulsets")];
-
 /// Label of the Jobs that run this program. They end as failed when their node is drained, and others continue
 /// their work.
 pub const UPGRADE_LABEL: &str = "kup-play.dev/upgrade";
 
 /// An object that does not work, and the reason.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Unhealthy {
     /// `NAMESPACE/KIND.GROUP/NAME`
     pub object: String,
     pub reason: String,
+    /// The pods of a workload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pods: Option<Pods>,
     /// Number of nodes that have a ready pod of the last change, while a DaemonSet is rolled out.
     #[serde(skip)]
     pub rolled_out: Option<i64>,
+    #[serde(skip)]
+    created: Option<Timestamp>,
+    /// True if it cannot recover, as a Job that has failed.
+    #[serde(skip)]
+    is_final: bool,
+    /// Workloads behind the Services that it lacks, as `NAMESPACE/NAME`, each with its number of replicas.
+    #[serde(skip)]
+    workloads: BTreeMap<String, i64>,
+}
+
+/// Numbers of the pods of a workload. A DaemonSet wants none on a dead node.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+struct Pods {
+    ready: i64,
+    wanted: i64,
+}
+
+impl Pods {
+    fn missing(self) -> i64 {
+        (self.wanted - self.ready).max(0)
+    }
 }
 
 impl Unhealthy {
+    pub fn new(object: String, reason: String) -> Self {
+        Self { object, reason, ..Self::default() }
+    }
+
+    /// Returns `NAMESPACE/NAME`.
+    fn short_name(&self) -> String {
+        let mut parts = self.object.split('/');
+        format!("{}/{}", parts.next().unwrap_or_default(), parts.next_back().unwrap_or_default())
+    }
+
     pub fn line(&self) -> String {
         format!("{}: {}", self.object, self.reason)
     }
@@ -67,24 +102,30 @@ pub struct Health {
     pub at: String,
     /// Number of objects that were checked.
     pub checked: usize,
-    /// Each `object` that is not healthy, with the `reason`.
-    #[schemars(with = "Vec<BTreeMap<String, String>>")]
+    /// Each `object` that is not healthy, with the `reason`; a workload also with its `ready` and `wanted` `pods`.
+    #[schemars(with = "Vec<serde_json::Map<String, Json>>")]
     pub unhealthy: Vec<Unhealthy>,
-    /// Time at which each unhealthy object was created.
-    #[serde(skip)]
-    created: BTreeMap<String, String>,
+    /// Without `before`, the number of ready pods that keep crashing, by workload (`NAMESPACE/NAME`). A later comparison does
+    /// without them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unstable: BTreeMap<String, i64>,
+    /// Workloads and Services (`NAMESPACE/NAME`) whose pods cannot come back after their eviction.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[schemars(skip)]
+    pub lost: BTreeSet<String>,
 }
 
 impl Health {
     /// Returns the health at a time when these objects did not work.
     pub fn with_unhealthy(at: &str, objects: &[String]) -> Self {
-        let unhealthy = |object: &String| Unhealthy {
-            object: object.clone(),
-            reason: String::new(),
-            rolled_out: None,
-        };
-        let unhealthy = objects.iter().map(unhealthy).collect();
-        Self { at: at.to_owned(), unhealthy, ..Self::default() }
+        let unhealthy = objects.iter().map(|object| Unhealthy::new(object.clone(), String::new()));
+        Self { at: at.to_owned(), unhealthy: unhealthy.collect(), ..Self::default() }
+    }
+
+    /// Reads the health with which later ones are compared.
+    pub async fn read_baseline(api: &Api) -> Result<Self, ApiError> {
+        let unstable = pods::unstable(api).await?;
+        Ok(Self { unstable, ..Self::read(api).await? })
     }
 
     /// Reads all objects and checks them.
@@ -99,7 +140,16 @@ impl Health {
             let named = objects.into_iter().map(|object| (resource.name_of(&object), object));
             Ok::<Vec<_>, ApiError>(named.collect())
         });
-        let objects: Vec<_> = try_join_all(lists).await?.into_iter().flatten().collect();
+        let mut objects: Vec<_> = try_join_all(lists).await?.into_iter().flatten().collect();
+
+        let is_lacking =
+            |object: &Json| kind(object) == "DaemonSet" && count_pods(object).missing() > 0;
+        if objects.iter().any(|(_, object)| is_lacking(object)) {
+            let dead = pods::on_dead_nodes(api).await?;
+            for (_, set) in objects.iter_mut().filter(|(_, object)| is_lacking(object)) {
+                leave_out_nodes(set, dead.get(&short_name(set)).copied().unwrap_or(0));
+            }
+        }
         Ok(Self::from_objects(&objects, Timestamp::now()))
     }
 
@@ -108,12 +158,16 @@ impl Health {
         let mut health = Self { at: now.to_string(), ..Self::default() };
         for (name, object) in objects.iter().filter(|(_, object)| kind(object) != "EndpointSlice") {
             health.checked += 1;
-            if let Some(reason) = problem(object, &services) {
-                let created = text(object, "/metadata/creationTimestamp").to_owned();
-                health.created.insert(name.clone(), created);
-                let (object, rolled_out) = (name.clone(), rolled_out(object));
-                health.unhealthy.push(Unhealthy { object, reason, rolled_out });
-            }
+            let Some(reason) = problem(object, &services) else { continue };
+            let is_workload = matches!(kind(object), "DaemonSet" | "Deployment" | "StatefulSet");
+            health.unhealthy.push(Unhealthy {
+                pods: is_workload.then(|| count_pods(object)),
+                rolled_out: rolled_out(object),
+                created: text(object, "/metadata/creationTimestamp").parse().ok(),
+                is_final: kind(object) == "Job",
+                workloads: services.workloads_behind(object),
+                ..Unhealthy::new(name.clone(), reason)
+            });
         }
         health.unhealthy.sort_by(|a, b| a.object.cmp(&b.object));
         health
@@ -125,94 +179,21 @@ impl Health {
         self.unhealthy.retain(|one| !patterns.iter().any(|it| glob::matches(it, &one.object)));
         self
     }
-
-    /// Returns the objects that existed and were healthy at an earlier time, and no longer are.
-    pub fn broken_since(&self, before: &Self) -> Vec<Unhealthy> {
-        let time = |text: &str| text.parse::<Timestamp>().ok();
-        let known: BTreeSet<_> = before.unhealthy.iter().map(|one| &one.object).collect();
-        let existed = |object: &String| {
-            let created = self.created.get(object).and_then(|text| time(text));
-            created.zip(time(&before.at)).is_none_or(|(created, before)| created <= before)
-        };
-        let is_broken = |one: &&Unhealthy| !known.contains(&one.object) && existed(&one.object);
-        self.unhealthy.iter().filter(is_broken).cloned().collect()
-    }
 }
 
-/// Services by namespace and name.
-struct Services<'a> {
-    known: BTreeSet<(&'a str, &'a str)>,
-    /// Services with a ready pod.
-    ready: BTreeSet<(&'a str, &'a str)>,
-    /// Services without one, whose workloads are scaled to zero.
-    idle: BTreeSet<(&'a str, &'a str)>,
-}
-
-impl<'a> Services<'a> {
-    fn new(objects: &'a [(String, Json)]) -> Self {
-        let of_kind = |wanted: &'static str| {
-            objects.iter().map(|(_, object)| object).filter(move |object| kind(object) == wanted)
-        };
-        let key = |service: &'a Json| {
-            (text(service, "/metadata/namespace"), text(service, "/metadata/name"))
-        };
-        // An endpoint without the condition counts as ready.
-        let is_ready =
-            |endpoint: &Json| endpoint.pointer("/conditions/ready") != Some(&false.into());
-        let ready = of_kind("EndpointSlice")
-            .filter(|slice| list(slice, "/endpoints").any(is_ready))
-            .map(|slice| {
-                let service = text(slice, "/metadata/labels/kubernetes.io~1service-name");
-                (text(slice, "/metadata/namespace"), service)
-            });
-        let ready: BTreeSet<_> = ready.collect();
-        let mut workloads: BTreeMap<&str, Vec<&Json>> = BTreeMap::new();
-        for workload in WORKLOADS.iter().flat_map(|(kind, _)| of_kind(kind)) {
-            workloads.entry(text(workload, "/metadata/namespace")).or_default().push(workload);
-        }
-        let idle = of_kind("Service").filter(|service| {
-            let near = workloads.get(key(service).0).into_iter().flatten().copied();
-            !ready.contains(&key(service)) && is_idle(service, near)
-        });
-        Self { known: of_kind("Service").map(key).collect(), idle: idle.map(key).collect(), ready }
+/// Corrects the status of a DaemonSet for this number of dead nodes. Their pods never become ready, and stop its rollouts.
+fn leave_out_nodes(set: &mut Json, dead: i64) {
+    if dead > 0 {
+        let wanted = (wanted_pods(set) - dead).max(count_pods(set).ready);
+        set["status"]["desiredNumberScheduled"] = wanted.into();
+        set["status"]["updatedNumberScheduled"] = wanted.into();
     }
-
-    /// Returns the reason why a Service that something depends on does not answer.
-    fn problem(&self, namespace: &str, name: &str) -> Option<String> {
-        let key = (namespace, name);
-        match (self.known.contains(&key), self.ready.contains(&key)) {
-            (false, _) => Some(format!("its Service {namespace}/{name} does not exist")),
-            (true, false) => Some(format!("its Service {namespace}/{name} has no ready pod")),
-            (true, true) => None,
-        }
-    }
-}
-
-/// Returns whether the workloads that a Service selects, of those in its namespace, want no pods.
-fn is_idle<'a>(service: &Json, workloads: impl Iterator<Item = &'a Json>) -> bool {
-    let selector = json!({"matchLabels": service["spec"]["selector"]});
-    let is_selected =
-        |it: &&Json| selector::matches(&selector, &it["spec"]["template"]["metadata"]["labels"]);
-    let mut selected = workloads.filter(is_selected).peekable();
-    selected.peek().is_some() && selected.all(|workload| wanted_pods(workload) == 0)
-}
-
-/// Returns whether a Service, given as `NAMESPACE/NAME`, was deleted or scaled to zero.
-pub(super) async fn wants_no_pods(api: &Api, service: &str) -> Result<bool, ApiError> {
-    let (namespace, name) = service.split_once('/').unwrap_or_default();
-    let path = CollectionPath::new("v1", Some(namespace), "services")?.object(name)?;
-    let Some(service) = api.get_opt(&path).await? else { return Ok(true) };
-    let mut workloads = Vec::new();
-    for (kind, plural) in WORKLOADS {
-        let path = CollectionPath::new("apps/v1", Some(namespace), plural)?;
-        workloads.extend(summary::list(api, &path, kind).await?);
-    }
-    Ok(is_idle(&service, workloads.iter()))
 }
 
 fn wanted_pods(workload: &Json) -> i64 {
     match kind(workload) {
         "DaemonSet" => workload["status"]["desiredNumberScheduled"].as_i64().unwrap_or(0),
+        "Job" => workload["status"]["active"].as_i64().unwrap_or(0),
         _ => workload["spec"]["replicas"].as_i64().unwrap_or(1),
     }
 }
@@ -244,27 +225,15 @@ fn problem(object: &Json, services: &Services) -> Option<String> {
         "Service" => {
             let selects = object.pointer("/spec/selector").is_some_and(Json::is_object);
             let key = (namespace, text(object, "/metadata/name"));
-            let is_down = !services.ready.contains(&key) && !services.idle.contains(&key);
+            let is_down = services.problem(key).is_some() && !services.is_idle(key);
             (selects && is_down).then(|| "it has no ready pod".to_owned())
         }
-        "Ingress" => {
-            let paths = list(object, "/spec/rules").flat_map(|rule| list(rule, "/http/paths"));
-            let backends = paths.filter_map(|path| path.get("backend"));
-            let backends = backends.chain(object.pointer("/spec/defaultBackend"));
-            let names = backends.map(|backend| match text(backend, "/service/name") {
-                "" => text(backend, "/serviceName"),
-                name => name,
-            });
-            names
-                .filter(|name| !name.is_empty() && !services.idle.contains(&(namespace, name)))
-                .find_map(|name| services.problem(namespace, name))
-        }
+        "Ingress" => services::used_by(object)
+            .into_iter()
+            .filter(|service| !services.is_idle(*service))
+            .find_map(|service| services.problem(service)),
         "MutatingWebhookConfiguration" | "ValidatingWebhookConfiguration" => {
-            let called =
-                list(object, "/webhooks").filter_map(|hook| hook.pointer("/clientConfig/service"));
-            called
-                .map(|service| (text(service, "/namespace"), text(service, "/name")))
-                .find_map(|(namespace, name)| services.problem(namespace, name))
+            services::used_by(object).into_iter().find_map(|service| services.problem(service))
         }
         _ => None,
     }
@@ -278,10 +247,19 @@ fn rolled_out(object: &Json) -> Option<i64> {
     (updated < wanted).then(|| updated - (wanted - number("numberReady").unwrap_or(0)))
 }
 
+fn count_pods(workload: &Json) -> Pods {
+    let ready = if kind(workload) == "DaemonSet" { "numberReady" } else { "readyReplicas" };
+    Pods { ready: workload["status"][ready].as_i64().unwrap_or(0), wanted: wanted_pods(workload) }
+}
+
+/// Returns `NAMESPACE/NAME`.
+fn short_name(object: &Json) -> String {
+    format!("{}/{}", text(object, "/metadata/namespace"), text(object, "/metadata/name"))
+}
+
 /// Describes how far a workload is rolled out.
 fn replicas(object: &Json) -> String {
-    let ready = if kind(object) == "DaemonSet" { "numberReady" } else { "readyReplicas" };
-    let (ready, wanted) = (object["status"][ready].as_i64().unwrap_or(0), wanted_pods(object));
+    let Pods { ready, wanted } = count_pods(object);
     match ready >= wanted {
         true => "its last change is not rolled out".to_owned(),
         false => format!("{ready} of {wanted} pods are ready"),
@@ -302,6 +280,8 @@ fn list<'a>(object: &'a Json, pointer: &str) -> impl Iterator<Item = &'a Json> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     fn health(objects: Vec<Json>) -> Health {

@@ -43,6 +43,8 @@ struct Spec {
     rules: Json,
     #[serde(skip_serializing_if = "Json::is_null")]
     default_backend: Json,
+    #[serde(skip_serializing_if = "Json::is_null")]
+    service: Json,
 }
 
 #[derive(Default, Deserialize, Serialize)]

@@ -2,6 +2,7 @@
 
 mod awaiting;
 mod cordon;
+mod pending_test;
 
 use std::collections::BTreeMap;
 
@@ -13,6 +14,7 @@ pub use awaiting::{
     AWAITS_UPGRADE, set_all_await_upgrade, set_awaits_upgrade, unmark_all, unmark_labelled,
 };
 pub use cordon::{CORDONED_BEFORE, cordon, forget_cordon, uncordon};
+pub use pending_test::{Stage, TEST_LABEL, end_test, marked_for_test, record_test, require_test};
 
 use super::resources::Amounts;
 use super::{Api, ApiError, CollectionPath, Query};
@@ -33,6 +35,7 @@ pub struct Node {
 #[serde(default, rename_all = "camelCase")]
 pub struct Metadata {
     pub name: String,
+    pub uid: String,
     /// In the form that [`crate::selector`] matches.
     pub labels: Json,
     pub annotations: BTreeMap<String, String>,
@@ -67,6 +70,7 @@ pub struct Status {
     pub addresses: Vec<Address>,
     /// `None` until the kubelet has reported it.
     pub allocatable: Option<Amounts>,
+    pub capacity: Option<Amounts>,
     pub conditions: Vec<Condition>,
     pub node_info: Info,
 }
@@ -102,6 +106,8 @@ pub struct Info {
     pub os_image: String,
     pub operating_system: String,
     pub architecture: String,
+    #[serde(rename = "bootID")]
+    pub boot_id: String,
 }
 
 /// Lists all nodes.
@@ -167,6 +173,24 @@ impl Node {
 
     pub fn is_ready(&self) -> bool {
         self.has_condition("Ready")
+    }
+
+    /// Describes why it is not Ready, unless it is.
+    pub fn unreadiness(&self) -> Option<String> {
+        let message = self.condition("Ready").map(|ready| &ready.message);
+        let message = message.filter(|text| !text.is_empty()).map(|text| format!(": {text}"));
+        (!self.is_ready()).then(|| format!("it is not Ready{}", message.unwrap_or_default()))
+    }
+
+    /// Returns whether ordinary pods can move to it now: it is a worker, or a control plane node without its taint.
+    pub fn takes_workloads(&self) -> bool {
+        self.is_ready() && !self.is_cordoned() && !self.is_reserved_for_control_plane()
+    }
+
+    pub fn is_reserved_for_control_plane(&self) -> bool {
+        let mut hard = self.spec.taints.iter().filter(|taint| taint.effect != "PreferNoSchedule");
+        self.is_control_plane()
+            && hard.any(|taint| taint.key.starts_with("node-role.kubernetes.io/"))
     }
 
     pub fn is_cordoned(&self) -> bool {

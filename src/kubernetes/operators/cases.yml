@@ -29,6 +29,9 @@ Longhorn:
       - metadata: {name: daemon}
         spec: {numberOfReplicas: 3}
         status: {state: attached, robustness: healthy, kubernetesStatus: {workloadsStatus: [{workloadType: DaemonSet}]}}
+      - metadata: {name: shared}
+        spec: {numberOfReplicas: 3, accessMode: rwx, migratable: false}
+        status: {state: attached, robustness: healthy, kubernetesStatus: {workloadsStatus: [{workloadType: DaemonSet}]}}
     replicas.longhorn.io:
       - {spec: {volumeName: unused, healthyAt: ""}}
       - {spec: {volumeName: last, healthyAt: today, failedAt: ""}}
@@ -64,6 +67,18 @@ Rook:
       - {metadata: {name: web}, status: {disruptionsAllowed: 0}}
   warnings: ["crashed: Rook manages no budgets"]
   wait_for: ["recovering: Ceph reports HEALTH_WARN: PG_DEGRADED; 7 pgs degraded;", "rook-ceph-pdbstatemap: *w1", rook-ceph-osd-host-w2]
+
+Rook with old keys:
+  objects:
+    cephclusters.ceph.rook.io:
+      - metadata: {name: healthy}
+        status: {ceph: {health: HEALTH_ERR, details: {AUTH_INSECURE_SERVICE_KEY_TYPE: &error {severity: HEALTH_ERR}, RECENT_CRASH: &warning {severity: HEALTH_WARN}}}}
+      - metadata: {name: recovering}
+        status: {ceph: {health: HEALTH_ERR, details: {AUTH_INSECURE_SERVICE_KEY_TYPE: *error, PG_DEGRADED: *warning}}}
+      - metadata: {name: full}
+        status: {ceph: {health: HEALTH_ERR, details: {AUTH_INSECURE_SERVICE_KEY_TYPE: *error, OSD_FULL: *error}}}
+  warnings: ["healthy: Ceph reports AUTH_INSECURE_SERVICE_KEY_TYPE, which", recovering, full]
+  wait_for: [recovering, full]
 
 Strimzi without Drain Cleaner:
   objects:

@@ -34,6 +34,8 @@ pub struct Operator {
     pub apart: Option<Apart>,
     /// Budgets that allow no disruption on purpose, and that it opens during a drain.
     budgets: Vec<BudgetPattern>,
+    /// It opens them only when a pod of the same `group` is ready on another node. Default: false.
+    pub needs_standby: bool,
     /// Remedy if another budget of its pods blocks a drain.
     pub fix: Option<String>,
     /// Objects because of which a drain would never end.

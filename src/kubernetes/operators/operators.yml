@@ -7,6 +7,7 @@ CloudNativePG:
   apart: {group: cnpg.io/cluster}
   budgets:
     - {name: "*-primary", selector: {cnpg.io/cluster: "*"}}
+  needs_standby: true
   hangs:
     - kind: clusters.postgresql.cnpg.io
       when: >-
@@ -49,9 +50,10 @@ Longhorn:
       fix: >-
         raise its numberOfReplicas, or set Longhorn's node-drain-policy to block-for-eviction-if-contains-last-replica, which moves the
         replica, or to allow-if-replica-is-stopped, which accepts the outage
+    # A shared volume is attached for its share manager, not for the pods that use it.
     - kind: volumes.longhorn.io
       when: >-
-        status.state == 'attached'
+        status.state == 'attached' and (spec.accessMode | default('') != 'rwx' or spec.migratable | default(false))
         and status.kubernetesStatus.workloadsStatus | selectattr('workloadType', 'eq', 'DaemonSet') | list
       reason: a pod of a DaemonSet uses it, which no drain evicts, so that it is never detached
       fix: stop the DaemonSet for the time of the drains
@@ -92,12 +94,19 @@ Rook-Ceph:
         and not spec.disruptionManagement.managePodBudgets | default(false)
       reason: Rook manages no budgets for it, and does not set noout during a drain
       fix: set spec.disruptionManagement.managePodBudgets to true
+    - kind: cephclusters.ceph.rook.io
+      when: status.ceph.health == 'HEALTH_ERR' and status.ceph.details | select('match', 'AUTH_') | list
+      reason: "Ceph reports {status.ceph.details | select('match', 'AUTH_') | sort | join(', ')}, which is about its keys, not its data"
+      fix: rotate Ceph's keys, as Rook's documentation describes
   wait_for:
-    # Other warnings, such as one about an old crash, say nothing about the copies of the data.
+    # Other warnings, such as one about an old crash, say nothing about the copies of the data. Nor do errors about keys.
     - kind: cephclusters.ceph.rook.io
       when: status.ceph is defined
       until: >-
-        status.ceph.health == 'HEALTH_OK' or status.ceph.health == 'HEALTH_WARN' and status.ceph.details
+        status.ceph.health == 'HEALTH_OK' or status.ceph.details
+        and (status.ceph.health == 'HEALTH_WARN' or status.ceph.details | select('match', 'AUTH_') | list
+             and status.ceph.details | dict2items | rejectattr('key', 'match', 'AUTH_')
+                 | map(attribute='value.severity', default='') | reject('eq', 'HEALTH_WARN') | list | length == 0)
         and not status.ceph.details | select('match', 'OSD_.*DOWN|MON_DOWN|PG_(AVAIL|DEGR|DAMAGED|RECOV|BACKF)|OBJECT_UNF|FS_DEGR') | list
       reason: "Ceph reports {status.ceph.health}: {status.ceph.details | default([]) | sort | join(', ')}"
       progress: status.ceph.details.PG_DEGRADED.message | regex_search('[0-9]+ pgs? degraded')

@@ -19,6 +19,7 @@ use super::run::{duration, playbook_name, replaced_kubelet};
 use super::screen::Screen;
 use super::{Reporter, Settings, dump, json};
 use crate::events::{Event, HostResult, Status};
+use crate::report::run::RETURNED;
 use kup_host::module_utils::{Drained, Milestone, Quirks, Repeat};
 use layout::{clock, cut, wrap};
 
@@ -242,12 +243,18 @@ impl Overview {
     }
 
     fn drained(&mut self, drained: &Drained) {
-        let Drained { node, evicted, blocked, waited, replaced, unreplaced, .. } = drained;
-        let pods = match evicted.len() {
-            0 => "no pod moved".to_owned(),
-            1 => format!("{} moved", evicted[0]),
-            count => format!("{count} pods moved"),
+        let Drained {
+            node, evicted, blocked, waited, replaced, unreplaced, deleted, returned, ..
+        } = drained;
+        let moved: Vec<_> = evicted.iter().filter(|pod| !deleted.contains(pod)).collect();
+        let mut pods = match moved.as_slice() {
+            [] => "no pod moved".to_owned(),
+            [pod] => format!("{pod} moved"),
+            all => format!("{} pods moved", all.len()),
         };
+        if !deleted.is_empty() {
+            pods += &format!(", {} deleted", deleted.len());
+        }
         let state = if blocked.is_empty() { "is drained" } else { "is not drained" };
         self.print(Colour::Plain, "  ", &format!("{node} {state}: {pods}"));
         for pod in replaced {
@@ -255,6 +262,9 @@ impl Overview {
         }
         for (pod, reason) in blocked.iter().chain(unreplaced) {
             self.print(Colour::Warning, "    ", &format!("{pod} {reason}"));
+        }
+        for pod in returned {
+            self.print(Colour::Warning, "    ", &format!("{pod} {RETURNED}"));
         }
         for (budget, seconds) in waited {
             let time = duration(*seconds as f64);

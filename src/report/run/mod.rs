@@ -27,7 +27,7 @@ use services::Services;
 
 pub(super) use command::playbook_name;
 pub(super) use junit::{Case, Outcome, document as junit_document};
-pub(crate) use nodes::{Node, replaced_kubelet};
+pub(crate) use nodes::{Node, RETURNED, replaced_kubelet};
 pub(crate) use replay::events as replay;
 pub(crate) use text::{duration, failure_in_log, next_in_log};
 

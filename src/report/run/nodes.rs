@@ -11,6 +11,8 @@ use kup_host::module_utils::Milestone;
 
 /// Package that determines the version of a node.
 const KUBELET: &str = "kubelet";
+/// Statement about a pod that was created on a node during its drain.
+pub(crate) const RETURNED: &str = "has returned to the node, whose cordon it ignores";
 
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Node {
@@ -36,6 +38,9 @@ pub(crate) struct Node {
     /// Pods that were evicted although a Service needed them, with the reasons.
     #[serde(skip_serializing_if = "IndexMap::is_empty")]
     pub unreplaced: IndexMap<String, String>,
+    /// Pods that were created on it during its drain.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub returned: Vec<String>,
     /// Seconds for which PodDisruptionBudgets delayed the drain.
     pub waited: IndexMap<String, u64>,
 }
@@ -119,6 +124,7 @@ impl Nodes {
                 node.evicted.extend(drained.evicted.iter().cloned());
                 node.replaced.extend(drained.replaced.iter().cloned());
                 node.unreplaced.extend(drained.unreplaced.clone());
+                node.returned.extend(drained.returned.iter().cloned());
                 node.blocked = drained.blocked.clone().into_iter().collect();
                 for (budget, seconds) in &drained.waited {
                     *node.waited.entry(budget.clone()).or_default() += seconds;

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::{Kind, NextStep, Node, RunProgress, RunReport, Task, moves};
+use super::{Kind, NextStep, Node, RETURNED, RunProgress, RunReport, Task, moves};
 use crate::journal::State;
 
 /// Number of nodes and failures that are listed.
@@ -225,6 +225,9 @@ impl RunReport {
             }
             for pod in &node.replaced {
                 let _ = writeln!(text, "{}: {pod} was replaced before its eviction", node.name);
+            }
+            for pod in &node.returned {
+                let _ = writeln!(text, "{}: {pod} {RETURNED}", node.name);
             }
             for (pod, why) in node.blocked.iter().chain(&node.unreplaced) {
                 let _ = writeln!(text, "{}: {pod} {why}", node.name);

@@ -18,7 +18,6 @@ const PATIENCE: Duration = Duration::from_secs(15);
 
 /// Observes the data of a cluster during one wait.
 pub(super) struct Data {
-    api: Api,
     evaluator: Evaluator,
     operators: Operators,
     tolerated: Tolerated,
@@ -44,7 +43,7 @@ impl Data {
         let evaluator = Evaluator::new(Catalog::new(&api), &context.templar);
         let statuses =
             Statuses { uncordoned: context.session.guard.last_uncordon(), ..Statuses::default() };
-        Self { api, evaluator, operators, tolerated, statuses }
+        Self { evaluator, operators, tolerated, statuses }
     }
 
     /// Returns the reasons of the operators and of the user's conditions.
@@ -71,12 +70,8 @@ impl Data {
         Ok(reasons)
     }
 
-    /// Returns the reasons of the operators, and warnings. A cluster that is down, or broken, is not waited for.
-    pub(super) async fn while_reachable(&mut self) -> (Vec<Reason>, Vec<String>) {
-        if self.api.ready().await.is_ok() { self.of_operators().await } else { Default::default() }
-    }
-
-    async fn of_operators(&mut self) -> (Vec<Reason>, Vec<String>) {
+    /// Returns the reasons of the operators, and why some are unknown.
+    pub(super) async fn of_operators(&mut self) -> (Vec<Reason>, Vec<String>) {
         let (answers, errors) = self.operators.ask(&mut self.evaluator, Question::WaitFor).await;
         let answers = answers.iter().filter(|answer| !self.tolerated.has(&answer.verdict.object));
         let reasons = answers.filter_map(|Answer { operator, lag, verdict }| {

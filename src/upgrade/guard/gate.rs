@@ -10,8 +10,8 @@ use super::control_planes::{apiservers, etcd, etcd_problems, outdated_apiservers
 use super::data::Data;
 use super::new_kubelets::NewKubelets;
 use super::reason::{Kind, Limits, Reason};
-use super::workers::{availability_problem, control_plane_among};
-use super::{addons, alerts, workloads};
+use super::workers::{availability_problem, control_plane_among, untested};
+use super::{addons, alerts, kured, workloads};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, Roles,
     cluster, lock,
@@ -44,7 +44,8 @@ const PAUSE: Duration = Duration::from_secs(3);
 /// etcd is too slow, the result has a warning.
 ///
 /// Before a drain, the controller manager and the scheduler also have to hold their Leases, CoreDNS and kube-proxy have to be
-/// rolled out, objects that were healthy have to be so, and databases and storage have to have all their copies.
+/// rolled out, objects that were healthy have to be so, and databases and storage have to have all their copies. The task
+/// takes the lock of kured, and fails at once if another node has not passed its test.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct UpgradeGuard {
@@ -90,6 +91,9 @@ pub(crate) struct UpgradeGuard {
     /// Conditions on objects of any kind that have to hold before a drain. Default: none.
     #[serde(default)]
     wait_for_objects: Vec<Condition>,
+    /// The task belongs to a rollback, which does not wait for the lock of kured. Default: false.
+    #[serde(default)]
+    rollback: Flag,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -205,12 +209,59 @@ impl Gate<'_> {
         data: &mut Data,
     ) -> Result<(Vec<Reason>, Vec<String>), Error> {
         // In check mode, no earlier node was drained that the cluster would have to recover from.
-        let conditions = match self.conditions {
+        match self.conditions {
             Conditions::Data if self.context.check => return Ok(Default::default()),
-            Conditions::Data => return Ok(data.while_reachable().await),
-            Conditions::Drain if self.context.check => Conditions::Components,
-            conditions => conditions,
+            _ if self.context.check => {
+                return self.look_for(Conditions::Components, api, leaders, data).await;
+            }
+            Conditions::Data => return Ok(self.look_for_data(api, data).await),
+            _ => {}
+        }
+
+        let marked = node::marked_for_test(api).await?;
+        let conditions = match untested(&marked, &self.batch, self.limit.is_some()) {
+            // Its pods can recover only when it is back.
+            _ if self.has_held_node(&marked) => Conditions::Components,
+            Some(error) if self.conditions == Conditions::Drain => {
+                return Err(Error::failed(error));
+            }
+            _ => self.conditions,
         };
+
+        // With the lock, kured cannot change what the other conditions find.
+        let (of_kured, unawaited) = match self.settings.rollback.0 {
+            true => (Vec::new(), kured::try_take(self.context, api).await),
+            false => (kured::take(self.context, api).await?, Vec::new()),
+        };
+        let (reasons, warnings) = self.look_for(conditions, api, leaders, data).await?;
+        Ok(([of_kured, reasons].concat(), [unawaited, warnings].concat()))
+    }
+
+    /// Returns whether a node of the batch is out of service already, because it has not passed its test.
+    fn has_held_node(&self, marked: &[Node]) -> bool {
+        marked.iter().any(|node| node.is_held() && self.batch.contains(&node.metadata.name))
+    }
+
+    /// Checks databases and storage. A cluster that is down, or broken, is not waited for.
+    async fn look_for_data(&self, api: &Api, data: &mut Data) -> (Vec<Reason>, Vec<String>) {
+        if api.ready().await.is_err() {
+            return Default::default();
+        }
+        let unawaited = kured::try_take(self.context, api).await;
+        if self.has_held_node(&node::marked_for_test(api).await.unwrap_or_default()) {
+            return (Vec::new(), unawaited);
+        }
+        let (reasons, warnings) = data.of_operators().await;
+        (reasons, [unawaited, warnings].concat())
+    }
+
+    async fn look_for(
+        &self,
+        conditions: Conditions,
+        api: &Api,
+        leaders: &mut Leaders,
+        data: &mut Data,
+    ) -> Result<(Vec<Reason>, Vec<String>), Error> {
         let new = NewKubelets::find(self.context, &self.planes).await;
         let is_drain = conditions == Conditions::Drain;
         let has_worker = self.batch.iter().any(|host| self.workers.contains(host));

@@ -6,6 +6,7 @@ pub(crate) mod awaiting_nodes;
 mod control_planes;
 mod data;
 pub(crate) mod gate;
+mod kured;
 pub(crate) mod maintenance_window;
 mod new_kubelets;
 mod reason;

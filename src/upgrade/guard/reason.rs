@@ -42,6 +42,8 @@ impl Reason {
 /// The time limits of a gate.
 pub(super) struct Limits {
     all: Patience,
+    /// Whether `all` is a limit of the user, which ends every wait.
+    is_hard: bool,
     /// Limit of the user for objects that were healthy.
     health: Option<Patience>,
     old_faults: Patience,
@@ -51,6 +53,7 @@ impl Limits {
     pub(super) fn new(limit: Duration, extends: bool, health: Option<Duration>) -> Self {
         Self {
             all: Patience::new(limit, extends),
+            is_hard: !extends,
             health: health.map(|limit| Patience::new(limit, false)),
             old_faults: Patience::new(OLD_FAULT, true),
         }
@@ -58,7 +61,7 @@ impl Limits {
 
     /// Returns the time after which no reason is waited for.
     pub(super) fn deadline(&self) -> Instant {
-        let own = self.health.as_ref().map(Patience::deadline);
+        let own = self.health.as_ref().filter(|_| !self.is_hard).map(Patience::deadline);
         self.all.deadline().max(own.unwrap_or_else(Instant::now))
     }
 
@@ -78,7 +81,11 @@ impl Limits {
     /// Describes the limit that has expired for one of these reasons.
     pub(super) fn expired(&self, reasons: &[Reason]) -> Option<String> {
         let limit = |reason: &Reason| match &self.health {
-            Some(own) if reason.kind == Kind::Health => own,
+            Some(own)
+                if reason.kind == Kind::Health && !(self.is_hard && self.all.has_expired()) =>
+            {
+                own
+            }
             _ => &self.all,
         };
         reasons.iter().map(limit).find(|limit| limit.has_expired()).map(Patience::describe)
@@ -107,6 +114,12 @@ mod tests {
         let mut limits = Limits::new(Duration::MAX, true, Some(Duration::ZERO));
         assert_eq!(expired(&mut limits, Kind::Safety).0, None);
         assert!(expired(&mut limits, Kind::Health).0.is_some());
+    }
+
+    #[test]
+    fn limit_of_the_user_also_ends_the_wait_for_health() {
+        let mut limits = Limits::new(Duration::ZERO, false, Some(Duration::from_secs(300)));
+        assert_eq!(expired(&mut limits, Kind::Health).0.as_deref(), Some("0 seconds"));
     }
 
     #[test]

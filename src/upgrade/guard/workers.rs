@@ -11,7 +11,8 @@ pub(super) fn availability_problem(
     batch: &[String],
     limit: Option<usize>,
 ) -> Option<String> {
-    let going = batch.iter().filter(|host| workers.contains(host)).count();
+    let is_held = |host: &String| nodes.iter().any(|node| node.name() == host && node.is_held());
+    let going = batch.iter().filter(|host| workers.contains(host) && !is_held(host)).count();
     let away: Vec<_> = nodes
         .iter()
         .filter(|node| !node.is_ready() || node.is_cordoned_by_run())
@@ -33,6 +34,25 @@ pub(super) fn availability_problem(
             "at most {limit} workers may be unavailable, but the batch has {going}; {already} already unavailable"
         ),
     })
+}
+
+/// Returns the error for a node outside of the batch that has not passed its test: the same change must not reach another node.
+/// A worker only counts as unavailable if the user allows a number of those.
+pub(super) fn untested(marked: &[Node], batch: &[String], has_limit: bool) -> Option<String> {
+    let stops = |node: &&Node| {
+        let is_counted = has_limit && node.is_held() && !node.is_control_plane();
+        (node.is_held() || node.test_failure().is_some())
+            && !is_counted
+            && !batch.contains(&node.metadata.name)
+    };
+    let node = marked.iter().find(stops)?;
+    let (name, reason) = (node.name(), node.test_failure().unwrap_or("its run was interrupted"));
+    Some(format!(
+        "cannot take down {}: node {name} has not passed its test: {reason}\n\
+         hint: repair it, by hand or in a run with --limit {name}; to accept it as it is, run {}",
+        batch.join(", "),
+        node.acceptance()
+    ))
 }
 
 /// Returns a control plane node of the batch that the inventory calls a worker.

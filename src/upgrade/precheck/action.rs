@@ -1,6 +1,6 @@
 //! Module `precheck`: finds problems that would prevent an upgrade before anything is changed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, Ignore, LeftOut, Plan, Report, World,
 };
-use super::{batches, evictions, stateful};
+use super::{batches, evictions, recreation, stateful};
 use crate::actions::call::{on_hosts, parse_response};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
@@ -21,6 +21,7 @@ use crate::actions::{
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::conditions::Condition;
+use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
@@ -105,6 +106,9 @@ pub(crate) struct Precheck {
     replace_first: Flag,
     /// Seconds for which they wait for the replacement, as in kubectl_drain; with 0, they start none. Default: 180.
     replacement_timeout: Option<Number>,
+    /// Pods that the drains wait for, as in kubectl_drain. Default: none.
+    #[serde(default)]
+    wait_for: Vec<PodGroup>,
     /// Operators of databases and storage, by name, in addition to the known ones. Default: none.
     #[serde(default)]
     operators: Operators,
@@ -219,6 +223,7 @@ impl Action for Precheck {
         .await;
         let mut world = World { target, plan, cluster, hosts, edits, now: Timestamp::now() };
         self.arrange(&mut world, &names);
+        examine_workloads(context, &mut world).await;
         let poll = Poll::from_seconds(self.settle.0, PAUSE);
         let later = match last {
             Some(last) => self.later_findings(context, &world, &names, last).await,
@@ -246,6 +251,7 @@ impl Action for Precheck {
             let (cluster, edits) = self.cluster_for(context, &world.plan, target, unread).await;
             (world.cluster, world.edits) = (cluster, world.edits.or(edits));
             self.arrange(&mut world, &names);
+            examine_workloads(context, &mut world).await;
         };
         let mut pulled = false;
         if self.pull_images.0 && !context.check {
@@ -264,6 +270,7 @@ impl Action for Precheck {
                 .map(|cluster| plan::Plan::new(&world.observed(cluster), &world.request())),
             serial: world.plan.serial(&names),
             workers: world.plan.workers.clone(),
+            lost: report.lost(&world),
         };
 
         // The data of a large cluster take more memory than all else.
@@ -287,6 +294,9 @@ pub(crate) struct Output {
     pub workers: Vec<String>,
     /// The sizes of their batches.
     pub serial: Vec<usize>,
+    /// Workloads whose pods will not come back, so that nothing waits for them.
+    #[serde(default)]
+    pub lost: BTreeSet<String>,
 }
 
 impl Precheck {
@@ -361,6 +371,7 @@ impl Precheck {
             policies: policies(self.budget_policy, Number(0), &self.budget_policies),
             operators: self.operators.with_known(),
             replaces: self.replace_first.0 && self.replacement_timeout != Some(Number(0)),
+            wait_for: self.wait_for.clone(),
             drained: None,
             certificate_days: self.certificate_days.0,
             renews_key: self.renew_repository_key.0,
@@ -456,6 +467,16 @@ impl Precheck {
             |error| (Err(error.message()), None),
             |(cluster, edits)| (Ok(cluster), edits),
         )
+    }
+}
+
+/// Finds the workloads whose pods would not come back after the planned drains.
+async fn examine_workloads(context: &Context, world: &mut World) {
+    let reached: Vec<_> = world.facts().map(|(host, _)| host.to_owned()).collect();
+    if world.cluster.is_ok()
+        && let Ok(api) = cluster::api(context).await
+    {
+        recreation::collect(context, &api, world, &reached).await;
     }
 }
 

@@ -7,7 +7,7 @@ use super::budgets::Budgets;
 use super::input::{Cluster, Plan, World, text};
 use super::outages::ready_pods;
 use super::scheduling::Scheduler;
-use crate::kubernetes::Pod;
+use crate::kubernetes::{Node, Pod};
 use crate::playbook::serial;
 
 /// Something of which the nodes of one batch share a limited amount.
@@ -61,7 +61,14 @@ pub(super) fn arrange(world: &mut World, of_play: &[String], sizes: &[String]) {
     let of_play: BTreeSet<_> = of_play.iter().collect();
     let (selected, others): (Vec<_>, Vec<_>) =
         plan.workers.iter().cloned().partition(|host| of_play.contains(host));
-    let batches = [selected, others].map(|workers| divide(cluster, plan, &workers, sizes)).concat();
+    // No other node goes down before these have passed their test.
+    let nodes = cluster.iter().flat_map(|cluster| &cluster.nodes);
+    let held: BTreeSet<_> = nodes.filter(|node| node.is_held()).map(Node::name).collect();
+    let (first, selected): (Vec<_>, Vec<_>) =
+        selected.into_iter().partition(|host| held.contains(host.as_str()));
+
+    let divided = [selected, others].map(|workers| divide(cluster, plan, &workers, sizes)).concat();
+    let batches: Vec<_> = first.into_iter().map(|host| vec![host]).chain(divided).collect();
     let planes = plan.control_planes.iter().map(|host| vec![host.clone()]);
     (world.plan.workers, world.plan.batches) = (batches.concat(), planes.chain(batches).collect());
 }

@@ -7,6 +7,7 @@ use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World};
 use super::owner;
 use super::scheduling::{Scheduler, is_local};
+use super::standby;
 use crate::kubernetes::drain::budget::Budget;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::drain::replacement::{Case, Obstacle};
@@ -42,7 +43,9 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
             };
             for (index, budget) in budgets.iter().filter(|(_, budget)| !is_replaced(budget)) {
                 if let Some(operator) = world.plan.operators.opening(budget) {
-                    opened.entry(operator).or_default().insert(budget.full_name());
+                    if !standby::is_missing(world, cluster, &places, pod) {
+                        opened.entry(operator).or_default().insert(budget.full_name());
+                    }
                     continue;
                 }
                 let (pods, lost) = covered.entry(*index).or_default();
@@ -126,7 +129,8 @@ pub(super) fn obstacle(
         // The control plane is upgraded before the first drain.
         minor: world.target.minor.max(Version::parse(&cluster.version).map_or(0, |it| it.minor)),
     };
-    case.obstacle().or((!world.plan.replaces).then_some(Obstacle::SwitchedOff))
+    let switched_off = (!world.plan.replaces).then_some(Obstacle::SwitchedOff);
+    case.obstacle().or(switched_off).or_else(|| cluster.obstacle_of(pod))
 }
 
 /// A budget that blocks a drain.
@@ -208,6 +212,14 @@ pub(super) fn drained(world: &World, cluster: &Cluster, batch: &[String]) -> BTr
         batch.iter().any(|host| host == node.name()) && node.kubelet_version() != target
     });
     nodes.map(|node| node.name().to_owned()).collect()
+}
+
+/// Returns the pods that all drains together evict.
+pub(super) fn drained_pods<'a>(world: &World, cluster: &'a Cluster) -> Vec<&'a Pod> {
+    let nodes = drained(world, cluster, &world.plan.batches.concat());
+    let mut pods = Scheduler::new(cluster).evicted(&nodes);
+    pods.retain(|pod| !world.plan.wait_for.iter().any(|group| group.contains(pod)));
+    pods
 }
 
 fn unschedulable(drained: &BTreeSet<String>, pods: &[&Pod]) -> Finding {

@@ -22,6 +22,7 @@ use kup_host::version::Version;
 static NAMESPACES: CollectionPath = CollectionPath::fixed("/api/v1/namespaces");
 static VOLUMES: CollectionPath = CollectionPath::fixed("/api/v1/persistentvolumes");
 static DEPLOYMENTS: CollectionPath = CollectionPath::fixed("/apis/apps/v1/deployments");
+static JOBS: CollectionPath = CollectionPath::fixed("/apis/batch/v1/jobs");
 static SECRETS: CollectionPath = CollectionPath::fixed("/api/v1/secrets");
 /// ConfigMaps of the node's components, each with the key of its configuration. kubeadm copies that of the kubelet
 /// to each node.
@@ -95,6 +96,7 @@ pub(super) async fn workloads(api: &Api) -> Result<Cluster, ApiError> {
     let key =
         |it: &Deployment| (it.metadata.common.namespace.clone(), it.metadata.common.name.clone());
     cluster.deployments = deployments.into_iter().map(|it| (key(&it), it)).collect();
+    cluster.jobs = unread.or_none("Job", api.list_as(&JOBS, &all).await);
     cluster.services = Services::new(unread.or_none("Service", Services::list(api, None).await));
     cluster.hash_policies =
         unread.or_none("NetworkPolicy", replacement::hash_policies(api, None).await);

@@ -1,13 +1,14 @@
 //! Module `drain_plan`: the part of the precheck that a maintenance and a rollback need too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, batches, collect, stateful};
+use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, batches, collect};
+use super::{jobs, node_managers, recreation, stateful};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, Roles, cluster,
@@ -15,6 +16,7 @@ use crate::actions::{
 };
 use crate::kubernetes::Api;
 use crate::kubernetes::conditions::Condition;
+use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
@@ -27,8 +29,8 @@ use kup_host::version::Version;
 const PAUSE: Duration = Duration::from_secs(5);
 
 /// Plans the drains of some nodes of the play. The result has the order of the `workers`, the sizes of their batches for the
-/// keyword `serial`, and `lines` about Services that will be down. Fails if an operator would never let a node go, or if data lack
-/// copies.
+/// keyword `serial`, and `lines` about Services that will be down. Fails if an operator would never let a node go, if data lack
+/// copies, or if a workload would lose its last pod for good.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DrainPlan {
@@ -51,6 +53,9 @@ pub(crate) struct DrainPlan {
     /// Policies for individual namespaces, as in kubectl_drain. Default: none.
     #[serde(default)]
     budget_policies: BTreeMap<String, NamespacePolicy>,
+    /// Pods that the drains wait for, as in kubectl_drain. Default: none.
+    #[serde(default)]
+    wait_for: Vec<PodGroup>,
     /// Operators of databases and storage, by name, in addition to the known ones. Default: none.
     #[serde(default)]
     operators: Operators,
@@ -71,7 +76,7 @@ pub(crate) struct DrainPlan {
 impl Action for DrainPlan {
     const DECLARATION: Declaration =
         Declaration::new("drain_plan", Repeat::Reads, Locking::None, ClusterEffect::None).step();
-    const RESULTS: &'static [SchemaOf] = &[schema_of::<Drains>];
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Drains>, schema_of::<Lost>];
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
     const NAMES_CLUSTER: bool = true;
@@ -100,14 +105,17 @@ impl Action for DrainPlan {
                 report.stopping(FINDINGS_WIDTH)
             )));
         }
-        let line = |finding: &Finding| match finding.fix.as_str() {
-            "" => finding.line(),
-            fix => format!("{}; {fix}", finding.line()),
+        let line = |finding: &Finding| {
+            // Only a repair gets here with errors, and they do not stop it.
+            let line = finding.clone().error_if(false).line();
+            if finding.fix.is_empty() { line } else { format!("{line}; {}", finding.fix) }
         };
         let lines: Vec<_> =
             report.findings.iter().map(line).chain(report.forecast.lines()).collect();
         let serial = world.plan.serial(&of_play);
-        output::outcome(&Drains { nodes: self.nodes.0, workers: world.plan.workers, serial, lines })
+        let lost = Lost { lost: report.lost(&world) };
+        let drains = Drains { nodes: self.nodes.0, workers: world.plan.workers, serial, lines };
+        Ok(output::outcome(&drains)?.with_output(&lost))
     }
 }
 
@@ -122,6 +130,12 @@ pub(crate) struct Drains {
     pub serial: Vec<usize>,
     /// The plan, as it is shown.
     pub lines: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Lost {
+    /// Workloads whose pods will not come back, so that nothing waits for them.
+    lost: BTreeSet<String>,
 }
 
 impl DrainPlan {
@@ -147,6 +161,7 @@ impl DrainPlan {
             operators,
             replaces: self.replace_first.0 && self.replacement_timeout != Some(Number(0)),
             policies: policies(self.budget_policy, Number(0), &self.budget_policies),
+            wait_for: self.wait_for.clone(),
             drained: Some(self.nodes.0.iter().cloned().collect()),
             ..Plan::default()
         };
@@ -156,12 +171,18 @@ impl DrainPlan {
         let (hosts, now) = (BTreeMap::new(), Timestamp::now());
         let mut world = World { target, plan, cluster: Ok(cluster), hosts, edits: None, now };
         batches::arrange(&mut world, of_play, &self.serial.0);
+        // A repair does not wait for hosts that may be down.
+        recreation::collect(context, api, &mut world, if self.repair.0 { &[] } else { of_play })
+            .await;
+
         let mut findings = Vec::new();
         if let Ok(cluster) = &world.cluster {
             findings = stateful::check(&world, cluster);
             if !self.repair.0 && !self.nodes.0.is_empty() {
                 findings.extend(stateful::manual_checks(&world, cluster));
+                findings.extend(node_managers::check(&world, cluster));
             }
+            findings.extend(jobs::check(&world, cluster));
         }
         Ok((world, findings))
     }

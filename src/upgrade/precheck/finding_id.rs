@@ -98,6 +98,10 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: free resources.
     NodePressure,
+    /// Programs that drain or reboot nodes by themselves, such as kured and Cluster Autoscaler.
+    /// Severity: warning.
+    /// Fix: pause them; the run takes [the lock of kured](guard.md#kured) itself.
+    NodeManager,
     /// Checks whether there is only one API server: the API is unavailable while it restarts.
     /// Severity: info.
     /// Fix: choose the time.
@@ -125,6 +129,15 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: repair the controller, or remove its finalizer.
     PodStuck,
+    /// Workloads whose evicted pods [would not come back](guard.md#pods-that-cannot-come-back): a dry run through admission,
+    /// the objects that they refer to, and their images.
+    /// Severity: error if a workload would certainly lose its last working pod, otherwise warning.
+    /// Fix: repair it; ignoring the finding accepts the outage, also in the drain.
+    PodCannotReturn,
+    /// Jobs that have no retry left for an eviction.
+    /// Severity: warning.
+    /// Fix: `drain_wait_for`.
+    JobEnded,
     /// Pods with data in an emptyDir.
     /// Severity: info; error without `drain_delete_emptydir_data`.
     /// Fix: save the data.
@@ -463,6 +476,10 @@ mod tests {
     #[test]
     fn id_is_parsed_from_its_name() {
         assert_eq!(Id::from_name("node-not-ready"), Some(Id::NodeNotReady));
+        assert_eq!(
+            Id::from_name(crate::kubernetes::recreation::FINDING),
+            Some(Id::PodCannotReturn)
+        );
         assert_eq!(Id::from_name("nonsense"), None);
     }
 }

@@ -8,13 +8,15 @@ use serde_json::Value as Json;
 
 use super::addons::Addons;
 use super::finding::Finding;
+use super::jobs::Job;
 use super::owner::Controllers;
 use super::removed_apis::{Release, Requested, Written};
 use super::webhooks::Webhook;
 use crate::actions::Roles;
 use crate::kubernetes::drain::budget::Budget;
+use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::drain::policy::Policies;
-use crate::kubernetes::drain::replacement::Deployment;
+use crate::kubernetes::drain::replacement::{Deployment, Obstacle};
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::service::Services;
 use crate::kubernetes::{Node, Pod};
@@ -69,6 +71,8 @@ pub(crate) struct Plan {
     pub operators: Operators,
     /// Drains start the replacements of pods first.
     pub replaces: bool,
+    /// Pods that the drains wait for instead of evicting them.
+    pub wait_for: Vec<PodGroup>,
     /// Nodes that are drained, if not those whose kubelet lacks the target version.
     pub drained: Option<BTreeSet<String>>,
     /// Minimum remaining validity of certificates in days.
@@ -125,12 +129,15 @@ pub(crate) struct Cluster {
     pub controllers: Controllers,
     /// Deployments by namespace and name.
     pub deployments: BTreeMap<(String, String), Deployment>,
+    pub jobs: Vec<Job>,
+    /// Obstacles for a replacement that only a dry run shows, by workload.
+    pub obstacles: BTreeMap<String, Obstacle>,
     pub services: Services,
     /// Namespaces in which a NetworkPolicy selects by the hash of pod templates.
     pub hash_policies: Vec<String>,
     /// Bound volumes by the namespace and the name of their claim.
     pub volumes: BTreeMap<(String, String), Json>,
-    /// Findings about the objects of operators, and about webhooks that refuse evictions.
+    /// Findings about the objects of operators, webhooks that refuse evictions, and pods that cannot come back.
     pub found: Vec<Finding>,
     /// Labels of the namespaces, by name.
     pub namespaces: BTreeMap<String, Json>,
@@ -155,6 +162,11 @@ impl Cluster {
     pub(super) fn volumes_of<'a>(&'a self, pod: &'a Pod) -> impl Iterator<Item = &'a Json> {
         let key = |claim: &String| (pod.metadata.namespace.clone(), claim.clone());
         pod.claims().iter().filter_map(move |claim| self.volumes.get(&key(claim)))
+    }
+
+    /// Returns the obstacle that a dry run has shown for the workload of a pod.
+    pub(super) fn obstacle_of(&self, pod: &Pod) -> Option<Obstacle> {
+        self.obstacles.get(&pod.workload()?).copied()
     }
 
     /// Adds the volumes that are bound to a claim.

@@ -19,12 +19,15 @@ mod finding_id;
 mod ignore;
 mod images;
 mod input;
+mod jobs;
 mod load_balancer;
+mod node_managers;
 mod nodes;
 mod outages;
 mod owner;
 mod packages;
 mod pods;
+mod recreation;
 mod releases;
 mod removed_apis;
 mod removed_settings;
@@ -32,6 +35,7 @@ mod report;
 mod room;
 mod runtime;
 mod scheduling;
+mod standby;
 mod stateful;
 mod steps;
 mod system;
@@ -54,7 +58,6 @@ pub(crate) use removed_apis::{
 };
 pub(crate) use report::{FINDINGS_WIDTH, Report};
 pub(crate) use room::sort as sort_by_room;
-pub(crate) use scheduling::tolerates_all;
 pub(crate) use trial::{Examination, examine, read_all, refused};
 
 /// Runs the checks whose result depends on the version, for the last one of an upgrade in steps. `has_packages` if the hosts
@@ -82,6 +85,8 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
                 budgets::check,
                 stateful::check,
                 pods::check,
+                jobs::check,
+                node_managers::check,
                 room::check,
                 webhooks::check,
                 removed_apis::check,

@@ -117,6 +117,14 @@ fn not_in_inventory(node: &Node) -> Finding {
 }
 
 fn cordoned(node: &Node, host: &str) -> Finding {
+    if let Some(failure) = node.test_failure() {
+        let evidence = format!("it stays cordoned, because it has failed its test: {failure}");
+        let fix = format!(
+            "repair it: the next run tests it again; {} accepts it as it is",
+            node.acceptance()
+        );
+        return Finding::warning(Id::NodeCordoned, host, evidence).fix(fix);
+    }
     let (evidence, fix) = match node.is_cordoned_by_run() {
         true => (
             "cordoned by a kup-play run that has not restored it",

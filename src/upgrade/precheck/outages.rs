@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::budgets::{Budgets, drained, obstacle};
 use super::finding::few;
 use super::input::{Cluster, World, list};
+use super::jobs;
 use super::room::Room;
 use super::scheduling::{Places, Scheduler, is_local};
 use crate::kubernetes::Pod;
@@ -24,6 +25,9 @@ pub(crate) struct Forecast {
     pub outages: Vec<String>,
     /// Pods whose replacement is started before their eviction.
     pub replaced: Vec<String>,
+    /// Jobs that fail for good when their pods are evicted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ended_jobs: Vec<String>,
 }
 
 impl Forecast {
@@ -33,11 +37,28 @@ impl Forecast {
             .then(|| format!("A replacement starts before the eviction of {}", few(&self.replaced)))
     }
 
+    /// Returns a sentence about the Jobs that end, if there are any.
+    pub(crate) fn jobs(&self) -> Option<String> {
+        (!self.ended_jobs.is_empty()).then(|| {
+            format!(
+                "The drains end these Jobs for good, unless drain_wait_for has their pods: {}",
+                few(&self.ended_jobs)
+            )
+        })
+    }
+
     pub(crate) fn lines(&self) -> Vec<String> {
         let more = self.outages.len().checked_sub(SHOWN).filter(|more| *more > 0);
         let more = more
             .map(|more| format!("{more} more Services will be down; 'kup-play plan' lists all"));
-        self.outages.iter().take(SHOWN).cloned().chain(more).chain(self.replacements()).collect()
+        self.outages
+            .iter()
+            .take(SHOWN)
+            .cloned()
+            .chain(more)
+            .chain(self.jobs())
+            .chain(self.replacements())
+            .collect()
     }
 }
 
@@ -97,12 +118,19 @@ pub(super) fn forecast(world: &World) -> Forecast {
     }
     let outages =
         outages.into_iter().map(|(service, cause)| format!("{service} will be down: {cause}"));
-    Forecast { outages: outages.collect(), replaced: replaced.into_iter().collect() }
+    Forecast {
+        outages: outages.collect(),
+        replaced: replaced.into_iter().collect(),
+        ended_jobs: jobs::ended(world, cluster).into_keys().collect(),
+    }
 }
 
 impl Drain<'_> {
     /// Returns the reason why a Service is down if these are all of its ready pods.
     fn cause(&self, pods: &[&Pod]) -> Option<String> {
+        if pods.iter().all(|pod| self.cluster.obstacle_of(pod) == Some(Obstacle::CannotReturn)) {
+            return Some("its pods cannot be created again".to_owned());
+        }
         let [pod] = pods else {
             // They go one after the other.
             let reasons: Option<Vec<_>> = pods.iter().map(|pod| self.why_stuck(pod)).collect();

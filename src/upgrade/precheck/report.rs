@@ -1,5 +1,7 @@
 //! Report with all findings of a precheck, sorted and counted.
 
+use std::collections::BTreeSet;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -9,6 +11,7 @@ use super::input::World;
 use super::outages::{self, Forecast};
 use super::packages;
 use super::steps::{self, Step};
+use crate::kubernetes::drain::replacement::Obstacle;
 use kup_host::module_utils::{self, PlannedStep};
 use kup_host::node::emulation;
 use kup_host::version::Version;
@@ -115,6 +118,19 @@ impl Report {
     /// Returns true if waiting may be enough: nothing that stops the upgrade will last.
     pub(crate) fn may_heal(&self) -> bool {
         self.errors > 0 && self.findings.iter().all(|finding| finding.may_heal || !finding.stops())
+    }
+
+    /// Returns the workloads whose pods will not come back, or whose outage the user accepts.
+    pub(super) fn lost(&self, world: &World) -> BTreeSet<String> {
+        let is_certain = |workload: &String| {
+            world
+                .cluster
+                .iter()
+                .any(|cluster| cluster.obstacles.get(workload) == Some(&Obstacle::CannotReturn))
+        };
+        let found = self.findings.iter().filter(|finding| finding.id == Id::PodCannotReturn);
+        let lost = found.filter(|finding| finding.ignored || is_certain(&finding.object));
+        lost.map(|finding| finding.object.clone()).collect()
     }
 
     /// Returns the part of the report that reports about a run need.

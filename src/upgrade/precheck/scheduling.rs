@@ -8,8 +8,6 @@ use serde_json::{Value as Json, json};
 
 use super::input::{Cluster, list, text, value};
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
-use crate::kubernetes::node::Taint;
-use crate::kubernetes::pod::Toleration;
 use crate::kubernetes::selector;
 use crate::kubernetes::{Node, Pod};
 
@@ -74,9 +72,8 @@ impl<'a> Scheduler<'a> {
         let nodes = self.cluster.nodes.iter().enumerate().filter(|(_, node)| {
             !node.is_cordoned()
                 && node.is_ready()
-                && matches_node_selector(pod, node)
-                && required_nodes(self.cluster, pod).all(|required| has_node(required, node))
-                && tolerates_all(pod, node)
+                && pod.tolerates_all(node)
+                && fits(self.cluster, pod, node)
         });
         let nodes = nodes.map(|(position, _)| position).collect();
         let found = Rc::new(Suitable { nodes, repelled: self.repelled(pod) });
@@ -166,6 +163,16 @@ fn is_repelled_by(term: &Json, pod: &Pod, other: &Pod) -> bool {
     is_near && selector::matches(selector, &other.metadata.labels)
 }
 
+/// Returns whether a node accepts a pod while it is in service.
+pub(super) fn fits(cluster: &Cluster, pod: &Pod, node: &Node) -> bool {
+    // Kubernetes sets these taints for the state of a node.
+    let mut lasting =
+        node.spec.taints.iter().filter(|taint| !taint.key.starts_with("node.kubernetes.io/"));
+    matches_node_selector(pod, node)
+        && required_nodes(cluster, pod).all(|required| has_node(required, node))
+        && lasting.all(|taint| pod.tolerates(taint))
+}
+
 fn matches_node_selector(pod: &Pod, node: &Node) -> bool {
     let mut wanted = pod.spec.node_selector.as_object().into_iter().flatten();
     wanted.all(|(key, value)| node.metadata.labels.get(key) == Some(value))
@@ -200,20 +207,6 @@ fn has_node(required: &Json, node: &Node) -> bool {
     list(required, "/nodeSelectorTerms").any(|term| {
         selector::matches(term, labels) && term.get("matchFields").is_none_or(has_fields)
     })
-}
-
-pub(crate) fn tolerates_all(pod: &Pod, node: &Node) -> bool {
-    let mut hard = node.spec.taints.iter().filter(|taint| taint.effect != "PreferNoSchedule");
-    hard.all(|taint| pod.spec.tolerations.iter().any(|toleration| tolerates(toleration, taint)))
-}
-
-fn tolerates(toleration: &Toleration, taint: &Taint) -> bool {
-    let Toleration { key, operator, value, effect } = toleration;
-    let is_any = operator == "Exists";
-    // Exists without a key tolerates every taint.
-    let same_key = *key == taint.key || (key.is_empty() && is_any);
-    let same_effect = effect.is_empty() || *effect == taint.effect;
-    same_key && same_effect && (is_any || *value == taint.value)
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::budgets::drained;
 use super::finding::{Finding, Id};
 use super::input::{Cluster, World};
+use super::standby;
 use crate::actions::{Context, Error};
 use crate::kubernetes::Api;
 use crate::kubernetes::catalog::Catalog;
@@ -66,7 +67,8 @@ pub(super) async fn check_conditions(
 /// Returns the collected findings, which matter only if a node is drained.
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let drains = world.plan.batches.iter().any(|batch| !drained(world, cluster, batch).is_empty());
-    let found = cluster.found.iter().filter(|_| drains).cloned();
+    let found =
+        cluster.found.iter().filter(|_| drains).cloned().chain(standby::check(world, cluster));
     let with_policy = |finding: Finding| {
         let namespace = finding.object.split('/').next().unwrap_or_default();
         let skips = world.plan.policies.for_namespace(namespace).then == BudgetAction::Skip;

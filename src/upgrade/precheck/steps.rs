@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::budgets::drained;
 use super::finding::few;
 use super::input::World;
+use super::jobs;
 use super::room::{Load, Room};
 use super::scheduling::{Places, Scheduler};
 use crate::kubernetes::{self, Pod};
@@ -36,7 +37,7 @@ pub(crate) struct Node {
     pub name: String,
     /// Current version of its kubelet.
     pub version: String,
-    /// Pods that are evicted from it.
+    /// Pods that move from it to other nodes.
     pub pods: Vec<String>,
     /// Nodes to which each of them can move, or some of them.
     #[serde(default)]
@@ -58,9 +59,15 @@ pub(super) fn from_world(world: &World) -> Vec<Step> {
     let Ok(cluster) = &world.cluster else { return Vec::new() };
     let room = Room::new(cluster);
     let scheduler = Scheduler::new(cluster);
+    let ended = jobs::ended(world, cluster);
+    let moves = |pod: &&Pod| {
+        pod.workload().is_some_and(|workload| !ended.contains_key(&workload))
+            && !world.plan.wait_for.iter().any(|group| group.contains(pod))
+    };
     let steps = world.plan.batches.iter().map(|batch| {
         let drained = drained(world, cluster, batch);
-        let evicted = scheduler.evicted(&drained);
+        let mut evicted = scheduler.evicted(&drained);
+        evicted.retain(moves);
         let places = scheduler.places(&drained);
         let nodes = cluster.nodes.iter().filter(|node| drained.contains(node.name()));
         let is_control_plane = batch.iter().any(|host| world.plan.is_control_plane(host));

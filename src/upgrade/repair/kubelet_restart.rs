@@ -14,7 +14,7 @@ use crate::kubernetes::path::field_is;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::service::Services;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Node, Pod, Query, node};
-use crate::upgrade::precheck::{few, tolerates_all};
+use crate::upgrade::precheck::few;
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::{SchemaOf, schema_of};
 
@@ -144,5 +144,5 @@ impl Exposure {
 fn can_move(pod: &Pod, nodes: &[Node]) -> bool {
     pod.metadata.controller().is_some_and(|owner| owner.kind == "ReplicaSet")
         && !pod.has_writable_volume()
-        && nodes.iter().any(|node| node.is_ready() && tolerates_all(pod, node))
+        && nodes.iter().any(|node| node.is_ready() && pod.tolerates_all(node))
 }

@@ -1,5 +1,7 @@
 //! The changes of the state that follow from the results of modules.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
@@ -20,6 +22,7 @@ pub(super) fn from_result(
     result: &Map<String, Json>,
 ) -> Result<Vec<Change>, Error> {
     let mut changes = of_state(call, result)?;
+    changes.extend(lost(call, result)?.map(Change::Lost));
     changes.extend(evidence(call, result)?.map(Change::Protection));
     Ok(changes)
 }
@@ -97,7 +100,8 @@ fn is_baseline(call: &Call<'_>) -> bool {
 }
 
 fn checked(output: precheck::action::Output) -> Vec<Change> {
-    let precheck::action::Output { lines, plan, missing_images, upgrade, workers, serial } = output;
+    let precheck::action::Output { lines, plan, missing_images, upgrade, workers, serial, .. } =
+        output;
     let nodes = upgrade.iter().flat_map(|plan| plan.drained.clone()).collect();
 
     let mut changes = vec![
@@ -106,6 +110,20 @@ fn checked(output: precheck::action::Output) -> Vec<Change> {
     ];
     changes.extend(upgrade.map(Change::Plan));
     changes
+}
+
+/// Returns the workloads whose pods are known not to come back, so that nothing waits for them.
+fn lost(call: &Call<'_>, result: &Map<String, Json>) -> Result<Option<BTreeSet<String>>, Error> {
+    #[derive(Deserialize)]
+    struct Lost {
+        #[serde(default)]
+        lost: BTreeSet<String>,
+    }
+
+    if !["drain_plan", "kubectl_drain", "precheck"].contains(&call.module) {
+        return Ok(None);
+    }
+    Ok(Some(parse::<Lost>(result)?.lost).filter(|lost| !lost.is_empty()))
 }
 
 /// Returns the failure that `tasks/failure.yml` records.

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use self::protections::Evidence;
 #[cfg(test)]
@@ -50,6 +50,9 @@ struct RunState {
     drains: Drains,
     /// Result of `k8s_health` from before the first change.
     baseline: Option<Json>,
+    /// Workloads and Services whose pods do not come back. The baseline has them too.
+    #[serde(skip)]
+    lost: BTreeSet<String>,
     /// Start of the backup, in seconds since 1970.
     backup_began: Option<i64>,
     /// Random end for the name of a repair's backup: another cluster can make one in the same
@@ -86,6 +89,7 @@ enum Change {
     Images { host: String, images: Vec<String> },
     Drains(Drains),
     Baseline(Json),
+    Lost(BTreeSet<String>),
     BackupBegan(i64),
     BackupOpened(String),
     Tried(Vec<String>),
@@ -112,6 +116,7 @@ impl RunState {
             images: BTreeMap::new(),
             drains: unplanned_drains(),
             baseline: None,
+            lost: BTreeSet::new(),
             backup_began: None,
             backup_suffix: format!("{:06x}", rand::random::<u32>() >> 8),
             opened_backup: None,
@@ -143,6 +148,7 @@ impl RunState {
             Change::Images { host, images } => self.images.extend([(host, images)]),
             Change::Drains(drains) => self.drains = drains,
             Change::Baseline(health) => self.baseline = Some(health),
+            Change::Lost(workloads) => self.lost.extend(workloads),
             Change::BackupBegan(seconds) => self.backup_began = Some(seconds),
             Change::BackupOpened(path) => self.opened_backup = Some(path),
             Change::Tried(lines) => self.trial = Some(lines),
@@ -159,6 +165,11 @@ impl RunState {
             Change::Renewal(renewal) => self.renewal = self.renewal.take().or(Some(*renewal)),
             Change::Reconfiguration(plan) => self.reconfiguration = Some(*plan),
             Change::Protection(_) => {}
+        }
+
+        if let Some(Json::Object(health)) = self.baseline.as_mut().filter(|_| !self.lost.is_empty())
+        {
+            health.insert("lost".to_owned(), json!(self.lost));
         }
     }
 }

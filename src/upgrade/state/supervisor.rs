@@ -20,8 +20,13 @@ use crate::upgrade::plan::action::UpgradePlan;
 use crate::upgrade::playbooks::current::CurrentFiles;
 use crate::vars::{Declarations, StateVariable, TaskScope, node_of};
 
+const IS_ROLLBACK: &str = "{{ kup.rollback is not none }}";
 /// Arguments that come from the state, as the settings feed others: module, argument and template.
-const FED_BY_STATE: [(&str, &str, &str); 3] = [
+const FED_BY_STATE: [(&str, &str, &str); 7] = [
+    ("kubectl_drain", "rollback", IS_ROLLBACK),
+    ("node_test", "rollback", IS_ROLLBACK),
+    ("upgrade_guard", "rollback", IS_ROLLBACK),
+    ("verify_versions", "rollback", IS_ROLLBACK),
     ("rollback_decision", "began", "{{ kup.backup_began }}"),
     ("rollback_decision", "earlier", "{{ kup.decision }}"),
     ("upgrade_guard", "health_before", "{{ kup.baseline or {} }}"),

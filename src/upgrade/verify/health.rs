@@ -25,7 +25,7 @@ const NAMED: usize = 10;
 
 /// Checks Deployments, StatefulSets, DaemonSets, Jobs, Services, Ingresses, PersistentVolumeClaims,
 /// webhooks and API services. The result lists the unhealthy ones with their reasons. With `before`, the task
-/// fails if an object was healthy then and is not any more.
+/// fails if an object was healthy then and is not any more, or if a workload has [fewer ready pods](guard.md#health).
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sHealth {
@@ -66,7 +66,11 @@ impl Action for K8sHealth {
         let mut rollouts = Rollouts::default();
         let poll = Poll::unlimited(PAUSE).with_backoff();
         loop {
-            let health = Health::read(&api).await?.without(&self.ignore.0);
+            let health = match self.before {
+                Some(_) => Health::read(&api).await?,
+                None => Health::read_baseline(&api).await?,
+            };
+            let health = health.without(&self.ignore.0);
             let broken = before.as_ref().map(|before| health.broken_since(before));
             let mut broken = broken.unwrap_or_default();
             // With many nodes, a rollout takes hours.
@@ -177,7 +181,8 @@ mod tests {
         let mut rollouts = Rollouts::default();
         let mut seen = |rolled_out: Option<i64>| {
             let object = "kube-system/daemonsets.apps/kube-proxy".to_owned();
-            let broken = [Unhealthy { object, reason: String::new(), rolled_out }];
+            let mut broken = [Unhealthy::new(object, String::new())];
+            broken[0].rolled_out = rolled_out;
             (rollouts.advance(&broken), rollouts.is_advancing(&broken[0]))
         };
         assert_eq!(seen(Some(0)), (false, false));

@@ -90,8 +90,5 @@ pub(super) fn obstacle(node: &Node, version: &str) -> Option<String> {
     if !version.is_empty() && running.trim_start_matches('v') != version {
         return Some(format!("it runs kubelet {running}, not v{version}"));
     }
-    let message =
-        node.condition("Ready").map(|ready| &ready.message).filter(|text| !text.is_empty());
-    let message = message.map(|text| format!(": {text}")).unwrap_or_default();
-    (!node.is_ready()).then(|| format!("it is not Ready{message}"))
+    node.unreadiness()
 }

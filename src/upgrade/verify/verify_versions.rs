@@ -43,6 +43,9 @@ pub(crate) struct VerifyVersions {
     /// Seconds to wait for components, and for nodes that were Ready a moment ago. Default: 300.
     #[serde(default = "super::default_timeout")]
     timeout: Number,
+    /// The task belongs to a rollback, which only warns about a node that stays cordoned after its test. Default: false.
+    #[serde(default)]
+    rollback: Flag,
 }
 
 /// A reason why the cluster is not as expected.
@@ -100,12 +103,20 @@ impl Action for VerifyVersions {
             let problems = nodes.iter().filter_map(|node| too_new(node, emulates?));
             let problems = problems.chain(nodes.iter().filter_map(|node| {
                 let is_exempt = self.any_kubelet.0.iter().any(|name| node.name() == *name);
-                node_problem(node, if is_exempt { "" } else { kubelet }, waits)
+                let cordon = left_cordoned(node).filter(|_| !(self.rollback.0 && node.is_held()));
+                cordon.or_else(|| node_problem(node, if is_exempt { "" } else { kubelet }, waits))
             }));
             let problems: Vec<_> =
                 problems.chain(pods.iter().filter_map(|pod| pod_problem(pod, version))).collect();
             if problems.is_empty() || context.check {
-                return Ok(Outcome::from_output(&Verified { version, emulates }));
+                let warnings = nodes.iter().filter_map(left_cordoned).map(|problem| problem.text);
+                let warnings: Vec<_> = warnings.collect();
+                let outcome = Outcome::from_output(&Verified { version, emulates });
+                return Ok(if warnings.is_empty() {
+                    outcome
+                } else {
+                    outcome.with("warnings", warnings)
+                });
             }
             let texts: Vec<_> = problems.iter().map(|problem| &*problem.text).collect();
             if poll.has_expired() || problems.iter().any(|problem| !problem.may_heal) {
@@ -129,15 +140,23 @@ impl VerifyVersions {
     }
 }
 
+/// Returns the problem of a node that a run has not returned to service, or that has failed its test there.
+fn left_cordoned(node: &Node) -> Option<Problem> {
+    let is_left = node.is_cordoned_by_run() && node.is_cordoned();
+    let state = match (is_left, node.test_failure()) {
+        (false, None) => return None,
+        (false, Some(failure)) => format!("it has failed its test: {failure}"),
+        (true, None) => "kup-play has left it cordoned".to_owned(),
+        (true, Some(failure)) => {
+            format!("kup-play has left it cordoned, because it has failed its test: {failure}")
+        }
+    };
+    Some(Problem { text: format!("node {}: {state}", node.name()), may_heal: false })
+}
+
 /// Checks a node; `waits` if there is time for it to become Ready.
 fn node_problem(node: &Node, kubelet: &str, waits: bool) -> Option<Problem> {
     let name = node.name();
-    if node.is_cordoned_by_run() {
-        return Some(Problem {
-            text: format!("node {name}: kup-play has left it cordoned"),
-            may_heal: false,
-        });
-    }
     let reason = obstacle(node, kubelet)?;
     let is_only_unready = obstacle(node, "").as_ref() == Some(&reason);
     Some(Problem { text: format!("node {name}: {reason}"), may_heal: waits && is_only_unready })

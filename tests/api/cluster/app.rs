@@ -115,6 +115,34 @@ impl Cluster {
         }
     }
 
+    /// Creates a DaemonSet for all nodes whose image has its name, and waits until its pods are ready.
+    pub(crate) fn deploy_daemon_set(&self, name: &'static str) {
+        let mut template = App::new(name).template();
+        template["spec"]["tolerations"] = json!([{"operator": "Exists"}]);
+        template["spec"]["containers"][0]["image"] = json!(format!("{name}:1"));
+        let spec = json!({"selector": {"matchLabels": {"app": name}}, "template": template});
+
+        self.apply(&json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": name}, "spec": spec}));
+        self.wait_for_daemons(name, 3);
+    }
+
+    /// Waits until the status of a DaemonSet has this number of ready pods.
+    pub(crate) fn wait_for_daemons(&self, name: &str, ready: usize) {
+        self.wait_for(Kind::DAEMON_SET, name, |set| set["status"]["numberReady"] == ready);
+    }
+
+    /// Gives a namespace a quota of pods, and waits until it is in effect.
+    pub(crate) fn limit_pods(&self, namespace: &str, pods: usize) {
+        self.apply(&json!({
+            "apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"namespace": namespace, "name": "pods"},
+            "spec": {"hard": {"pods": pods.to_string()}},
+        }));
+        let name = format!("{namespace}/pods");
+        self.wait_for(Kind("v1", "ResourceQuota"), &name, |quota| {
+            quota["status"]["used"]["pods"].is_string()
+        });
+    }
+
     /// Waits until an app has exactly this number of pods, and all are available.
     #[track_caller]
     pub(crate) fn wait_for_pods(&self, app: &str, count: usize) {

@@ -7,6 +7,8 @@ use super::{Cluster, Pod};
 pub(crate) enum Hold {
     /// The pod runs, and is not ready.
     Unready,
+    /// The pod waits for an image that cannot be pulled.
+    WithoutImage,
     /// The pod remains after its deletion.
     Terminating,
     /// The pod's containers have exited successfully.

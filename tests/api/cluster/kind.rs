@@ -3,13 +3,16 @@
 use kube::core::{ApiResource, GroupVersionKind};
 
 /// Kinds in the tests that have no namespace.
-const WITHOUT_NAMESPACE: [&str; 8] = [
+const WITHOUT_NAMESPACE: [&str; 11] = [
+    "CSINode",
     "ClusterRole",
     "ClusterRoleBinding",
     "CustomResourceDefinition",
     "Namespace",
     "Node",
     "PersistentVolume",
+    "ValidatingAdmissionPolicy",
+    "ValidatingAdmissionPolicyBinding",
     "ValidatingWebhookConfiguration",
     "VolumeAttachment",
 ];
@@ -21,11 +24,14 @@ pub(crate) struct Kind<'a>(pub(crate) &'a str, pub(crate) &'a str);
 impl Kind<'_> {
     pub(crate) const BUDGET: Self = Self("policy/v1", "PodDisruptionBudget");
     pub(crate) const CLAIM: Self = Self("v1", "PersistentVolumeClaim");
+    pub(crate) const DAEMON_SET: Self = Self("apps/v1", "DaemonSet");
     pub(crate) const DEFINITION: Self = Self("apiextensions.k8s.io/v1", "CustomResourceDefinition");
     pub(crate) const DEPLOYMENT: Self = Self("apps/v1", "Deployment");
     pub(crate) const ENDPOINTS: Self = Self("v1", "Endpoints");
     pub(crate) const ENDPOINT_SLICE: Self = Self("discovery.k8s.io/v1", "EndpointSlice");
+    pub(crate) const JOB: Self = Self("batch/v1", "Job");
     pub(crate) const LEASE: Self = Self("coordination.k8s.io/v1", "Lease");
+    pub(crate) const NAMESPACE: Self = Self("v1", "Namespace");
     pub(crate) const NODE: Self = Self("v1", "Node");
     pub(crate) const POD: Self = Self("v1", "Pod");
 

@@ -121,6 +121,9 @@ impl Kubelets {
         });
         let container_state = match state {
             State::Finished => json!({"running": null, "terminated": {"exitCode": 0}}),
+            State::WithoutImage => {
+                json!({"waiting": {"reason": "ImagePullBackOff", "message": "not found"}})
+            }
             State::Ready | State::Unready => json!({"running": {"startedAt": time}}),
         };
         let containers = pod.object["spec"]["containers"].as_array().into_iter().flatten();
@@ -152,12 +155,17 @@ impl Kubelets {
 enum State {
     Ready,
     Unready,
+    WithoutImage,
     Finished,
 }
 
 impl State {
     fn phase(self) -> &'static str {
-        if self == Self::Finished { "Succeeded" } else { "Running" }
+        match self {
+            Self::Ready | Self::Unready => "Running",
+            Self::WithoutImage => "Pending",
+            Self::Finished => "Succeeded",
+        }
     }
 }
 
@@ -178,12 +186,16 @@ impl Change {
         let phase = &pod.object["status"]["phase"];
         let state = if phase == State::Finished.phase() || holds.has(pod, Hold::Finished) {
             State::Finished
+        } else if holds.has(pod, Hold::WithoutImage) {
+            State::WithoutImage
         } else if holds.has(pod, Hold::Unready) {
             State::Unready
         } else {
             State::Ready
         };
-        let is_reported = phase == state.phase() && pod.is_ready == (state == State::Ready);
+        let is_reported = phase == state.phase()
+            && pod.object["status"]["podIP"].is_string()
+            && pod.is_ready == (state == State::Ready);
         (!is_reported).then_some(Self::Report(state))
     }
 }

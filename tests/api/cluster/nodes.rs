@@ -11,6 +11,7 @@ pub(super) const NODES: [&str; 3] = ["cp1", "w1", "w2"];
 pub(crate) const CORDONED_BEFORE: &str = "kup-play.dev/cordoned-before";
 /// Name of the Lease that is the cluster lock.
 pub(crate) const LOCK: &str = "kube-system/kup-play";
+const TEST_POD: &str = "kup-play.dev/test-pod";
 const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 
 impl Cluster {
@@ -45,7 +46,7 @@ impl Cluster {
             && node["metadata"]["annotations"][CORDONED_BEFORE].is_string()
     }
 
-    /// Checks that runs have left no cordon, no annotation of one, and no lock.
+    /// Checks that runs have left no cordon, no mark on a node, no test pod, and no lock.
     #[track_caller]
     pub(crate) fn assert_restored(&self) {
         self.assert_restored_with_cordons(&[]);
@@ -56,8 +57,14 @@ impl Cluster {
     pub(crate) fn assert_restored_with_cordons(&self, nodes: &[&str]) {
         assert_eq!(self.cordoned(), nodes, "cordoned nodes");
         for node in self.list(Kind::NODE) {
-            assert!(node["metadata"]["annotations"][CORDONED_BEFORE].is_null(), "{node:#}");
+            let marks = [&node["metadata"]["labels"], &node["metadata"]["annotations"]];
+            assert!(!json!(marks).to_string().contains("kup-play.dev/"), "{node:#}");
         }
+        let pods = self.list(Kind::POD);
+        assert!(
+            pods.iter().all(|pod| pod["metadata"]["labels"].get(TEST_POD).is_none()),
+            "a test pod is left"
+        );
         assert_eq!(self.get(Kind::LEASE, LOCK), Json::Null, "the lock was not released");
     }
 }

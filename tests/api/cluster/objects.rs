@@ -113,6 +113,18 @@ impl Cluster {
         patched.expect("cannot patch an object");
     }
 
+    /// Changes the status of an object with a merge patch.
+    pub(crate) fn patch_status(&self, kind: Kind, name: &str, status: Json) {
+        let path = format!("{}/status", kind.object(name));
+        self.send(Method::PATCH, &path, MERGE, &json!({"status": status}))
+            .expect("cannot patch a status");
+    }
+
+    /// Creates a pod in the namespace `default` as a dry run.
+    pub(crate) fn dry_run(&self, pod: &Json) -> Result<Json, Error> {
+        self.send(Method::POST, "/api/v1/namespaces/default/pods?dryRun=All", JSON, pod)
+    }
+
     /// Deletes an object, and waits until it is gone.
     pub(crate) fn delete(&self, kind: Kind, name: &str) {
         let deleted = self.send(Method::DELETE, &kind.object(name), JSON, &json!({}));

@@ -59,7 +59,7 @@ fn second_run_completes_upgrade_after_a_drained_node_was_lost() {
 
     let lost = lab.run_with_lost_host("w2", &upgrade, "test -e /root/held");
     assert_eq!((lost.code, recap(&lost)["w2"]["unreachable"]), (Some(4), 1), "{lost}");
-    assert_eq!(lab.cordoned(), [""; 0]);
+    assert_eq!(lab.cordoned(), ["w2"], "it cannot pass its test");
     let first = of_nodes(&["cp1", "w1"]);
     assert_eq!(user.take_hooks(), format!("before_upgrade cp1, {first}, before_node w2"));
 
@@ -67,7 +67,11 @@ fn second_run_completes_upgrade_after_a_drained_node_was_lost() {
     lab.configure(&format!("s/kubernetesVersion: {}/kubernetesVersion: {}/", new(), old()));
     upgrade.run();
     let last = of_nodes(&["w2"]);
-    assert_eq!(user.take_hooks(), format!("before_upgrade cp1, {last}, after_upgrade cp1"));
+    let tested = "before_uncordon w2, after_node w2";
+    assert_eq!(
+        user.take_hooks(),
+        format!("{tested}, before_upgrade cp1, {last}, after_upgrade cp1")
+    );
     lab.assert_version(new());
     assert_has(
         &lab.system("configmap/kubeadm-config"),

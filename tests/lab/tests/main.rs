@@ -23,6 +23,7 @@ mod kills;
 mod lost_hosts;
 mod minors;
 mod mixed_versions;
+mod node_tests;
 mod outages;
 mod precheck;
 mod programs;

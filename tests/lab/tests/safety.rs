@@ -38,7 +38,7 @@ fn kubeadm_errors_are_reported_before_any_change() {
 }
 
 #[test]
-fn node_that_is_lost_while_drained_is_uncordoned() {
+fn only_worker_that_is_lost_while_drained_is_uncordoned() {
     let lab = Lab::new(1, 1);
     let user = Lab::user().with_hooks();
     // Holds the node the first time, until it is disconnected.
@@ -51,7 +51,10 @@ fn node_that_is_lost_while_drained_is_uncordoned() {
     assert_eq!((lost.code, recap(&lost)["w1"]["unreachable"]), (Some(4), 1), "{lost}");
     assert_eq!(lab.cordoned(), [""; 0]);
     maintenance.run();
-    assert_eq!(user.take_hooks(), format!("before_node w1, {}", of_nodes(&["w1"])));
+    assert_eq!(
+        user.take_hooks(),
+        format!("before_node w1, before_uncordon w1, after_node w1, {}", of_nodes(&["w1"]))
+    );
     lab.release();
 }
 

@@ -10,6 +10,7 @@ use super::find_program;
 
 /// Directory in which CRI-O stores images.
 const STORAGE: &str = "/var/lib/containers/storage";
+const IMAGES: &str = "overlay-images/images.json";
 
 #[derive(Deserialize)]
 struct Image {
@@ -34,11 +35,18 @@ pub(crate) fn layers(image: &str) -> io::Result<Vec<PathBuf>> {
     layers_in(Path::new(STORAGE), image)
 }
 
+/// Returns the names of all images.
+pub(super) fn names() -> Option<Vec<String>> {
+    let images: Vec<Image> = read(&Path::new(STORAGE).join(IMAGES)).ok()?;
+    Some(images.into_iter().flat_map(|image| image.names).collect())
+}
+
+fn read<T: DeserializeOwned>(path: &Path) -> io::Result<Vec<T>> {
+    Ok(serde_json::from_slice(&fs::read(path)?)?)
+}
+
 fn layers_in(storage: &Path, image: &str) -> io::Result<Vec<PathBuf>> {
-    fn read<T: DeserializeOwned>(path: &Path) -> io::Result<Vec<T>> {
-        Ok(serde_json::from_slice(&fs::read(path)?)?)
-    }
-    let images: Vec<Image> = read(&storage.join("overlay-images/images.json"))?;
+    let images: Vec<Image> = read(&storage.join(IMAGES))?;
     let layers: Vec<Layer> = read(&storage.join("overlay-layers/layers.json"))?;
     let image = images.into_iter().find(|one| one.names.iter().any(|name| name == image));
     let mut next = image.map(|image| image.layer);

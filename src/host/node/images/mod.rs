@@ -1,15 +1,20 @@
 //! Images in the container runtime.
 
+pub(crate) mod containerd;
 pub(crate) mod crio;
 pub(crate) mod pull;
+pub(crate) mod reference;
+pub(crate) mod registry;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use crate::module_utils::Context;
+use self::containerd::Containerd;
+use self::reference::Reference;
 use crate::module_utils::process::{Output, Process};
+use crate::module_utils::{Context, processes};
 
 /// Time limit of a request to the runtime.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -20,24 +25,47 @@ const DIRECTORIES: [&str; 4] = ["usr/local/bin", "usr/bin", "bin", ""];
 
 /// Returns the names of all images, or `None` if no runtime responds.
 pub(crate) fn all(context: &Context) -> Option<Vec<String>> {
-    let ask = |program: &str, words: &[&str]| {
-        let asked = Process::new(program).in_context(context).args(words).timeout(TIMEOUT);
-        let output = asked.run().ok();
-        output.filter(Output::success).map(|output| output.stdout)
-    };
-    if let Some(names) = ask("ctr", &["-n", "k8s.io", "images", "list", "-q"])
-        && !names.trim().is_empty()
-    {
-        return Some(names.lines().map(|name| name.trim().to_owned()).collect());
+    let listed = ask(context, "ctr", &["-n", "k8s.io", "images", "list", "-q"]);
+    let names = listed.filter(|names| !names.trim().is_empty());
+    let names = names.map(|names| names.lines().map(|name| name.trim().to_owned()).collect());
+    names.or_else(|| from_crictl(context))
+}
+
+/// Returns the same without the ten seconds for which ctr waits for a containerd that does not run.
+pub(crate) fn all_at_once(context: &Context) -> Option<Vec<String>> {
+    match processes::outside_of_containers("containerd").next() {
+        Some(_) => all(context),
+        None => from_crictl(context),
     }
-    parse_crictl(&ask("crictl", &["images", "-o", "json"])?)
+}
+
+fn ask(context: &Context, program: &str, words: &[&str]) -> Option<String> {
+    let output = Process::new(program).in_context(context).args(words).timeout(TIMEOUT).run().ok();
+    output.filter(Output::success).map(|output| output.stdout)
+}
+
+fn from_crictl(context: &Context) -> Option<Vec<String>> {
+    parse_crictl(&ask(context, "crictl", &["images", "-o", "json"])?)
 }
 
 fn parse_crictl(text: &str) -> Option<Vec<String>> {
     let answer: Json = serde_json::from_str(text).ok()?;
     let images = answer.get("images")?.as_array()?;
-    let tags = images.iter().filter_map(|image| image.get("repoTags")?.as_array()).flatten();
-    Some(tags.filter_map(Json::as_str).map(str::to_owned).collect())
+    let lists = images.iter().flat_map(|image| [&image["repoTags"], &image["repoDigests"]]);
+    let names = lists.filter_map(Json::as_array).flatten();
+    Some(names.filter_map(Json::as_str).map(str::to_owned).collect())
+}
+
+/// Returns an image of `pause` that the host has: that of the runtime's sandboxes, if it is known.
+pub(crate) fn pause(context: &Context) -> Option<String> {
+    let present = all_at_once(context).or_else(crio::names)?;
+    let containerd = Containerd::read(context);
+    let sandbox = containerd.as_ref().and_then(Containerd::sandbox_image);
+    let sandbox = sandbox.map(|image| Reference::new(image).to_string());
+
+    let is_pause = |image: &&String| Reference::new(image).repository.ends_with("pause");
+    let sandbox = sandbox.filter(|image| present.contains(image));
+    sandbox.or_else(|| present.iter().filter(is_pause).max().cloned())
 }
 
 /// Returns the snapshotter of the kubelet's containers; `ctr run` would use its own default.

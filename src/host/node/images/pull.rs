@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use super::containerd::Containerd;
 use super::snapshotter;
 use crate::module_utils::process::Output;
 use crate::module_utils::{Context, Failure, commands, processes};
@@ -11,21 +12,22 @@ use crate::node::{kubelet, static_pod};
 
 /// Time limit for one image. A registry that is blocked by a firewall does not respond at all.
 const TIMEOUT: Duration = Duration::from_secs(300);
-/// Default directory of containerd 2 for its mirrors.
-const HOSTS: &str = "/etc/containerd/certs.d";
 /// Files from which the kubelet reads credentials of registries.
 const CREDENTIALS: [&str; 3] =
     ["/var/lib/kubelet/config.json", "/root/.docker/config.json", "/.docker/config.json"];
 
 /// Returns whether the kubelet may be able to pull an image that `pull_one` cannot.
 pub(crate) fn kubelet_may_pull(context: &Context) -> bool {
+    commands::find(context, "crictl").is_none() || kubelet_has_credentials()
+}
+
+/// Returns whether the kubelet has credentials for registries, or a provider of them.
+pub(crate) fn kubelet_has_credentials() -> bool {
     let has_provider = processes::all().any(|(_, words)| {
         processes::is_program(&words, "kubelet")
             && String::from_utf8_lossy(&words).contains("image-credential-provider")
     });
-    commands::find(context, "crictl").is_none()
-        || has_provider
-        || CREDENTIALS.iter().any(|file| Path::new(file).exists())
+    has_provider || CREDENTIALS.iter().any(|file| Path::new(file).exists())
 }
 
 /// Pulls an image with the runtime of the host; returns the reason if that fails. crictl and kubeadm ask the runtime, which
@@ -41,8 +43,9 @@ pub(crate) fn pull_one(context: &Context, image: &str) -> Result<Option<String>,
     }
     let refused = match commands::find(context, "ctr") {
         Some(_) => {
-            let options =
-                hosts_directory(context).map(|path| format!("--hosts-dir={path}")).into_iter();
+            let containerd = Containerd::read(context);
+            let hosts = containerd.as_ref().and_then(Containerd::hosts_directory);
+            let options = hosts.map(|path| format!("--hosts-dir={path}")).into_iter();
             let options =
                 options.chain(snapshotter(context).map(|name| format!("--snapshotter={name}")));
             let words: Vec<_> = options.chain([image.to_owned()]).collect();
@@ -72,15 +75,6 @@ fn kubeadm_options(image: &str) -> Option<Vec<String>> {
             .chain(kubelet::runtime_endpoint().map(|socket| format!("--cri-socket={socket}")))
             .collect(),
     )
-}
-
-/// Returns the directory in which containerd has its mirrors.
-fn hosts_directory(context: &Context) -> Option<String> {
-    let dump =
-        commands::command(context, "containerd").ok()?.args(["config", "dump"]).run().ok()?.stdout;
-    let values = dump.lines().filter_map(|line| line.trim().strip_prefix("config_path = "));
-    let paths = values.flat_map(|value| value.trim_matches(['"', '\'']).split(':'));
-    paths.chain([HOSTS]).find(|path| Path::new(path).is_dir()).map(str::to_owned)
 }
 
 /// Runs a command that pulls; returns the reason if it fails.

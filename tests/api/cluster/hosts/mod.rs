@@ -27,11 +27,15 @@ pub(crate) struct Hosts {
     port: u16,
 }
 
+/// Tells from the state of all hosts whether the pods of one reach nothing.
+type NetworkFault = fn(&str, &BTreeMap<String, Host>) -> bool;
+
 struct Script {
     hosts: BTreeMap<String, Host>,
     calls: Vec<Call>,
     /// The call that fails, until it has.
     fault: Option<Call>,
+    has_no_network: NetworkFault,
     /// Steps that ran without their protection.
     violations: Vec<String>,
     objects: Objects,
@@ -85,6 +89,7 @@ impl Cluster {
             hosts: BTreeMap::new(),
             calls: Vec::new(),
             fault: None,
+            has_no_network: |_, _| false,
             violations: Vec::new(),
             objects: Objects::create(self),
             files: Files::create(),
@@ -142,6 +147,11 @@ impl Hosts {
     /// Lets a call fail once.
     pub(crate) fn fail(&self, call: Call) {
         lock(&self.script).fault = Some(call);
+    }
+
+    /// Lets the connections and lookups of pods fail on some hosts.
+    pub(crate) fn cut_pods(&self, when: NetworkFault) {
+        lock(&self.script).has_no_network = when;
     }
 
     /// Returns whether the call of [`Self::fail`] has failed, and cancels it otherwise.

@@ -22,8 +22,10 @@ use kup_host::node::edits::survey::Survey;
 use kup_host::node::etcd_snapshot::Snapshot;
 use kup_host::node::etcd_status::{Etcd, Member};
 use kup_host::node::host_state::{Listed, Now, Versions};
+use kup_host::node::image_probe::Unavailable;
 use kup_host::node::image_pull::Pulled;
 use kup_host::node::layout::ADMIN_CONF;
+use kup_host::node::node_probe::{Answers, Boot, Errors, PauseImage, Targets};
 use kup_host::node::precheck_host::{Facts, Manifest};
 use kup_host::node::trial_host::Started;
 
@@ -75,6 +77,7 @@ impl Script {
                 host.is_saved = true;
                 json!({"archive": self.files.archive(), "version": host.kubelet, "packages": host.packages})
             }
+            ("node_probe", _) => self.probe(name, &arguments["question"]),
             (module, _) => self.read(host, module, &arguments)?,
         };
 
@@ -129,6 +132,7 @@ impl Script {
                     "path": arguments["path"], "checksum": checksum,
                 }})
             }
+            "image_probe" => json!(Unavailable::default()),
             "image_pull" => json!(Pulled::default()),
             "slurp" if arguments["src"] == ADMIN_CONF => {
                 json!({"content": STANDARD.encode(&self.admin_conf)})
@@ -148,6 +152,22 @@ impl Script {
                 )));
             }
         })
+    }
+
+    fn probe(&self, name: &str, question: &Json) -> Json {
+        let is_cut = (self.has_no_network)(name, &self.hosts);
+        let result = || if is_cut { Err("no answer".to_owned()) } else { Ok(()) };
+        match question.as_str() {
+            Some("pause_image") => json!(PauseImage { image: Some("pause:3.10".to_owned()) }),
+            Some("boot") => json!(Boot { id: "scripted".to_owned() }),
+            Some("errors") => json!(Errors { lines: vec!["kubelet: a scripted error".to_owned()] }),
+            _ => {
+                let targets: Targets =
+                    serde_json::from_value(question["network"].clone()).expect("targets");
+                let connections = targets.addresses.iter().map(|_| result()).collect();
+                json!(Answers { connections, lookup: targets.resolves.then(result) })
+            }
+        }
     }
 
     fn install(&mut self, name: &str, host: &mut Host, arguments: &Json, check: bool) {

@@ -159,6 +159,8 @@ impl Lab {
         let annotations = "{.items[*].metadata.annotations.kup-play\\.dev/cordoned-before}";
         assert_eq!(self.cordoned(), [""; 0], "nodes are cordoned");
         assert_eq!(self.node_fields(annotations), [""; 0], "nodes have a cordon's annotation");
+        let marked = self.kubectl(&["get", "nodes", "-l", "kup-play.dev/test", "-o", "name"]);
+        assert_eq!(marked, "", "nodes have not passed their test");
         assert!(!self.is_locked(), "the lock was not released");
     }
 

@@ -1,0 +1,313 @@
+//! Measures a node, and tests it against a measurement.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use serde::de::DeserializeOwned;
+
+use super::network::Network;
+use super::surroundings::Surroundings;
+use crate::actions::call::parse_response;
+use crate::actions::session::Session;
+use crate::actions::{Context, Error, Remote, cluster};
+use crate::journal::Access;
+use crate::kubernetes::node_test::equipment::Equipment;
+use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts, pod};
+use crate::kubernetes::poll::Poll;
+use crate::kubernetes::{Api, ApiError, Node, node};
+use kup_host::agent::protocol::Request;
+use kup_host::module_utils::{Call, glob};
+use kup_host::node::node_probe::NodeProbe;
+
+/// Time for the pod of a measurement to start.
+const START: Duration = Duration::from_secs(30);
+/// Number of attempts after which a measurement takes a probe for failed.
+const ATTEMPTS: usize = 3;
+/// Time that some network plugins need to apply a policy to a new pod.
+const POLICY_DELAY: Duration = Duration::from_secs(2);
+/// Time for the network to work, once everything that it can depend on is back.
+const NETWORK_TIME: Duration = Duration::from_secs(60);
+/// Time for which one round of a test waits for the pod, and the pause between rounds.
+const ROUND: Duration = Duration::from_secs(5);
+const PAUSE: Duration = Duration::from_secs(1);
+/// Time for an answer of the host.
+const ANSWER: Duration = Duration::from_secs(30);
+
+/// The checks of a measurement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Extent {
+    Whole,
+    Network,
+}
+
+/// The access to one node. It outlives its task, for the cleanup of an interrupted run.
+#[derive(Clone)]
+pub(crate) struct Tester {
+    pub api: Api,
+    pub name: String,
+    /// Nodes that are out of service together with this one, which is among them.
+    pub(super) batch: Vec<String>,
+    /// The host of the node, or the reason why the run has none.
+    remote: Result<Remote, String>,
+    /// Patterns of DaemonSets that are not demanded.
+    ignored: Vec<String>,
+    access: Access,
+    session: Arc<Session>,
+}
+
+impl Tester {
+    pub(crate) fn new(context: &Context, api: &Api, name: &str) -> Self {
+        let mut batch = cluster::hosts_in(context, "ansible_play_batch");
+        batch.push(name.to_owned());
+        Self {
+            api: api.clone(),
+            name: name.to_owned(),
+            batch,
+            remote: cluster::remote(context, name).map_err(|error| error.message()),
+            ignored: Vec::new(),
+            access: context.access.clone(),
+            session: context.session.clone(),
+        }
+    }
+
+    /// Lets the test use the pods of all other nodes.
+    pub(crate) fn alone(self) -> Self {
+        Self { batch: vec![self.name.clone()], ..self }
+    }
+
+    pub(crate) fn ignoring(self, patterns: &[String]) -> Self {
+        Self { ignored: patterns.to_vec(), ..self }
+    }
+
+    /// Finds out what works now.
+    pub(crate) async fn measure(
+        &self,
+        extent: Extent,
+    ) -> Result<(Verdicts, Measurement), ApiError> {
+        let node = node::get(&self.api, &self.name).await?;
+        let image = match node.is_ready() {
+            true => self.pause_image().await,
+            false => Err("the node is not Ready".to_owned()),
+        };
+
+        let (mut verdicts, mut peers) = <(Verdicts, BTreeSet<String>)>::default();
+        match &image {
+            Ok(image) => {
+                (verdicts, peers) = self.with_cleanup(self.measure_network(&node, image)).await?
+            }
+            Err(reason) => verdicts.set(Check::Pod, Verdict::NotChecked(reason.clone())),
+        }
+
+        if extent == Extent::Whole {
+            let equipment = self.equipment().await?;
+            self.judge_equipment(&equipment, &equipment.checks(), &mut verdicts).await?;
+            // A kubelet in a container can have another ID than its host.
+            if self.judge_boot(&node).await == Verdict::Works {
+                verdicts.set(Check::Boot, Verdict::Works);
+            }
+        }
+        let worked = Measurement::new(&verdicts, image.ok(), peers);
+        Ok((verdicts, worked))
+    }
+
+    async fn pause_image(&self) -> Result<String, String> {
+        let found = self.ask(NodeProbe::pause_image()).await?;
+        found.image.ok_or_else(|| "the container runtime lists no image of pause".to_owned())
+    }
+
+    async fn measure_network(
+        &self,
+        node: &Node,
+        image: &str,
+    ) -> Result<(Verdicts, BTreeSet<String>), ApiError> {
+        let no_peers = BTreeSet::new();
+        let mut network = Network::new(self, image, &no_peers);
+        let (started, around, policy) = tokio::join!(
+            network.start(node, START),
+            self.surroundings(),
+            pod::egress_policy(&self.api)
+        );
+        let around = started.and(around)?;
+
+        if policy.is_some() {
+            tokio::time::sleep(POLICY_DELAY).await;
+        }
+        for attempt in 0..ATTEMPTS {
+            if attempt == 0 || network.verdicts.failed().next().is_some() {
+                network.probe(&Check::PROBES, &around.targets).await;
+            }
+        }
+        network.end().await?;
+
+        for (check, verdict) in &mut network.verdicts.0 {
+            if let (Some(policy), Verdict::Fails(_)) = (&policy, &verdict)
+                && *check != Check::Pod
+            {
+                *verdict = Verdict::NotChecked(format!("NetworkPolicy {policy} forbids it"));
+            }
+        }
+        Ok((network.verdicts, network.reached_peers))
+    }
+
+    /// Repeats the checks of a measurement until all succeed, or the time is up. A node `in_service` also has to have those
+    /// pods back that only it can run.
+    pub(crate) async fn test(
+        &self,
+        worked: &Measurement,
+        limit: Duration,
+        in_service: bool,
+        progress: &(dyn Fn(String) + Sync),
+    ) -> Result<Verdicts, ApiError> {
+        let image = worked.image.as_deref().unwrap_or_default();
+        let mut network = Network::new(self, image, &worked.peers);
+        let poll = Poll::new(limit, PAUSE);
+        let mut of_network = Poll::new(NETWORK_TIME, PAUSE);
+
+        self.with_cleanup(async {
+            loop {
+                let mut verdicts = self.test_once(worked, &mut network).await?;
+                let mut is_slow = verdicts.failed().any(|(check, _)| !check.is_of_network());
+                if let Some(Verdict::Absent(reason)) =
+                    verdicts.0.get(&Check::Lookup).filter(|_| in_service)
+                {
+                    verdicts.set(Check::Lookup, Verdict::Fails(reason.clone()));
+                    is_slow = true;
+                }
+                if is_slow {
+                    of_network = Poll::new(NETWORK_TIME, PAUSE);
+                }
+
+                let failures = verdicts.failures();
+                if failures.is_empty() || poll.has_expired() || of_network.has_expired() {
+                    return network.end().await.map(|()| verdicts);
+                }
+                progress(format!("testing node {}: {}", self.name, failures.join("; ")));
+                poll.pause().await;
+            }
+        })
+        .await
+    }
+
+    async fn test_once(
+        &self,
+        worked: &Measurement,
+        network: &mut Network<'_>,
+    ) -> Result<Verdicts, ApiError> {
+        let checks: Vec<_> = worked.checks.iter().cloned().collect();
+        if checks.contains(&Check::Pod) {
+            let node = node::get(&self.api, &self.name).await?;
+            let (started, around) = tokio::join!(network.start(&node, ROUND), self.surroundings());
+            let probes: Vec<_> =
+                Check::PROBES.into_iter().filter(|probe| checks.contains(probe)).collect();
+            network.probe(&probes, &started.and(around)?.targets).await;
+        }
+
+        // After the start of the pod, the state of the others is that of the same kubelet.
+        let mut verdicts = network.verdicts.clone();
+        if checks.iter().any(|check| !check.is_of_network()) {
+            let equipment = self.equipment().await?;
+            self.judge_equipment(&equipment, &checks, &mut verdicts).await?;
+            if checks.contains(&Check::Boot) {
+                verdicts.set(Check::Boot, self.judge_boot(equipment.node()).await);
+            }
+        }
+        Ok(verdicts)
+    }
+
+    async fn equipment(&self) -> Result<Equipment, ApiError> {
+        Equipment::read(&self.api, node::get(&self.api, &self.name).await?).await
+    }
+
+    async fn judge_equipment(
+        &self,
+        equipment: &Equipment,
+        checks: &[Check],
+        verdicts: &mut Verdicts,
+    ) -> Result<(), ApiError> {
+        for check in checks.iter().filter(|check| !self.ignores(check)) {
+            if let Some(verdict) = equipment.judge(&self.api, check).await? {
+                verdicts.set(check.clone(), verdict);
+            }
+        }
+        Ok(())
+    }
+
+    fn ignores(&self, check: &Check) -> bool {
+        let Check::DaemonSet(name) = check else { return false };
+        let object = name.replacen('/', "/daemonsets.apps/", 1);
+        self.ignored.iter().any(|pattern| glob::matches(pattern, &object))
+    }
+
+    async fn judge_boot(&self, node: &Node) -> Verdict {
+        Verdict::from_result(self.ask(NodeProbe::boot()).await.and_then(|boot| {
+            let is_current = boot.id == node.status.node_info.boot_id;
+            is_current.then_some(()).ok_or_else(|| "it is from before the reboot".to_owned())
+        }))
+    }
+
+    /// Formats the failures, and the last errors of the kubelet and the runtime.
+    pub(crate) async fn explain(&self, verdicts: &Verdicts) -> String {
+        let errors = self.ask(NodeProbe::errors()).await.map(|errors| errors.lines);
+        let errors =
+            errors.unwrap_or_default().into_iter().map(|line| format!("last error of {line}"));
+        let failures = verdicts.failures().into_iter().map(|line| format!("- {line}"));
+        failures.chain(errors).collect::<Vec<_>>().join("\n")
+    }
+
+    pub(super) async fn surroundings(&self) -> Result<Arc<Surroundings>, ApiError> {
+        self.session.surroundings.read(&self.api, &self.access).await
+    }
+
+    /// Calls the host; an error is the reason why it does not answer.
+    pub(super) async fn ask<T: DeserializeOwned>(&self, call: Call<T>) -> Result<T, String> {
+        let request = Request {
+            module: call.module.to_owned(),
+            arguments: call.arguments,
+            ..Request::default()
+        };
+        let remote = self.remote.as_ref()?;
+        let answer = async { Ok::<_, Error>(remote.call(request, Vec::new()).await??) };
+
+        let outcome = tokio::time::timeout(ANSWER, answer).await;
+        let outcome = outcome.map_err(|_| "the host does not answer".to_owned())?;
+        outcome
+            .and_then(|outcome| parse_response(&self.name, &outcome))
+            .map_err(|error| error.message())
+    }
+
+    /// Runs work with a test pod, which the end of the run deletes if the work is interrupted.
+    async fn with_cleanup<T>(
+        &self,
+        work: impl Future<Output = Result<T, ApiError>>,
+    ) -> Result<T, ApiError> {
+        let (what, undo) = (format!("the test pod on node {}", self.name), &self.session.undo);
+        let (api, name) = (self.api.clone(), self.name.clone());
+        let was_left = undo.has_temporary(&what);
+        undo.register_temporary(&what, move || {
+            async move { pod::delete_left(&api, Some(&name)).await.map_err(|error| error.to_string()) }
+                .boxed()
+        });
+
+        let result = Box::pin(work).await;
+        if result.is_ok() && !was_left {
+            undo.done(&what);
+        }
+        result
+    }
+}
+
+/// Describes the parts of the network that a test leaves out, in the same words for all nodes.
+pub(super) fn not_checked(verdicts: &Verdicts) -> Vec<String> {
+    let of_network = verdicts.0.iter().filter(|(check, _)| check.is_of_network());
+    let lines = of_network.filter_map(|(check, verdict)| {
+        let reason = match verdict {
+            Verdict::NotChecked(reason) => reason,
+            Verdict::Fails(_) => "it did not work before either",
+            Verdict::Works | Verdict::Absent(_) => return None,
+        };
+        Some(format!("{check} is not checked: {reason}"))
+    });
+    lines.collect()
+}

@@ -1,0 +1,137 @@
+//! Waits for the pod that a ReplicaSet creates in the place of a released one.
+
+use std::time::{Duration, Instant};
+
+use serde_json::Value as Json;
+
+use super::peers::{self, Peers, Wait};
+use crate::recreation::refuses_for_quota;
+use crate::{Api, ApiError, CollectionPath, ObjectPath, Pod, Query};
+use kup_host::deadline;
+
+/// Longest interval between two looks at the other pods.
+pub(super) const PAUSE: Duration = Duration::from_secs(1);
+/// Time for a ReplicaSet to create a pod.
+const CREATION: Duration = Duration::from_secs(60);
+
+/// The reason why a pod has no ready replacement.
+#[derive(Debug)]
+pub(super) struct Failure {
+    pub reason: String,
+    /// Whether the eviction of the pod would not change that.
+    pub is_lasting: bool,
+}
+
+impl Failure {
+    pub(super) fn passing(reason: &str) -> Self {
+        Self { reason: reason.to_owned(), is_lasting: false }
+    }
+
+    pub(super) fn lasting(reason: &str) -> Self {
+        Self { reason: reason.to_owned(), is_lasting: true }
+    }
+
+    /// Turns a statement about the replacement into one about the pod.
+    pub(super) fn of_replacement(self) -> Self {
+        Self { reason: format!("whose replacement {}", self.reason), ..self }
+    }
+}
+
+/// Returns the time for which a failure has to persist before it counts: room becomes free, and controllers take a moment. One
+/// that stops the drain also gets the kubelet's first retry.
+pub(super) fn doubt(is_lasting: bool) -> Duration {
+    Duration::from_secs(if is_lasting { 15 } else { 4 })
+}
+
+/// Returns `minReadySeconds` of a pod's controller.
+pub(super) async fn min_ready(api: &Api, pod: &Pod) -> Result<u64, ApiError> {
+    let Some(owner) = pod.metadata.controller() else { return Ok(0) };
+    let plural = match (owner.api_version.as_str(), owner.kind.as_str()) {
+        ("apps/v1", "ReplicaSet") => "replicasets",
+        ("apps/v1", "StatefulSet") => "statefulsets",
+        _ => return Ok(0),
+    };
+
+    let path = CollectionPath::new("apps/v1", Some(&pod.metadata.namespace), plural)?;
+    match api.get(&*path.object(&owner.name)?).await {
+        Err(error) if error.is_hidden() => Ok(0),
+        controller => controller.map(|controller| min_ready_of(&controller)),
+    }
+}
+
+fn min_ready_of(controller: &Json) -> u64 {
+    controller["spec"]["minReadySeconds"].as_u64().unwrap_or(0)
+}
+
+/// Waits until a ReplicaSet has another pod that has been ready for its `minReadySeconds`, or returns why it will not.
+pub(super) async fn wait(
+    api: &Api,
+    pod: &Json,
+    set: &ObjectPath,
+    wait: Wait,
+    has_claims: bool,
+) -> Result<Result<(), Failure>, ApiError> {
+    let (began, mut coming) = (Instant::now(), Instant::now());
+    let mut is_starting = false;
+    loop {
+        let Some(set) = api.get_opt(set).await? else {
+            return Ok(Err(Failure::passing("was not created")));
+        };
+        let now = Wait { elapsed: began.elapsed(), ..wait };
+        let peers = peers::look(api, pod, &query_for(&set), now).await?.1;
+        let is_late = began.elapsed() >= wait.limit;
+        if let Peers::Ready(seconds) = peers
+            && (seconds >= min_ready_of(&set) || is_late)
+        {
+            return Ok(Ok(()));
+        }
+        if peers >= Peers::Starting {
+            is_starting = peers == Peers::Starting;
+        }
+
+        match failure(&set, peers, began.elapsed()) {
+            Some(failure) if coming.elapsed() >= doubt(failure.is_lasting) => {
+                return Ok(Err(failure));
+            }
+            Some(failure) if is_late && failure.is_lasting => return Ok(Err(failure)),
+            Some(_) => {}
+            None => coming = Instant::now(),
+        }
+        if is_late {
+            let seconds = wait.limit.as_secs();
+            // One that runs may wait for a lock of the old pod, and one with a claim for its volume.
+            return Ok(Err(match is_starting && !has_claims {
+                true => Failure::lasting(&format!("has not started after {seconds} seconds")),
+                false => Failure::passing(&format!("is not ready after {seconds} seconds")),
+            }));
+        }
+        tokio::time::sleep(deadline::pause(began, PAUSE)).await;
+    }
+}
+
+fn query_for(set: &Json) -> Query {
+    let labels = set["spec"]["selector"]["matchLabels"].as_object().into_iter().flatten();
+    let terms = labels.map(|(key, value)| format!("{key}={}", value.as_str().unwrap_or_default()));
+    Query::default().with_labels(&terms.collect::<Vec<_>>().join(","))
+}
+
+/// Returns the reason why a ReplicaSet with these pods will have no ready one.
+fn failure(set: &Json, peers: Peers, elapsed: Duration) -> Option<Failure> {
+    let mut conditions = set["status"]["conditions"].as_array().into_iter().flatten();
+    let refusal = conditions.find(|condition| condition["type"] == "ReplicaFailure");
+    let refusal = refusal.map(|refusal| refusal["message"].as_str().unwrap_or_default());
+
+    match (peers, refusal) {
+        (Peers::Failing(reason), _) => Some(Failure::lasting(&reason)),
+        (Peers::Stuck(reason), _) => Some(Failure::passing(&reason)),
+        (Peers::Starting | Peers::Coming | Peers::Ready(_), _) => None,
+        // This drain may have evicted the webhook.
+        (Peers::None, Some(message)) if message.contains("failed calling webhook") => None,
+        (Peers::None, Some(message)) => Some(Failure {
+            reason: format!("cannot be created ({message})"),
+            is_lasting: !refuses_for_quota(message),
+        }),
+        (Peers::None, None) => (elapsed > CREATION || set["spec"]["replicas"] == 0)
+            .then(|| Failure::passing("was not created")),
+    }
+}

@@ -1,0 +1,143 @@
+//! The DaemonSet pods, devices and drivers of a node.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+use serde::Deserialize;
+
+use super::{Check, Verdict};
+use crate::catalog::Catalog;
+use crate::path::field_is;
+use crate::{Api, ApiError, CollectionPath, Node, Pod, Query, pod};
+
+static CSI_NODES: CollectionPath = CollectionPath::fixed("/apis/storage.k8s.io/v1/csinodes");
+
+/// The present equipment of a node.
+pub struct Equipment {
+    node: Node,
+    /// Its pods by DaemonSet, given as `NAMESPACE/NAME`.
+    daemons: BTreeMap<String, Vec<Pod>>,
+    csi_drivers: BTreeSet<String>,
+    device_drivers: BTreeSet<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ResourceSlice {
+    spec: SliceSpec,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct SliceSpec {
+    driver: String,
+}
+
+impl Equipment {
+    pub async fn read(api: &Api, node: Node) -> Result<Self, ApiError> {
+        let name = node.name();
+        let (pods, csi_drivers, device_drivers) = tokio::join!(
+            pod::on_node(api, name),
+            csi_drivers(api, name),
+            device_drivers(api, name)
+        );
+
+        let mut daemons: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for pod in pods?.into_iter().filter(Pod::is_of_daemon_set) {
+            daemons.entry(pod.workload().unwrap_or_default()).or_default().push(pod);
+        }
+        Ok(Self {
+            daemons,
+            csi_drivers: unless_hidden(csi_drivers)?,
+            device_drivers: unless_hidden(device_drivers)?,
+            node,
+        })
+    }
+
+    pub fn node(&self) -> &Node {
+        &self.node
+    }
+
+    /// Returns the checks for everything that the node has, except pods that keep crashing.
+    pub fn checks(&self) -> Vec<Check> {
+        let now = Timestamp::now();
+        let daemons = self.daemons.iter();
+        let stable = daemons.filter(|(_, pods)| !pods.iter().any(|pod| pod.is_unstable(now)));
+
+        // Memory and storage vary with the kernel and the files.
+        let offered = self.node.status.allocatable.iter().flat_map(|amounts| amounts.others.keys());
+        let devices = offered.filter(|name| name.contains('/') || name.starts_with("hugepages-"));
+        let resources = devices.filter_map(|name| {
+            let amount = self.amount(name);
+            (amount > 0).then(|| Check::Resource { name: name.clone(), amount })
+        });
+
+        let mut checks = vec![Check::Ready];
+        checks.extend(stable.map(|(name, _)| Check::DaemonSet(name.clone())));
+        checks.extend(resources);
+        checks.extend(self.csi_drivers.iter().cloned().map(Check::CsiDriver));
+        checks.extend(self.device_drivers.iter().cloned().map(Check::DeviceDriver));
+        checks
+    }
+
+    /// Returns the verdict for a check, or None if it is not about equipment.
+    pub async fn judge(&self, api: &Api, check: &Check) -> Result<Option<Verdict>, ApiError> {
+        let registered = |drivers: &BTreeSet<String>, name: &String| {
+            (!drivers.contains(name)).then(|| "the driver has not registered".to_owned())
+        };
+        let problem = match check {
+            Check::Ready => self.node.unreadiness(),
+            Check::DaemonSet(name) => self.daemon_problem(api, name).await?,
+            Check::Resource { name, amount } => {
+                let now = self.amount(name);
+                (now < *amount)
+                    .then(|| format!("the node offers {} of {}", now / 1000, amount / 1000))
+            }
+            Check::CsiDriver(name) => registered(&self.csi_drivers, name),
+            Check::DeviceDriver(name) => registered(&self.device_drivers, name),
+            _ => return Ok(None),
+        };
+        Ok(Some(problem.map_or(Verdict::Works, Verdict::Fails)))
+    }
+
+    /// Returns how much of a resource the node offers. `allocatable` follows `capacity` only with the kubelet's next report.
+    fn amount(&self, resource: &str) -> i64 {
+        let status = &self.node.status;
+        let amounts = [&status.allocatable, &status.capacity].into_iter().flatten();
+        amounts.map(|all| all.others.get(resource).copied().unwrap_or(0)).min().unwrap_or(0)
+    }
+
+    async fn daemon_problem(&self, api: &Api, set: &str) -> Result<Option<String>, ApiError> {
+        if let Some(pods) = self.daemons.get(set) {
+            let unready = pods.first().filter(|_| !pods.iter().any(Pod::is_available));
+            return Ok(unready.map(|pod| format!("{} is not ready", pod.metadata.name)));
+        }
+
+        // A DaemonSet that somebody has deleted is not a fault of the node.
+        let (namespace, name) = set.split_once('/').unwrap_or_default();
+        let path = CollectionPath::new("apps/v1", Some(namespace), "daemonsets")?.object(name)?;
+        Ok(api.get_opt(&path).await?.map(|_| "the node has none".to_owned()))
+    }
+}
+
+fn unless_hidden<T: Default>(read: Result<T, ApiError>) -> Result<T, ApiError> {
+    read.or_else(|error| if error.is_hidden() { Ok(T::default()) } else { Err(error) })
+}
+
+async fn csi_drivers(api: &Api, node: &str) -> Result<BTreeSet<String>, ApiError> {
+    let object = api.get(&*CSI_NODES.object(node)?).await?;
+    let drivers = object["spec"]["drivers"].as_array().into_iter().flatten();
+    Ok(drivers.filter_map(|driver| driver["name"].as_str()).map(str::to_owned).collect())
+}
+
+async fn device_drivers(api: &Api, node: &str) -> Result<BTreeSet<String>, ApiError> {
+    let slices = Catalog::new(api).find_in("resource.k8s.io", "ResourceSlice").await?;
+    let Some(slices) = slices else { return Ok(BTreeSet::new()) };
+
+    let query = Query::default().with("fieldSelector", &field_is("spec.nodeName", node)?);
+    match api.list_as::<ResourceSlice>(&slices.collection(None)?, &query).await {
+        // The alpha version of 1.30 has other fields.
+        Err(error) if error.code() == Some(400) => Ok(BTreeSet::new()),
+        slices => Ok(slices?.into_iter().map(|slice| slice.spec.driver).collect()),
+    }
+}

@@ -1,0 +1,137 @@
+//! The test of a node, as far as it uses the API: its checks, the measurement from before a drain, and the test pod.
+
+pub mod equipment;
+pub mod pod;
+pub mod targets;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use kup_host::format::Format;
+
+/// A part of the test.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Check {
+    Ready,
+    /// The node's status is not from before a reboot.
+    Boot,
+    /// The node has a ready pod of this DaemonSet, given as `NAMESPACE/NAME`.
+    DaemonSet(String),
+    /// It offers at least this many thousandths of an extended resource, or of huge pages.
+    Resource {
+        name: String,
+        amount: i64,
+    },
+    CsiDriver(String),
+    /// This driver publishes its devices in ResourceSlices.
+    DeviceDriver(String),
+    Pod,
+    ApiService,
+    Lookup,
+    Peer,
+}
+
+impl Check {
+    /// The checks from the network of the test pod.
+    pub const PROBES: [Self; 3] = [Self::ApiService, Self::Lookup, Self::Peer];
+
+    /// Returns whether it needs the test pod.
+    pub fn is_of_network(&self) -> bool {
+        *self == Self::Pod || Self::PROBES.contains(self)
+    }
+}
+
+impl fmt::Display for Check {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Ready => f.write_str("the condition Ready"),
+            Self::Boot => f.write_str("the kubelet's report"),
+            Self::DaemonSet(name) => write!(f, "the pod of DaemonSet {name}"),
+            Self::Resource { name, .. } => write!(f, "the resource {name}"),
+            Self::CsiDriver(name) => write!(f, "the CSI driver {name}"),
+            Self::DeviceDriver(name) => write!(f, "the devices of {name}"),
+            Self::Pod => f.write_str("the start of a pod"),
+            Self::ApiService => f.write_str("the connection to the API's Service"),
+            Self::Lookup => f.write_str("the lookup of a name"),
+            Self::Peer => f.write_str("the connection to a pod on another node"),
+        }
+    }
+}
+
+/// The result of a check, with its reason.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    Works,
+    Fails(String),
+    /// Something forbids the check, or a means for it is missing.
+    NotChecked(String),
+    /// The cluster has nothing to check it with, such as a pod on another node.
+    Absent(String),
+}
+
+impl Verdict {
+    pub fn from_result(result: Result<(), String>) -> Self {
+        result.map_or_else(Self::Fails, |()| Self::Works)
+    }
+}
+
+/// The results of checks.
+#[derive(Clone, Debug, Default)]
+pub struct Verdicts(pub BTreeMap<Check, Verdict>);
+
+impl Verdicts {
+    pub fn set(&mut self, check: Check, verdict: Verdict) {
+        self.0.insert(check, verdict);
+    }
+
+    pub fn works(&self, check: &Check) -> bool {
+        self.0.get(check) == Some(&Verdict::Works)
+    }
+
+    pub fn working(&self) -> impl Iterator<Item = &Check> {
+        self.0.keys().filter(|check| self.works(check))
+    }
+
+    /// Returns the checks that have failed, each with the reason.
+    pub fn failed(&self) -> impl Iterator<Item = (&Check, &str)> {
+        self.0.iter().filter_map(|(check, verdict)| match verdict {
+            Verdict::Fails(reason) => Some((check, reason.as_str())),
+            _ => None,
+        })
+    }
+
+    /// Returns the checks that were not made, each with the reason.
+    pub fn unchecked(&self) -> impl Iterator<Item = (&Check, &str)> {
+        self.0.iter().filter_map(|(check, verdict)| match verdict {
+            Verdict::NotChecked(reason) | Verdict::Absent(reason) => Some((check, reason.as_str())),
+            _ => None,
+        })
+    }
+
+    /// Formats the failures, one line each.
+    pub fn failures(&self) -> Vec<String> {
+        self.failed().map(|(check, reason)| format!("{check}: {reason}")).collect()
+    }
+}
+
+/// The checks that a node has passed before a change. The test after it demands only these.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Measurement {
+    format: Format,
+    pub checks: BTreeSet<Check>,
+    /// Image of the test pod.
+    pub image: Option<String>,
+    /// Services whose pods were reached, as `NAMESPACE/NAME`. A policy can forbid connections to others.
+    pub peers: BTreeSet<String>,
+}
+
+impl Measurement {
+    pub fn new(verdicts: &Verdicts, image: Option<String>, peers: BTreeSet<String>) -> Self {
+        let checks = verdicts.working().cloned().collect();
+        Self { format: Format::default(), checks, image, peers }
+    }
+}

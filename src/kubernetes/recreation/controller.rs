@@ -1,0 +1,106 @@
+//! The controller of a pod, and the pod that it would create in its place.
+
+use serde_json::{Value as Json, json};
+
+use crate::{Api, ApiError, CollectionPath, Pod, Resource};
+
+/// Kubernetes' own controllers: API version, kind, plural name, and the account with which they create pods.
+const BUILT_IN: [(&str, &str, &str, &str); 4] = [
+    ("apps/v1", "ReplicaSet", "replicasets", "replicaset-controller"),
+    ("apps/v1", "StatefulSet", "statefulsets", "statefulset-controller"),
+    ("batch/v1", "Job", "jobs", "job-controller"),
+    ("v1", "ReplicationController", "replicationcontrollers", "replication-controller"),
+];
+
+/// A controller, as far as its next pod is concerned.
+#[derive(Clone, Debug)]
+pub struct Controller {
+    pub(super) namespace: String,
+    /// The next pod.
+    pub(super) pod: Json,
+    /// False if the next pod is only a copy of the present one, because the controller has no template for it.
+    pub(super) is_exact: bool,
+    /// Name of the user that creates the pod, if it is known.
+    pub(super) user: Option<String>,
+    /// Number of its ready pods, if its status tells.
+    pub ready: Option<i64>,
+}
+
+impl Controller {
+    /// Returns None if no controller would replace the pod.
+    pub async fn read(api: &Api, pod: &Pod) -> Result<Option<Self>, ApiError> {
+        let Some(owner) = pod.metadata.controller() else { return Ok(None) };
+        let namespace = pod.metadata.namespace.clone();
+        let built_in = BUILT_IN
+            .into_iter()
+            .find(|(version, kind, ..)| owner.api_version == *version && owner.kind == *kind);
+        let Some((version, kind, plural, account)) = built_in else {
+            return Self::from_copy(api, pod).await;
+        };
+
+        let path = CollectionPath::new(version, Some(&namespace), plural)?.object(&owner.name)?;
+        let object = api.get_opt(&path).await?;
+        let Some(object) = object.filter(|object| object["spec"]["replicas"] != 0) else {
+            return Ok(None);
+        };
+        let (spec, status) = (&object["spec"], &object["status"]);
+        let reference = json!({"apiVersion": version, "kind": kind, "controller": true,
+            "name": owner.name, "uid": object["metadata"]["uid"]});
+        let mut next = new_pod(&spec["template"], json!([reference]));
+
+        let mut is_exact = true;
+        if kind == "StatefulSet" {
+            add_identity(&mut next, spec, &pod.metadata.name);
+            // During a rollout, a pod can return in its previous revision.
+            is_exact = status["currentRevision"] == status["updateRevision"]
+                || spec["updateStrategy"]["type"] == "OnDelete";
+        } else {
+            next["metadata"]["generateName"] = format!("{}-", owner.name).into();
+        }
+
+        let user = Some(format!("system:serviceaccount:kube-system:{account}"));
+        let ready = status["readyReplicas"].as_i64().or(status["ready"].as_i64());
+        Ok(Some(Self { namespace, pod: next, is_exact, user, ready }))
+    }
+
+    /// Takes the present pod for the next one.
+    async fn from_copy(api: &Api, pod: &Pod) -> Result<Option<Self>, ApiError> {
+        let namespace = pod.metadata.namespace.clone();
+        let path = Resource::pods().object(Some(&namespace), &pod.metadata.name)?;
+        let Some(present) = api.get_opt(&path).await? else { return Ok(None) };
+
+        let mut next = new_pod(&present, present["metadata"]["ownerReferences"].clone());
+        next["metadata"]["name"] = pod.metadata.name.clone().into();
+        if let Some(spec) = next["spec"].as_object_mut() {
+            // The cluster has set these, and admission refuses them in a new pod.
+            for field in ["nodeName", "priority", "overhead", "ephemeralContainers"] {
+                spec.remove(field);
+            }
+        }
+        Ok(Some(Self { namespace, pod: next, is_exact: false, user: None, ready: None }))
+    }
+}
+
+fn new_pod(template: &Json, owners: Json) -> Json {
+    let (labels, annotations) =
+        (&template["metadata"]["labels"], &template["metadata"]["annotations"]);
+    json!({
+        "apiVersion": "v1", "kind": "Pod", "spec": template["spec"],
+        "metadata": {"labels": labels, "annotations": annotations, "ownerReferences": owners},
+    })
+}
+
+/// Gives a pod the name and the claims that its StatefulSet would.
+fn add_identity(pod: &mut Json, set: &Json, name: &str) {
+    let templates = set["volumeClaimTemplates"].as_array().into_iter().flatten();
+    let claims: Vec<_> = templates.filter_map(|claim| claim["metadata"]["name"].as_str()).collect();
+    let own = claims.iter().map(|claim| {
+        json!({"name": claim, "persistentVolumeClaim": {"claimName": format!("{claim}-{name}")}})
+    });
+    let others = pod["spec"]["volumes"].as_array().into_iter().flatten();
+    let others = others.filter(|volume| !claims.iter().any(|claim| volume["name"] == *claim));
+
+    pod["spec"]["volumes"] = own.chain(others.cloned()).collect();
+    pod["metadata"]["name"] = name.into();
+    pod["metadata"]["labels"]["statefulset.kubernetes.io/pod-name"] = name.into();
+}

@@ -1,0 +1,122 @@
+//! Whether a controller could create a pod again. Some pods run only because nobody has restarted them since a policy, a
+//! Secret or an account has changed.
+
+mod admission;
+mod controller;
+mod references;
+
+use kup_host::module_utils::glob;
+use kup_host::node::image_probe::{PullPolicy, Use};
+use serde::Deserialize;
+
+use self::admission::Admission;
+pub(crate) use self::admission::refuses_for_quota;
+pub use self::controller::Controller;
+pub use self::references::Objects;
+use crate::{Api, ApiError};
+
+/// Id of the finding about such pods. A drain accepts the outage of a workload for which it is ignored.
+pub const FINDING: &str = "pod-cannot-return";
+
+/// The outlook for a new pod of a controller.
+#[derive(Clone, Debug, Default)]
+pub struct Outlook {
+    pub hindrance: Option<Hindrance>,
+    /// Whether a quota has room for it only after the eviction.
+    pub is_quota_full: bool,
+    /// Whether its template names its node, so that the scheduler does not place it.
+    pub is_pinned: bool,
+    /// Its images, as admission has changed them.
+    pub images: Vec<Use>,
+}
+
+/// A reason why a new pod would not start, which an eviction does not remove.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Hindrance {
+    pub reason: String,
+    pub is_certain: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Spec {
+    node_name: String,
+    containers: Vec<Container>,
+    init_containers: Vec<Container>,
+    image_pull_secrets: Vec<serde::de::IgnoredAny>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Container {
+    image: String,
+    image_pull_policy: PullPolicy,
+}
+
+/// Sends a new pod of a controller through admission as a dry run, and looks for the objects that it refers to.
+pub async fn examine(
+    api: &Api,
+    controller: &Controller,
+    objects: &Objects,
+) -> Result<Outlook, ApiError> {
+    let (admission, missing) =
+        tokio::join!(admission::ask(api, controller), objects.missing(api, controller));
+
+    let mut outlook = Outlook::default();
+    let mut pod = &controller.pod;
+    match &admission {
+        Admission::Admitted(admitted) => pod = admitted,
+        Admission::Refused(hindrance) => outlook.hindrance = Some(hindrance.clone()),
+        Admission::QuotaFull => outlook.is_quota_full = true,
+        Admission::Unknown => {}
+    }
+
+    // An operator may create them again with the pod.
+    let missing = missing?.map(|reason| Hindrance { reason, is_certain: controller.is_exact });
+    outlook.hindrance =
+        outlook.hindrance.into_iter().chain(missing).max_by_key(|one| one.is_certain);
+
+    let spec = Spec::deserialize(&pod["spec"]).unwrap_or_default();
+    let has_credentials = !spec.image_pull_secrets.is_empty();
+    outlook.is_pinned = !spec.node_name.is_empty();
+    outlook.images = (spec.containers.into_iter().chain(spec.init_containers))
+        .map(|own| Use { image: own.image, policy: own.image_pull_policy, has_credentials })
+        .collect();
+    Ok(outlook)
+}
+
+/// The workloads whose outage the user accepts.
+#[derive(Clone, Debug, Default)]
+pub struct Accepted(Vec<String>);
+
+impl Accepted {
+    pub fn all() -> Self {
+        Self(vec!["*".to_owned()])
+    }
+
+    /// Reads the findings that the user ignores, each as `ID` or `ID:PATTERN`.
+    pub fn from_ignored(findings: &[String]) -> Self {
+        let parts = findings.iter().map(|text| text.split_once(':').unwrap_or((text, "*")));
+        let own = parts.filter(|(id, _)| id.trim() == FINDING);
+        Self(own.map(|(_, pattern)| pattern.trim().to_owned()).collect())
+    }
+
+    /// Returns whether it has a workload, given as `NAMESPACE/NAME`.
+    pub fn has(&self, workload: &str) -> bool {
+        self.0.iter().any(|pattern| glob::matches(pattern, workload))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn outage_is_accepted_only_by_its_own_finding() {
+        let has = |ignored: &str| Accepted::from_ignored(&[ignored.to_owned()]).has("shop/web");
+
+        assert!(has("pod-cannot-return") && has("pod-cannot-return: shop/*"));
+        assert!(!has("pod-cannot-return:shop/db") && !has("pod-cannot-return:"));
+        assert!(!has("bare-pod:shop/web"));
+    }
+}

@@ -1,0 +1,185 @@
+//! The ConfigMaps, Secrets and claims without which a pod does not start.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+use serde::Deserialize;
+
+use super::Controller;
+use crate::{Api, ApiError, CollectionPath};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Kind {
+    ConfigMap,
+    Secret,
+    PersistentVolumeClaim,
+}
+
+impl Kind {
+    fn plural(self) -> &'static str {
+        match self {
+            Self::ConfigMap => "configmaps",
+            Self::Secret => "secrets",
+            Self::PersistentVolumeClaim => "persistentvolumeclaims",
+        }
+    }
+}
+
+/// Objects that are known to exist, by kind, namespace and name. Others are read when they are needed.
+#[derive(Debug, Default)]
+pub struct Objects(HashSet<(Kind, String, String)>);
+
+impl Objects {
+    /// Lists the names in all namespaces, which is faster than a request for each object of a large cluster.
+    pub async fn list(api: &Api) -> Self {
+        let mut known = HashSet::new();
+        for kind in [Kind::ConfigMap, Kind::Secret, Kind::PersistentVolumeClaim] {
+            let Ok(path) = CollectionPath::new("v1", None, kind.plural()) else { continue };
+            let all = api.list_metadata(&path).await.unwrap_or_default().into_iter();
+            let staying = all.filter(|metadata| metadata.deletion_timestamp.is_none());
+            known.extend(staying.map(|metadata| (kind, metadata.namespace, metadata.name)));
+        }
+        Self(known)
+    }
+
+    /// Describes the first object or key that a controller's next pod lacks.
+    pub(super) async fn missing(
+        &self,
+        api: &Api,
+        controller: &Controller,
+    ) -> Result<Option<String>, ApiError> {
+        let namespace = &controller.namespace;
+        let spec = Spec::deserialize(&controller.pod["spec"]).unwrap_or_default();
+
+        for ((kind, name), keys) in spec.required() {
+            if keys.is_empty() && self.0.contains(&(kind, namespace.clone(), name.clone())) {
+                continue;
+            }
+            let path = CollectionPath::new("v1", Some(namespace), kind.plural())?.object(&name)?;
+            let object = match api.get_opt(&path).await {
+                Ok(Some(object)) => object,
+                Ok(None) => return Ok(Some(format!("{kind:?} {name} does not exist"))),
+                Err(error) if error.is_hidden() => continue,
+                Err(error) => return Err(error),
+            };
+
+            if object["metadata"].get("deletionTimestamp").is_some()
+                && kind == Kind::PersistentVolumeClaim
+            {
+                return Ok(Some(format!("{kind:?} {name} is deleted as soon as no pod uses it")));
+            }
+            let has = |key: &String| {
+                ["data", "binaryData"].iter().any(|part| object[part].get(key).is_some())
+            };
+            if let Some(key) = keys.iter().find(|key| !has(key)) {
+                return Ok(Some(format!("{kind:?} {name} has no key {key}")));
+            }
+        }
+        Ok(None)
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Spec {
+    volumes: Vec<Source>,
+    containers: Vec<Container>,
+    init_containers: Vec<Container>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Container {
+    env: Vec<Variable>,
+    env_from: Vec<Source>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Variable {
+    value_from: Source,
+}
+
+/// The source of a volume or of variables.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Source {
+    #[serde(alias = "configMapRef", alias = "configMapKeyRef")]
+    config_map: Option<Reference>,
+    #[serde(alias = "secretRef", alias = "secretKeyRef")]
+    secret: Option<Reference>,
+    persistent_volume_claim: Option<Reference>,
+    projected: Projected,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Projected {
+    sources: Vec<Source>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Reference {
+    #[serde(alias = "secretName", alias = "claimName")]
+    name: String,
+    key: Option<String>,
+    items: Vec<Reference>,
+    optional: bool,
+}
+
+impl Spec {
+    /// Returns the objects that are not optional, each with the keys that it has to have.
+    fn required(&self) -> BTreeMap<(Kind, String), BTreeSet<String>> {
+        let containers = self.containers.iter().chain(&self.init_containers);
+        let of_variables = containers.flat_map(|container| {
+            container.env.iter().map(|variable| &variable.value_from).chain(&container.env_from)
+        });
+        let projected = self.volumes.iter().flat_map(|volume| &volume.projected.sources);
+
+        let mut required: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        for source in self.volumes.iter().chain(projected).chain(of_variables) {
+            for (kind, reference) in [
+                (Kind::ConfigMap, &source.config_map),
+                (Kind::Secret, &source.secret),
+                (Kind::PersistentVolumeClaim, &source.persistent_volume_claim),
+            ] {
+                let Some(reference) = reference else { continue };
+                if !reference.optional && !reference.name.is_empty() {
+                    let keys = reference.items.iter().chain([reference]);
+                    let keys = keys.filter_map(|item| item.key.clone());
+                    required.entry((kind, reference.name.clone())).or_default().extend(keys);
+                }
+            }
+        }
+        required
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn references_are_required_unless_they_are_optional() {
+        let spec = "
+            volumes:
+              - secret: {secretName: tls, items: [{key: crt, path: a}]}
+              - configMap: {name: extra, optional: true}
+              - persistentVolumeClaim: {claimName: data}
+              - projected: {sources: [{configMap: {name: ca}}]}
+            initContainers: [{envFrom: [{secretRef: {name: login}}]}]
+            containers: [{env: [{value: a}, {valueFrom: {secretKeyRef: {name: tls, key: key}}}]}]";
+
+        let required = serde_yaml::from_str::<Spec>(spec).expect("a spec").required();
+
+        let required =
+            required.iter().map(|((kind, name), keys)| format!("{kind:?} {name} {keys:?}"));
+        let expected = [
+            "ConfigMap ca {}",
+            "Secret login {}",
+            r#"Secret tls {"crt", "key"}"#,
+            "PersistentVolumeClaim data {}",
+        ];
+        assert_eq!(required.collect::<Vec<_>>(), expected);
+    }
+}

@@ -1,0 +1,291 @@
+//! The test of a node before its uncordon, and the runs after a failed one.
+
+use serde_json::{Value as Json, json};
+
+use crate::cluster::{App, Breakpoint, Cluster, Hold, Hosts, Kind, number};
+use crate::support::hooks::of_nodes;
+use crate::support::run::{Output, Run};
+use crate::support::test::Test;
+use crate::support::versions::new;
+
+const GPU: &str = "example.com/gpu";
+const CSI_NODE: Kind = Kind("storage.k8s.io/v1", "CSINode");
+
+/// Returns a user whose test of w1 does not wait, unless the file `repaired` exists.
+fn impatient(user: Test) -> Test {
+    let repaired = user.path("repaired");
+    let tasks = format!(
+        "- set_fact: {{ready_timeout: 0}}\n  when: inventory_hostname == 'w1' and '{}' is not exists\n",
+        repaired.display()
+    );
+    user.with_hooks().hook("before_uncordon", &tasks)
+}
+
+/// Starts a maintenance of the workers, and waits until w1 is drained. These tasks follow the breakpoint.
+fn start_until_drained(user: &Test, tasks: &str) -> (Run, Breakpoint) {
+    let drained = Breakpoint::new(user);
+    let tasks = format!("{}  when: inventory_hostname == 'w1'\n{tasks}", drained.task());
+    let mut run = user.maintenance(&tasks).using_hooks().start();
+    drained.wait(&mut run);
+    (run, drained)
+}
+
+fn offer_gpus(cluster: &Cluster, count: &str) {
+    cluster.patch_status(
+        Kind::NODE,
+        "w1",
+        json!({"capacity": {GPU: count}, "allocatable": {GPU: count}}),
+    );
+}
+
+/// Runs a maintenance in which w1 loses one of its two GPUs.
+fn lose_gpu(cluster: &Cluster, user: &Test) -> Output {
+    offer_gpus(cluster, "2");
+    let (run, drained) = start_until_drained(user, "");
+    offer_gpus(cluster, "1");
+    drained.release();
+    run.exits_with(2)
+}
+
+fn failure_on_node(cluster: &Cluster) -> Json {
+    cluster.get(Kind::NODE, "w1")["metadata"]["annotations"]["kup-play.dev/test-failure"].take()
+}
+
+#[test]
+fn node_without_its_device_stays_cordoned_until_it_is_repaired() {
+    let cluster = Cluster::start();
+    let user = impatient(cluster.user());
+
+    let output = lose_gpu(&cluster, &user);
+
+    let reason = "the resource example.com/gpu: the node offers 1 of 2";
+    output.assert_message("node w1 has failed its test, and stays cordoned");
+    output.assert_message(reason);
+    assert_eq!(failure_on_node(&cluster), reason);
+    assert_eq!(user.take_hooks(), "before_node w1, before_uncordon w1, on_failure w1");
+
+    // Neither another run nor a new measurement gets past it.
+    let other = cluster.user().maintenance("- ping:").args("-l w2").code(2).run();
+    other.assert_message("cannot take down w2: node w1 has not passed its test");
+    cluster.user().arg("verify").code(2).run().assert_message(reason);
+    user.args("resume --yes").code(2).run().assert_message(reason);
+    assert_eq!(cluster.cordoned(), ["w1"]);
+
+    offer_gpus(&cluster, "2");
+    user.file("repaired", "").args("resume --yes").run();
+    assert!(user.take_hooks().ends_with(&format!("after_node w1, {}", of_nodes(&["w2"]))));
+    cluster.assert_restored();
+}
+
+#[test]
+fn node_that_a_person_has_uncordoned_is_measured_again() {
+    let cluster = Cluster::start();
+    let user = impatient(cluster.user());
+    lose_gpu(&cluster, &user);
+
+    cluster.patch(Kind::NODE, "w1", json!({"spec": {"unschedulable": null}}));
+    user.args("resume --yes").run();
+
+    cluster.assert_restored();
+}
+
+#[test]
+fn later_run_of_another_user_tests_pods_and_drivers_again() {
+    let cluster = Cluster::start();
+    cluster.deploy_daemon_set("agent");
+    let register = |drivers: Json| {
+        let (metadata, spec) = (json!({"name": "w1"}), json!({"drivers": drivers}));
+        cluster.apply(&json!({"apiVersion": CSI_NODE.0, "kind": CSI_NODE.1, "metadata": metadata, "spec": spec}));
+    };
+    let driver = json!([{"name": "disks.example.com", "nodeID": "w1"}]);
+    register(driver.clone());
+
+    let (run, drained) = start_until_drained(&impatient(cluster.user()), "");
+    cluster.hold_on("w1", "agent", Hold::Unready);
+    cluster.wait_for_daemons("agent", 2);
+    register(json!([]));
+    drained.release();
+
+    let output = run.exits_with(2);
+    output.assert_message("the pod of DaemonSet default/agent: agent-");
+    output.assert_message("the CSI driver disks.example.com: the driver has not registered");
+
+    cluster.release("agent");
+    register(driver);
+    let user = cluster.user().with_hooks();
+    user.args("maintenance --yes").using_hooks().run();
+    assert_eq!(user.take_hooks(), "before_uncordon w1, after_node w1");
+    cluster.assert_restored();
+}
+
+#[test]
+fn failed_hook_keeps_the_node_cordoned_unless_the_test_is_off() {
+    let cluster = Cluster::start();
+    let user = cluster.user().with_hooks().hook("before_uncordon", "- fail:\n");
+    let maintenance = user.maintenance("- ping:").using_hooks().code(2);
+
+    maintenance.run();
+    assert_eq!(failure_on_node(&cluster), "the hook before_uncordon has not completed");
+    user.tasks("w1", "- lock_cluster:").run();
+    assert_eq!(cluster.cordoned(), ["w1"]);
+
+    maintenance.args("-e node_test=false").run().assert_message("waived node test");
+    cluster.assert_restored();
+}
+
+#[test]
+fn only_node_for_workloads_is_uncordoned_before_the_run_stops() {
+    let cluster = Cluster::start();
+    cluster.cordon("w2");
+    let user = impatient(cluster.user());
+
+    lose_gpu(&cluster, &user).assert_message("node w1 has failed its test, and is in service");
+
+    assert_eq!(cluster.cordoned(), ["w2"]);
+    user.args("resume --yes").code(2).run().assert_message("the node offers 1 of 2");
+    offer_gpus(&cluster, "2");
+    user.args("resume --yes").run();
+    cluster.assert_restored_with_cordons(&["w2"]);
+}
+
+#[test]
+fn node_is_uncordoned_after_another_failure_only_if_it_passes() {
+    let cluster = Cluster::start();
+    offer_gpus(&cluster, "2");
+    let (run, drained) = start_until_drained(&cluster.user(), "- fail:\n");
+    drained.release();
+    run.exits_with(2);
+    cluster.assert_restored();
+
+    let interrupt = |gpus| {
+        let (mut run, drained) = start_until_drained(&cluster.user(), "");
+        offer_gpus(&cluster, gpus);
+        run.signal("INT");
+        run.wait_for_message("stopping after the running tasks");
+        drained.release();
+        run.exits_with(99)
+    };
+    interrupt("2");
+    cluster.assert_restored();
+
+    interrupt("0").assert_message("it has failed its test: the resource example.com/gpu");
+    assert_eq!(cluster.cordoned(), ["w1"]);
+}
+
+#[test]
+fn next_run_tests_the_node_of_a_killed_one() {
+    let cluster = Cluster::start();
+    let user = cluster.user();
+    start_until_drained(&user, "").0.kill();
+    assert_eq!(cluster.cordoned(), ["w1"]);
+
+    user.tasks("w2", "- lock_cluster:").run().assert_message("its scheduling state was restored");
+
+    cluster.assert_restored();
+}
+
+/// Returns a cluster with scripted hosts, and with a Service that has a pod on each worker.
+fn with_network() -> (Cluster, Hosts) {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    cluster.deploy(App::new("one").with_service().pinned_to("w1"));
+    cluster.deploy(App::new("two").with_service().pinned_to("w2"));
+    // One of them passes for the cluster's DNS.
+    cluster.patch(Kind("v1", "Service"), "two", json!({"spec": {"ports": [{"port": 53}]}}));
+    (cluster, hosts)
+}
+
+fn upgrade(user: &Test) -> Test {
+    user.args("upgrade --yes -e worker_order=inventory --to").arg(number(new())).using_hooks()
+}
+
+#[test]
+fn upgrade_stops_at_the_node_whose_pods_reach_nothing() {
+    let (cluster, hosts) = with_network();
+    hosts.cut_pods(|name, all| name == "w1" && all[name].kubelet == number(new()));
+    let user = impatient(hosts.user(&cluster));
+
+    let output = upgrade(&user).code(2).run();
+
+    output.assert_message("the connection to the API's Service: no answer");
+    output.assert_message(
+        "the connection to a pod on another node: no answer (Service default/two on w2)",
+    );
+    output.assert_message("last error of kubelet: a scripted error");
+    assert_eq!(cluster.cordoned(), ["w1"]);
+
+    // The Service whose pod needs w1 does not hold the run.
+    hosts.cut_pods(|_, _| false);
+    user.file("repaired", "").args("resume --yes").run();
+    assert!(hosts.is_upgraded());
+    cluster.assert_restored();
+}
+
+#[test]
+fn upgrade_drains_no_node_when_the_control_plane_breaks_the_network() {
+    let (cluster, hosts) = with_network();
+    hosts.cut_pods(|name, all| {
+        name == "w2" && all["cp1"].components["kube-apiserver"] == number(new())
+    });
+    let nodes = cluster.history(Kind::NODE);
+
+    let output = upgrade(&hosts.user(&cluster)).code(2).run();
+
+    output.assert_message(
+        "the network worked before the upgrade of the control plane, and does not now on w2",
+    );
+    assert_eq!(nodes.cordons(), [""; 0]);
+}
+
+#[test]
+fn fault_from_before_is_not_demanded_but_reported_by_verify() {
+    let (cluster, hosts) = with_network();
+    let enforce = |level: Option<&str>| {
+        let labels = json!({"pod-security.kubernetes.io/enforce": level});
+        cluster.patch(Kind::NAMESPACE, "kube-system", json!({"metadata": {"labels": labels}}));
+    };
+    enforce(Some("restricted"));
+    let user = hosts.user(&cluster);
+    user.arg("verify").run().assert_message("w2: 5 of 5 checks passed");
+
+    enforce(None);
+    hosts.cut_pods(|name, _| name == "w1");
+    let output = user.arg("verify").code(2).run();
+    output.assert_message("the network of w1 works worse than that of other nodes");
+
+    let output = upgrade(&user).run();
+    output.assert_message(
+        "the connection to the API's Service is not checked: it did not work before either",
+    );
+    cluster.assert_restored();
+}
+
+#[test]
+fn pod_that_admission_refuses_is_not_checked() {
+    let (cluster, hosts) = with_network();
+    cluster.limit_pods("kube-system", 0);
+
+    let output = upgrade(&hosts.user(&cluster)).run();
+
+    output.assert_message(
+        "the start of a pod is not checked: pods \"kup-play-test\" is forbidden: exceeded quota",
+    );
+    cluster.assert_restored();
+}
+
+#[test]
+fn app_checks_run_between_the_batches_of_an_upgrade() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let user = hosts.user(&cluster).with_hooks().file("works", "");
+    let works = user.path("works").display().to_string();
+    let breaks = format!(
+        "- {{command: rm '{works}', delegate_to: localhost, become: false, when: inventory_hostname == 'w1'}}\n"
+    );
+    let checks = json!({"app_checks": [{"command": format!("test -e '{works}'")}]});
+    let nodes = cluster.history(Kind::NODE);
+
+    upgrade(&user.hook("after_node", &breaks)).arg("-e").arg(checks.to_string()).code(2).run();
+
+    assert_eq!(nodes.cordons(), ["cp1", "w1"]);
+}

@@ -1,0 +1,135 @@
+//! Updates that break a node, clusters on which its test must not fail, and an image that is gone.
+
+use serde_json::json;
+
+use crate::harness::{KUBECTL, Lab, SERVE, assert_has, deployment};
+use crate::support::versions::{new, old};
+
+/// Returns a command for cp1 that changes the extended resource of w1.
+fn offer(amount: &str) -> String {
+    let patch = format!(r#"{{"status": {{"capacity": {{"example.com/gpu": {amount}}}}}}}"#);
+    format!("{KUBECTL} patch node w1 --subresource=status --type=merge -p '{patch}'")
+}
+
+/// Returns a task that runs a script on a host while w1 is drained.
+fn while_w1_is_drained(host: &str, script: &str) -> String {
+    json!([{"shell": script, "delegate_to": host, "when": "inventory_hostname == 'w1'"}])
+        .to_string()
+}
+
+#[test]
+fn bad_update_costs_one_empty_node() {
+    let lab = Lab::new(1, 2);
+    lab.ssh("cp1", &offer("2"));
+    let users = lab.start_users(&lab.start_services());
+    let plugin = |from: &str, to: &str| format!("mv /usr/lib/cni/{from} /usr/lib/cni/{to}");
+    let forward = |value: u8| format!("echo {value} >/proc/sys/net/ipv4/ip_forward");
+
+    for (host, fault, repair, message) in [
+        ("w1", plugin("bridge", "gone"), plugin("gone", "bridge"), "failed to find plugin"),
+        ("w1", forward(0), forward(1), "- the connection to a pod on another node"),
+        ("cp1", offer("null"), offer("2"), "- the resource example.com/gpu"),
+    ] {
+        let user = Lab::user();
+        let output = lab.maintenance(&user, &while_w1_is_drained(host, &fault)).code(2).run();
+        println!("{output}");
+        assert_has(&output, &["node w1 has failed its test, and stays cordoned", message]);
+        assert_eq!(lab.cordoned(), ["w1"]);
+
+        lab.ssh(host, &repair);
+        user.args("resume --yes").run();
+        lab.assert_released();
+    }
+
+    users.assert_unnoticed();
+}
+
+#[test]
+fn rollback_continues_past_the_node_that_an_upgrade_has_broken() {
+    let lab = Lab::new(1, 2);
+    lab.start_app();
+    let tasks = while_w1_is_drained("w1", "echo 0 >/proc/sys/net/ipv4/ip_forward");
+    let user = Lab::user().file("node.yml", tasks);
+    let options =
+        format!("-e worker_order=inventory -e node_tasks={}", user.path("node.yml").display());
+    lab.upgrade(&user).args(&options).code(2).run();
+    assert_eq!(lab.versions(), [new(), new(), old()]);
+
+    let output = lab.kup("rollback --yes").run();
+
+    assert_has(&output, &["node w1 has failed its test, and stays cordoned"]);
+    assert_eq!(
+        (lab.versions(), lab.cordoned()),
+        (vec![old().to_owned(); 3], vec!["w1".to_owned()])
+    );
+    lab.ssh("w1", "echo 1 >/proc/sys/net/ipv4/ip_forward");
+    lab.kup("maintenance --yes -e maintenance_packages=false").run();
+    lab.assert_version(old());
+}
+
+/// Runs a maintenance that restarts each kubelet.
+fn maintain(lab: &Lab) -> String {
+    let user = Lab::user().file("node.yml", "- systemd: {name: kubelet, state: restarted}");
+    let tasks = format!("node_tasks={}", user.path("node.yml").display());
+    let output =
+        lab.play(&user.args("maintenance --yes -e maintenance_packages=false -e").arg(tasks)).run();
+    println!("{output}");
+    lab.assert_released();
+    output.unwrapped()
+}
+
+#[test]
+fn only_node_is_tested_after_its_uncordon() {
+    let lab = Lab::new(1, 0);
+
+    assert!(!maintain(&lab).contains("not checked"));
+}
+
+#[test]
+fn policies_and_old_faults_are_no_alarm() {
+    let lab = Lab::new(1, 2);
+    let system = |words: &str| lab.ssh("cp1", &format!("{KUBECTL} -n kube-system {words}"));
+    let secure = json!({"spec": {"template": {"spec": {
+        "securityContext": {"runAsNonRoot": true, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"},
+            "sysctls": [{"name": "net.ipv4.ip_unprivileged_port_start", "value": "53"}]},
+    }}}});
+    system(&format!("patch deployment coredns -p '{secure}'"));
+    lab.wait_for_rollout("kube-system", "deployment/coredns");
+    system("label namespace --all pod-security.kubernetes.io/enforce=restricted");
+    assert!(!maintain(&lab).contains("not checked"));
+    lab.kup("verify").stdout_contains("w2: 7 of 7 checks passed").run();
+
+    lab.edit_system("configmap/coredns", "s/kubernetes cluster.local/kubernetes other.local/");
+    system("rollout restart deployment coredns");
+    lab.wait_for_rollout("kube-system", "deployment/coredns");
+    assert!(maintain(&lab).contains("the lookup of a name is not checked"));
+
+    system("delete daemonset kube-proxy");
+    maintain(&lab);
+    lab.kup("verify").run();
+}
+
+#[test]
+fn pod_whose_image_is_gone_is_kept() {
+    const IMAGE: &str = "127.0.0.1:5000/vendor/cache:7";
+    let lab = Lab::new(1, 2);
+    lab.ssh("w1", &format!("ctr -n k8s.io images tag docker.io/library/app:1 {IMAGE}"));
+    let mut cache = deployment("cache", 1, SERVE);
+    cache["spec"]["template"]["spec"]["containers"][0]["image"] = json!(IMAGE);
+    lab.kubectl(&["cordon", "w2"]);
+    lab.start_service(cache);
+    lab.kubectl(&["uncordon", "w2"]);
+    let users = lab.start_users(&["cache"]);
+
+    let refused = lab.upgrade(&Lab::user()).code(2).run().unwrapped();
+    assert!(
+        refused.contains(&format!("w2 cannot get the image {IMAGE}: 127.0.0.1:5000")),
+        "{refused}"
+    );
+
+    let drain = Lab::user()
+        .playbook("- {hosts: w1, become: true, tasks: [kubectl_drain: {state: drained}]}");
+    assert_has(&lab.play(&drain).code(2).run(), &["would not come back", IMAGE]);
+    users.assert_unnoticed();
+    lab.assert_released();
+}
