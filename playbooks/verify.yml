@@ -61,13 +61,13 @@
       vars: {moment: after_upgrade}
       when: kup.is_upgrading and not (kup.is_rolling_back or kup.decision.failures) and kup.hook is not none
 
-# An upgrade and a rollback have tested the nodes that they have changed.
+# Only in a verification on its own: other runs test the nodes that they change, against a measurement.
 - name: Test the nodes
   hosts: kube_control_plane:kube_node
   become: true
   gather_facts: false
   tasks:
-    - when: not kup.is_upgrading and kup.rollback is none
+    - when: kup.plan is none and kup.rollback is none
       block:
         - name: Test each node
           cluster_test: {state: reported}

@@ -246,7 +246,7 @@ fn fault_from_before_is_not_demanded_but_reported_by_verify() {
     };
     enforce(Some("restricted"));
     let user = hosts.user(&cluster);
-    user.arg("verify").run().assert_message("w2: 5 of 5 checks passed");
+    user.arg("verify").run().assert_message("w2: 6 of 6 checks passed");
 
     enforce(None);
     hosts.cut_pods(|name, _| name == "w1");

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::fmt::Display;
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -14,14 +13,14 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Map, json};
 use tokio::sync::Notify;
 
+use crate::actions::k8s::cordons::{self, cordon, uncordon};
 pub(crate) use crate::actions::k8s::drain::K8sDrain;
+use crate::actions::k8s::drain_outcomes::{self, drained, undrained};
 use crate::actions::k8s::drain_results::{Completed, Evictions, Named, Preview, Remaining};
-use crate::actions::node_test::Tester;
-use crate::actions::node_test::release::{self, Release};
 use crate::actions::selectors::Selectors;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
-    Repeat, cluster, lock,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Part, Repeat, cluster,
+    lock,
 };
 use crate::kubernetes::drain::handover;
 use crate::kubernetes::drain::order::{Order, PodGroup};
@@ -29,10 +28,9 @@ use crate::kubernetes::drain::policy::{BudgetAction, Policies, Policy};
 use crate::kubernetes::drain::{self, DrainError, DrainResult, Options, PodStatus, Survivor};
 use crate::kubernetes::node_test::Measurement;
 use crate::kubernetes::operators::Operators;
-use crate::kubernetes::recreation::{Accepted, FINDING};
+use crate::kubernetes::recreation::Accepted;
 use crate::kubernetes::{Api, node};
 use crate::template;
-use kup_host::module_utils::Drained;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
 
@@ -220,23 +218,8 @@ impl Action for KubectlDrain {
         };
         let name = self.name.clone().unwrap_or_else(|| context.host.clone());
         match self.state {
-            State::Restored if !node::get(&api, &name).await?.is_cordoned_by_run() => {
-                Ok(Outcome::default()
-                    .with_output(&Named { name: &name })
-                    .with_milestones([back(name)]))
-            }
             State::Restored | State::Uncordoned | State::Schedulable => {
-                if self.state != State::Restored && !context.check {
-                    discard_records(&api, &name, self.state).await?;
-                }
-                let outcome = match uncordon(&api, &name, &cluster, context).await? {
-                    Release::Restored(changed) => {
-                        Outcome::changed(changed).with_milestones([back(name.clone())])
-                    }
-                    Release::Held(reason) => Outcome::default()
-                        .with("msg", format!("node {name} stays cordoned: {reason}")),
-                };
-                Ok(outcome.with_output(&Named { name: &name }))
+                cordons::end(&api, &name, &cluster, self.state, context).await
             }
             State::Cordoned => {
                 let changed = cordon(&api, &name, &cluster, context).await?;
@@ -244,53 +227,6 @@ impl Action for KubectlDrain {
             }
             State::Drained => self.drain(&api, &name, &cluster, context).await,
         }
-    }
-}
-
-/// Removes the records that would keep a node cordoned although the user uncordons it.
-async fn discard_records(api: &Api, name: &str, state: State) -> Result<(), Error> {
-    if state == State::Schedulable {
-        node::forget_cordon(api, name).await?;
-    }
-    if node::get(api, name).await?.is_held() {
-        node::end_test(api, name).await?;
-    }
-    Ok(())
-}
-
-fn back(node: String) -> Milestone {
-    Milestone::NodeBack { node }
-}
-
-fn drained(node: &str, result: &DrainResult) -> Milestone {
-    Milestone::Drained(Drained {
-        node: node.to_owned(),
-        evicted: result.evicted.clone(),
-        blocked: (result.left.iter())
-            .map(|(pod, status)| (pod.clone(), status.to_string()))
-            .collect(),
-        waited: result.waited.clone(),
-        replaced: result.replaced.clone(),
-        unreplaced: result.unreplaced.clone(),
-        origins: result.origins.clone(),
-        deleted: result.deleted.clone(),
-        returned: result.returned.clone(),
-    })
-}
-
-/// Cordons a node, and registers its restoration in case the run is interrupted.
-async fn cordon(api: &Api, name: &str, cluster: &str, context: &Context) -> Result<bool, Error> {
-    if !context.check {
-        let guard = &context.session.guard;
-        let before = node::get(api, name).await?.is_cordoned();
-        guard.record_cordon(cluster, name, before).await?;
-        guard.undo_cordon(api, cluster, name, context);
-    }
-    let (api, name, check) = (api.clone(), name.to_owned(), context.check);
-    let cordon = async move { node::cordon(&api, &name, check).await };
-    match context.session.undo.complete(cordon).await {
-        Some(cordoned) => Ok(cordoned?),
-        None => Err(Error::failed("cannot cordon the node: the task was interrupted")),
     }
 }
 
@@ -303,29 +239,6 @@ async fn leave_node(node: &str, context: &Context) -> Result<Outcome, Error> {
         .map_err(|error| Error::failed(format!("cannot stop the run: {error}")))?;
     // The signal interrupts this task.
     std::future::pending().await
-}
-
-/// Restores the scheduling state of a node, unless it fails its test.
-async fn uncordon(
-    api: &Api,
-    name: &str,
-    cluster: &str,
-    context: &Context,
-) -> Result<Release, Error> {
-    if context.check {
-        return Ok(Release::Restored(node::uncordon(api, name, true).await?));
-    }
-
-    // An uncordon lets the node controller write the taints, and old versions then restore a mark that was just removed.
-    let unmarked = node::set_awaits_upgrade(api, name, false).await;
-    let release = Box::pin(release::restore(&Tester::new(context, api, name))).await?;
-    unmarked?;
-
-    context.session.undo.done(&lock::undo_name(name));
-    if matches!(release, Release::Restored(_)) {
-        context.session.guard.record_uncordon(cluster, name);
-    }
-    Ok(release)
 }
 
 impl KubectlDrain {
@@ -412,7 +325,7 @@ impl KubectlDrain {
             Ok(result) => result,
             Err(DrainError::Skipped(skipped)) => {
                 uncordon(api, name, cluster, context).await?;
-                return Ok(self.skipped(name, &skipped));
+                return Ok(drain_outcomes::skipped(name, &skipped));
             }
             Err(error) => return Err(undrained(name, error)),
         };
@@ -441,59 +354,6 @@ impl KubectlDrain {
             .with_output(&Evictions::new(&result, false))
             .with_output(&Completed::from(&result)))
     }
-
-    /// Returns the result for a skipped node, which has been restored. Pods that were already
-    /// evicted are listed.
-    fn skipped(&self, name: &str, result: &DrainResult) -> Outcome {
-        let is_blocked = |status: &PodStatus| matches!(status, PodStatus::Blocked(_));
-        let blocked = result.left.iter().filter(|(_, status)| is_blocked(status));
-        let msg = format!("skipped node {name}: {}", list(blocked));
-        Outcome::changed(!result.evicted.is_empty())
-            .with_milestones([drained(name, result)])
-            .with_output(&Named { name })
-            .with_output(&Evictions::new(result, true))
-            .with_output(&Remaining { left: &result.left })
-            .with("warnings", json!([msg]))
-            .with("msg", msg)
-    }
-}
-
-fn undrained(name: &str, error: DrainError) -> Error {
-    let (result, limit) = match error {
-        DrainError::Api(error) => return error.into(),
-        DrainError::Refused(DrainResult { refused, .. }) => {
-            let msg = format!("cannot drain node {name}: {}", list(&refused));
-            return Failure::new(msg).with("refused", json!(refused)).into();
-        }
-        DrainError::Kept(result, pods) => return kept(name, &result, &pods),
-        DrainError::Timeout(result, limit) => (result, format!(" within {limit}")),
-        DrainError::Skipped(result) => (result, String::new()),
-    };
-    let msg = format!("cannot drain node {name}{limit}: {}", list(&result.left));
-    let milestones = [drained(name, &result)].into();
-    let failure = Failure { msg, changed: true, milestones, ..Failure::default() };
-    let DrainResult { left, evicted, .. } = result;
-    failure.with("left", json!(left)).with("evicted", json!(evicted)).into()
-}
-
-/// Returns the error for pods that would not come back.
-fn kept(name: &str, result: &DrainResult, pods: &[Survivor]) -> Error {
-    let reasons = pods.iter().map(|Survivor { pod, workload, reason }| {
-        (
-            pod.clone(),
-            format!("is the last working pod of {workload}, and would not come back: {reason}"),
-        )
-    });
-    let left: BTreeMap<_, _> = reasons.collect();
-    let findings: Vec<_> = pods.iter().map(|one| format!("{FINDING}:{}", one.workload)).collect();
-
-    let msg = format!(
-        "cannot drain node {name}: {}\nhint: repair the workload, or accept its outage: add {} to precheck_ignore",
-        list(&left),
-        findings.join(" and ")
-    );
-    let failure = Failure { msg, changed: !result.evicted.is_empty(), ..Failure::default() };
-    failure.with("left", json!(left)).with("evicted", json!(result.evicted)).into()
 }
 
 /// Runs a drain. Pods that it has released from their ReplicaSets and not evicted are restored, also after an interruption.
@@ -550,12 +410,6 @@ async fn restart_kubelet(context: &Context, late: &Notify) -> Infallible {
         context.urgent(format!("cannot restart the kubelet: {}", error.message()));
     }
     std::future::pending().await
-}
-
-/// Lists pods with their status.
-fn list<'a>(pods: impl IntoIterator<Item = (&'a String, impl Display)>) -> String {
-    let pods = pods.into_iter().map(|(pod, status)| format!("{pod} {status}"));
-    pods.collect::<Vec<_>>().join("; ")
 }
 
 /// Reports the remaining pods, once for each change.

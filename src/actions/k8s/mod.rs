@@ -1,8 +1,10 @@
 //! Module `k8s`: creates, changes and deletes objects of a cluster.
 
 mod cluster_info;
+mod cordons;
 mod definitions;
 pub(crate) mod drain;
+mod drain_outcomes;
 mod drain_results;
 pub(crate) mod info;
 mod json_patch;

@@ -19,12 +19,12 @@ use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, Node, node};
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::{Call, glob};
-use kup_host::node::node_probe::NodeProbe;
+use kup_host::node::node_probe::{Kernel, NodeProbe};
 
 /// Time for the pod of a measurement to start.
 const START: Duration = Duration::from_secs(30);
-/// Number of attempts after which a measurement takes a probe for failed.
-const ATTEMPTS: usize = 3;
+/// Number of retries after which a measurement takes a probe for failed.
+const RETRIES: usize = 2;
 /// Time that some network plugins need to apply a policy to a new pod.
 const POLICY_DELAY: Duration = Duration::from_secs(2);
 /// Time for the network to work, once everything that it can depend on is back.
@@ -92,10 +92,13 @@ impl Tester {
             false => Err("the node is not Ready".to_owned()),
         };
 
+        let kernel = self.ask(NodeProbe::kernel()).await;
+
         let (mut verdicts, mut peers) = <(Verdicts, BTreeSet<String>)>::default();
         match &image {
             Ok(image) => {
-                (verdicts, peers) = self.with_cleanup(self.measure_network(&node, image)).await?
+                (verdicts, peers) = self.with_cleanup(self.measure_network(&node, image)).await?;
+                verdicts.set(Check::Forwarding, judge_forwarding(&kernel, None));
             }
             Err(reason) => verdicts.set(Check::Pod, Verdict::NotChecked(reason.clone())),
         }
@@ -104,11 +107,18 @@ impl Tester {
             let equipment = self.equipment().await?;
             self.judge_equipment(&equipment, &equipment.checks(), &mut verdicts).await?;
             // A kubelet in a container can have another ID than its host.
-            if self.judge_boot(&node).await == Verdict::Works {
+            if judge_boot(&kernel, &node) == Verdict::Works {
                 verdicts.set(Check::Boot, Verdict::Works);
             }
         }
-        let worked = Measurement::new(&verdicts, image.ok(), peers);
+
+        let worked = Measurement {
+            checks: verdicts.working().cloned().collect(),
+            image: image.ok(),
+            peers,
+            boot_id: kernel.map(|kernel| kernel.boot_id).unwrap_or_default(),
+            ..Measurement::default()
+        };
         Ok((verdicts, worked))
     }
 
@@ -134,8 +144,10 @@ impl Tester {
         if policy.is_some() {
             tokio::time::sleep(POLICY_DELAY).await;
         }
-        for attempt in 0..ATTEMPTS {
-            if attempt == 0 || network.verdicts.failed().next().is_some() {
+        network.probe(&Check::PROBES, &around.targets).await;
+        for _ in 0..RETRIES {
+            if network.verdicts.failed().any(|(check, _)| *check != Check::Pod) {
+                tokio::time::sleep(PAUSE).await;
                 network.probe(&Check::PROBES, &around.targets).await;
             }
         }
@@ -196,7 +208,19 @@ impl Tester {
         network: &mut Network<'_>,
     ) -> Result<Verdicts, ApiError> {
         let checks: Vec<_> = worked.checks.iter().cloned().collect();
-        if checks.contains(&Check::Pod) {
+        let asks_kernel = checks.contains(&Check::Forwarding) || checks.contains(&Check::Boot);
+        let kernel =
+            if asks_kernel { self.ask(NodeProbe::kernel()).await } else { Err(String::new()) };
+        if checks.contains(&Check::Forwarding) {
+            network
+                .verdicts
+                .set(Check::Forwarding, judge_forwarding(&kernel, Some(&worked.boot_id)));
+        }
+
+        // A pod could hide that fault until the host's settings are loaded again.
+        let forwards =
+            !checks.contains(&Check::Forwarding) || network.verdicts.works(&Check::Forwarding);
+        if checks.contains(&Check::Pod) && forwards {
             let node = node::get(&self.api, &self.name).await?;
             let (started, around) = tokio::join!(network.start(&node, ROUND), self.surroundings());
             let probes: Vec<_> =
@@ -210,7 +234,7 @@ impl Tester {
             let equipment = self.equipment().await?;
             self.judge_equipment(&equipment, &checks, &mut verdicts).await?;
             if checks.contains(&Check::Boot) {
-                verdicts.set(Check::Boot, self.judge_boot(equipment.node()).await);
+                verdicts.set(Check::Boot, judge_boot(&kernel, equipment.node()));
             }
         }
         Ok(verdicts)
@@ -238,13 +262,6 @@ impl Tester {
         let Check::DaemonSet(name) = check else { return false };
         let object = name.replacen('/', "/daemonsets.apps/", 1);
         self.ignored.iter().any(|pattern| glob::matches(pattern, &object))
-    }
-
-    async fn judge_boot(&self, node: &Node) -> Verdict {
-        Verdict::from_result(self.ask(NodeProbe::boot()).await.and_then(|boot| {
-            let is_current = boot.id == node.status.node_info.boot_id;
-            is_current.then_some(()).ok_or_else(|| "it is from before the reboot".to_owned())
-        }))
     }
 
     /// Formats the failures, and the last errors of the kubelet and the runtime.
@@ -295,6 +312,25 @@ impl Tester {
             undo.done(&what);
         }
         result
+    }
+}
+
+fn judge_boot(kernel: &Result<Kernel, String>, node: &Node) -> Verdict {
+    match kernel {
+        Ok(kernel) if kernel.boot_id == node.status.node_info.boot_id => Verdict::Works,
+        Ok(_) => Verdict::Fails("it is from before the reboot".to_owned()),
+        Err(reason) => Verdict::Fails(reason.clone()),
+    }
+}
+
+/// After a boot other than the `measured` one, the first pod may be what switches forwarding on.
+fn judge_forwarding(kernel: &Result<Kernel, String>, measured: Option<&str>) -> Verdict {
+    match kernel {
+        Ok(kernel) if kernel.forwards || measured.is_some_and(|id| id != kernel.boot_id) => {
+            Verdict::Works
+        }
+        Ok(_) => Verdict::Fails("it is switched off (net.ipv4.ip_forward)".to_owned()),
+        Err(reason) => Verdict::Fails(reason.clone()),
     }
 }
 

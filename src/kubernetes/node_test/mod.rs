@@ -28,6 +28,8 @@ pub enum Check {
     CsiDriver(String),
     /// This driver publishes its devices in ResourceSlices.
     DeviceDriver(String),
+    /// The kernel forwards packets before the test pod starts, for which some network plugins switch that on.
+    Forwarding,
     Pod,
     ApiService,
     Lookup,
@@ -38,9 +40,8 @@ impl Check {
     /// The checks from the network of the test pod.
     pub const PROBES: [Self; 3] = [Self::ApiService, Self::Lookup, Self::Peer];
 
-    /// Returns whether it needs the test pod.
     pub fn is_of_network(&self) -> bool {
-        *self == Self::Pod || Self::PROBES.contains(self)
+        matches!(self, Self::Forwarding | Self::Pod) || Self::PROBES.contains(self)
     }
 }
 
@@ -53,6 +54,7 @@ impl fmt::Display for Check {
             Self::Resource { name, .. } => write!(f, "the resource {name}"),
             Self::CsiDriver(name) => write!(f, "the CSI driver {name}"),
             Self::DeviceDriver(name) => write!(f, "the devices of {name}"),
+            Self::Forwarding => f.write_str("the forwarding of packets"),
             Self::Pod => f.write_str("the start of a pod"),
             Self::ApiService => f.write_str("the connection to the API's Service"),
             Self::Lookup => f.write_str("the lookup of a name"),
@@ -121,17 +123,11 @@ impl Verdicts {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Measurement {
-    format: Format,
+    pub format: Format,
     pub checks: BTreeSet<Check>,
     /// Image of the test pod.
     pub image: Option<String>,
     /// Services whose pods were reached, as `NAMESPACE/NAME`. A policy can forbid connections to others.
     pub peers: BTreeSet<String>,
-}
-
-impl Measurement {
-    pub fn new(verdicts: &Verdicts, image: Option<String>, peers: BTreeSet<String>) -> Self {
-        let checks = verdicts.working().cloned().collect();
-        Self { format: Format::default(), checks, image, peers }
-    }
+    pub boot_id: String,
 }

@@ -5,6 +5,9 @@ use serde_json::json;
 use crate::harness::{KUBECTL, Lab, SERVE, assert_has, deployment};
 use crate::support::versions::{new, old};
 
+/// Setting without which only the probes notice that pods are cut off.
+const OF_PODS: &str = "conf/cni0/forwarding";
+
 /// Returns a command for cp1 that changes the extended resource of w1.
 fn offer(amount: &str) -> String {
     let patch = format!(r#"{{"status": {{"capacity": {{"example.com/gpu": {amount}}}}}}}"#);
@@ -23,11 +26,17 @@ fn bad_update_costs_one_empty_node() {
     lab.ssh("cp1", &offer("2"));
     let users = lab.start_users(&lab.start_services());
     let plugin = |from: &str, to: &str| format!("mv /usr/lib/cni/{from} /usr/lib/cni/{to}");
-    let forward = |value: u8| format!("echo {value} >/proc/sys/net/ipv4/ip_forward");
+    let forward = |setting: &str, value: u8| format!("echo {value} >/proc/sys/net/ipv4/{setting}");
 
     for (host, fault, repair, message) in [
         ("w1", plugin("bridge", "gone"), plugin("gone", "bridge"), "failed to find plugin"),
-        ("w1", forward(0), forward(1), "- the connection to a pod on another node"),
+        ("w1", forward("ip_forward", 0), forward("ip_forward", 1), "- the forwarding of packets"),
+        (
+            "w1",
+            forward(OF_PODS, 0),
+            forward(OF_PODS, 1),
+            "- the connection to a pod on another node",
+        ),
         ("cp1", offer("null"), offer("2"), "- the resource example.com/gpu"),
     ] {
         let user = Lab::user();
@@ -97,7 +106,7 @@ fn policies_and_old_faults_are_no_alarm() {
     lab.wait_for_rollout("kube-system", "deployment/coredns");
     system("label namespace --all pod-security.kubernetes.io/enforce=restricted");
     assert!(!maintain(&lab).contains("not checked"));
-    lab.kup("verify").stdout_contains("w2: 7 of 7 checks passed").run();
+    lab.kup("verify").stdout_contains("w2: 8 of 8 checks passed").run();
 
     lab.edit_system("configmap/coredns", "s/kubernetes cluster.local/kubernetes other.local/");
     system("rollout restart deployment coredns");

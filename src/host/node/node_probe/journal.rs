@@ -7,27 +7,24 @@ use crate::module_utils::process::Process;
 
 const UNITS: [&str; 4] = ["kubelet", "containerd", "crio", "cri-docker"];
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Number of errors of each unit.
-const SHOWN: usize = 2;
-/// Number of characters of each.
+/// Number of characters of an error.
 const LENGTH: usize = 400;
 
-/// Returns the errors of the last minutes, each after the name of its unit.
+/// Returns the last error of each unit within the last minutes, after its name.
 pub(super) fn errors(context: &Context) -> Vec<String> {
     let mut lines = Vec::new();
     for unit in UNITS {
         let options = ["-u", unit, "--since=-6min", "-n", "500", "--no-pager", "-q", "-o", "cat"];
         let journal = Process::new("journalctl").in_context(context).args(options);
         let log = journal.timeout(TIMEOUT).run().map(|output| output.stdout).unwrap_or_default();
-        lines.extend(last_errors(&log).into_iter().map(|line| format!("{unit}: {line}")));
+        lines.extend(last_error(&log).map(|line| format!("{unit}: {line}")));
     }
     lines
 }
 
-fn last_errors(log: &str) -> Vec<String> {
-    let errors: Vec<_> = log.lines().filter_map(error_text).collect();
-    let last = &errors[errors.len().saturating_sub(SHOWN)..];
-    last.iter().map(|line| line.chars().take(LENGTH).collect()).collect()
+fn last_error(log: &str) -> Option<String> {
+    let error = log.lines().rev().find_map(error_text)?;
+    Some(error.replace('\\', "").chars().take(LENGTH).collect())
 }
 
 /// Returns the message of a line of klog, logrus or systemd, if it is an error.
@@ -47,13 +44,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn last_errors_are_taken_without_their_prefixes() {
-        let log = "E1230 10:00:00.000001  7 old.go:1] \"old\"\n\
-                   time=\"now\" level=error msg=\"no plugin\"\n\
-                   Enabled a unit\n\
-                   E1230 10:00:01.000001  7 pod.go:2] \"no sandbox\"\n\
-                   I1230 10:00:02.000001  7 pod.go:3] \"fine\"\n";
+    fn last_error_is_taken_without_its_prefix() {
+        let of_kubelet = "E1230 10:00:00.000001  7 old.go:1] old\n\
+                          E1230 10:00:01.000001  7 pod.go:2] no sandbox\n\
+                          Enabled a unit\n\
+                          I1230 10:00:02.000001  7 pod.go:3] fine\n";
+        let of_runtime = r#"time="now" level=error msg="no \"bridge\"""#;
 
-        assert_eq!(last_errors(log), ["msg=\"no plugin\"", "\"no sandbox\""]);
+        assert_eq!(last_error(of_kubelet).as_deref(), Some("no sandbox"));
+        assert_eq!(last_error(of_runtime).as_deref(), Some(r#"msg="no "bridge"""#));
     }
 }

@@ -15,6 +15,8 @@ use crate::module_utils::{
 };
 
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+const FORWARDING: [&str; 2] =
+    ["/proc/sys/net/ipv4/ip_forward", "/proc/sys/net/ipv6/conf/all/forwarding"];
 
 /// Answers a question of a node's test. Changes nothing.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -28,7 +30,7 @@ pub struct NodeProbe {
 #[serde(rename_all = "snake_case")]
 enum Question {
     PauseImage,
-    Boot,
+    Kernel,
     Network(Targets),
     Errors,
 }
@@ -40,9 +42,11 @@ pub struct PauseImage {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Boot {
+pub struct Kernel {
     /// Changes with each boot; kubelets report it as `bootID`.
-    pub id: String,
+    pub boot_id: String,
+    /// Whether the kernel forwards packets of IPv4 or IPv6.
+    pub forwards: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -56,8 +60,8 @@ impl NodeProbe {
         Call::new(&Self { question: Question::PauseImage })
     }
 
-    pub fn boot() -> Call<Boot> {
-        Call::new(&Self { question: Question::Boot })
+    pub fn kernel() -> Call<Kernel> {
+        Call::new(&Self { question: Question::Kernel })
     }
 
     pub fn network(targets: Targets) -> Call<Answers> {
@@ -79,10 +83,12 @@ impl Module for NodeProbe {
             Question::PauseImage => {
                 Outcome::from_output(&PauseImage { image: images::pause(context) })
             }
-            Question::Boot => {
+            Question::Kernel => {
                 let id = fs::read_to_string(BOOT_ID)
                     .map_err(|error| Failure::new(format!("cannot read {BOOT_ID}: {error}")))?;
-                Outcome::from_output(&Boot { id: id.trim().to_owned() })
+                let is_on = |path| fs::read_to_string(path).is_ok_and(|value| value.trim() != "0");
+                let forwards = FORWARDING.into_iter().any(is_on);
+                Outcome::from_output(&Kernel { boot_id: id.trim().to_owned(), forwards })
             }
             Question::Network(targets) => Outcome::from_output(&network::probe(&targets)?),
             Question::Errors => Outcome::from_output(&Errors { lines: journal::errors(context) }),

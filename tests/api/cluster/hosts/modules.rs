@@ -25,7 +25,7 @@ use kup_host::node::host_state::{Listed, Now, Versions};
 use kup_host::node::image_probe::Unavailable;
 use kup_host::node::image_pull::Pulled;
 use kup_host::node::layout::ADMIN_CONF;
-use kup_host::node::node_probe::{Answers, Boot, Errors, PauseImage, Targets};
+use kup_host::node::node_probe::{Answers, Errors, Kernel, PauseImage, Targets};
 use kup_host::node::precheck_host::{Facts, Manifest};
 use kup_host::node::trial_host::Started;
 
@@ -159,7 +159,7 @@ impl Script {
         let result = || if is_cut { Err("no answer".to_owned()) } else { Ok(()) };
         match question.as_str() {
             Some("pause_image") => json!(PauseImage { image: Some("pause:3.10".to_owned()) }),
-            Some("boot") => json!(Boot { id: "scripted".to_owned() }),
+            Some("kernel") => json!(Kernel { boot_id: "scripted".to_owned(), forwards: true }),
             Some("errors") => json!(Errors { lines: vec!["kubelet: a scripted error".to_owned()] }),
             _ => {
                 let targets: Targets =
