@@ -317,8 +317,8 @@
   gather_facts: false
   tasks:
     - import_tasks: tasks/untested-nodes.yml
-      vars: {node_procedure: rollback, kup_may_fail: true}
-      when: kup.rollback.case != 'nothing' and not kup.node.needs_drain
+      vars: {node_procedure: rollback, kup_may_fail: true, kup_was_tested: "{{ kup.node.needs_drain }}"}
+      when: kup.rollback.case != 'nothing'
 
 - import_playbook: verify.yml
 

@@ -1,11 +1,12 @@
 # kup-play: tasks/untested-nodes.yml
 # Returns the nodes to service that an earlier run of a `node_procedure` has left without a passed test.
 #   kup_may_fail: whether the run continues if the node fails again, because it works on that node
+#   kup_was_tested: whether this run has already tested the node (optional)
 - name: Find the nodes that have not passed their test
   cluster_test: {state: listed}
   register: kup_tests
 
-- when: inventory_hostname in kup_tests.untested
+- when: inventory_hostname in kup_tests.untested and not kup_was_tested | default(false)
   any_errors_fatal: true
   block:
     - block:
