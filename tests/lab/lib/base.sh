@@ -5,11 +5,13 @@ BASE_PACKAGES=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps,ca-c
 
 # Path of the current version of the root. A lab keeps the version that it was created with.
 current_base() {
-    printf '%s/base-%s-%s' "$STORE" "$(fingerprint "$LAB_HOME"/{root,image} \
-        "$LAB_HOME"/lib/{common,versions,base,images,repository,mirror}.sh)" "$(versions_fingerprint)"
+    printf '%s-%s-%s' "$(base_prefix)" "$(fingerprint "$LAB_HOME"/{root,image} \
+        "$LAB_HOME"/lib/{common,versions,base,images,repository,mirror}.sh)${SYSTEM:+$(system_fingerprint)}" "$(versions_fingerprint)"
 }
+base_prefix() { printf '%s/%s' "$STORE" "${SYSTEM:-base}"; }
 lab_base() { cat "$LAB/base"; }
-debian_root() { printf '%s/debian-%s' "$LAB_CACHE" "$(sha256sum <<<"$BASE_PACKAGES" | cut -c1-12)"; }
+debian_suite() { if [[ $SYSTEM ]]; then echo "$SYSTEM_SUITE"; else echo bookworm; fi; }
+debian_root() { printf '%s/%s-%s' "$LAB_CACHE" "$(debian_suite)" "$(sha256sum <<<"$BASE_PACKAGES" | cut -c1-12)"; }
 
 ensure_base() {
     local base
@@ -27,13 +29,17 @@ ensure_base() {
     cp -a "$(debian_root)" "$base"
     configure_base "$base"
     preload_images "$base"
+    if [[ $SYSTEM ]]; then
+        install_kernel "$base"
+        system_finish "$base"
+    fi
     touch "$base/.complete"
 }
 
 # Removes old versions of the root and their templates, unless a lab uses them.
 remove_unused() {
     local directory
-    for directory in "$STORE"/base-*; do
+    for directory in "$(base_prefix)"-*; do
         [[ -d $directory ]] || continue
         grep -qF "lowerdir=$directory," /proc/mounts && continue
         grep -qsxF "$directory" "$LAB_CACHE"/labs/*/base && continue
@@ -58,8 +64,8 @@ ensure_debian() {
     [[ -d $root ]] && return
     mirror=$(debian_mirror)
     say "debootstrap (a minute or two, once on a machine)"
-    rm -rf "$LAB_CACHE"/debian*
-    quietly debootstrap --variant=minbase --include="$BASE_PACKAGES" bookworm "$root.tmp" "$mirror"
+    rm -rf "${root%-*}"-*
+    quietly debootstrap --variant=minbase --include="$BASE_PACKAGES" "$(debian_suite)" "$root.tmp" "$mirror"
     rm -rf "$root.tmp/var/cache/apt/archives"/*.deb
     mv "$root.tmp" "$root"
 }
@@ -71,15 +77,7 @@ configure_base() {
         "$LAB_HOME/root/containerd/config.toml" >"$base/etc/containerd/config.toml"
     [[ $KUBERNETES ]] || install -m 755 "$LAB_HOME/root/bin/crictl" "$base/usr/local/bin/crictl"
     : >"$base/etc/apt/sources.list"
-    # As in the guide to installing kubeadm.
-    install -D -m 644 "$STORE/repository/key.gpg" "$base$KEYRING"
-    echo "deb [signed-by=$KEYRING] $MIRROR_URL/$(repository_of "${VERSIONS[0]}")/ /" \
-        >"$base/etc/apt/sources.list.d/kubernetes.list"
-    quietly with_mirror "$base" apt-get update --error-on=any
-    quietly with_mirror "$base" env DEBIAN_FRONTEND=noninteractive \
-        apt-get install -y "${PACKAGES[@]/%/=$(package_version "${VERSIONS[0]}")}"
-    chroot "$base" apt-get clean
-    quietly chroot "$base" apt-mark hold "${PACKAGES[@]}"
+    if [[ $SYSTEM ]]; then system_install "$base"; else install_debs "$base"; fi
     for user in ops opspw nosudo; do
         chroot "$base" useradd -m -s /bin/bash "$user"
     done
@@ -96,6 +94,19 @@ configure_base() {
     chroot "$base" systemctl enable ssh containerd kubelet >/dev/null 2>&1
     chroot "$base" systemctl disable keepalived >/dev/null 2>&1
     printf '%s\n' '[Journal]' 'Storage=volatile' >"$base/etc/systemd/journald.conf"
+}
+
+# Installs Kubernetes as the guide to installing kubeadm does.
+install_debs() {
+    local base=$1
+    install -D -m 644 "$STORE/repository/key.gpg" "$base$KEYRING"
+    echo "deb [signed-by=$KEYRING] $MIRROR_URL/$(repository_of "${VERSIONS[0]}")/ /" \
+        >"$base/etc/apt/sources.list.d/kubernetes.list"
+    quietly with_mirror "$base" apt-get update --error-on=any
+    quietly with_mirror "$base" env DEBIAN_FRONTEND=noninteractive \
+        apt-get install -y "${PACKAGES[@]/%/=$(package_version "${VERSIONS[0]}")}"
+    chroot "$base" apt-get clean
+    quietly chroot "$base" apt-mark hold "${PACKAGES[@]}"
 }
 
 # Imports the images into the root's image store, so that hosts share them.

@@ -57,7 +57,7 @@ proxy_stop() {
 
 cluster_init() {
     local host key join version=${VERSIONS[0]} api=v1beta4 socket=unix:///run/containerd/containerd.sock
-    local dns='' kubelet='failCgroupV1: false' skip=()
+    local dns='' kubelet='failCgroupV1: false' skip=() driver=cgroupfs proxy=''
     say "kubeadm init on cp1"
     (($(minor "$version") > 30)) || api=v1beta3 kubelet=''
     if [[ ! $KUBERNETES ]]; then
@@ -66,6 +66,7 @@ cluster_init() {
         # would need --ignore-preflight-errors.
         api=v1beta2 socket=${socket#unix://} dns='dns: {type: kube-dns}' skip=(--skip-phases=addon/coredns)
     fi
+    [[ ! $SYSTEM ]] || driver=systemd proxy='proxy: {disabled: true}'
     key=$(head -c 32 /dev/urandom | sha256sum | cut -d' ' -f1)
     host_ssh cp1 'cat >/root/kubeadm.yaml' <<CONFIG
 apiVersion: kubeadm.k8s.io/$api
@@ -79,11 +80,12 @@ kind: ClusterConfiguration
 kubernetesVersion: v$version
 controlPlaneEndpoint: $(endpoint)
 $dns
+$proxy
 $(etcd_configuration)
 ---
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
-cgroupDriver: cgroupfs
+cgroupDriver: $driver
 failSwapOn: false
 $kubelet
 syncFrequency: 10s
@@ -99,7 +101,7 @@ conntrack: {maxPerCore: 0}
 CONFIG
     quietly host_ssh cp1 kubeadm init --config /root/kubeadm.yaml --upload-certs \
         --ignore-preflight-errors=all "${skip[@]}"
-    quietly request_proxy_cpu
+    [[ $SYSTEM ]] || quietly request_proxy_cpu
     join=$(host_ssh cp1 kubeadm token create --print-join-command 2>/dev/null)
     join+=" --cri-socket $socket --ignore-preflight-errors=all"
     for host in $(control_planes | grep -v '^cp1$'); do

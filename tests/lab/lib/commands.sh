@@ -6,11 +6,13 @@ usage() {
 usage: lab COMMAND [--name NAME] …
 
   up [--control-planes N] [--workers N] [--no-etcdctl] [--programs]
-     [--furnish TRAIT,…] [--to VERSION] [--kubernetes DIR [--from VERSION]]
+     [--furnish TRAIT,…] [--system ubuntu|rhel]
+     [--to VERSION] [--kubernetes DIR [--from VERSION]]
                      create the cluster, by default with 1 control plane and
                      2 workers; --no-etcdctl omits etcdctl on the control planes;
                      --programs makes one without packages, with etcd as a service;
                      --furnish gives it traits of real clusters;
+                     --system makes one host with a kernel of its own;
                      --to adds later versions to v1.20.2 and v1.21.2, and
                      --kubernetes uses the programs in DIR instead: see README.md
   down               remove the cluster
@@ -20,7 +22,7 @@ usage: lab COMMAND [--name NAME] …
   off                power all hosts off, until the next reset
   build              build everything that `up` needs
   furnish TRAIT…     give the cluster more traits, until the next reset
-  download [--minors N] [--pinned]
+  download [--minors N] [--pinned [--to VERSION]]
                      get the newest minor versions, two by default, or those of the
                      tests, and print their directory for --kubernetes
   status             show hosts and nodes
@@ -43,12 +45,12 @@ USAGE
 }
 
 main() {
-    local command=${1:-} name=lab cps=1 ws=2 etcdctl=yes programs=no minors=2 pinned=no traits=() words=()
+    local command=${1:-} name=lab cps=1 ws=2 etcdctl=yes programs=no minors=2 pinned=no pinned_to='' system='' traits=() words=()
     local kubernetes=${KUP_LAB_KUBERNETES:-} from=${KUP_LAB_FROM:-} to=${KUP_LAB_TO:-}
     (($#)) && shift
     while (($#)); do
         case $1 in
-        --name | --control-planes | --workers | --kubernetes | --from | --to | --furnish | --minors)
+        --name | --control-planes | --workers | --kubernetes | --from | --to | --furnish | --minors | --system)
             (($# > 1)) || die "$1 requires a value"
             case $1 in
             --name) name=$2 ;;
@@ -56,9 +58,10 @@ main() {
             --workers) ws=$2 ;;
             --kubernetes) kubernetes=$2 ;;
             --from) from=${2#v} ;;
-            --to) to=${2#v} ;;
+            --to) to=${2#v} pinned_to=$to ;;
             --furnish) mapfile -t traits < <(tr , '\n' <<<"$2" | sort -u) ;;
             --minors) minors=$2 ;;
+            --system) system=$2 ;;
             esac
             shift 2
             ;;
@@ -85,7 +88,12 @@ main() {
     [[ $name =~ ^[a-z][a-z0-9-]{0,15}$ ]] || die "invalid name '$name': use lowercase letters, digits and dashes"
     [[ $cps =~ ^[1-9]$ && $ws =~ ^[0-9]$ ]] || die "a lab has 1 to 9 control planes and 0 to 9 workers"
     [[ $minors =~ ^[23]$ ]] || die "--minors is 2 or 3"
+    [[ ! $system || $command != up || $cps$ws$programs == 10no ]] || die "--system needs --workers 0, and makes one host with packages"
     LAB=$LAB_CACHE/labs/$name
+    if [[ $command == download ]]; then
+        if [[ $pinned == yes ]]; then download_pinned "$minors" "$pinned_to"; else download "$minors"; fi
+        return
+    fi
     choose_versions "$kubernetes" "$from" "$to"
     if [[ -e $LAB/hosts.list ]]; then
         local wanted=$STORE chosen=('' '' '')
@@ -93,13 +101,15 @@ main() {
         choose_versions "${chosen[@]}"
         [[ $command != up || ! $kubernetes || $STORE == "$wanted" ]] ||
             die "this lab has other versions (${VERSIONS[*]}); lab down removes it"
+        [[ $command != up || $system == "$(lab_system)" ]] || die "this lab has another system; lab down removes it"
+        system=$(lab_system)
     fi
+    choose_system "$system"
     case $command in
     '' | help | -h | --help) usage ;;
     list) list_labs ;;
     versions) printf '%s\n' "${VERSIONS[@]}" ;;
     build) as_root; prepare ;;
-    download) if [[ $pinned == yes ]]; then download_pinned "$minors"; else download "$minors"; fi ;;
     up) as_root; check_traits "${traits[@]}"; prepare; alone; up "$cps" "$ws" "$etcdctl" "$programs" "${traits[*]}" ;;
     *)
         as_root
@@ -192,6 +202,7 @@ up() {
     echo "$hosts" >"$LAB/hosts.list"
     echo "$3" >"$LAB/etcdctl"
     echo "$4" >"$LAB/programs"
+    echo "$SYSTEM" >"$LAB/system"
     xargs -r -n 1 <<<"$5" >"$LAB/traits"
     [[ $STORE == "$LAB_CACHE" ]] ||
         printf '%s\n' "$KUBERNETES" "${KUBERNETES:+${VERSIONS[0]}}" "${VERSIONS[-1]}" >"$LAB/kubernetes"

@@ -5,9 +5,9 @@ CONDA_COREDNS=1.8.4
 # The first suite with etcd 3.5. Its programs also run on bookworm.
 ETCD_SUITE=trixie
 
-# conda_directory MINORS: sets KUBERNETES to a directory with this number of minor versions, the newest ones.
+# conda_directory VERSION...: sets KUBERNETES to a directory with these versions.
 conda_directory() {
-    local versions=("${PINNED_VERSIONS[@]: -$1}") programs=$LAB_CACHE/conda version image tag
+    local versions=("$@") programs=$LAB_CACHE/conda version image tag
     KUBERNETES=$programs/${versions[0]}-${versions[-1]}
     [[ ! -e $KUBERNETES/.complete ]] || return 0
     require_space 9
@@ -22,7 +22,8 @@ conda_directory() {
         for image in $(image_names "$version"); do
             tag=${image##*:}
             case $image in
-            */etcd:*) ln -sfn ../etcd/usr/bin "$KUBERNETES/etcd-v${tag%-*}" ;;
+            */etcd:3.5.*) ln -sfn ../etcd/usr/bin "$KUBERNETES/etcd-v${tag%-*}" ;;
+            */etcd:*) wrap_etcd "$programs/etcd/usr/bin" "$KUBERNETES/etcd-v${tag%-*}" ;;
             */coredns:*) ln -sfn ../coredns/image "$KUBERNETES/coredns_${tag#v}" ;;
             esac
         done
@@ -42,6 +43,14 @@ conda_install() {
 }
 
 conda_etcd() { [[ -d $1 ]] || unpack_from_suite "$ETCD_SUITE" "$1" etcd-server etcd-client; }
+
+# wrap_etcd FROM TO: no package has etcd 3.6, so 3.5 stands in for it, behind a wrapper for the flags.
+wrap_etcd() {
+    mkdir -p "$2"
+    ln -sf "$1/etcd" "$2/etcd-3.5"
+    ln -sf "$1"/{etcdctl,etcdutl} "$2/"
+    quietly cc -Os -static -DPROGRAM='"/usr/local/bin/etcd-3.5"' -o "$2/etcd" "$LAB_HOME/image/etcd.c"
+}
 
 conda_coredns() {
     conda_install "$1" "coredns=$CONDA_COREDNS"

@@ -2,8 +2,10 @@
 # Downloads the released programs of the newest or the pinned versions of Kubernetes, and the etcd and CoreDNS that they
 # ask for. A file gets its name after its checksum was compared, so an interrupted download continues with the next one.
 
-# The versions of the tests: consecutive minor versions that conda-forge has too. 1.34 needs etcd 3.6, which no package has.
-PINNED_VERSIONS=(1.31.4 1.32.3 1.33.4)
+# The versions of the tests: consecutive minor versions that conda-forge has too.
+PINNED_VERSIONS=(1.31.4 1.32.3 1.33.4 1.34.3)
+# Target of most tests. The next one needs etcd 3.6, which no package has.
+PINNED_TARGET=1.33.4
 
 # Mirrors have the same paths below these addresses.
 KUBERNETES_URL=${KUP_LAB_KUBERNETES_URL:-https://dl.k8s.io}
@@ -27,7 +29,8 @@ download() {
         say "cannot download $FAILURE: using an earlier download of Kubernetes $(basename "$last" | sed 's/-/ to /')"
         echo "$last"
     elif command -v micromamba >/dev/null; then
-        conda_directory "$1"
+        # shellcheck disable=SC2046 # one word for each version
+        conda_directory $(pinned_versions "$1" "$PINNED_TARGET")
         say "cannot download $FAILURE: using conda-forge's Kubernetes $(basename "$KUBERNETES" | sed 's/-/ to /')"
         echo "$KUBERNETES"
     else
@@ -36,10 +39,18 @@ download() {
     fi
 }
 
-# download_pinned MINORS: prints the directory with the newest of the tests' versions. It has the released programs, or
+# pinned_versions MINORS TO: prints this number of the tests' versions, up to one of them.
+pinned_versions() {
+    [[ " ${PINNED_VERSIONS[*]} " == *" $2 "* ]] || die "with --pinned, --to is one of ${PINNED_VERSIONS[*]}"
+    printf '%s\n' "${PINNED_VERSIONS[@]}" | grep -xF -B $(($1 - 1)) "$2"
+}
+
+# download_pinned MINORS [TO]: prints the directory with some of the tests' versions. It has the released programs, or
 # else conda-forge's builds of the same versions.
 download_pinned() {
-    local versions=("${PINNED_VERSIONS[@]: -$1}") name
+    local versions name
+    name=$(pinned_versions "$1" "${2:-$PINNED_TARGET}")
+    mapfile -t versions <<<"$name"
     begin_download
     name=${versions[0]}-${versions[-1]}
     if [[ -e $LAB_CACHE/conda/$name/.complete && ! $HAS_MIRROR ]]; then
@@ -49,7 +60,7 @@ download_pinned() {
         command -v micromamba >/dev/null ||
             die "cannot download $FAILURE: set KUP_LAB_KUBERNETES_URL to a mirror, or install micromamba"
         say "cannot download $FAILURE: using conda-forge's builds"
-        conda_directory "$1"
+        conda_directory "${versions[@]}"
     fi
     echo "$KUBERNETES"
 }

@@ -52,6 +52,10 @@ host_start() {
     host_mount "$host"
     mkdir -p "$LAB/shared"
     host_configure "$host" "$dir/root"
+    if [[ $SYSTEM ]]; then
+        kernel_start "$host"
+        return
+    fi
     # An interrupted start may have left the interface.
     ip link del "$(host_link "$host")" 2>/dev/null || true
     ip link del "ve-$(machine "$host")" 2>/dev/null || true

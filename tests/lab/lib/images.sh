@@ -118,8 +118,10 @@ etcd_image() {
         return
     fi
     directory=$(released etcd "$2")
-    # As the published images: no shell.
-    image_of "$1" "$directory"/etcd "$directory"/etcdctl "$directory"/etcdutl
+    # As the published images: no shell. A wrapper also needs the etcd that it starts.
+    local programs=("$directory"/{etcd,etcdctl,etcdutl})
+    [[ ! -e $directory/etcd-3.5 ]] || programs+=("$directory/etcd-3.5")
+    image_of "$1" "${programs[@]}"
 }
 
 dns_image() {

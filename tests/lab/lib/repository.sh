@@ -25,32 +25,40 @@ ensure_repository() {
         [[ ! $KUBERNETES ]] || pack_dependencies "$directory"
         (cd "$directory" && apt-ftparchive packages . >Packages && gzip -kf Packages)
     done
-    sign_repositories "$repository.tmp"
+    quietly sign_with_extended_key "$repository.tmp" sign_repository
     echo "$made" >"$repository.tmp/.made"
     mv "$repository.tmp" "$repository"
 }
 
-# sign_repositories DIRECTORY: signs them with a key that was extended once, like that of pkgs.k8s.io. Writes it to
-# key.gpg, and its earlier copy to expired-key.gpg.
-sign_repositories() (
-    local version directory fingerprint gpg=(gpg --quiet --batch --passphrase '')
+# sign_with_extended_key DIRECTORY FUNCTION: calls the function with the directory, each version, and a command of gpg. As
+# on pkgs.k8s.io, the key was extended only for the newest version, and has expired for the others. Writes its first copy
+# to expired-key.gpg, and both to key.gpg.
+sign_with_extended_key() (
+    local version fingerprint gpg=(gpg --quiet --batch)
     GNUPGHOME=$(mktemp -d)
     export GNUPGHOME
     trap 'gpgconf --kill gpg-agent; rm -rf "$GNUPGHOME"' EXIT
 
-    quietly "${gpg[@]}" --faked-system-time 20240101T000000 --quick-generate-key lab@example.com ed25519 sign 1y
+    "${gpg[@]}" --passphrase '' --faked-system-time 20240101T000000 --quick-generate-key lab@example.com ed25519 sign 1y
     "${gpg[@]}" --export >"$1/expired-key.gpg"
-    fingerprint=$("${gpg[@]}" --with-colons --list-keys | awk -F: '/^fpr/ { print $10 }')
-    quietly "${gpg[@]}" --quick-set-expire "$fingerprint" 10y
-    "${gpg[@]}" --export >"$1/key.gpg"
-
-    for version in "${VERSIONS[@]}"; do
-        directory=$1/$(repository_of "$version")
-        apt-ftparchive release "$directory" | "${gpg[@]}" --clearsign >"$GNUPGHOME/InRelease"
-        mv "$GNUPGHOME/InRelease" "$directory/"
-        "${gpg[@]}" --armor --export >"$directory/Release.key"
+    for version in "${VERSIONS[@]:0:${#VERSIONS[@]}-1}"; do
+        "$2" "$1" "$version" "${gpg[@]}" --faked-system-time 20240601T000000
     done
+
+    fingerprint=$("${gpg[@]}" --with-colons --list-keys | awk -F: '/^fpr/ { print $10 }')
+    "${gpg[@]}" --quick-set-expire "$fingerprint" 10y
+    "${gpg[@]}" --export | cat - "$1/expired-key.gpg" >"$1/key.gpg"
+    "$2" "$1" "${VERSIONS[-1]}" "${gpg[@]}"
 )
+
+# sign_repository DIRECTORY VERSION GPG...
+sign_repository() {
+    local directory
+    directory=$1/$(repository_of "$2")
+    apt-ftparchive release "$directory" | "${@:3}" --clearsign >"$1/InRelease"
+    mv "$1/InRelease" "$directory/"
+    "${@:3}" --armor --export >"$directory/Release.key"
+}
 
 pack() {
     local package=$1 version=$2 repository=$3 tree units=lib depends=''

@@ -8,7 +8,7 @@ template() {
         "$(fingerprint "$LAB_HOME"/{lib,root,image,traits})-$(versions_fingerprint)"
 }
 
-template_there() { [[ -d $1/hosts && -d $(cat "$1/base" 2>/dev/null) ]]; }
+template_there() { [[ ! $SYSTEM && -d $1/hosts && -d $(cat "$1/base" 2>/dev/null) ]]; }
 
 # copy_cluster FROM TO: copies the files of a cluster whose hosts are stopped.
 copy_cluster() {
@@ -23,6 +23,7 @@ copy_cluster() {
 
 # save [STATE]: keeps the cluster with its backups and its shared directory, or a new cluster as the template.
 save() {
+    [[ ! $SYSTEM ]] || die "cannot save a host with a kernel of its own"
     if (($#)); then
         save_as "$LAB/saved/$1" backups shared
     elif ! template_there "$(template)"; then
@@ -67,7 +68,7 @@ reset() {
     else
         create
         touch "$LAB/clean"
-        save
+        [[ $SYSTEM ]] || save
     fi
 }
 

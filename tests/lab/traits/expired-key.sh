@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The key of the repositories was extended, and the copy that the hosts have has expired.
+# The copy of the repositories' key that the hosts have has expired. Only the newest repository has the extended one.
 
 after_init() {
     local host
