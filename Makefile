@@ -46,6 +46,7 @@ test: deps
 # TESTS is a filter of cargo-nextest, such as drains::.
 test-api: deps
 	KUP_LAB_KUBERNETES=$${KUP_LAB_KUBERNETES:-$$(tests/lab/lab download --pinned)} && export KUP_LAB_KUBERNETES && \
+		KUP_TEST_KUBEADM=$$(tests/lab/lab download --pinned --to 1.34.3) && export KUP_TEST_KUBEADM && \
 		$(CARGO) nextest run --locked --no-fail-fast --profile api --test api $(TESTS)
 
 test-cluster:

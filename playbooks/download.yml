@@ -56,11 +56,14 @@
           register: kube_images
           when: not ansible_check_mode
 
-        # The versions of etcd, CoreDNS and pause are known only to kubeadm. Without the image of pause, its health check
-        # fails. It names what it needs and cannot pull.
+        # Their versions are known only to kubeadm. On a control plane node, it pulls them itself, and fails without them.
         - name: Pull the images of etcd, CoreDNS and pause
           image_pull: {images: "{{ kup.node.images }}"}
-          failed_when: false
+          register: kup_pulled
+          failed_when:
+            - kup_pulled.refused | default({}) | length > 0 and not kup_pulled.kubelet_may_pull
+            - inventory_hostname in groups.kube_control_plane
+            - kubeadm_ignore_preflight_errors | map('lower') | intersect(['all', 'imagepull']) | length == 0
           when: not ansible_check_mode
 
         # With tags, it is left to trial.yml.
@@ -74,6 +77,7 @@
 # The strategy free has no any_errors_fatal.
 - name: Check the preparation
   hosts: kube_control_plane:kube_node
+  become: true
   gather_facts: false
   tasks:
     - name: Check that all hosts are prepared
@@ -81,3 +85,7 @@
         msg: "nothing is upgraded, because {{ ansible_play_hosts_all | difference(ansible_play_hosts) | join(', ') }} failed"
       when: ansible_play_hosts | length < ansible_play_hosts_all | length
       run_once: true
+
+    - name: Run the checks of the new kubeadm
+      kubeadm_preflight: {hosts: "{{ kup.plan.hosts | intersect(ansible_play_hosts) }}"}
+      when: kup.has_work

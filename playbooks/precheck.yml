@@ -31,6 +31,11 @@
       when: app_checks | length > 0
       run_once: true
 
+    - name: Check the password for the backup
+      backup_encryption: {state: checked}
+      when: backup_encrypt
+      tags: backup
+
     - name: Check the maintenance window
       maintenance_window:
       args: "{{ maintenance_window }}"

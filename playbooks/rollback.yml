@@ -255,13 +255,20 @@
   gather_facts: false
   vars:
     kup_dns_objects: "{{ rollback_objects | select('search', 'coredns$') | list }}"
+    # Upgrades create them for new certificates, which can stay: in the kubeconfig of this run, or on a node that has joined.
+    kup_needed_bindings:
+      - _cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:cluster-admins
+      - _cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:apiserver-kubelet-client
   tasks:
     - name: Restore the objects that the upgrade changed
       import_tasks: tasks/rollback-objects.yml
       vars:
         kup_patterns: "{{ rollback_objects }}"
-        # The binding is created by the upgrade to 1.29. The kubeconfig of this run may depend on it.
-        kup_left_out: "{{ ['_cluster/clusterrolebindings.rbac.authorization.k8s.io/kubeadm:cluster-admins'] + kup_dns_objects }}"
+        kup_left_out: "{{ kup_needed_bindings + kup_dns_objects }}"
+      when: kup.rollback.case == 'B'
+
+    - name: Restore the labels and annotations that kubeadm has removed from nodes
+      cluster_changes: {state: relabelled, version: "{{ kup.rollback.version }}"}
       when: kup.rollback.case == 'B'
 
     - name: Check whether the cluster runs kube-proxy

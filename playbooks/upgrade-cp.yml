@@ -53,11 +53,6 @@
         - name: Install kubeadm
           kube_packages: {packages: [kubeadm, kubectl]}
 
-        - name: Plan the upgrade
-          kubeadm: {command: plan}
-          when: kup.node.is_first_control_plane and not ansible_check_mode
-          changed_when: false
-
         - name: Upgrade the control plane components
           kubeadm:
             command: "{{ 'apply' if kup.node.is_first_control_plane else 'node' }}"

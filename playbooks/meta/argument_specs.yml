@@ -20,6 +20,7 @@ argument_specs:
           - precheck.version
           - trial.version
           - keep_edits.version
+          - kubeadm_preflight.version
           - cluster_changes.version
           - kube_repository.version
           - kube_packages.repository.version
@@ -36,6 +37,7 @@ argument_specs:
           - precheck.package_version
           - trial.package_version
           - keep_edits.package_version
+          - kubeadm_preflight.package_version
           - kube_packages.version
           - kube_images.package_version
         description: >-
@@ -49,6 +51,7 @@ argument_specs:
           - trial.repository
           - rollback_trial.repository
           - kube_repository.address
+          - kube_repository_key.repository
           - kube_packages.repository.address
         description: >-
           Package repository. Since 1.24, each minor version has its own: `switch` replaces its `/v1.N/` on each host before
@@ -69,6 +72,7 @@ argument_specs:
           - precheck.programs
           - trial.programs
           - keep_edits.programs
+          - kubeadm_preflight.programs
           - rollback_trial.programs
           - kube_packages.programs
           - kube_images.programs
@@ -266,6 +270,7 @@ argument_specs:
           - precheck.ignore
           - trial.ignore
           - keep_edits.ignore
+          - kubeadm_preflight.ignore
           - drain_plan.ignore
           - upgrade_guard.ignore
           - kubectl_drain.ignore
@@ -472,7 +477,12 @@ argument_specs:
         type: list
         elements: str
         default: []
-        feeds: [kubeadm.ignore_preflight_errors, control_plane_join.ignore_preflight_errors]
+        feeds:
+          - precheck.ignore_preflight_errors
+          - kubeadm_preflight.ignore_preflight_errors
+          - trial.ignore_preflight_errors
+          - kubeadm.ignore_preflight_errors
+          - control_plane_join.ignore_preflight_errors
         description: kubeadm preflight checks to ignore, by name.
       kubeadm_backups_keep:
         type: int
@@ -625,6 +635,7 @@ argument_specs:
           - precheck.backup_folder
           - trial.folder
           - keep_edits.folder
+          - kubeadm_preflight.folder
           - rollback_plan.folder
           - rollback_trial.folder
           - kube_packages.folder

@@ -31,9 +31,9 @@ Restore the node's scheduling state:
 Wait until this control plane node can be taken down:
   - Wait until this control plane can be taken down
   - Wait until etcd and every apiserver stand the loss of this control plane
-Plan the upgrade:
-  - Plan
 Upgrade the control plane components:
+  - Plan
+  - Plan the upgrade
   - Upgrade the components
 Restore the package versions:
   - Read the lists of packages

@@ -3,4 +3,6 @@
 - name: Start the new version on a copy of the cluster
   trial:
     manifests: "{{ kup_trial_manifests | default(omit) }}"
+    # An upgrade has a task of its own for that.
+    preflight: "{{ kup.only_asks }}"
     keep: "{{ kup_trial_keep | default(omit) }}"

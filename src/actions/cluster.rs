@@ -195,7 +195,7 @@ pub(crate) async fn apiserver(
 ) -> Result<Api, Error> {
     let kubeconfig = admin_conf(&control_plane(context)?).await?;
     let remote = remote(context, host)?;
-    let address = remote.pool.forward(&remote.endpoint, address, port).await?;
+    let address = remote.forward(address, port).await?;
     Ok(connect(&Source::Tunnel { kubeconfig, address }).await?)
 }
 

@@ -280,6 +280,11 @@ pub(crate) struct Remote {
 }
 
 impl Remote {
+    /// Returns a local address that leads to an address as seen from the host.
+    pub(crate) async fn forward(&self, host: &str, port: u16) -> Result<(String, u16), Error> {
+        Ok(self.pool.forward(&self.endpoint, self.become_.as_ref(), host, port).await?)
+    }
+
     /// Sends a request to the host's agent and returns the result.
     pub(crate) async fn call(
         &self,

@@ -48,7 +48,7 @@ impl Tunnels {
         let remote = &planes[plane];
         let kubeconfig = admin_conf(remote).await?;
         let server = server_of(&kubeconfig)?;
-        let address = remote.pool.forward(&remote.endpoint, &server.0, server.1).await?;
+        let address = remote.forward(&server.0, server.1).await?;
         let source = Source::Tunnel { kubeconfig: kubeconfig.clone(), address: address.clone() };
         let client = client(&source).await?;
         let current = Mutex::new(CurrentTunnel { plane, kubeconfig, address });
@@ -62,7 +62,7 @@ impl Tunnels {
         // A cluster that was created anew has other certificates.
         let kubeconfig = admin_conf(remote).await.unwrap_or_else(|_| current.kubeconfig.clone());
         let (host, port) = server_of(&kubeconfig).ok()?;
-        let address = remote.pool.forward(&remote.endpoint, &host, port).await.ok()?;
+        let address = remote.forward(&host, port).await.ok()?;
         if address == current.address && kubeconfig == current.kubeconfig {
             return None;
         }

@@ -174,7 +174,10 @@ impl Inventory {
         if found.is_empty() && is_localhost(pattern) {
             found.insert(pattern.to_owned());
         }
-        if found.is_empty() && groups.is_empty() && pattern != "all" {
+        // A cluster needs no workers.
+        let lacks_workers =
+            pattern == super::WORKERS && self.groups.contains_key(super::CONTROL_PLANES);
+        if found.is_empty() && groups.is_empty() && pattern != "all" && !lacks_workers {
             match self.mismatch {
                 Mismatch::Warning => warnings.push(self.unmatched(pattern)),
                 Mismatch::Error => return Err(Error::new(self.unmatched(pattern))),

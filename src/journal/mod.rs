@@ -16,7 +16,7 @@ mod writer;
 
 pub(crate) use history::History;
 pub(crate) use identity::absolute_sources;
-pub(crate) use options::{quoted, repeated_options};
+pub(crate) use options::{ignoring_checks, quoted, repeated_options};
 pub(crate) use progress::{Done, Progress};
 pub(crate) use record::{
     Access, FORMAT, Interruption, Key, NotedFailure, Record, Start, Unfinished, now,

@@ -35,6 +35,14 @@ const VARIABLES: [&str; 9] = [
     "kube_repository",
 ];
 
+/// Returns the option with which kubeadm ignores its preflight checks of these names.
+pub(crate) fn ignoring_checks(names: &[String]) -> String {
+    format!(
+        "-e {}",
+        quoted(&serde_json::json!({"kubeadm_ignore_preflight_errors": names}).to_string())
+    )
+}
+
 /// Returns these options for a shell, each with a space before it. `common` are the common options as JSON.
 pub(crate) fn repeated_options(common: &Json) -> String {
     let mut words = Vec::new();

@@ -13,6 +13,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 
 use super::bootstrap::{ReadyAgent, read_frame};
 use super::channel::{Input, Link, Output, Process, Stderr};
+use super::relay::Relay;
 use super::ssh::{self, unreachable};
 use super::{ConnectionError, DownloadError};
 use kup_host::agent::protocol::{
@@ -55,6 +56,7 @@ struct Shared {
     /// Address of the host, for the debug log.
     address: String,
     state: Mutex<State>,
+    relay: Arc<Relay>,
 }
 
 #[derive(Debug, Default)]
@@ -74,8 +76,10 @@ struct Waiting {
 impl Agent {
     pub(crate) fn new(greeted: ReadyAgent, link: Link, address: &str) -> Self {
         let ReadyAgent { channel, stderr, hello } = greeted;
-        let shared = Arc::new(Shared { address: address.to_owned(), state: Mutex::default() });
         let (frames, queue) = mpsc::channel(QUEUE);
+        let relay = Relay::new(&frames);
+        let shared =
+            Arc::new(Shared { address: address.to_owned(), state: Mutex::default(), relay });
 
         tracing::debug!(host = address, user = hello.user, "agent started");
         if tracing::enabled!(tracing::Level::DEBUG) {
@@ -89,6 +93,7 @@ impl Agent {
         let reading = Arc::clone(&shared);
         tokio::spawn(async move {
             read(channel.stdout, &reading).await;
+            reading.relay.end();
             let asked_to = *close.borrow();
             let process = channel.process;
             let why = match asked_to {
@@ -210,6 +215,12 @@ impl Agent {
         active.settled = true;
         writer.flush().await?;
         Ok(reply.unwrap_or_else(stopped))
+    }
+
+    /// Returns a local port that leads through the agent to an address as seen from the host.
+    pub(super) async fn forward(&self, host: &str, port: u16) -> Result<u16, ConnectionError> {
+        let local = self.shared.relay.forward(host, port).await;
+        local.map_err(|error| ConnectionError::Agent(format!("cannot open a local port: {error}")))
     }
 
     /// Writes a line to the log of the host, if it has one.
@@ -441,6 +452,10 @@ async fn read(mut stdout: BufReader<Output>, shared: &Shared) {
                 if let Some(to) = to {
                     let _ = to.send(data.to_vec()).await;
                 }
+            }
+            Kind::Stream => {
+                let Ok((id, data)) = split_data(&payload) else { return };
+                shared.relay.receive(id, data);
             }
             Kind::Debug => {
                 let line = String::from_utf8_lossy(&payload).replace(char::is_control, " ");

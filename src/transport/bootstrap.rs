@@ -116,7 +116,7 @@ async fn converse(
     let errors = stderr.text();
     let errors =
         if errors.trim().is_empty() { String::new() } else { format!(" ({})", errors.trim()) };
-    Err(ConnectionError::Agent(format!("Cannot start the agent: {reason}{errors}")))
+    Err(cannot_start(&format!("{reason}{errors}")))
 }
 
 async fn load(payload: &Payload, gzip: bool) -> Result<Arc<Vec<u8>>, ConnectionError> {
@@ -218,5 +218,13 @@ async fn start_error(link: &Link, channel: Channel, stderr: &Stderr) -> Connecti
     };
     let errors = stderr.text();
     let colon = if errors.trim().is_empty() { "" } else { ": " };
-    ConnectionError::Agent(format!("Cannot start the agent: {ended}{colon}{}", errors.trim()))
+    cannot_start(&format!("{ended}{colon}{}", errors.trim()))
+}
+
+fn cannot_start(reason: &str) -> ConnectionError {
+    let hint = match reason.contains("Operation not permitted") {
+        true => "\nhint: if the host runs fapolicyd, allow the agent: see docs/reference/rights.md",
+        false => "",
+    };
+    ConnectionError::Agent(format!("Cannot start the agent: {reason}{hint}"))
 }

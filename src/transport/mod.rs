@@ -12,6 +12,7 @@ mod payload;
 mod pool;
 mod privilege;
 mod raw;
+mod relay;
 mod ssh;
 
 use std::path::PathBuf;

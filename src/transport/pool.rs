@@ -125,37 +125,23 @@ impl Pool {
         raw::run(&self.link(endpoint).await?, target, command, stdin).await
     }
 
-    /// Forwards a local port to an address as seen from the host, until the pool is closed; returns
-    /// the local host and port.
+    /// Forwards a local port to an address as seen from the host, until the pool is closed; returns the local host and port.
+    /// If sshd refuses that, the agent of `target` carries the connections.
     pub async fn forward(
         &self,
         endpoint: &Endpoint,
+        target: Option<&Become>,
         host: &str,
         port: u16,
     ) -> Result<(String, u16), ConnectionError> {
-        match self.link(endpoint).await? {
-            Link::Local(_) => Ok((host.to_owned(), port)),
-            Link::Ssh(master) => {
-                Ok(("127.0.0.1".to_owned(), master.forward_port(host, port).await?))
-            }
-        }
-    }
-
-    /// Forwards like [`Pool::forward`], but from a socket in a directory that other users cannot
-    /// access. Supported only over SSH.
-    pub async fn forward_socket(
-        &self,
-        endpoint: &Endpoint,
-        host: &str,
-        port: u16,
-    ) -> Result<PathBuf, ConnectionError> {
-        match self.link(endpoint).await? {
-            Link::Local(_) => Err(ConnectionError::Agent(
-                "cannot forward a socket over a local connection: use the address directly"
-                    .to_owned(),
-            )),
-            Link::Ssh(master) => master.forward_socket(host, port).await,
-        }
+        let Link::Ssh(master) = self.link(endpoint).await? else {
+            return Ok((host.to_owned(), port));
+        };
+        let local = match master.forward_port(host, port).await? {
+            Some(local) => local,
+            None => self.agent(endpoint, target).await?.forward(host, port).await?,
+        };
+        Ok(("127.0.0.1".to_owned(), local))
     }
 
     /// Returns a directory of this run that other users cannot access. It is deleted with the pool, or by the next run.
@@ -497,7 +483,7 @@ mod tests {
         };
         movable(pool.agent(&endpoint, None));
         movable(pool.raw(&endpoint, None, "true", b""));
-        movable(pool.forward(&endpoint, "127.0.0.1", 6443));
+        movable(pool.forward(&endpoint, None, "127.0.0.1", 6443));
         movable(pool.close());
     }
 }

@@ -189,7 +189,10 @@ impl PrivilegedCommand {
 
     /// Removes the password prompt from the output on stderr.
     pub(super) fn without_prompt(&self, text: &str) -> String {
-        text.replace(&self.prompt, "")
+        let of_sudo_rs = format!("[sudo: {}] Password:", self.prompt);
+        text.replace(&format!("{of_sudo_rs} "), "")
+            .replace(&of_sudo_rs, "")
+            .replace(&self.prompt, "")
     }
 }
 

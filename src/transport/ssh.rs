@@ -26,6 +26,8 @@ const AUTHENTICATION: Duration = Duration::from_secs(60);
 const DROPPED_RETRIES: u32 = 3;
 /// Maximum delay in seconds between retries configured by `ansible_ssh_retries`.
 const LONGEST_PAUSE: u64 = 30;
+/// Time for sshd to refuse a forwarded connection.
+const PROBE: Duration = Duration::from_secs(5);
 /// Maximum length of ssh's messages in errors, in characters.
 const MAX_MESSAGE: usize = 4096;
 
@@ -34,12 +36,13 @@ const MAX_MESSAGE: usize = 4096;
 pub(crate) struct Master {
     session: Arc<Session>,
     log: PathBuf,
-    directory: PathBuf,
-    /// Forwarded local ports, by target host and port.
-    forwarded: Mutex<HashMap<(String, u16), u16>>,
+    /// The program of ssh.
+    program: PathBuf,
+    /// Forwarded local ports, by target host and port; `None` if sshd has not connected to the target.
+    forwarded: Mutex<HashMap<(String, u16), Option<u16>>>,
     /// True once something was forwarded: tunnels are in use without a reference to the master.
     tunnels: AtomicBool,
-    /// Directory that contains `folder`.
+    /// Directory that contains that of the control socket.
     _runtime: Arc<TempDir>,
 }
 
@@ -111,23 +114,38 @@ impl Master {
         unreachable(words.as_deref().unwrap_or(otherwise), LOST)
     }
 
-    /// Forwards a local port to an address as seen from the host. Later calls return the same port.
-    pub(crate) async fn forward_port(&self, host: &str, port: u16) -> Result<u16, ConnectionError> {
+    /// Forwards a local port to an address as seen from the host. Later calls return the same port. Returns
+    /// `None` if sshd does not connect to it.
+    pub(crate) async fn forward_port(
+        &self,
+        host: &str,
+        port: u16,
+    ) -> Result<Option<u16>, ConnectionError> {
+        self.tunnels.store(true, Ordering::Relaxed);
         let mut forwarded = self.forwarded.lock().await;
         let to = (host.to_owned(), port);
         if let Some(local) = forwarded.get(&to) {
             return Ok(*local);
         }
+        if self.is_refused(host, port).await {
+            forwarded.insert(to, None);
+            return Ok(None);
+        }
+
         // Another process may take the port before ssh binds it; then try another port.
         let mut last = String::new();
         for _ in 0..5 {
             let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|l| l.local_addr());
             let local =
                 free.map_err(|e| unreachable(&format!("cannot find a free local port: {e}"), ""))?;
-            match self.forward(local.into(), host, port).await {
+            match self
+                .session
+                .request_port_forward(ForwardType::Local, local, Socket::new(host, port))
+                .await
+            {
                 Ok(()) => {
-                    forwarded.insert(to, local.port());
-                    return Ok(local.port());
+                    forwarded.insert(to, Some(local.port()));
+                    return Ok(Some(local.port()));
                 }
                 Err(error) => last = error.to_string(),
             }
@@ -135,22 +153,18 @@ impl Master {
         Err(self.lost(&format!("cannot forward a port to {host}:{port}: {last}")).await)
     }
 
-    /// Forwards a socket in the private directory to an address as seen from the host.
-    pub(crate) async fn forward_socket(
-        &self,
-        host: &str,
-        port: u16,
-    ) -> Result<PathBuf, ConnectionError> {
-        let path = self.directory.join(format!("f{:08x}", rand::random::<u32>()));
-        match self.forward(path.clone().into(), host, port).await {
-            Ok(()) => Ok(path),
-            Err(e) => Err(self.lost(&format!("cannot forward to {host}:{port}: {e}")).await),
-        }
-    }
+    /// Opens one connection to an address. ssh accepts each forwarding of a local port; sshd refuses only its connections.
+    async fn is_refused(&self, host: &str, port: u16) -> bool {
+        let mut ssh = Command::new(&self.program);
+        // Without the master, ssh must not make a connection of its own.
+        ssh.args(["-F", "/dev/null", "-o", "ProxyCommand=false", "-S"])
+            .arg(self.session.control_socket());
+        ssh.arg("-W").arg(format!("[{host}]:{port}")).arg("master");
+        ssh.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
 
-    async fn forward(&self, from: Socket<'_>, host: &str, port: u16) -> Result<(), openssh::Error> {
-        self.tunnels.store(true, Ordering::Relaxed);
-        self.session.request_port_forward(ForwardType::Local, from, Socket::new(host, port)).await
+        let status =
+            tokio::time::timeout(PROBE, ssh.process_group(0).kill_on_drop(true).status()).await;
+        status.is_ok_and(|status| !status.is_ok_and(|status| status.success()))
     }
 }
 
@@ -244,12 +258,12 @@ async fn connect(
         Ok(status) => status.map_err(not_started)?,
     };
     if status.success() {
-        let path = directory.path().to_owned();
+        let program = endpoint.ssh.clone();
         let session = Arc::new(Session::new_native_mux(directory));
         let _runtime = Arc::clone(runtime);
         let forwarded = Mutex::default();
         let tunnels = AtomicBool::new(false);
-        return Ok(Ok(Master { session, log, directory: path, forwarded, tunnels, _runtime }));
+        return Ok(Ok(Master { session, log, program, forwarded, tunnels, _runtime }));
     }
     let words = [read_messages(&log), read_messages(&directory.path().join("stderr"))];
     let words = words.into_iter().find(|text| !text.is_empty());

@@ -3,22 +3,21 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::json;
 
 use super::edits::Plan;
 use super::edits::edit_plan;
-use super::precheck::{self, FINDINGS_WIDTH, Finding, Ignore, Report};
+use super::precheck::{self, FINDINGS_WIDTH, Found, Ignore, Report};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::Api;
-use kup_host::module_utils::args::HostPath;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::edits_host::{EditsHost, Packages};
+use kup_host::node::edits_host::EditsHost;
 use kup_host::node::emulation::Step;
 use kup_host::version::Version;
 
@@ -51,21 +50,13 @@ pub(crate) struct KeepEdits {
     step: Step,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct Kept {
-    /// Findings about the edits, as `precheck` returns them.
-    findings: Vec<Finding>,
-    /// The findings, one line each.
-    lines: Vec<String>,
-}
-
 impl Action for KeepEdits {
     const DECLARATION: Declaration =
         Declaration::new("keep_edits", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
             .step();
     const ONCE: bool = true;
     const NAMES_CLUSTER: bool = true;
-    const RESULTS: &'static [SchemaOf] = &[schema_of::<Kept>];
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Found>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let target = self.version;
@@ -74,10 +65,8 @@ impl Action for KeepEdits {
         let settings = edit_plan::settings(keep, &self.drop, self.patches.as_ref(), self.step)?;
         let api = cluster::api(context).await?;
         let hosts = cluster::hosts_in(context, "ansible_play_hosts");
-        let package =
-            self.package_version.map_or_else(|| format!("{target}-*"), |version| version.0);
-        let folder = self.folder.map(|folder| HostPath(folder.into()));
-        let packages = Packages { version: package, programs: self.programs, folder };
+        let packages =
+            edit_plan::packages(target, self.package_version, self.programs, self.folder);
         // In check mode, the target's kubeadm is not downloaded.
         let packages = Some(&packages).filter(|_| !context.check);
 
@@ -97,8 +86,7 @@ impl Action for KeepEdits {
             Ok(plan) => store(context, &api, plan).await?,
             Err(_) => false,
         };
-        let lines: Vec<_> = report.findings.iter().map(Finding::line).collect();
-        Ok(Outcome::changed(changed).with_output(&Kept { findings: report.findings, lines }))
+        Ok(Outcome::changed(changed).with_output(&Found::new(report.findings)))
     }
 }
 

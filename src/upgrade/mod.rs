@@ -11,6 +11,7 @@ pub(crate) mod path;
 mod plan;
 pub(crate) mod playbooks;
 pub(crate) mod precheck;
+mod preflight;
 pub(crate) mod procedures;
 pub(crate) mod repair;
 mod rollback;
@@ -46,6 +47,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<precheck::action::Precheck>(),
     spec::<precheck::convert::K8sConvert>(),
     spec::<precheck::drain_plan::DrainPlan>(),
+    spec::<preflight::KubeadmPreflight>(),
     spec::<repair::certificate_plan::CertificatePlan>(),
     spec::<repair::etcd_cluster::EtcdCluster>(),
     spec::<repair::join::ControlPlaneJoin>(),

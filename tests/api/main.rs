@@ -10,6 +10,7 @@ mod docs;
 mod drains;
 mod gates;
 mod health;
+mod kubeadm;
 mod kured;
 mod locks;
 mod maintenance;

@@ -10,7 +10,7 @@ use crate::support::run::Run;
 use crate::support::test::Test;
 
 /// Label of a pod that a drain has released from its ReplicaSet.
-const RELEASED: &str = "kup-play.dev/released";
+const RELEASED: &str = "pod-template-hash.kup-play.dev/released";
 
 /// An autoscaler, which would undo a change of the Deployment's replicas.
 const AUTOSCALER: &str = "
@@ -121,6 +121,22 @@ fn released_pod_is_restored_by_next_run_after_kill() {
     user.tasks("w1", "- lock_cluster:").run();
 
     assert_pod_restored(&cluster, &pod);
+}
+
+#[test]
+fn pod_that_an_earlier_release_has_released_is_restored() {
+    let cluster = Cluster::start();
+    let user = cluster.user();
+    let (mut run, pod) = start_until_release(&cluster, &user);
+    run.kill();
+    let hash = cluster.get(Kind::POD, &pod.name)["metadata"]["labels"][RELEASED].take();
+    let labels = json!({RELEASED: null, "kup-play.dev/released": hash});
+    cluster.patch(Kind::POD, &pod.name, json!({"metadata": {"labels": labels}}));
+
+    user.tasks("w1", "- lock_cluster:").run();
+
+    assert_pod_restored(&cluster, &pod);
+    assert_eq!(cluster.get(Kind::POD, &pod.name)["metadata"]["labels"]["pod-template-hash"], hash);
 }
 
 #[test]

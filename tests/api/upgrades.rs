@@ -10,7 +10,7 @@ use crate::support::versions::new;
 const FAULTS: [(&str, &str, usize); 5] = [
     ("w1", "host_state", 0),
     ("cp1", "etcd_snapshot", 0),
-    ("cp1", "kubeadm", 1),
+    ("cp1", "kubeadm", 0),
     ("w1", "kubeadm", 0),
     ("w1", "systemd", 0),
 ];

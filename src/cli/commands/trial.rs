@@ -25,7 +25,7 @@ const QUESTION: Question = Question {
 /// Starts a version on a copy of the cluster, and finds what would not work after an upgrade.
 ///
 /// etcd and the API server of the version run on a copy of etcd's data, isolated in the memory of the first control
-/// plane. The cluster is only read, and nothing remains on the host except the pulled images.
+/// plane, and its kubeadm checks each host. The cluster is only read, and nothing remains on the host except the pulled images.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play trial", version, args_override_self = false)]
 pub(super) struct Options {

@@ -5,3 +5,5 @@ pub(crate) mod module_docs;
 pub(crate) mod module_lists;
 #[cfg(test)]
 pub(crate) mod reference;
+#[cfg(test)]
+mod suggestions;

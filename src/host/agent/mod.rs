@@ -5,6 +5,7 @@
 mod external;
 pub mod job;
 pub mod protocol;
+mod relay;
 mod scratch;
 mod server;
 mod system_log;

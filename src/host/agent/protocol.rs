@@ -18,7 +18,7 @@ use crate::module_utils::Reply;
 
 /// Protocol version, raised whenever a frame changes its meaning. Both ends are the same program,
 /// so a mismatch is an error and is not negotiated.
-pub const VERSION: u32 = 4;
+pub const VERSION: u32 = 5;
 /// Line after which the frames begin.
 pub const GREETING: &str = "KUP-PLAY agent";
 /// Size of the pieces in which files are sent, in bytes.
@@ -99,6 +99,14 @@ pub struct Download {
     pub path: PathBuf,
 }
 
+/// A request of the controller for a TCP connection from the host.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Connect {
+    pub id: u64,
+    pub host: String,
+    pub port: u16,
+}
+
 /// Type of a frame, which determines its payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
@@ -128,6 +136,10 @@ pub enum Kind {
     Log = 11,
     /// From the controller: starts the debug log. From the agent: a line of it.
     Debug = 12,
+    /// From the controller: [`Connect`].
+    Connect = 13,
+    /// From either side: the ID of a connection and its next bytes; an empty piece ends this direction.
+    Stream = 14,
 }
 
 impl TryFrom<u8> for Kind {
@@ -147,6 +159,8 @@ impl TryFrom<u8> for Kind {
             10 => Self::Stop,
             11 => Self::Log,
             12 => Self::Debug,
+            13 => Self::Connect,
+            14 => Self::Stream,
             other => return Err(malformed(format!("unknown frame kind {other}"))),
         })
     }

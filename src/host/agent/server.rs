@@ -14,9 +14,10 @@ use std::time::{Duration, Instant};
 use serde_json::Value as Json;
 
 use super::protocol::{
-    CHUNK, Download, GREETING, Hello, Kind, PATIENCE, Request, Response, Sequence, VERSION,
-    data_frame, frame, json_frame, parse, read_frame, split_data, write_frame,
+    CHUNK, Connect, Download, GREETING, Hello, Kind, PATIENCE, Request, Response, Sequence,
+    VERSION, data_frame, frame, json_frame, parse, read_frame, split_data, write_frame,
 };
+use super::relay::Relays;
 use super::scratch::{Dirs, Scratch, private_file};
 use super::{system_log, task};
 use crate::debug_log;
@@ -154,6 +155,7 @@ struct Inbox<'a> {
     incoming: HashMap<u64, Incoming>,
     /// Threads that run the requests of a sequence one by one.
     sequences: HashMap<u64, Sender<Incoming>>,
+    relays: Relays,
 }
 
 /// A request that waits for its files.
@@ -168,7 +170,12 @@ struct Incoming {
 
 impl<'a> Inbox<'a> {
     fn new(agent: &'a Arc<Agent>) -> Self {
-        Self { agent, incoming: HashMap::new(), sequences: HashMap::new() }
+        Self {
+            agent,
+            incoming: HashMap::new(),
+            sequences: HashMap::new(),
+            relays: Relays::default(),
+        }
     }
 
     fn read(&mut self, input: &mut impl Read) -> io::Result<()> {
@@ -190,6 +197,11 @@ impl<'a> Inbox<'a> {
                     debug_log::start(move || DebugLines(Arc::clone(&agent)));
                 }
                 Kind::Download => self.download(parse(&payload)?),
+                Kind::Connect => self.connect(parse(&payload)?),
+                Kind::Stream => {
+                    let (id, data) = split_data(&payload)?;
+                    self.relays.write(id, data);
+                }
                 Kind::Ping => drop(self.agent.send(&data_frame(Kind::Pong, 0, &[])?)),
                 Kind::Hello | Kind::Response | Kind::Pong | Kind::Chunk => {
                     return Err(io::Error::other(format!("unexpected frame {kind:?}")));
@@ -269,6 +281,14 @@ impl<'a> Inbox<'a> {
             process::stop_task(id);
         }
         self.refuse(id, "the task was stopped".to_owned());
+    }
+
+    fn connect(&mut self, connect: Connect) {
+        let (agent, id) = (Arc::clone(self.agent), connect.id);
+        let send = move |data: &[u8]| {
+            data_frame(Kind::Stream, id, data).is_ok_and(|frame| agent.send(&frame))
+        };
+        self.relays.connect(connect, send);
     }
 
     fn download(&mut self, download: Download) {

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use rustix::process::{Flock, FlockType, fcntl_getlk};
+
 use super::process::{Output, Process, stop_requested};
 use super::{Context, Diff, Failure};
 use crate::deadline;
@@ -79,6 +81,16 @@ fn is_locked(stderr: &str) -> bool {
         "Unable to acquire the dpkg",
     ];
     !stderr.contains(FULL) && messages.iter().any(|text| stderr.contains(text))
+}
+
+/// Returns the name and the ID of the process that holds the lock of dpkg.
+pub fn lock_holder() -> Option<String> {
+    let file = std::fs::File::open("/var/lib/dpkg/lock-frontend").ok()?;
+    let process = fcntl_getlk(&file, &Flock::from(FlockType::WriteLock)).ok()??.pid?;
+    let process = process.as_raw_nonzero();
+
+    let name = std::fs::read_to_string(format!("/proc/{process}/comm")).unwrap_or_default();
+    Some(format!("{} (process {process})", name.trim()))
 }
 
 /// Returns the versions of those packages that are installed.
@@ -168,12 +180,14 @@ pub fn explain(what: &str, output: &Output) -> Failure {
     let full = matching_lines(&|line| line.contains(FULL));
     let locked = matching_lines(&is_locked);
     // The error only says that the repository is not signed.
-    let key = matching_lines(&|line| line.starts_with("W:") && is_about_key(line));
+    let is_of_signature =
+        |line: &str| is_about_key(line) || line.contains("GPG error") || line.contains("OpenPGP");
+    let key = matching_lines(&|line| line.starts_with("W:") && is_of_signature(line));
     let is_unsigned = !key.is_empty() && lines().any(|line| line.contains("is not signed"));
     let why = if !full.is_empty() {
         full
     } else if !locked.is_empty() {
-        format!("{locked}\nhint: wait until that process has ended, or increase lock_timeout")
+        format!("{locked}\nhint: wait until that process has ended")
     } else if let Some(reason) = key.split("; ").next().filter(|_| is_unsigned) {
         reason.to_owned()
     } else {
@@ -280,8 +294,17 @@ mod tests {
         assert_eq!(
             explain("no hold", &output).msg,
             "no hold: dpkg frontend lock was locked by another process with pid 7\n\
-             hint: wait until that process has ended, or increase lock_timeout"
+             hint: wait until that process has ended"
         );
+    }
+
+    #[test]
+    fn reason_for_a_refused_signature_is_shown() {
+        let stderr = "W: OpenPGP signature verification failed: http://a InRelease: Policy rejected packet type\n\
+            E: The repository 'http://a InRelease' is not signed.\n";
+        let output = Output { rc: 100, stderr: stderr.to_owned(), ..Output::default() };
+
+        assert!(explain("no update", &output).msg.ends_with("Policy rejected packet type"));
     }
 
     #[test]

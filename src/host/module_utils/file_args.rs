@@ -18,7 +18,7 @@ const UNSAFE_WRITES: &str = "unsafe_writes";
 /// Parts of an SELinux context, in the order in which they are written.
 const CONTEXT: [&str; 4] = ["seuser", "serole", "setype", "selevel"];
 
-const XATTR: &str = "security.selinux";
+pub const SELINUX_LABEL: &str = "security.selinux";
 
 /// Removes these arguments from those of a module and returns them.
 pub fn take(arguments: &mut Json) -> Map<String, Json> {
@@ -59,7 +59,7 @@ fn context(given: &Map<String, Json>, path: &Path, check: bool) -> Result<bool, 
         return Ok(false);
     }
     let mut value = vec![0; 1024];
-    let length = rustix::fs::getxattr(path, XATTR, &mut value)
+    let length = rustix::fs::getxattr(path, SELINUX_LABEL, &mut value)
         .map_err(|error| files::cannot("read the SELinux context of", path, &error.into()))?;
     let old = String::from_utf8_lossy(value.get(..length).unwrap_or_default())
         .trim_end_matches('\0')
@@ -69,7 +69,7 @@ fn context(given: &Map<String, Json>, path: &Path, check: bool) -> Result<bool, 
         return Ok(false);
     }
     if !check {
-        rustix::fs::setxattr(path, XATTR, new.as_bytes(), rustix::fs::XattrFlags::empty())
+        rustix::fs::setxattr(path, SELINUX_LABEL, new.as_bytes(), rustix::fs::XattrFlags::empty())
             .map_err(|error| files::failed("set selinux context failed", path, &error.into()))?;
     }
     Ok(true)

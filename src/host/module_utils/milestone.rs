@@ -1,6 +1,6 @@
 //! Milestones of an upgrade, which modules report next to their results.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -57,6 +57,12 @@ pub enum Milestone {
     ApiOutage {
         seconds: f64,
     },
+    /// kubeadm's preflight checks have failed. It passes them if it ignores these, which include those that it did.
+    FailedChecks {
+        names: Vec<String>,
+    },
+    /// The task has failed because of what an earlier one has found, so a resumed run would fail again.
+    NewRunNeeded,
     /// A step has run without one of its protections.
     Unprotected(Unprotected),
     /// The controller has a backup of the cluster.
@@ -68,6 +74,17 @@ pub enum Milestone {
 }
 
 impl Milestone {
+    /// Returns the milestone for the names of failed checks, if there are any.
+    pub fn failed_checks(
+        failed: impl IntoIterator<Item = String>,
+        ignored: &[String],
+    ) -> Option<Self> {
+        let mut names: BTreeSet<_> = failed.into_iter().collect();
+        names.first()?;
+        names.extend(ignored.iter().cloned());
+        Some(Self::FailedChecks { names: names.into_iter().collect() })
+    }
+
     /// Returns the milestones of a task that may have replaced these packages.
     pub fn packages(
         before: &BTreeMap<String, String>,

@@ -165,6 +165,10 @@ impl Outcome {
 }
 
 impl Failure {
+    pub fn with_milestones(self, milestones: impl IntoIterator<Item = Milestone>) -> Self {
+        Self { milestones: self.milestones.into_iter().chain(milestones).collect(), ..self }
+    }
+
     pub fn new(msg: impl Into<String>) -> Self {
         Self { msg: msg.into(), ..Self::default() }
     }

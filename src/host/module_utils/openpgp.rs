@@ -1,5 +1,5 @@
 //! Fingerprints and expiry dates of public OpenPGP keys (RFC 4880). Hosts need not have gpg. Signatures are not verified
-//! here: apt does that, and ignores whatever the key itself has not signed.
+//! here: the package manager does that, and ignores whatever the key itself has not signed.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -12,6 +12,7 @@ const END: &str = "-----END PGP PUBLIC KEY BLOCK-----";
 /// Tags of packets.
 const SIGNATURE: u8 = 2;
 const PUBLIC_KEY: u8 = 6;
+const SUBKEY: u8 = 14;
 /// Types of subpackets in a signature.
 const CREATED: u8 = 2;
 const LIFETIME: u8 = 9;
@@ -25,10 +26,31 @@ pub struct Key {
     pub fingerprint: String,
     /// Seconds since the Unix epoch.
     pub expires: Option<i64>,
-    packets: Vec<u8>,
+    parts: Vec<Part>,
     created: i64,
     /// Time of the latest signature by the key itself.
     signed: i64,
+}
+
+/// The key itself, a name or a subkey, with its signatures.
+#[derive(Clone, Debug, PartialEq)]
+struct Part {
+    subject: Packet,
+    signatures: Vec<Packet>,
+}
+
+#[derive(Clone, Debug)]
+struct Packet {
+    tag: u8,
+    /// It has several notations.
+    header: Vec<u8>,
+    body: Vec<u8>,
+}
+
+impl PartialEq for Packet {
+    fn eq(&self, other: &Self) -> bool {
+        (self.tag, &self.body) == (other.tag, &other.body)
+    }
 }
 
 /// Returns the keys in a file, with or without ASCII armor; `None` if it has something else.
@@ -42,19 +64,26 @@ pub fn read(file: &[u8]) -> Option<Vec<Key>> {
             keys.push(Key::new(body)?);
         }
         let key = keys.last_mut()?;
+        let header = rest[..rest.len() - after.len() - body.len()].to_vec();
+        let packet = Packet { tag, header, body: body.to_vec() };
         if tag == SIGNATURE {
             key.add_signature(body);
+            key.parts.last_mut()?.signatures.push(packet);
+        } else {
+            key.parts.push(Part { subject: packet, signatures: Vec::new() });
         }
-        key.packets.extend(&rest[..rest.len() - after.len()]);
         rest = after;
     }
     Some(keys).filter(|keys| !keys.is_empty())
 }
 
-/// Returns a file with these keys, in the format of `like`.
-pub fn write(keys: &[Key], like: &[u8]) -> Vec<u8> {
-    let binary: Vec<u8> = keys.iter().flat_map(|key| key.packets.clone()).collect();
-    if !is_armored(like) {
+/// Returns a file with these keys.
+pub fn write(keys: &[Key], has_armor: bool) -> Vec<u8> {
+    let parts = keys.iter().flat_map(|key| &key.parts);
+    let packets = parts.flat_map(|part| std::iter::once(&part.subject).chain(&part.signatures));
+    let binary: Vec<u8> =
+        packets.flat_map(|packet| [&*packet.header, &*packet.body].concat()).collect();
+    if !has_armor {
         return binary;
     }
     let lines: String = binary.chunks(48).map(|chunk| STANDARD.encode(chunk) + "\n").collect();
@@ -65,7 +94,7 @@ pub fn write(keys: &[Key], like: &[u8]) -> Vec<u8> {
     .into_bytes()
 }
 
-fn is_armored(file: &[u8]) -> bool {
+pub fn is_armored(file: &[u8]) -> bool {
     file.windows(BEGIN.len()).any(|window| window == BEGIN.as_bytes())
 }
 
@@ -141,6 +170,24 @@ impl Key {
         Some(Self { fingerprint, created: number(body.get(1..)?, 4)?.0 as i64, ..Self::default() })
     }
 
+    /// Returns this copy with the signatures and subkeys of an earlier one. Sequoia judges a key as of the time of a repository's
+    /// signature, and needs the self-signature from then.
+    pub fn with_signatures_of(&self, earlier: &Self) -> Self {
+        let mut merged = self.clone();
+        for old in &earlier.parts {
+            match merged.parts.iter_mut().find(|part| part.subject == old.subject) {
+                Some(part) => {
+                    let missing =
+                        old.signatures.iter().filter(|old| !part.signatures.contains(old));
+                    part.signatures.extend(missing.cloned().collect::<Vec<_>>());
+                }
+                None if old.subject.tag == SUBKEY => merged.parts.push(old.clone()),
+                None => {}
+            }
+        }
+        merged
+    }
+
     /// The latest signature of the key about itself sets its lifetime.
     fn add_signature(&mut self, body: &[u8]) -> Option<()> {
         let [4, 0x10..=0x13 | 0x1f, _, _, rest @ ..] = body else { return None };
@@ -183,9 +230,18 @@ mod tests {
     }
 
     #[test]
+    fn merged_key_has_both_signatures_and_the_later_date() {
+        let [old, new] = [EXPIRED, EXTENDED].map(|file| read(file).expect("a key").remove(0));
+
+        let merged = read(&write(&[new.with_signatures_of(&old)], false)).expect("a key").remove(0);
+
+        assert_eq!((merged.parts[1].signatures.len(), merged.expires), (2, new.expires));
+    }
+
+    #[test]
     fn keys_are_written_as_gpg_writes_them() {
         for file in [EXPIRED, EXTENDED] {
-            assert_eq!(write(&read(file).expect("a key"), file), file);
+            assert_eq!(write(&read(file).expect("a key"), is_armored(file)), file);
         }
         assert_eq!(read(b"<html>Not found</html>"), None);
     }
@@ -196,7 +252,7 @@ mod tests {
             let mut file = EXPIRED.to_vec();
             file[index] = byte;
             if let Some(keys) = read(&file[..length]) {
-                prop_assert_eq!(write(&keys, &[]), &file[..length]);
+                prop_assert_eq!(write(&keys, false), &file[..length]);
             }
         }
     }

@@ -8,9 +8,7 @@ use super::edits::patches::Patches;
 use super::edits::record::Record;
 use super::edits::survey::{Question, Survey};
 use super::layout::Root;
-use super::new_kubeadm::NewKubeadm;
-use crate::module_utils::args::HostPath;
-use crate::module_utils::programs::{Settings, Source};
+use super::new_kubeadm::{NewKubeadm, Packages};
 use crate::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
@@ -29,12 +27,8 @@ pub struct EditsHost {
     /// Patches to store.
     #[serde(default)]
     patches: Patches,
-    /// Version of the target's packages. If it is given, the target's kubeadm checks the plan.
-    package_version: Option<String>,
-    /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
-    programs: Option<Source>,
-    /// Directory with the host's saved states, as in `kube_packages`.
-    folder: Option<HostPath>,
+    /// The target's packages. If they are given, its kubeadm checks the plan.
+    packages: Option<Packages>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -48,14 +42,6 @@ enum State {
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Answer<T> {
     pub answer: T,
-}
-
-/// The arguments with which a host finds the target's kubeadm.
-#[derive(Clone, Debug)]
-pub struct Packages {
-    pub version: String,
-    pub programs: Option<Source>,
-    pub folder: Option<HostPath>,
 }
 
 impl Module for EditsHost {
@@ -87,11 +73,7 @@ impl EditsHost {
         wanted: Wanted,
         packages: Option<Packages>,
     ) -> Call<Answer<Keeping>> {
-        let mut module = Self { wanted, ..Self::new(State::Planned, question) };
-        if let Some(Packages { version, programs, folder }) = packages {
-            module = Self { package_version: Some(version), programs, folder, ..module };
-        }
-        Call::new(&module)
+        Call::new(&Self { wanted, packages, ..Self::new(State::Planned, question) })
     }
 
     /// Stores the patches. The answer tells whether that has changed the host.
@@ -105,9 +87,7 @@ impl EditsHost {
             question,
             wanted: Wanted::default(),
             patches: Patches::default(),
-            package_version: None,
-            programs: None,
-            folder: None,
+            packages: None,
         }
     }
 
@@ -121,12 +101,8 @@ impl EditsHost {
     }
 
     fn keeping(&self, context: &Context) -> Result<Keeping, Failure> {
-        let next = self.package_version.as_ref().and_then(|version| {
-            let folder = self.folder.as_deref();
-            let context = Settings::in_context(context, self.programs.clone(), folder, version);
-            // Without the target's repository, the check before kubeadm runs remains.
-            NewKubeadm::get(&context, version).ok()
-        });
+        // Without the target's repository, the check before kubeadm runs remains.
+        let next = self.packages.as_ref().and_then(|packages| packages.kubeadm(context).ok());
         let path = next.as_ref().map(NewKubeadm::path);
         self.wanted.plan(context, &self.question, path.as_deref())
     }

@@ -42,13 +42,19 @@ impl Module for EtcdDowngrade {
     );
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        self.convert_all(context, &LocalMember::find(context, Root::HOST, None, None))
+    }
+}
+
+impl EtcdDowngrade {
+    fn convert_all(&self, context: &Context, member: &LocalMember) -> Result<Outcome, Failure> {
         let version = &self.version.0;
         let target = Version::parse(&format!("{version}.0")).ok_or_else(|| {
             Failure::new(format!(
                 "invalid version '{version}': expected a minor version such as 3.5"
             ))
         })?;
-        if status(context).is_ok_and(|now| unconverted(&now, target).is_empty()) {
+        if status(context, member).is_ok_and(|now| unconverted(&now, target).is_empty()) {
             return Ok(Outcome::default());
         }
         if context.check {
@@ -58,7 +64,7 @@ impl Module for EtcdDowngrade {
         let time = Duration::from_secs(self.timeout.0.try_into().unwrap_or(0));
         wait::retry(Limit::new(time, PAUSE), || {
             // A kubelet that was just replaced restarts etcd once more.
-            let waiting = match convert(context, version, target) {
+            let waiting = match convert(context, member, version, target) {
                 Ok(members) if members.is_empty() => return Ok(Outcome::changed(true)),
                 Ok(members) => format!("waiting for {}", members.join(", ")),
                 Err(failure) => failure.msg,
@@ -68,20 +74,21 @@ impl Module for EtcdDowngrade {
     }
 }
 
-fn client(context: &Context) -> Result<Client, Failure> {
-    Client::in_pod(context, &LocalMember::find(context, Root::HOST, None, None))
-}
-
-fn status(context: &Context) -> Result<Json, Failure> {
-    client(context)?.json(context, &["endpoint", "status", "--cluster"])
+fn status(context: &Context, member: &LocalMember) -> Result<Json, Failure> {
+    Client::in_pod(context, member)?.json(context, &["endpoint", "status", "--cluster"])
 }
 
 /// Begins the conversion, unless that was done, and returns the members whose data are not converted yet.
-fn convert(context: &Context, version: &str, target: Version) -> Result<Vec<String>, Failure> {
-    let now = status(context)?;
+fn convert(
+    context: &Context,
+    member: &LocalMember,
+    version: &str,
+    target: Version,
+) -> Result<Vec<String>, Failure> {
+    let now = status(context, member)?;
     let left = unconverted(&now, target);
     if !left.is_empty() && !is_begun(&now, target) {
-        client(context)?.downgrade(context, version)?;
+        Client::in_pod(context, member)?.downgrade(context, version)?;
     }
     Ok(left)
 }
@@ -117,7 +124,54 @@ fn is_begun(status: &Json, target: Version) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::node::layout::ETCD;
+    use crate::node::testing::FakeNode;
     use serde_json::json;
+
+    /// Answers like etcd 3.6. The data are converted at the second query after the request, unless the file `stuck` exists.
+    const CTR: &str = r#"case "$*" in
+        *" list "*) echo etcd;;
+        *"downgrade enable 3.5"*) echo >>requests;;
+        *"endpoint status"*)
+            data=3.6.0 target=
+            [ -e requests ] && target=3.5.0 && { [ -e seen ] && [ ! -e stuck ] && data=3.5.0; touch seen; }
+            printf '[{"Endpoint": "a", "Status": {"storageVersion": "%s", "downgradeInfo": {"targetVersion": "%s"}}}]' \
+                $data "$target";;
+        esac"#;
+
+    fn node() -> FakeNode {
+        let node = FakeNode::new().with_program("ctr", CTR);
+        node.write_manifest(ETCD, "3.6.5-0", &["--trusted-ca-file=ROOT/pki/ca.crt"]);
+        for file in ["ca.crt", "healthcheck-client.crt", "healthcheck-client.key"] {
+            node.write(&format!("/pki/{file}"), "");
+        }
+        node
+    }
+
+    fn downgrade(node: &FakeNode, seconds: i64) -> Result<bool, Failure> {
+        let module = EtcdDowngrade { version: Text("3.5".to_owned()), timeout: Number(seconds) };
+        let member = LocalMember::from_manifest(node.root()).expect("a member");
+        Ok(module.convert_all(node.context(), &member)?.changed)
+    }
+
+    #[test]
+    fn conversion_is_requested_once_and_awaited() {
+        let node = node();
+
+        assert_eq!([downgrade(&node, 600), downgrade(&node, 600)], [Ok(true), Ok(false)]);
+
+        assert_eq!(node.read("requests").lines().count(), 1);
+    }
+
+    #[test]
+    fn member_that_is_not_converted_is_named() {
+        let node = node();
+        node.write("stuck", "");
+
+        let failure = downgrade(&node, 0).expect_err("must fail");
+
+        assert_eq!(failure.msg, "cannot convert the data of etcd to 3.5: waiting for a");
+    }
 
     /// Recorded from etcd 3.6.5 and 3.5.24, shortened.
     #[test]

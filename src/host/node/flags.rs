@@ -1,6 +1,6 @@
 //! Flags of the kubelet and of the control plane's components.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use serde_json::{Map, Value as Json, json};
@@ -133,8 +133,16 @@ fn items(flag: &Json) -> impl Iterator<Item = &str> {
     values(flag).flat_map(|value| value.split(','))
 }
 
+/// Returns the feature gates in a flag, each with its last value.
+fn gates(flag: &Json) -> BTreeMap<&str, &str> {
+    items(flag).map(|gate| gate.split_once('=').unwrap_or((gate, ""))).collect()
+}
+
 /// Returns whether a flag with the values `found` has the effect of one with the values `wanted`.
 pub(crate) fn is_in_effect(name: &str, wanted: &Json, found: &Json) -> bool {
+    if name == "feature-gates" {
+        return gates(wanted) == gates(found);
+    }
     if SETS.contains(&name) {
         return items(wanted).collect::<BTreeSet<_>>() == items(found).collect();
     }
@@ -182,6 +190,7 @@ mod tests {
         assert!(can_append("bind-address", &["127.0.0.1"], &["0.0.0.0"]));
         assert!(can_append("enable-admission-plugins", &["A"], &["B,A"]));
         assert!(!can_append("enable-admission-plugins", &["A"], &["B"]));
+        assert!(can_append("feature-gates", &["A=true"], &["A=false,B=true"]));
         assert!(can_append("authorization-mode", &["Node,RBAC"], &["Node,RBAC,Webhook"]));
         assert!(!can_append("authorization-mode", &["Node,RBAC"], &["Webhook,Node,RBAC"]));
         assert!(can_append("service-account-issuer", &["a"], &["a", "b"]));

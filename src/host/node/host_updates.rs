@@ -45,8 +45,8 @@ impl Module for HostUpdates {
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Updates>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
-        let manager = packages::of_host(context).filter(|_| self.state != State::Ignored);
-        let change = match manager {
+        let change = match packages::of_host(context) {
+            _ if self.state == State::Ignored => None,
             Some(manager) => {
                 if !context.check {
                     manager.refresh(context, &[], LOCK_TIMEOUT)?;
@@ -54,7 +54,12 @@ impl Module for HostUpdates {
                 let only_look = context.check || self.state == State::Listed;
                 manager.update(&Context { check: only_look, ..context.clone() })?
             }
-            None => None,
+            None => {
+                return Err(Failure::new(
+                    "cannot update the host: it has neither apt, dnf nor zypper\n\
+                     hint: set maintenance_packages: false, and update it with node_tasks",
+                ));
+            }
         };
         let available = change.is_some();
         let outcome =

@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 use serde_yaml::Mapping;
 
 use super::layout::Root;
-use super::new_kubeadm::NewKubeadm;
+use super::new_kubeadm::Packages;
 use super::static_pod;
 use crate::module_utils::args::{HostPath, Text};
 use crate::module_utils::files::cannot;
 use crate::module_utils::process::Process;
-use crate::module_utils::programs::{Settings, Source};
+use crate::module_utils::programs::Source;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
     schema_of,
@@ -53,9 +53,8 @@ impl Module for KubeImages {
         let version = format!("v{}", self.version.0.trim_start_matches('v'));
         let package = self.package_version.map(|version| version.0);
         let package = package.unwrap_or_else(|| format!("{}-*", &version[1..]));
-        let context =
-            Settings::in_context(context, self.programs, self.folder.as_deref(), &package);
-        let kubeadm = NewKubeadm::get(&context, &package)?;
+        let kubeadm = Packages { version: package, programs: self.programs, folder: self.folder }
+            .kubeadm(context)?;
         let mut list = Process::new(kubeadm.path()).args(["config", "images", "list"]);
         list = match self.configuration.filter(|text| !text.is_empty()) {
             Some(configuration) => {
@@ -68,7 +67,7 @@ impl Module for KubeImages {
             }
             None => list.arg("--kubernetes-version").arg(&version),
         };
-        let output = list.in_context(&context).run()?;
+        let output = list.in_context(context).run()?;
         if !output.success() {
             let reason = output.stderr.trim();
             return Err(Failure::new(format!("cannot list the images of {version}: {reason}")));
@@ -94,6 +93,8 @@ fn at_version(text: &str, version: &str) -> Result<Mapping, Failure> {
         return Err(wrong("it has no apiVersion"));
     }
     configuration.insert("kubernetesVersion".into(), version.into());
+    // None changes an image, and kubeadm would refuse those that it no longer knows.
+    configuration.remove("featureGates");
     Ok(configuration)
 }
 

@@ -80,7 +80,7 @@ impl Module for KubeRepository {
         }
         let mut outcome = Outcome::changed(!changes.is_empty());
         if outcome.changed && !context.check {
-            outcome = outcome.with_milestones([Milestone::Repository, Milestone::Begun]);
+            outcome = outcome.with_milestones([Milestone::Repository]);
         }
         let mut files = Vec::new();
         for Change { old, new } in changes {
@@ -220,9 +220,15 @@ impl Host<'_> {
     }
 
     fn missing(&self, available: &[String]) -> Failure {
-        let available = if available.is_empty() { "none".to_owned() } else { available.join(", ") };
+        let reason = match available {
+            [] => self
+                .manager
+                .unusable_repository(self.context)
+                .unwrap_or("available versions: none".to_owned()),
+            versions => format!("available versions: {}", versions.join(", ")),
+        };
         Failure::new(format!(
-            "the package repositories do not have kubeadm {}; available versions: {available}",
+            "the package repositories do not have kubeadm {}; {reason}",
             self.version
         ))
     }

@@ -1,27 +1,33 @@
 //! `kube_repository_key`: renews the key of the package repository of Kubernetes.
 
-use std::fs;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::module_utils::files::{cannot, write};
-use crate::module_utils::packages::{self, Apt, Expiry, PackageManager};
+use crate::module_utils::args::{Flag, Text};
+use crate::module_utils::packages::{self, KeyQuery};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
     schema_of,
 };
 
-/// Renews the key of apt's repository of Kubernetes if it has expired, or does so within a month. Downloads `Release.key`
-/// from the repository's own address, takes only the key with the same fingerprint, and changes only the keyring in
-/// `signed-by`. Does nothing if the repository has no later copy, or with other package managers.
-#[derive(Debug, Deserialize, JsonSchema)]
+/// Renews the key of the repository of Kubernetes for apt or dnf if it has expired, or does so within a month. Downloads it
+/// from the repository's own address and from those of the next three minor versions, takes only the key with the same
+/// fingerprint, and changes only the keyring in `signed-by`, or that key in the database of rpm. Does nothing if no
+/// repository has a later copy.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct KubeRepositoryKey {}
+pub(super) struct KubeRepositoryKey {
+    /// Another repository to ask, as `address` of `kube_repository`. Default: none.
+    pub repository: Option<Text>,
+    /// With apt, also trust keys with other fingerprints that these repositories offer, as at the first installation. dnf
+    /// does that by itself. Default: `false`.
+    #[serde(default)]
+    pub add_new: Flag,
+}
 
 #[derive(Serialize, JsonSchema)]
 struct Renewed {
-    /// Files whose key was renewed.
+    /// Files, or keys of rpm, that were renewed.
     files: Vec<String>,
 }
 
@@ -38,24 +44,21 @@ impl Module for KubeRepositoryKey {
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let mut files = Vec::new();
-        for Expiry { keyring, renewed, .. } in packages::expiring_keys(context)? {
-            let (path, Some(renewed)) = (&keyring.path, renewed) else { continue };
-            files.push(path.display().to_string());
-            if context.check {
-                continue;
+        let Some(manager) = packages::of_kubelet(context) else {
+            return Ok(Outcome::from_output(&Renewed { files }));
+        };
+        let repository = self.repository.as_ref().map(|address| address.0.as_str());
+
+        for keyring in manager.keyrings(context, KeyQuery::new(repository, self.add_new.0))? {
+            let renewed = match self.add_new.0 {
+                true => keyring.with_all_offered(),
+                false => keyring.expiry().and_then(|expiry| expiry.renewed),
+            };
+            let Some(file) = renewed else { continue };
+            if !context.check {
+                manager.store_keys(context, &keyring, &file)?;
             }
-            let before = fs::read(path).map_err(|error| cannot("read", path, &error))?;
-            write(path, &mut renewed.as_slice(), None, false)?;
-            // apt has the last word on whether the key has signed its own extension.
-            let sources = packages::Source::read_all("/".as_ref(), &Apt.source_files(context))?;
-            if let Err(failure) = Apt.available_from(context, &sources, &[]) {
-                write(path, &mut before.as_slice(), None, false)?;
-                return Err(Failure::new(format!(
-                    "cannot renew the key in {}: {}",
-                    path.display(),
-                    failure.msg
-                )));
-            }
+            files.push(keyring.name);
         }
         Ok(Outcome::changed(!files.is_empty()).with_output(&Renewed { files }))
     }

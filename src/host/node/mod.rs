@@ -9,6 +9,7 @@ pub mod edits_host;
 pub mod emulation;
 mod etcd;
 mod etcd_downgrade;
+pub mod etcd_flags;
 mod etcd_member;
 pub mod etcd_snapshot;
 pub mod etcd_status;
@@ -24,18 +25,19 @@ mod kube_packages;
 mod kube_repository;
 mod kube_repository_key;
 pub mod kube_versions;
-pub(crate) mod kubeadm;
+pub mod kubeadm;
 mod kubeconfig;
 pub mod kubectl;
 mod kubelet;
 pub mod kubelet_status;
 pub mod layout;
-mod new_kubeadm;
+pub mod new_kubeadm;
 pub mod node_certificates;
 mod node_files;
 pub mod node_probe;
 mod pki;
 pub mod precheck_host;
+mod proxy;
 mod rpm_hold;
 mod served;
 pub mod settings_host;
@@ -50,6 +52,7 @@ pub mod trial_host;
 mod upgrade_process;
 mod wait;
 
+pub use self::kubelet::runtime::has_instance_file;
 use crate::module_utils::Spec;
 use crate::modules::{OnHost, spec};
 
@@ -74,6 +77,7 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<kube_repository_key::KubeRepositoryKey>(),
     spec::<kube_versions::KubeVersions>(),
     spec::<kubeadm::Kubeadm>(),
+    spec::<kubeadm::PreflightHost>(),
     spec::<kubelet_status::KubeletStatus>(),
     spec::<node_certificates::KubeletHost>(),
     spec::<node_certificates::NodeCertificates>(),

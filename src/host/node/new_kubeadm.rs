@@ -1,22 +1,48 @@
 //! The target's kubeadm, before it is installed.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::os::fd::AsRawFd;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::module_utils::args::HostPath;
 use crate::module_utils::files::cannot;
+use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{Context, Failure, packages};
 
 /// The last program, with the version of its package. An upgrade needs it in several tasks, and the package manager takes
 /// a second each time. The open file outlives the task's directory, and ends with the agent.
 static LAST: Mutex<Option<(String, Arc<File>)>> = Mutex::new(None);
 
+/// The arguments with which a host finds the target's kubeadm.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Packages {
+    /// Version of the packages, with `*` as a wildcard.
+    pub version: String,
+    /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
+    pub programs: Option<Source>,
+    /// Directory with the host's saved states, as in `kube_packages`.
+    pub folder: Option<HostPath>,
+}
+
+impl Packages {
+    pub(super) fn kubeadm(&self, context: &Context) -> Result<NewKubeadm, Failure> {
+        let Self { version, programs, folder } = self;
+        NewKubeadm::get(
+            &Settings::in_context(context, programs.clone(), folder.as_deref(), version),
+            version,
+        )
+    }
+}
+
 pub(super) struct NewKubeadm(Arc<File>);
 
 impl NewKubeadm {
     /// Downloads and unpacks the package with this version, which can be a pattern.
-    pub(super) fn get(context: &Context, version: &str) -> Result<Self, Failure> {
+    fn get(context: &Context, version: &str) -> Result<Self, Failure> {
         let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, file)) = last.as_ref().filter(|(known, _)| known == version) {
             return Ok(Self(Arc::clone(file)));
@@ -27,6 +53,21 @@ impl NewKubeadm {
         let file = Arc::new(File::open(&path).map_err(|error| cannot("read", &path, &error))?);
         *last = Some((version.to_owned(), Arc::clone(&file)));
         Ok(Self(file))
+    }
+
+    /// Lets later tasks use the program that a trial has downloaded, without a change of the host's repositories.
+    pub(super) fn adopt(context: &Context, version: &str, program: &Path) -> Result<(), Failure> {
+        let path = context.scratch.join("kubeadm");
+        let copy = || {
+            fs::create_dir_all(&context.scratch)?;
+            fs::copy(program, &path)?;
+            File::open(&path)
+        };
+        let file = copy().map_err(|error| cannot("write", &path, &error))?;
+
+        *LAST.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some((version.to_owned(), Arc::new(file)));
+        Ok(())
     }
 
     pub(super) fn path(&self) -> PathBuf {

@@ -10,13 +10,20 @@ use crate::data_format::{self, FORMAT_ANNOTATION};
 use crate::pod::HASH;
 use crate::{Api, ApiError, CollectionPath, ObjectPath, Pod, Query, Resource};
 
-/// Label of a released pod, with the value that [`HASH`] had.
-const RELEASED: &str = "kup-play.dev/released";
+/// Label of a released pod, with the value that [`HASH`] had. Cilium leaves labels that begin with the name of that one out
+/// of a pod's identity.
+const RELEASED: &str = "pod-template-hash.kup-play.dev/released";
+/// Its name in 0.2.0 and before.
+const FORMERLY_RELEASED: &str = "kup-play.dev/released";
 /// Number of attempts to change a pod that others change too.
 const TRIES: usize = 5;
 
 pub fn is_released(pod: &Pod) -> bool {
-    pod.metadata.labels.get(RELEASED).is_some()
+    released_hash(&pod.metadata.labels).is_some()
+}
+
+fn released_hash(labels: &Json) -> Option<&str> {
+    labels[RELEASED].as_str().or_else(|| labels[FORMERLY_RELEASED].as_str())
 }
 
 /// Releases a pod. Its Deployment becomes its owner, or tools that prune objects without one would delete it.
@@ -43,7 +50,7 @@ pub(super) async fn release(
 /// The ReplicaSet is named as the controller at once. Until it would adopt the pod, a drain would refuse it as a bare one.
 pub(super) async fn restore(api: &Api, pod: &Json) -> Result<(), ApiError> {
     let Some(now) = running(api, pod).await? else { return Ok(()) };
-    let Some(hash) = now["metadata"]["labels"][RELEASED].as_str() else { return Ok(()) };
+    let Some(hash) = released_hash(&now["metadata"]["labels"]) else { return Ok(()) };
     data_format::check(&now)?;
     let Some(set) = replica_set(api, &now["metadata"], hash).await? else {
         // Its Deployment has been rolled out since, and nothing would ever end it.
@@ -55,7 +62,7 @@ pub(super) async fn restore(api: &Api, pod: &Json) -> Result<(), ApiError> {
     change(api, pod, |metadata| {
         let others = owners(metadata).filter(|it| it["kind"] != "Deployment");
         Some(json!({
-            "labels": {HASH: metadata["labels"].get(RELEASED)?, RELEASED: null},
+            "labels": {HASH: released_hash(&metadata["labels"])?, RELEASED: null, FORMERLY_RELEASED: null},
             "annotations": {FORMAT_ANNOTATION: null},
             "ownerReferences": others.chain([&owner]).collect::<Vec<_>>(),
         }))
@@ -67,10 +74,12 @@ pub(super) async fn restore(api: &Api, pod: &Json) -> Result<(), ApiError> {
 pub async fn restore_all(api: &Api, node: Option<&str>) -> Result<Vec<String>, ApiError> {
     let query = node.map(pod::on_node).transpose()?.unwrap_or_default();
     let mut restored = Vec::new();
-    for pod in api.list_brief(&pod::ALL, &query.with_labels(RELEASED)).await? {
-        if pod["metadata"].get("deletionTimestamp").is_none() {
-            restore(api, &pod).await?;
-            restored.push(pod::name(&pod));
+    for label in [RELEASED, FORMERLY_RELEASED] {
+        for pod in api.list_brief(&pod::ALL, &query.clone().with_labels(label)).await? {
+            if pod["metadata"].get("deletionTimestamp").is_none() {
+                restore(api, &pod).await?;
+                restored.push(pod::name(&pod));
+            }
         }
     }
     Ok(restored)

@@ -17,8 +17,11 @@ pub use cordon::{CORDONED_BEFORE, cordon, forget_cordon, uncordon};
 pub use pending_test::{Stage, TEST_LABEL, end_test, marked_for_test, record_test, require_test};
 
 use super::resources::Amounts;
-use super::{Api, ApiError, CollectionPath, Query};
+use super::{Api, ApiError, CollectionPath, ObjectPath, Query};
 use kup_host::version::Version;
+
+/// Annotation from which kubeadm takes the address of a node's container runtime before 1.34.
+pub const RUNTIME_ANNOTATION: &str = "kubeadm.alpha.kubernetes.io/cri-socket";
 
 static NODES: CollectionPath = CollectionPath::fixed("/api/v1/nodes");
 
@@ -113,6 +116,10 @@ pub struct Info {
 /// Lists all nodes.
 pub async fn all(api: &Api) -> Result<Vec<Node>, ApiError> {
     api.list_as(&NODES, &Query::default()).await
+}
+
+pub fn path(name: &str) -> Result<ObjectPath, ApiError> {
+    NODES.object(name)
 }
 
 /// Returns a node, or `None` if the cluster has none with this name.

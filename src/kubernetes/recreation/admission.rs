@@ -43,7 +43,7 @@ async fn ask_as(api: &Api, controller: &Controller) -> Admission {
     }
 }
 
-fn interpret(error: &ApiError, controller: &Controller) -> Admission {
+pub(super) fn interpret(error: &ApiError, controller: &Controller) -> Admission {
     const ABOUT_OTHER_THINGS: [&str; 6] = [
         "cannot create resource",
         "cannot impersonate",

@@ -58,9 +58,21 @@ impl Controller {
             next["metadata"]["generateName"] = format!("{}-", owner.name).into();
         }
 
-        let user = Some(format!("system:serviceaccount:kube-system:{account}"));
+        let user = Some(user_of(account));
         let ready = status["readyReplicas"].as_i64().or(status["ready"].as_i64());
         Ok(Some(Self { namespace, pod: next, is_exact, user, ready }))
+    }
+
+    /// Takes a Job that does not exist yet.
+    pub(super) fn from_new_job(job: &Json) -> Self {
+        let metadata = &job["metadata"];
+        let reference = json!({"apiVersion": "batch/v1", "kind": "Job", "controller": true,
+            "name": metadata["name"], "uid": metadata["uid"]});
+        let mut pod = new_pod(&job["spec"]["template"], json!([reference]));
+        pod["metadata"]["generateName"] = metadata["generateName"].clone();
+
+        let namespace = metadata["namespace"].as_str().unwrap_or_default().to_owned();
+        Self { namespace, pod, is_exact: true, user: Some(user_of("job-controller")), ready: None }
     }
 
     /// Takes the present pod for the next one.
@@ -79,6 +91,10 @@ impl Controller {
         }
         Ok(Some(Self { namespace, pod: next, is_exact: false, user: None, ready: None }))
     }
+}
+
+fn user_of(account: &str) -> String {
+    format!("system:serviceaccount:kube-system:{account}")
 }
 
 fn new_pod(template: &Json, owners: Json) -> Json {

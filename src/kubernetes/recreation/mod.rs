@@ -8,12 +8,13 @@ mod references;
 use kup_host::module_utils::glob;
 use kup_host::node::image_probe::{PullPolicy, Use};
 use serde::Deserialize;
+use serde_json::Value as Json;
 
 use self::admission::Admission;
 pub(crate) use self::admission::refuses_for_quota;
 pub use self::controller::Controller;
 pub use self::references::Objects;
-use crate::{Api, ApiError};
+use crate::{Api, ApiError, CollectionPath};
 
 /// Id of the finding about such pods. A drain accepts the outage of a workload for which it is ignored.
 pub const FINDING: &str = "pod-cannot-return";
@@ -83,6 +84,25 @@ pub async fn examine(
         .map(|own| Use { image: own.image, policy: own.image_pull_policy, has_credentials })
         .collect();
     Ok(outlook)
+}
+
+/// Sends a new Job through admission as a dry run, and then its pod. Returns the reason if one of them is refused.
+pub async fn refusal_of_job(api: &Api, job: &Json) -> Option<Hindrance> {
+    let namespace = job["metadata"]["namespace"].as_str();
+    let jobs = CollectionPath::new("batch/v1", namespace, "jobs").ok()?;
+    let answer = match api.post_dry(&jobs, job).await {
+        Ok(admitted) => admission::ask(api, &Controller::from_new_job(&admitted)).await,
+        Err(error) => admission::interpret(&error, &Controller::from_new_job(job)),
+    };
+
+    match answer {
+        Admission::Refused(hindrance) => Some(hindrance),
+        Admission::QuotaFull => Some(Hindrance {
+            reason: "a quota has no room for its pod".to_owned(),
+            is_certain: true,
+        }),
+        Admission::Admitted(_) | Admission::Unknown => None,
+    }
 }
 
 /// The workloads whose outage the user accepts.

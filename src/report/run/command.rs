@@ -34,6 +34,22 @@ fn is_of_command(start: &Start) -> bool {
 
 /// Returns the command of a run, without the name of the program.
 pub(super) fn command(start: &Start) -> String {
+    with_options(start, &[&[("-i", "/common/inventory")], &SELECTIONS[..]].concat())
+}
+
+/// Returns the command that starts a run anew, without the options that each command for its cluster needs.
+pub(super) fn repetition(start: &Start) -> String {
+    let step = start.extra_vars.iter().rev().find_map(|text| variable(text, &["upgrade_step"]));
+    let option = match step.filter(|step| step != "whole") {
+        Some(step) if is_of_command(start) => format!(" --{step}"),
+        Some(step) => format!(" -e upgrade_step={step}"),
+        None => String::new(),
+    };
+    with_options(start, &SELECTIONS) + &option
+}
+
+/// `options` has the names of options, and where they are stored.
+fn with_options(start: &Start, options: &[(&str, &str)]) -> String {
     let is_of_command = is_of_command(start);
     let mut words: Vec<String> = Vec::new();
     for path in &start.playbooks {
@@ -45,22 +61,22 @@ pub(super) fn command(start: &Start) -> String {
         });
     }
     let to = start.options["to"].as_str().map(str::to_owned);
-    let to = to.or_else(|| start.extra_vars.iter().rev().find_map(|text| target(text)));
+    let to = to.or_else(|| start.extra_vars.iter().rev().find_map(|text| variable(text, &TARGETS)));
     words.extend(to.into_iter().flat_map(|version| ["--to".to_owned(), quoted(&version)]));
-    for (option, place) in [("-i", "/common/inventory")].into_iter().chain(SELECTIONS) {
+    for (option, place) in options {
         let values = start.options.pointer(place).and_then(Json::as_array).into_iter().flatten();
         for value in values.filter_map(Json::as_str) {
-            words.extend([option.to_owned(), quoted(value)]);
+            words.extend([(*option).to_owned(), quoted(value)]);
         }
     }
     words.join(" ")
 }
 
-/// Returns the version in the value of an option `-e`.
-fn target(variables: &str) -> Option<String> {
+/// Returns the first of these variables in the value of an option `-e`.
+fn variable(variables: &str, names: &[&str]) -> Option<String> {
     let variables: Map<String, Json> = serde_json::from_str(variables).ok()?;
-    let version = TARGETS.iter().find_map(|name| variables.get(*name)?.as_str());
-    version.filter(|version| !version.is_empty()).map(str::to_owned)
+    let value = names.iter().find_map(|name| variables.get(*name)?.as_str());
+    value.filter(|value| !value.is_empty()).map(str::to_owned)
 }
 
 /// Returns the name of a built-in playbook, or of a file that it includes, and other paths as they are. The program

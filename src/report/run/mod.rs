@@ -5,6 +5,7 @@ mod html;
 mod junit;
 mod markup;
 mod moves;
+mod next_steps;
 mod nodes;
 mod reader;
 mod replay;
@@ -76,6 +77,15 @@ pub(crate) struct RunReport {
     /// Whether the run has begun to upgrade a host.
     #[serde(skip)]
     pub has_begun: bool,
+    /// Whether a host has got the package repository of another version.
+    #[serde(skip)]
+    has_switched_repository: bool,
+    /// What the last failure has said about the way on.
+    #[serde(skip)]
+    remedy: Remedy,
+    /// Command of a new run like this one, without `options`.
+    #[serde(skip)]
+    repetition: String,
     /// Whether anything was changed, on a host, in the cluster or on this machine.
     pub has_changes: bool,
     /// `None` while the run is active.
@@ -128,6 +138,16 @@ pub(crate) enum Kind {
     Rollback,
     #[default]
     Other,
+}
+
+/// The way on after a failure.
+#[derive(Debug, Default)]
+enum Remedy {
+    #[default]
+    Resume,
+    /// A resumed run can also ignore these preflight checks of kubeadm.
+    IgnoreChecks(Vec<String>),
+    NewRun,
 }
 
 /// How far a run got that has ended.

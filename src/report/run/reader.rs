@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::moves::{self, Moves};
 use super::nodes::Nodes;
 use super::rollback::Rollback;
-use super::{Backup, Kind, Phase, RunReport, Span, Task, command, text};
+use super::{Backup, Kind, Phase, Remedy, RunReport, Span, Task, command, text};
 use crate::events::Status;
 use crate::events::UNHEALTHY;
 use crate::journal::{History, Key, NotedFailure, Record, Start, State};
@@ -80,6 +80,7 @@ impl Reader {
                 self.open.values_mut().for_each(|open| open.cause = Cause::default());
                 self.report.unrecorded.clear();
                 self.report.is_declined = false;
+                self.report.remedy = Remedy::Resume;
             }
             Record::Play { at, name, hosts } => {
                 let now = self.clock.at(at);
@@ -243,6 +244,7 @@ impl Reader {
         self.clock.resume(&start.at);
         self.report.operator.clone_from(&start.operator);
         self.report.command = command::command(start);
+        self.report.repetition = command::repetition(start);
         command::noun(start).clone_into(&mut self.report.noun);
         self.report.cluster = Some(start.cluster.clone()).filter(|name| !name.is_empty());
         self.report.started = to_seconds(&start.at);
@@ -285,6 +287,11 @@ impl Reader {
             }
             Milestone::SettingsRestored => report.has_restored_settings = true,
             Milestone::Begun => report.has_begun = true,
+            Milestone::Repository => report.has_switched_repository = true,
+            Milestone::FailedChecks { names } => {
+                report.remedy = Remedy::IgnoreChecks(names.clone())
+            }
+            Milestone::NewRunNeeded => report.remedy = Remedy::NewRun,
             Milestone::Drained(drained) => self.moves.drained(drained),
             Milestone::Backup { directory, sha256, revision } => {
                 // The objects of the cluster are in the same directory as its snapshot.

@@ -99,6 +99,32 @@ Half done: the run has made changes and is not complete
 }
 
 #[test]
+fn next_steps_follow_the_remedy_of_a_failure() {
+    let next = |milestone: Json| {
+        let mut records = upgrade();
+        records[0]["extra_vars"] = json!([r#"{"upgrade_step": "soak"}"#]);
+        let mut failed =
+            ended(40, "w1", "Upgrade", "kubeadm", json!({"failed": true, "msg": "no"}));
+        failed["milestones"] = json!([milestone]);
+        records.extend([failed, task(40, "w1", "Upgrade", "failed")]);
+        report(&records, State::Failed)
+            .next
+            .into_iter()
+            .map(|step| step.command)
+            .collect::<Vec<_>>()
+    };
+
+    assert_eq!(
+        next(json!({"milestone": "new_run_needed"})),
+        ["kup-play upgrade.yml -e upgrade_step=soak -i hosts"]
+    );
+    assert_eq!(
+        next(json!({"milestone": "failed_checks", "names": ["CreateJob"]}))[1],
+        r#"kup-play resume r1 -e '{"kubeadm_ignore_preflight_errors":["CreateJob"]}'"#
+    );
+}
+
+#[test]
 fn services_are_unknown_after_a_restore_of_etcd() {
     let summary = |result: Json| {
         let watch =

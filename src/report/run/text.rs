@@ -175,6 +175,9 @@ impl RunReport {
                 _ => "Nothing was changed",
             }
             .to_owned(),
+            RunProgress::Prepared if self.has_switched_repository => {
+                "Nothing was upgraded: there are only backups, downloads and the new package repository".to_owned()
+            }
             RunProgress::Prepared => {
                 "Nothing was upgraded: there are only backups and downloads".to_owned()
             }
@@ -334,49 +337,21 @@ impl RunReport {
             times => format!(", resumed {times} times"),
         }
     }
-
-    /// Returns the commands that make sense now.
-    pub(super) fn next_steps(&self) -> Vec<NextStep> {
-        let options = &self.options;
-        let step = |command: String, effect: &str| NextStep { command, effect: effect.to_owned() };
-        let rollback = || format!("kup-play rollback{options}");
-        let back = self.previous.as_ref().filter(|_| self.is_upgraded());
-        let back = back.map(|version| step(rollback(), &format!("restores {version}")));
-        match self.result {
-            State::Finished if self.emulation().is_some() => {
-                let finish = step(
-                    format!("kup-play upgrade --finish{options}"),
-                    "ends the emulation, and upgrades the nodes",
-                );
-                std::iter::once(finish).chain(back).collect()
-            }
-            State::Finished => back.into_iter().collect(),
-            State::Running => Vec::new(),
-            // Nothing is to be continued or restored.
-            _ if !self.has_changes || self.is_restored || self.has_taken_back() => Vec::new(),
-            // A resumed run would continue the upgrade.
-            _ if self.rolled_back.is_some() => vec![step(rollback(), "completes the rollback")],
-            _ => {
-                let resume = step(format!("kup-play resume {}", self.id), "continues");
-                std::iter::once(resume).chain(back).collect()
-            }
-        }
-    }
 }
 
 impl RunReport {
     /// Returns the version that the control plane emulates after this run.
-    fn emulation(&self) -> Option<&str> {
+    pub(super) fn emulation(&self) -> Option<&str> {
         self.emulates.as_deref().filter(|_| self.result == State::Finished && self.is_upgraded())
     }
 
     /// Returns whether the run has ended because a node did not work with new settings. A resumed run would end there again.
-    fn has_taken_back(&self) -> bool {
+    pub(super) fn has_taken_back(&self) -> bool {
         self.result == State::Failed && self.has_restored_settings
     }
 
     /// Returns whether the run has begun to upgrade a host.
-    fn is_upgraded(&self) -> bool {
+    pub(super) fn is_upgraded(&self) -> bool {
         self.kind == Kind::Upgrade && self.has_begun
     }
 }

@@ -2,6 +2,8 @@
 
 use serde_json::{Value as Json, json};
 
+use super::Maps;
+
 /// An add-on of kubeadm.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Addon {
@@ -70,6 +72,12 @@ pub(crate) struct LeftAlone {
     pub reason: String,
     /// Set if the format of the configuration can disable add-ons.
     pub can_disable: bool,
+}
+
+/// Returns whether CoreDNS is left to kubeadm.
+pub(super) fn is_dns_managed(maps: &Maps, left_alone: &[LeftAlone]) -> bool {
+    maps.configuration.cluster["dns"]["disabled"] != true
+        && !left_alone.iter().any(|left| left.addon.section == "dns")
 }
 
 impl Addon {

@@ -6,14 +6,17 @@ use futures::future::try_join_all;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
-use super::{ADDONS, CLUSTER_MAP, Maps, OBJECTS, Plan, Settings, kubelet_map};
+use super::addons::is_dns_managed;
+use super::{ADDONS, CLUSTER_MAP, LeftAlone, Maps, OBJECTS, Plan, Settings, kubelet_map};
 use crate::actions::{Context, Error, cluster};
 use crate::kubernetes::{Api, ApiError, CollectionPath, ObjectPath, node};
 use kup_host::module_utils::Call;
-use kup_host::module_utils::args::{Flag, Text, TextList};
-use kup_host::node::edits_host::{Answer, EditsHost, Packages};
+use kup_host::module_utils::args::{Flag, HostPath, Text, TextList};
+use kup_host::module_utils::programs::Source;
+use kup_host::node::edits_host::{Answer, EditsHost};
 use kup_host::node::emulation::Step;
 use kup_host::node::layout;
+use kup_host::node::new_kubeadm::Packages;
 use kup_host::version::Version;
 
 /// Returns the settings from the arguments of a module.
@@ -35,6 +38,17 @@ pub(crate) fn settings(
         patches: patches.map(|it| it.0.clone().into()).or(usual),
         step,
     })
+}
+
+/// Returns the target's packages from the arguments of a module.
+pub(crate) fn packages(
+    target: Version,
+    version: Option<Text>,
+    programs: Option<Source>,
+    folder: Option<String>,
+) -> Packages {
+    let version = version.map_or_else(|| format!("{target}-*"), |version| version.0);
+    Packages { version, programs, folder: folder.map(|folder| HostPath(folder.into())) }
 }
 
 pub(crate) fn path(version: &str, plural: &str, name: &str) -> Result<ObjectPath, ApiError> {
@@ -65,6 +79,27 @@ pub(crate) async fn read_maps(api: &Api) -> Result<Result<Maps, String>, ApiErro
     }
 }
 
+/// Returns the objects of the add-ons, and the add-ons that kubeadm has to leave alone.
+async fn read_addons(api: &Api, maps: &Maps) -> Result<(Vec<Json>, Vec<LeftAlone>), ApiError> {
+    let objects = OBJECTS.iter().map(|(version, plural, name)| read(api, version, plural, name));
+    let objects: Vec<_> = try_join_all(objects).await?.into_iter().flatten().collect();
+
+    let left_alone = ADDONS.iter().filter_map(|addon| {
+        let find = |kind: &str| {
+            objects.iter().find(|it| it["kind"] == kind && it["metadata"]["name"] == addon.name)
+        };
+        addon.left_alone(&maps.configuration.cluster, find(addon.kind), find("ConfigMap").is_some())
+    });
+    let left_alone = left_alone.collect();
+    Ok((objects, left_alone))
+}
+
+/// Returns whether kubeadm will upgrade CoreDNS, as far as the API tells.
+pub(crate) async fn manages_dns(api: &Api) -> Result<bool, ApiError> {
+    let Ok(maps) = read_maps(api).await? else { return Ok(true) };
+    Ok(is_dns_managed(&maps, &read_addons(api, &maps).await?.1))
+}
+
 /// Returns the plan for these hosts, or the reason why kubeadm cannot use the cluster's configuration. `packages` are the
 /// arguments with which the hosts find the target's kubeadm, if it is to check the plan.
 pub(crate) async fn create(
@@ -79,15 +114,7 @@ pub(crate) async fn create(
         Ok(maps) => maps,
         Err(reason) => return Ok(Err(reason)),
     };
-    let objects = OBJECTS.iter().map(|(version, plural, name)| read(api, version, plural, name));
-    let objects: Vec<_> = try_join_all(objects).await?.into_iter().flatten().collect();
-    let left_alone = ADDONS.iter().filter_map(|addon| {
-        let find = |kind: &str| {
-            objects.iter().find(|it| it["kind"] == kind && it["metadata"]["name"] == addon.name)
-        };
-        addon.left_alone(&maps.configuration.cluster, find(addon.kind), find("ConfigMap").is_some())
-    });
-    let left_alone = left_alone.collect();
+    let (objects, left_alone) = read_addons(api, &maps).await?;
     let planes = cluster::control_plane_names(context);
     let nodes = node::all(api).await?.into_iter().map(|node| {
         let is_control_plane = node.is_control_plane() || planes.contains(&node.metadata.name);
@@ -123,9 +150,26 @@ pub(crate) async fn create(
             plan.hosts.entry(name).and_modify(|host| host.keeping = keeping);
         }
         if !plan.retract() {
+            plan.coredns_refusal = try_coredns(api, &plan).await?;
             return Ok(Ok(plan));
         }
     }
+}
+
+/// Sends CoreDNS as the target's kubeadm would write it to the API as a dry run. Returns the reason if that is refused.
+async fn try_coredns(api: &Api, plan: &Plan) -> Result<Option<String>, ApiError> {
+    let written = plan.hosts.values().find_map(|host| host.keeping.coredns.as_ref());
+    let Some(deployment) = written.filter(|_| plan.unknown_coredns().is_none()) else {
+        return Ok(None);
+    };
+
+    let answer = api.put(&path("apps/v1", "deployments", "coredns")?, deployment, true).await;
+    let refusal = answer.err().filter(|error| matches!(error.code(), Some(400 | 403 | 422)));
+    // kubeadm has its own rights, and makes no dry run.
+    let is_of_request = |reason: &String| {
+        ["cannot update resource", "does not support dry run"].iter().any(|it| reason.contains(it))
+    };
+    Ok(refusal.map(|error| error.to_string()).filter(|reason| !is_of_request(reason)))
 }
 
 /// Calls `edits_host` on hosts, each with its arguments. Returns the answers, and adds the reasons of the others to

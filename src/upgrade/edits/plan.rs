@@ -6,12 +6,13 @@ use std::path::PathBuf;
 use serde_json::json;
 
 use super::LeftAlone;
+use super::addons::is_dns_managed;
 use super::configuration::{self, Maps};
 use kup_host::module_utils::glob;
 use kup_host::node::edits::keeping::{Keeping, Wanted};
 use kup_host::node::edits::render::Configuration;
 use kup_host::node::edits::survey::{Difference, Origin, Question, Survey};
-use kup_host::node::edits::{API_SERVER, Edit, KUBELET, addons, is_file};
+use kup_host::node::edits::{API_SERVER, Edit, KUBELET, addons, coredns, is_file};
 use kup_host::node::emulation::{self, Step};
 use kup_host::version::Version;
 
@@ -30,10 +31,9 @@ pub(crate) struct Settings {
 impl Settings {
     /// A wildcard does not give up the cluster's data.
     fn drops(&self, edit: &Edit) -> bool {
-        let id = edit.id();
         self.drop
             .iter()
-            .any(|pattern| *pattern == id || !is_vital(edit) && glob::matches(pattern, &id))
+            .any(|pattern| *pattern == edit.id() || !is_vital(edit) && edit.matches(pattern))
     }
 
     /// Returns whether a value is a flag that the step of the upgrade sets or removes, whoever has set it.
@@ -94,6 +94,8 @@ pub(crate) struct Plan {
     pub hosts: BTreeMap<String, HostPlan>,
     /// Hosts whose edits are unknown, with the reason.
     pub failures: BTreeMap<String, String>,
+    /// Reason why the API would refuse the new CoreDNS.
+    pub coredns_refusal: Option<String>,
     /// Edits that go into the cluster's configuration.
     common: Vec<Edit>,
 }
@@ -106,7 +108,7 @@ impl Plan {
         left_alone: Vec<LeftAlone>,
     ) -> Self {
         let (hosts, failures, common) = Default::default();
-        Self { target, settings, maps, left_alone, hosts, failures, common }
+        Self { target, settings, maps, left_alone, hosts, failures, coredns_refusal: None, common }
     }
 
     /// Returns the configuration with which the cluster is upgraded.
@@ -186,11 +188,11 @@ impl Plan {
         is_file(edit)
             && *kup_host::credentials::hide(&text) == text
             && nodes.iter().filter(is_concerned).all(|(name, _)| self.hosts.contains_key(name))
-            && self
-                .hosts
-                .values()
-                .filter(has_component)
-                .all(|host| host.edits.contains(edit) && !host.survey.own_words.iter().any(is_own))
+            && self.hosts.values().filter(has_component).all(|host| {
+                host.edits.contains(edit)
+                    && !host.survey.renamed.contains(edit)
+                    && !host.survey.own_words.iter().any(is_own)
+            })
     }
 
     fn kept<'a>(&self, host: &'a HostPlan) -> Vec<&'a Edit> {
@@ -241,6 +243,14 @@ impl Plan {
             .map(|edit| (edit, fate(edit)))
             .chain(settings.map(|it| (it, Fate::Lost)))
             .collect()
+    }
+
+    /// Returns the cluster's CoreDNS if kubeadm manages it, and does not know its version.
+    pub(crate) fn unknown_coredns(&self) -> Option<&coredns::Unknown> {
+        let is_managed = is_dns_managed(&self.maps, &self.left_alone);
+        self.hosts
+            .values()
+            .find_map(|host| host.survey.unknown_coredns.as_ref().filter(|_| is_managed))
     }
 
     /// Returns whether the new manifest of a component has a flag because it is an edit, or in a patch.

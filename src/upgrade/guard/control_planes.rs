@@ -23,7 +23,9 @@ pub(super) async fn etcd(context: &Context, plane: &str) -> Result<Option<Etcd>,
 /// Returns a warning if the member writes so slowly that kubeadm may give up on it.
 pub(super) fn slow_etcd(plane: &str, etcd: &Etcd) -> Option<String> {
     let writes = precheck::slow_writes(etcd)?;
-    Some(format!("the upgrade of {plane} may time out, because its disk is slow: {writes}"))
+    Some(format!(
+        "replacing the components of {plane} may time out, because its disk is slow: {writes}"
+    ))
 }
 
 /// Returns the reasons why etcd would not survive the loss of a member. If all members are healthy, a cluster of three or more survives

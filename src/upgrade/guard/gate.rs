@@ -381,7 +381,7 @@ impl UpgradeGuard {
         Error::failed(format!(
             "cannot check whether {host} can be taken down: the group '{planes}' must contain all \
              control plane nodes, and '{workers}' the workers\n\
-             hint: correct the inventory, or set control_planes and workers to the names of its \
+             hint: correct the inventory, or set the arguments control_planes and workers to the names of its \
              groups"
         ))
     }

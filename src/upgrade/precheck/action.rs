@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, Ignore, LeftOut, Plan, Report, World,
 };
-use super::{batches, evictions, recreation, stateful};
+use super::{batches, evictions, kubeadm, recreation, stateful};
 use crate::actions::call::{on_hosts, parse_response};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
@@ -145,6 +145,9 @@ pub(crate) struct Precheck {
     /// The upgrade runs the module `kube_repository_key`. Default: false.
     #[serde(default)]
     renew_repository_key: Flag,
+    /// Names of kubeadm's checks that the upgrade ignores, as in `kubeadm`. Default: unknown, so that a check which would fail
+    /// is only a warning.
+    ignore_preflight_errors: Option<TextList>,
     /// The upgrade runs the module `keep_edits`. Default: false.
     #[serde(default)]
     keep_edits: Flag,
@@ -375,6 +378,7 @@ impl Precheck {
             drained: None,
             certificate_days: self.certificate_days.0,
             renews_key: self.renew_repository_key.0,
+            ignored_checks: self.ignore_preflight_errors.clone().map(|names| names.0),
             require_images: self.require_images.0,
             options: context.repeated_options(),
             backup_here: self.backup_dir.as_deref().and_then(|directory| {
@@ -470,13 +474,14 @@ impl Precheck {
     }
 }
 
-/// Finds the workloads whose pods would not come back after the planned drains.
+/// Finds the workloads whose pods would not come back after the planned drains, and whether kubeadm's own would start.
 async fn examine_workloads(context: &Context, world: &mut World) {
     let reached: Vec<_> = world.facts().map(|(host, _)| host.to_owned()).collect();
     if world.cluster.is_ok()
         && let Ok(api) = cluster::api(context).await
     {
         recreation::collect(context, &api, world, &reached).await;
+        kubeadm::collect(&api, world).await;
     }
 }
 

@@ -103,9 +103,9 @@ Ceph CSI:
     v3.11: 1.26-1.29
     v3.12: 1.29-1.31
 
-# From https://endoflife.date/istio, up to date in November 2025.
+# From https://endoflife.date/istio.
 Istio:
-  images: [istio/pilot, istio-release/pilot]
+  images: [istio/pilot, istio-release/pilot, release/pilot]
   source: https://istio.io/latest/docs/releases/supported-releases/
   releases:
     v1.20: 1.25-1.29
@@ -117,6 +117,8 @@ Istio:
     v1.26: 1.29-1.33
     v1.27: 1.29-1.33
     v1.28: 1.30-1.34
+    v1.29: 1.31-1.35
+    v1.30: 1.32-1.36
 
 # Minimum versions, from the release notes up to v1.13.1. Unlike the other patches of v1.11, v1.11.3 needs 1.34.
 Longhorn:

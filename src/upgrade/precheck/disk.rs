@@ -1,6 +1,8 @@
-//! Free disk space for the data that an upgrade writes, per file system.
+//! The file systems that an upgrade writes to, and their free space.
 
 use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
 
 use super::finding::{Finding, Id};
 use super::input::World;
@@ -17,9 +19,34 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
     for (host, facts) in world.facts() {
         found.extend(check_space(host, facts));
         found.extend(separate_tmp(host, facts));
+        found.extend(read_only(host, facts));
     }
+    found.extend(unwritable_backup(world));
     found.extend(controller(world));
     found
+}
+
+fn read_only(host: &str, facts: &Facts) -> Option<Finding> {
+    facts.read_only.first()?;
+    let evidence = format!(
+        "the upgrade has to write {}, on a read-only file system",
+        facts.read_only.join(", ")
+    );
+    Some(Finding::error(Id::PathReadOnly, host, evidence).fix(
+        "mount it for writing; programs in a system image or extension have to move to a directory such as /opt/bin",
+    ))
+}
+
+fn unwritable_backup(world: &World) -> Option<Finding> {
+    let path = Path::new(&world.plan.backup_here.as_ref()?.path);
+    let existing = path.ancestors().find(|path| path.exists())?;
+    let error = rustix::fs::access(existing, rustix::fs::Access::WRITE_OK).err()?;
+
+    let evidence =
+        format!("cannot write the backup below {}: {}", existing.display(), io::Error::from(error));
+    let finding =
+        Finding::error(Id::PathReadOnly, format!("localhost:{}", path.display()), evidence);
+    Some(finding.fix("set backup_root to another directory"))
 }
 
 /// Checks the space on this machine, which stores a copy of the snapshot.

@@ -5,7 +5,8 @@ use std::path::Path;
 
 use super::finding::{Finding, Id, Severity};
 use crate::upgrade::edits::{Fate, HostPlan, LeftAlone, Plan, is_vital};
-use kup_host::node::edits::{Edit, KUBELET, file, is_file, section, units};
+use kup_host::module_utils::glob;
+use kup_host::node::edits::{Edit, KUBELET, addons, coredns, file, is_file, section, units};
 use kup_host::node::layout;
 
 /// Beginnings of the settings that protect the cluster, or without which a component does not start again.
@@ -59,7 +60,15 @@ pub(crate) fn check(plan: &Result<Plan, String>) -> Vec<Finding> {
         found.extend(pending(name, host));
         found.extend(host.survey.units.iter().map(|file| unit(name, file, plan)));
         found.extend(user_patches(name, host, plan));
+        found.extend(withheld_proxy(name, host));
     }
+    found.extend(unknown_coredns(plan));
+    found.extend(plan.coredns_refusal.iter().map(|reason| {
+        let evidence = format!("the API refuses it as kubeadm {} writes it: {reason}", plan.target);
+        Finding::error(Id::KubeadmRefuses, "coredns", evidence)
+            .fix("correct your patch for it, or exempt it from the policy that the message names")
+    }));
+    found.extend(unknown_gates(plan));
     found.extend(missing_directory(plan));
     found.extend(unused_patterns(plan));
     found
@@ -187,6 +196,53 @@ fn user_patches(name: &str, host: &HostPlan, plan: &Plan) -> Option<Finding> {
     })
 }
 
+fn withheld_proxy(name: &str, host: &HostPlan) -> Option<Finding> {
+    let names = Some(host.survey.withheld_proxy.join(", ")).filter(|names| !names.is_empty())?;
+    let evidence = format!(
+        "the host has {names}, which its components do not have: the upgrade does not add them"
+    );
+    Some(Finding::info(Id::HostProxy, name, evidence))
+}
+
+fn unknown_coredns(plan: &Plan) -> Option<Finding> {
+    let coredns::Unknown { image, bundled } = plan.unknown_coredns()?;
+    let evidence = |result: &str| {
+        format!(
+            "it runs {image}, and the installed kubeadm knows versions up to v{bundled}: {result}"
+        )
+    };
+    if plan.target.minor >= addons::PHASES_SINCE {
+        let result = "the upgrade leaves it alone, unless the new kubeadm has a later version";
+        return Some(Finding::info(Id::AddonLeftAlone, "coredns", evidence(result)));
+    }
+
+    let result = format!("kubeadm {} refuses it, unless it knows that version", plan.target);
+    let fix = format!(
+        "go back to v{bundled} for the upgrade: kubectl -n kube-system edit deployment coredns"
+    );
+    Some(Finding::warning(Id::AddonLeftAlone, "coredns", evidence(&result)).fix(fix))
+}
+
+fn unknown_gates(plan: &Plan) -> Option<Finding> {
+    let survey = plan
+        .hosts
+        .values()
+        .map(|host| &host.survey)
+        .find(|survey| !survey.unknown_gates.is_empty())?;
+    let evidence = format!(
+        "featureGates has {}, which kubeadm {} no longer knows, and ignores",
+        survey.unknown_gates.join(", "),
+        survey.kubeadm
+    );
+    let finding = Finding::info(Id::SettingRemoved, "kubeadm-config", evidence);
+    Some(match survey.unknown_gates.iter().any(|gate| gate == "PublicKeysECDSA") {
+        true => finding.fix(
+            "to keep getting such keys, set encryptionAlgorithm: ECDSA-P256: kubectl -n kube-system edit configmap kubeadm-config",
+        ),
+        false => finding,
+    })
+}
+
 /// Only some hosts may have patches, but a directory that none has is a mistake.
 fn missing_directory(plan: &Plan) -> Option<Finding> {
     let is_missing = directory(plan) != Path::new(layout::PATCHES)
@@ -201,12 +257,11 @@ fn missing_directory(plan: &Plan) -> Option<Finding> {
 
 fn unused_patterns(plan: &Plan) -> Option<Finding> {
     let has_units = plan.hosts.values().any(|host| !host.survey.units.is_empty());
-    let values =
-        plan.hosts.values().flat_map(|host| host.edits.iter().chain(&host.survey.settings));
-    let ids: Vec<_> =
-        values.map(Edit::id).chain(has_units.then(|| "kubelet:unit".to_owned())).collect();
     let is_unused = |pattern: &&String| {
-        !ids.iter().any(|id| kup_host::module_utils::glob::matches(pattern, id))
+        let mut values =
+            plan.hosts.values().flat_map(|host| host.edits.iter().chain(&host.survey.settings));
+        !(values.any(|edit| edit.matches(pattern))
+            || has_units && glob::matches(pattern, "kubelet:unit"))
     };
     let unused: Vec<_> = plan.settings.drop.iter().filter(is_unused).map(String::as_str).collect();
     (!unused.is_empty()).then(|| {

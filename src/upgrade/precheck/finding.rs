@@ -89,6 +89,21 @@ impl Finding {
     }
 }
 
+/// The result of a module that has findings of its own.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Found {
+    /// The findings, as `precheck` returns them.
+    findings: Vec<Finding>,
+    /// The findings, one line each.
+    pub lines: Vec<String>,
+}
+
+impl Found {
+    pub(crate) fn new(findings: Vec<Finding>) -> Self {
+        Self { lines: findings.iter().map(Finding::line).collect(), findings }
+    }
+}
+
 /// Returns the fix for a setting in the cluster's configuration. `options` are those of the run.
 pub(super) fn reconfigure(change: &str, options: &str) -> String {
     format!(

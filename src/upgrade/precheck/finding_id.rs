@@ -51,8 +51,9 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: a newer version of kup-play.
     TargetUnknown,
-    /// Targets whose kubeadm has a defect that a later patch version fixes: 1.35.0 fails if `kubeadm-flags.env` has
-    /// no flags; 1.37.0 to 1.37.2 restore etcd's data to a wrong directory after a failure.
+    /// Targets with a defect that a later patch version fixes: kubeadm 1.35.0 fails if `kubeadm-flags.env` has no flags; the
+    /// kubelet of 1.36.0 to 1.36.2 leaks memory; kubeadm 1.37.0 to 1.37.2 restore etcd's data to a wrong directory after a
+    /// failure.
     /// Severity: warning.
     /// Fix: that patch version.
     TargetDefect,
@@ -98,6 +99,10 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: free resources.
     NodePressure,
+    /// Static pods of the control plane that crash-loop.
+    /// Severity: error.
+    /// Fix: the cause in the pod's log.
+    ControlPlaneUnstable,
     /// Programs that drain or reboot nodes by themselves, such as kured and Cluster Autoscaler.
     /// Severity: warning.
     /// Fix: pause them; the run takes [the lock of kured](guard.md#kured) itself.
@@ -199,9 +204,10 @@ pub(crate) enum Id {
     /// Flags, feature gates, admission plugins and API versions that the target does not accept, feature gates that
     /// it locks to the other value, and removed flags of etcd: in kubeadm's `extraArgs`, in the ConfigMaps
     /// `kubelet-config` and `kube-proxy`, and in the files with the kubelet's settings; a ClusterConfiguration in
-    /// `kubeadm.k8s.io/v1beta3` before 1.37; with `containerd_version`, what containerd itself calls deprecated on
+    /// `kubeadm.k8s.io/v1beta3` before 1.37; a pinned etcd 3.5 before 1.36; kubeadm's own feature gates; with `containerd_version`, what containerd itself calls deprecated on
     /// the host and removed in that version.
-    /// Severity: error; warning for flags that the upgrade removes from a manifest, and for what is not confirmed.
+    /// Severity: error; warning for flags that the upgrade removes from a manifest, and for what is not confirmed; info for
+    /// kubeadm's feature gates.
     /// Fix: `kup-play reconfigure`; files of the kubelet by hand.
     SettingRemoved,
     /// CRI-O of another minor version than the target, Docker without cri-dockerd from 1.24 on, containerd before 1.6
@@ -316,6 +322,11 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: remove the mount or link.
     KubeadmTmpElsewhere,
+    /// The programs of Kubernetes, its configuration and the directories for backups on a file system that is read-only;
+    /// a `backup_root` that you cannot write to.
+    /// Severity: error.
+    /// Fix: mount it for writing, or choose another directory.
+    PathReadOnly,
     /// /proc/swaps.
     /// Severity: error if the kubelet refuses swap, otherwise info.
     /// Fix: swapoff, and /etc/fstab.
@@ -340,10 +351,18 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: hold them; `exclude=` in the repository's file, or a lock.
     PackageNotHeld,
+    /// A held or excluded cri-tools of an older minor version than the target.
+    /// Severity: info.
+    /// Fix: update it after the upgrade.
+    ToolsHeld,
     /// `dpkg --audit`; not checked with dnf and zypper.
     /// Severity: error.
     /// Fix: `dpkg --configure -a`, `apt-get -f install`.
     PackageManagerBroken,
+    /// Another process that holds the lock of dpkg.
+    /// Severity: warning.
+    /// Fix: let it end; the upgrade waits two minutes for it.
+    PackageManagerBusy,
     /// Checks whether any version of the target's minor is offered.
     /// Severity: error.
     /// Fix: add its repository.
@@ -372,7 +391,7 @@ pub(crate) enum Id {
     /// Severity: error; warning if the kubelet [may have other means](precheck.md#images).
     /// Fix: the route to the registry, its mirror or credentials; `crictl pull` shows when it works.
     ImageNotPullable,
-    /// The [key of apt's repository](precheck.md#the-key-of-the-repository): missing, expired, or expiring within a
+    /// The [key of the repository](precheck.md#the-key-of-the-repository): missing, expired, or expiring within a
     /// month.
     /// Severity: error if apt refuses the repository, otherwise warning.
     /// Fix: none if the upgrade can renew it; otherwise the command in the finding.
@@ -393,8 +412,9 @@ pub(crate) enum Id {
     /// Edits in the objects of CoreDNS and kube-proxy.
     /// Severity: info; warning if they are not kept.
     AddonEdited,
-    /// A CoreDNS or kube-proxy that is absent, switched off, or managed by something else.
-    /// Severity: info; error if the upgrade cannot disable it.
+    /// A CoreDNS or kube-proxy that is absent, switched off, or managed by something else; a CoreDNS that is newer than
+    /// kubeadm knows.
+    /// Severity: info; error if the upgrade cannot disable it; warning for a newer CoreDNS before 1.32.
     /// Fix: `dns.disabled`, `proxy.disabled`.
     AddonLeftAlone,
     /// Your patches for kubeadm.
@@ -410,6 +430,19 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: what kubeadm says.
     EditsUnknown,
+    /// Proxy variables of a control plane node that its components do not have, and do not get.
+    /// Severity: info.
+    HostProxy,
+    /// [kubeadm's own checks](precheck.md#the-checks-of-kubeadm): a dry run of the pod of its health check, and the annotation
+    /// with the runtime's address; after the download and in a trial, its preflight checks on each host and a dry run of
+    /// its CoreDNS.
+    /// Severity: error; warning if the refusal is not certain.
+    /// Fix: what kubeadm says, or `kubeadm_ignore_preflight_errors`.
+    KubeadmRefuses,
+    /// Hosts on which the target's kubeadm could not run its checks early. It runs them during the upgrade.
+    /// Severity: warning.
+    /// Fix: the reason is in the finding.
+    KubeadmUnchecked,
     /// In a [trial](../guides/trial.md): whether the components of the target start with the cluster's settings.
     /// Severity: error.
     /// Fix: `kup-play reconfigure`, or the file that the finding lists.

@@ -79,6 +79,8 @@ pub(crate) struct Plan {
     pub certificate_days: i64,
     /// The upgrade renews the key of the package repository.
     pub renews_key: bool,
+    /// kubeadm's checks that the upgrade ignores, if the playbooks tell.
+    pub ignored_checks: Option<Vec<String>>,
     /// Require that the images are already on the hosts.
     pub require_images: bool,
     /// Options of the run that suggested commands need, each with a space before it.

@@ -20,6 +20,7 @@ mod ignore;
 mod images;
 mod input;
 mod jobs;
+mod kubeadm;
 mod load_balancer;
 mod node_managers;
 mod nodes;
@@ -49,10 +50,11 @@ pub(crate) use addons::{Addons, unmatched as unmatched_addons};
 pub(crate) use collect::collect;
 pub(crate) use edits::check as edit_findings;
 pub(crate) use etcd::slow_writes;
-pub(crate) use finding::{Finding, Id, few};
+pub(crate) use finding::{Finding, Found, Id, few};
 pub(crate) use ignore::{Ignore, Tolerated};
 pub(crate) use images::missing as missing_images;
 pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
+pub(crate) use kubeadm::ignoring_check;
 pub(crate) use removed_apis::{
     Outdated, Unread, check_manifest, find_manifests, list_files, removed_version_in,
 };
@@ -81,6 +83,7 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
                 versions::check,
                 emulation::check,
                 nodes::check,
+                kubeadm::check,
                 runtime::check,
                 budgets::check,
                 stateful::check,

@@ -2,7 +2,8 @@
 
 use super::finding::{Finding, Id, few};
 use super::input::{Cluster, LeftOut, World};
-use crate::kubernetes::Node;
+use crate::kubernetes::{Node, Pod};
+use kup_host::node::layout;
 
 /// Conditions that indicate a problem if they are true.
 const PRESSURES: [&str; 4] =
@@ -19,6 +20,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     for node in &cluster.nodes {
         found.extend(node_findings(world, node));
     }
+    found.extend(cluster.pods.iter().filter_map(|pod| crashing_component(world, pod)));
     if let [only] = plan.control_planes.as_slice() {
         let evidence =
             "the only control plane node: the API is unavailable while its API server restarts";
@@ -28,6 +30,19 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         );
     }
     found
+}
+
+/// Reports a static pod of the control plane that crash-loops. kubeadm would wait for it in vain.
+fn crashing_component(world: &World, pod: &Pod) -> Option<Finding> {
+    let is_crashing = pod.is_mirror() && pod.is_unstable(world.now) && !pod.is_ready();
+    let (name, node) = (&pod.metadata.name, &pod.spec.node_name);
+    let component = name.strip_suffix(node.as_str())?.strip_suffix('-')?;
+
+    (is_crashing && layout::STATIC_PODS.contains(&component)).then(|| {
+        Finding::error(Id::ControlPlaneUnstable, node, format!("{component} crash-loops"))
+            .fix(format!("fix the cause in its log: kubectl -n kube-system logs --previous {name}"))
+            .may_heal_if(true)
+    })
 }
 
 fn missing(world: &World, cluster: &Cluster, host: &str) -> Finding {
@@ -152,6 +167,28 @@ mod tests {
         let mut cluster = cluster();
         cluster.nodes = ["a", "b", "c"].map(|name| node(name, "v1.20.2")).to_vec();
         assert_eq!(check(&world("1.21.2", &["a", "b"], &["c"]), &cluster), []);
+    }
+
+    #[test]
+    fn component_that_crash_loops_is_an_error() {
+        let found = |name: &str, ready: &str| {
+            let crash = json!({"reason": "Error", "startedAt": "2025-12-31T23:58:00Z", "finishedAt": "2025-12-31T23:58:01Z"});
+            let pod = Pod::read(&json!({
+                "metadata": {"name": name, "annotations": {"kubernetes.io/config.mirror": "a"}},
+                "spec": {"nodeName": "cp1"},
+                "status": {
+                    "conditions": [{"type": "Ready", "status": ready}],
+                    "containerStatuses": [{"restartCount": 9, "lastState": {"terminated": crash}}],
+                },
+            }));
+            crashing_component(&world("1.33.4", &["cp1"], &[]), &pod.expect("a pod"))
+        };
+
+        assert!(found("kube-scheduler-cp1", "False").is_some_and(|finding| finding.stops()));
+        assert_eq!(
+            [found("kube-scheduler-cp1", "True"), found("haproxy-cp1", "False")],
+            [None, None]
+        );
     }
 
     #[test]

@@ -4,8 +4,8 @@
 use jiff::Timestamp;
 
 use super::finding::{Finding, Id, few};
-use super::input::World;
-use kup_host::module_utils::dpkg::is_about_key;
+use super::input::{Plan, World};
+use kup_host::module_utils::dpkg::{LOCK_TIMEOUT, is_about_key};
 use kup_host::module_utils::packages::{self, Expiry, KUBERNETES as NAMES, Manual, PackageManager};
 use kup_host::node::precheck_host::Packages;
 use kup_host::version::Version;
@@ -14,7 +14,7 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
     let mut found = Vec::new();
     for (host, facts) in world.facts() {
         if let Some(packages) = &facts.packages {
-            found.extend(host_findings(host, packages, world.target));
+            found.extend(host_findings(host, packages, world.target, &world.plan));
             found.extend(
                 packages.keys.iter().filter_map(|key| expiring_key(host, key, packages, world)),
             );
@@ -42,21 +42,26 @@ fn expiring_key(host: &str, key: &Expiry, packages: &Packages, world: &World) ->
     let evidence = format!(
         "the key {} in {} {} on {}",
         key.fingerprint,
-        key.keyring.path.display(),
+        key.keyring,
         if has_expired { "has expired (EXPKEYSIG)" } else { "expires" },
         expires.strftime("%F")
     );
     let finding = Finding::warning(Id::RepositoryKey, host, evidence);
-    let command = key.keyring.command();
+    let command = key_command(host, &world.plan);
     Some(match (key.renewed.is_some(), world.plan.renews_key) {
         (true, true) => finding.fix("nothing to do: the upgrade renews it from the repository"),
-        (true, false) => {
-            finding.error_if(has_expired).fix(format!("download the key again: {command}"))
-        }
+        (true, false) => finding
+            .error_if(has_expired && key.is_enforced)
+            .fix(format!("download the key again:\n{command}")),
         (false, _) => finding.fix(format!(
-            "the repository has no later copy of it; when it has a new key: {command}"
+            "the repository has no later copy of it; when it has a new key:\n{command}"
         )),
     })
+}
+
+/// Returns the command that gives a host the keys of its repositories.
+fn key_command(host: &str, plan: &Plan) -> String {
+    plan.command(&format!("run {host} --become -m kube_repository_key -a add_new=true"))
 }
 
 /// Returns the commands of the host's package manager.
@@ -64,7 +69,7 @@ fn manual(packages: &Packages) -> Manual {
     packages::named(&packages.manager).map(PackageManager::manual).unwrap_or_default()
 }
 
-fn host_findings(host: &str, packages: &Packages, target: Version) -> Vec<Finding> {
+fn host_findings(host: &str, packages: &Packages, target: Version, plan: &Plan) -> Vec<Finding> {
     let mut found = Vec::new();
     let manual = manual(packages);
     let is_installed = |name: &&str| packages.installed.contains_key(*name);
@@ -91,9 +96,29 @@ fn host_findings(host: &str, packages: &Packages, target: Version) -> Vec<Findin
                 .fix(manual.repair),
         );
     }
-    found.extend(target_of(host, packages, target));
+    found.extend(packages.lock_holder.iter().map(|process| {
+        Finding::warning(
+            Id::PackageManagerBusy,
+            host,
+            format!("{process} uses the package manager"),
+        )
+        .fix(format!("let it end: the upgrade waits {LOCK_TIMEOUT} seconds for it"))
+    }));
+    found.extend(old_tools(host, packages, target));
+    found.extend(target_of(host, packages, target, plan));
     found.extend(not_restorable(host, packages));
     found
+}
+
+/// Reports a crictl that neither the upgrade nor an update of the host would replace.
+fn old_tools(host: &str, packages: &Packages, target: Version) -> Option<Finding> {
+    let version = Version::parse(packages.held_tools.as_ref()?)
+        .filter(|version| version.minor < target.minor)?;
+    let evidence = format!("cri-tools {version} is held, and stays at that version");
+    Some(
+        Finding::info(Id::ToolsHeld, host, evidence)
+            .fix("update it after the upgrade, or stop holding it"),
+    )
 }
 
 /// Checks that a rollback could install the packages that the upgrade replaces.
@@ -113,7 +138,7 @@ fn not_restorable(host: &str, packages: &Packages) -> Option<Finding> {
 }
 
 /// Checks that the target version can be installed; returns the most general problem only.
-fn target_of(host: &str, packages: &Packages, target: Version) -> Option<Finding> {
+fn target_of(host: &str, packages: &Packages, target: Version, plan: &Plan) -> Option<Finding> {
     let manual = manual(packages);
     let offered = |name: &str| {
         let versions = packages.offered.get(name).into_iter().flatten();
@@ -124,8 +149,7 @@ fn target_of(host: &str, packages: &Packages, target: Version) -> Option<Finding
         installed == Some(target) || offered(name).contains(&target)
     };
     if let Some(why) = packages.refused.as_deref().filter(|why| is_about_key(why)) {
-        let general = "download the repository's key again, to the keyring that its source names in signed-by";
-        let (why, fix) = why.split_once("\nhint: ").unwrap_or((why, general));
+        let fix = format!("download the key again:\n{}", key_command(host, plan));
         return Some(Finding::error(Id::RepositoryKey, host, why).fix(fix));
     }
     let without: Vec<_> = NAMES.into_iter().filter(|name| !has(name)).collect();
@@ -196,7 +220,12 @@ mod tests {
     }
 
     fn found(packages: &Packages) -> Vec<Id> {
-        ids(&host_findings("w1", packages, Version::parse("1.21.2").expect("a version")))
+        ids(&host_findings(
+            "w1",
+            packages,
+            Version::parse("1.21.2").expect("a version"),
+            &Plan::default(),
+        ))
     }
 
     #[test]
@@ -228,7 +257,12 @@ mod tests {
     #[test]
     fn fixes_use_dnf_when_host_has_dnf() {
         let fixes = |packages: &Packages| {
-            let found = host_findings("w1", packages, Version::parse("1.21.2").expect("a version"));
+            let found = host_findings(
+                "w1",
+                packages,
+                Version::parse("1.21.2").expect("a version"),
+                &Plan::default(),
+            );
             found.into_iter().map(|finding| finding.fix).collect::<Vec<_>>().join("\n")
         };
         let mut packages = packages(&["1.20.2-0"]);

@@ -10,6 +10,7 @@ use super::input::{Cluster, World, text};
 use super::releases::settings::{REFUSED, Refused};
 use super::releases::{self, WITHOUT_KUBEADM_V1BETA3};
 use kup_host::node::edits::{ETCD, STATIC_PODS};
+use kup_host::node::etcd_flags::{self, Successor};
 use kup_host::version::Version;
 
 /// File of the kubelet's flags that kubeadm writes, and the only flag that it removes from it in the
@@ -17,19 +18,17 @@ use kup_host::version::Version;
 const KUBEADM_FLAGS: &str = "kubeadm-flags.env";
 const REMOVED_BY_KUBEADM: &str = "pod-infra-container-image";
 /// Flags in manifests of earlier versions of kubeadm, which it does not write again.
-const WRITTEN_BY_KUBEADM: [&str; 4] = [
-    "insecure-port",
-    "port",
-    "experimental-initial-corrupt-check",
-    "experimental-watch-progress-notify-interval",
-];
+const WRITTEN_BY_KUBEADM: [&str; 4] =
+    ["insecure-port", "port", etcd_flags::OF_KUBEADM[0], etcd_flags::OF_KUBEADM[1]];
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let Some(current) = Version::parse(&cluster.version) else {
         return Vec::new();
     };
-    let upgrade = Upgrade { from: current.minor, to: world.target.minor };
+    let has_new_etcd_flags = etcd_flags::has_new_names(world.target, &cluster.configuration);
+    let upgrade = Upgrade { from: current.minor, to: world.target.minor, has_new_etcd_flags };
     let mut found: Vec<_> = old_configuration(upgrade, cluster).into_iter().collect();
+    found.extend(pinned_etcd(upgrade, cluster));
     let extra: BTreeMap<_, _> = STATIC_PODS
         .into_iter()
         .map(|(component, section)| (component, extra_args(&cluster.configuration, section)))
@@ -58,19 +57,21 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
                 .find(|component| name.strip_suffix(".yaml") == Some(component))
                 .unwrap_or("kubelet");
             let configured = extra.get(component);
+            let plan = world.edits.as_ref().and_then(|plan| plan.as_ref().ok());
+            let is_kept = |name| plan.is_some_and(|plan| plan.keeps_flag(host, component, name));
             let kept = options.iter().filter(|option| {
                 let name = flag_name(option);
                 match configured {
                     // kubeadm writes the manifest anew, with what its configuration has.
-                    Some(extra) => !extra.contains(option) && !WRITTEN_BY_KUBEADM.contains(&name),
+                    Some(extra) => {
+                        !extra.contains(option)
+                            && (is_kept(name) || !WRITTEN_BY_KUBEADM.contains(&name))
+                    }
                     None => !(file.ends_with(KUBEADM_FLAGS) && name == REMOVED_BY_KUBEADM),
                 }
             });
-            let plan = world.edits.as_ref().and_then(|plan| plan.as_ref().ok());
-            let (staying, leaving): (Vec<_>, Vec<_>) = kept.partition(|option| {
-                configured.is_none()
-                    || plan.is_some_and(|plan| plan.keeps_flag(host, component, flag_name(option)))
-            });
+            let (staying, leaving): (Vec<_>, Vec<_>) =
+                kept.partition(|option| configured.is_none() || is_kept(flag_name(option)));
             let is_refused =
                 |option: &&&String| !upgrade.problems(component, [**option]).certain.is_empty();
             let refused = staying.iter().filter(is_refused);
@@ -113,11 +114,27 @@ fn old_configuration(upgrade: Upgrade, cluster: &Cluster) -> Option<Finding> {
     })
 }
 
+/// Finds a pinned etcd that does not know the flags which the target's kubeadm writes.
+fn pinned_etcd(upgrade: Upgrade, cluster: &Cluster) -> Option<Finding> {
+    let since = releases::etcd::IGNORES_PINNED_TAG;
+    let pinned = etcd_flags::pinned(&cluster.configuration)?;
+    (upgrade.to >= since && pinned < etcd_flags::RENAMED_IN).then(|| {
+        let evidence = format!(
+            "etcd.local.imageTag pins etcd {pinned}, which does not start with the flags that kubeadm writes from 1.{since} on"
+        );
+        Finding::error(Id::SettingRemoved, "kubeadm-config", evidence).fix(
+            "remove imageTag, or set it to a version of etcd 3.6: kubectl -n kube-system edit configmap kubeadm-config",
+        )
+    })
+}
+
 /// The minor versions of an upgrade.
 #[derive(Clone, Copy)]
 struct Upgrade {
     from: u32,
     to: u32,
+    /// Whether kubeadm writes the flags of etcd 3.6.
+    has_new_etcd_flags: bool,
 }
 
 /// Settings that the target refuses, and those that it may refuse.
@@ -233,12 +250,35 @@ impl Upgrade {
         let versions = self.from + 1..=self.to;
         let mut new =
             releases::etcd::RELEASES.iter().filter(|one| versions.contains(&one.kubernetes));
-        new.find_map(|release| {
-            let (_, instead) = release.removed_flags.iter().find(|(name, _)| *name == flag)?;
-            let instead =
-                if instead.is_empty() { "no replacement" } else { &format!("use {instead}") };
+        let removed = new.find_map(|release| {
+            let listed = release.removed_flags.iter().find(|(name, _)| *name == flag);
+            let renamed = Successor::find(flag).filter(|_| release.needs_new_names);
+            let instead = match (listed, renamed) {
+                (Some((_, "")), _) => "no replacement".to_owned(),
+                (Some((_, instead)), _) => format!("use {instead}"),
+                (None, renamed) => format!("use {}", advice(renamed?)),
+            };
             Some(format!("{flag} (removed in etcd 3.{}: {instead})", release.minor))
+        });
+
+        let is_doubled = self.has_new_etcd_flags && etcd_flags::OF_KUBEADM.contains(&flag);
+        let successor = Successor::find(flag).filter(|_| is_doubled);
+        removed.or_else(|| {
+            Some(format!(
+                "{flag} (etcd 3.6 refuses it next to {}, which kubeadm writes)",
+                advice(successor?)
+            ))
         })
+    }
+}
+
+/// Returns the entry of `extraArgs` for a renamed flag. One for feature gates replaces that of kubeadm.
+fn advice(successor: Successor) -> String {
+    const OF_KUBEADM: &str = "InitialCorruptCheck";
+    match successor {
+        Successor::Flag(name) => name.to_owned(),
+        Successor::Gate(OF_KUBEADM) => format!("feature-gates={OF_KUBEADM}=true"),
+        Successor::Gate(gate) => format!("feature-gates={OF_KUBEADM}=true,{gate}=true"),
     }
 }
 
@@ -365,6 +405,27 @@ mod tests {
         assert_eq!(found("v1.33.13", "1.34.9", "enable-v2"), [(true, removed)]);
         let gate = &found("v1.36.3", "1.37.3", "experimental-initial-corrupt-check")[0].1;
         assert!(gate.contains("use feature-gates=InitialCorruptCheck=true"), "{gate}");
+    }
+
+    #[test]
+    fn old_name_of_kubeadms_flag_is_refused_by_etcd_3_6() {
+        let args = json!([{"name": "experimental-initial-corrupt-check", "value": "true"}]);
+        let found = |from, to| in_section(from, to, "etcd.local", &args);
+
+        assert!(
+            matches!(&found("v1.33.4", "1.34.3")[..], [(true, text)] if text.contains("refuses it next to"))
+        );
+        assert_eq!(found("v1.32.3", "1.33.4"), []);
+    }
+
+    #[test]
+    fn pinned_etcd_3_5_is_refused_from_1_36() {
+        let mut cluster = cluster();
+        cluster.version = "v1.34.3".to_owned();
+        cluster.configuration = json!({"etcd": {"local": {"imageTag": "3.5.24-0"}}});
+        let stops = |to| check(&world(to, &[], &[]), &cluster).iter().any(Finding::stops);
+
+        assert!(stops("1.36.3") && !stops("1.35.6"));
     }
 
     #[test]

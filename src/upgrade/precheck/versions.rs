@@ -152,7 +152,7 @@ fn unknown(current: Version, target: Version) -> Option<Finding> {
     )))
 }
 
-/// Reports a defect in kubeadm's upgrade to the target that a later patch version fixes.
+/// Reports a defect of the target that a later patch version fixes.
 fn defect(current: Version, target: Version) -> Option<Finding> {
     let defect = releases::defect(target).filter(|_| current < target)?;
     let evidence = format!("v{target} has a defect: {} ({})", defect.harm, defect.source);

@@ -9,6 +9,7 @@ pub(super) mod decision;
 mod host_plan;
 mod input;
 mod losses;
+mod node_marks;
 mod nodes;
 pub(super) mod objects;
 mod plan;

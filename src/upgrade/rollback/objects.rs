@@ -5,17 +5,20 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use super::node_marks::NodeMarks;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::cluster::Cluster;
 use crate::kubernetes::objects::recreatable;
-use crate::kubernetes::{Api, ApiError, Query, Resource, discovery};
+use crate::kubernetes::{Api, ApiError, Query, Resource, discovery, node};
+use crate::upgrade::plan::cluster_configuration;
 use kup_host::module_utils::args::{self, Text, TextList};
 use kup_host::module_utils::glob;
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::changes::objects::ChangesHost;
 use kup_host::node::changes::{Change, Side, State, Undone};
+use kup_host::node::has_instance_file;
 use kup_host::version::Version;
 
 /// Number of attempts to change objects that others change at the same time.
@@ -28,8 +31,9 @@ const GENERATION: &str = "deprecated.daemonset.template.generation";
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClusterChanges {
-    /// Action: `begun` and `ended` record the objects, `undone` rolls them back, `forgotten` deletes the records, and `listed`
-    /// returns the recorded `health`.
+    /// Action: `begun` and `ended` record the objects, `undone` rolls them back, `relabelled` restores the labels and
+    /// annotations that kubeadm has removed from Nodes, `forgotten` deletes the records, and `listed` returns the recorded
+    /// `health`.
     state: Step,
     /// Target of the upgrade for `begun` and `ended`; otherwise the version from before it, or its minor version.
     version: Text,
@@ -54,6 +58,7 @@ enum Step {
     Ended,
     Listed,
     Undone,
+    Relabelled,
     Forgotten,
 }
 
@@ -64,6 +69,8 @@ struct Beginning {
     /// Patterns of the recorded objects.
     patterns: Vec<String>,
     health: Json,
+    #[serde(default)]
+    nodes: NodeMarks,
 }
 
 /// The changes of objects since a version.
@@ -75,7 +82,7 @@ pub(crate) struct Recorded {
 
 #[derive(Serialize, JsonSchema)]
 struct Restored {
-    /// For `undone`: the objects that were restored.
+    /// For `undone` and `relabelled`: the objects that were restored.
     restored: Vec<String>,
 }
 
@@ -104,6 +111,7 @@ impl Action for ClusterChanges {
                 );
             }
             Step::Undone => return self.undo(context, version).await,
+            Step::Relabelled => return relabel(context, version).await,
             _ if context.check => return Ok(Outcome::default()),
             Step::Forgotten => ChangesHost::forget(version),
             Step::Begun | Step::Ended => {
@@ -113,8 +121,9 @@ impl Action for ClusterChanges {
                     ChangesHost::end(version, objects)
                 } else {
                     let cluster = Cluster::read(&api).await?;
+                    let nodes = NodeMarks::new(&node::all(&api).await?);
                     let beginning =
-                        Beginning { cluster, patterns: self.include.0, health: self.health };
+                        Beginning { cluster, patterns: self.include.0, health: self.health, nodes };
                     ChangesHost::begin(version, objects, json!(beginning))
                 }
             }
@@ -164,6 +173,33 @@ impl ClusterChanges {
             }
         }
     }
+}
+
+/// Gives the Nodes the labels and annotations that they need with a version.
+async fn relabel(context: &Context, version: Version) -> Result<Outcome, Error> {
+    let mut marks = Recorded::read(context, version).await?.unwrap_or_default().beginning.nodes;
+    let api = cluster::api(context).await?;
+
+    // For a node that has joined since, or an upgrade that was not recorded.
+    if !has_instance_file(version, &cluster_configuration(&api).await) {
+        let planes = cluster::control_plane_names(context).into_iter();
+        let calls = planes.map(|host| (host, ChangesHost::list(version))).collect();
+        for (host, answer) in context.call_all(calls).await {
+            if let Some(address) = answer.ok().and_then(|listed| listed.runtime_endpoint) {
+                marks.assume_runtime(&host, address);
+            }
+        }
+    }
+
+    let mut restored = Vec::new();
+    for node in node::all(&api).await? {
+        let Some(patch) = marks.patch(&node, version) else { continue };
+        if !context.check {
+            api.merge(&node::path(node.name())?, &patch).await?;
+        }
+        restored.push(format!("_cluster/nodes/{}", node.name()));
+    }
+    Ok(Outcome::changed(!restored.is_empty()).with_output(&Restored { restored }))
 }
 
 impl Recorded {

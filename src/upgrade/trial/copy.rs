@@ -47,8 +47,7 @@ impl<'a> Copy<'a> {
 
     pub(crate) async fn connect(&self) -> Result<Connection, Error> {
         let Self { remote, started, .. } = self;
-        let address =
-            remote.pool.forward(&remote.endpoint, "127.0.0.1", started.port.unwrap_or(0)).await?;
+        let address = remote.forward("127.0.0.1", started.port.unwrap_or(0)).await?;
         let kubeconfig = cluster::admin_conf(remote).await?;
         let source = Source::Tunnel { kubeconfig: kubeconfig.clone(), address: address.clone() };
         Ok(Connection { api: connect(&source).await?.with_patience(PATIENCE), kubeconfig, address })

@@ -12,18 +12,21 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use self::copy::Copy;
-use super::edits::Plan;
 use super::edits::edit_plan;
-use super::precheck::{Examination, Ignore, Report, edit_findings, examine, refused};
+use super::edits::{Plan, Settings};
+use super::precheck::{Examination, Finding, Ignore, Report, edit_findings, examine, refused};
+use super::preflight::Preflight;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Remote, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Remote, Repeat, Roles,
+    cluster,
 };
+use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::{Api, ApiPath};
-use kup_host::module_utils::args::HostPath;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::emulation::Step;
+use kup_host::node::new_kubeadm::Packages;
 use kup_host::node::trial_host::TrialHost;
 use kup_host::version::Version;
 
@@ -65,6 +68,13 @@ pub(super) struct Trial {
     /// Step of an upgrade in two steps. Default: `whole`.
     #[serde(default)]
     step: Step,
+    /// Also let the kubeadm of the version check each host and its edits, as the upgrade does after the download. Default:
+    /// `false`.
+    #[serde(default)]
+    preflight: Flag,
+    /// Names of kubeadm's checks whose errors do not count, as in `kubeadm`. Default: none.
+    #[serde(default)]
+    ignore_preflight_errors: TextList,
 }
 
 fn switch() -> Text {
@@ -101,12 +111,7 @@ impl Action for Trial {
             if self.step == Step::Soak { vec![Step::Finish, Step::Soak] } else { vec![self.step] };
         let mut examination = Examination::default();
         for step in steps {
-            let settings = edit_plan::settings(
-                self.keep_edits,
-                &self.drop_edits,
-                self.patches.as_ref(),
-                step,
-            )?;
+            let settings = self.settings(step)?;
             let earlier = examination.findings;
             examination =
                 match edit_plan::create(context, &api, &planes, target, settings, None).await? {
@@ -117,6 +122,12 @@ impl Action for Trial {
                 };
             examination.findings.extend(earlier);
         }
+        if self.preflight.0 {
+            let mut found = self.check_hosts(context, &api).await?;
+            // The trial reports a configuration that kubeadm refuses too.
+            found.retain(|finding| !examination.findings.contains(finding));
+            examination.findings.extend(found);
+        }
         let (hosts, findings) = (vec![remote.host.clone()], examination.findings.clone());
         let report = Report::new(version, target.to_string(), hosts, findings, &ignore);
         copy::outcome(&report, &examination, if examination.kinds > 0 { objects.len() } else { 0 })
@@ -124,6 +135,53 @@ impl Action for Trial {
 }
 
 impl Trial {
+    fn settings(&self, step: Step) -> Result<Settings, Error> {
+        edit_plan::settings(self.keep_edits, &self.drop_edits, self.patches.as_ref(), step)
+    }
+
+    fn packages(&self) -> Packages {
+        let (version, programs) = (self.package_version.clone(), self.programs.clone());
+        edit_plan::packages(self.version, version, programs, self.folder.clone())
+    }
+
+    /// Returns the arguments with which a host gets the programs of the version.
+    fn download(&self) -> TrialHost {
+        let Packages { version, programs, folder } = self.packages();
+        TrialHost {
+            version: Some(Text(self.version.to_string())),
+            package_version: Some(Text(version)),
+            repository: Some(self.repository.clone()),
+            programs,
+            folder,
+            ..TrialHost::default()
+        }
+    }
+
+    /// Downloads kubeadm on each host without changing its repositories, and lets it check the host and its edits.
+    async fn check_hosts(&self, context: &Context, api: &Api) -> Result<Vec<Finding>, Error> {
+        context.progress("running the checks of the new kubeadm on each host");
+        let ignored = self.ignore_preflight_errors.0.clone();
+        let preflight = Preflight { target: self.version, packages: self.packages(), ignored };
+
+        let download = TrialHost { only_kubeadm: true, ..self.download() }.start();
+        let Roles { control_planes, workers } = context.session.roles(CONTROL_PLANES, WORKERS);
+        let calls = control_planes.into_iter().chain(workers).map(|host| (host, download.clone()));
+        let (mut hosts, mut found) = (Vec::new(), Vec::new());
+        for (host, answer) in context.call_all(calls.collect()).await {
+            match answer {
+                Ok(_) => hosts.push(host),
+                Err(error) => found.push(preflight.unchecked(&host, &error.message())),
+            }
+        }
+
+        found.extend(preflight.run(context, api, &hosts).await?.0);
+        let (settings, packages) = (self.settings(self.step)?, Some(&preflight.packages));
+        let plan =
+            edit_plan::create(context, api, &hosts, self.version, settings, packages).await?;
+        found.extend(edit_findings(&plan).into_iter().filter(Finding::stops));
+        Ok(found)
+    }
+
     async fn try_version(
         &self,
         context: &Context,
@@ -137,17 +195,8 @@ impl Trial {
         let keeping = host.map(|host| host.keeping.clone()).unwrap_or_default();
         let patches: BTreeMap<_, _> =
             keeping.patches_of_user.into_iter().chain(keeping.patches).collect();
-        let package = self.package_version.as_ref().map(|version| version.0.clone());
-        let arguments = TrialHost {
-            version: Some(Text(plan.target.to_string())),
-            package_version: Some(Text(package.unwrap_or_else(|| format!("{}-*", plan.target)))),
-            repository: Some(self.repository.clone()),
-            programs: self.programs.clone(),
-            folder: self.folder.as_ref().map(|folder| HostPath(folder.into())),
-            configuration: plan.configuration(),
-            patches,
-            ..TrialHost::default()
-        };
+        let arguments =
+            TrialHost { configuration: plan.configuration(), patches, ..self.download() };
         let copy = Copy::start(context, remote.clone(), arguments).await?;
         let keeps = self.keep.0 && plan.settings.step == self.step;
         let examined = match copy.is_running() {

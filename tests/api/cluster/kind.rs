@@ -24,6 +24,7 @@ pub(crate) struct Kind<'a>(pub(crate) &'a str, pub(crate) &'a str);
 impl Kind<'_> {
     pub(crate) const BUDGET: Self = Self("policy/v1", "PodDisruptionBudget");
     pub(crate) const CLAIM: Self = Self("v1", "PersistentVolumeClaim");
+    pub(crate) const CONFIG_MAP: Self = Self("v1", "ConfigMap");
     pub(crate) const DAEMON_SET: Self = Self("apps/v1", "DaemonSet");
     pub(crate) const DEFINITION: Self = Self("apiextensions.k8s.io/v1", "CustomResourceDefinition");
     pub(crate) const DEPLOYMENT: Self = Self("apps/v1", "Deployment");

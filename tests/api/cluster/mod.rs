@@ -8,6 +8,7 @@ mod history;
 mod holds;
 mod hosts;
 mod kind;
+pub(crate) mod kubeadm_node;
 mod kubelets;
 mod nodes;
 mod objects;

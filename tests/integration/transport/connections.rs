@@ -188,7 +188,7 @@ async fn pool_keeps_connections_in_use() {
     pool.keep_at_most(1);
     let hosts = addresses(&sshd, 4);
     pool.agent(&hosts[0], None).await.unwrap();
-    pool.forward(&hosts[0], "127.0.0.1", sshd.port).await.unwrap();
+    pool.forward(&hosts[0], None, "127.0.0.1", sshd.port).await.unwrap();
     let busy = pool.agent(&hosts[1], None).await.unwrap();
     pool.agent(&hosts[2], None).await.unwrap();
     pool.agent(&hosts[3], None).await.unwrap();

@@ -3,8 +3,7 @@
 use std::fs;
 use std::future;
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
-use std::os::unix::net::UnixStream;
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
 use kup_host::agent::protocol::Request;
@@ -196,46 +195,77 @@ async fn raw_returns_code_and_output_without_agent() {
     pool.close().await;
 }
 
+/// Starts a server that returns what it receives.
+fn echo_server(address: &str) -> u16 {
+    let listener =
+        TcpListener::bind((address, 0)).expect("no such address: tests/run leaves this test out");
+    let port = listener.local_addr().unwrap().port();
+    std::thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            std::thread::spawn(move || std::io::copy(&mut &stream, &mut &stream));
+        }
+    });
+    port
+}
+
+/// Sends bytes to an address, and returns what it has answered when it closes the connection.
+async fn exchange(address: (String, u16), bytes: Vec<u8>) -> Vec<u8> {
+    let exchange = move || {
+        let stream = TcpStream::connect(address).unwrap();
+        let mut answer = Vec::new();
+        std::thread::scope(|scope| {
+            scope.spawn(|| {
+                (&stream).write_all(&bytes).and_then(|()| stream.shutdown(Shutdown::Write))
+            });
+            (&stream).read_to_end(&mut answer).ok();
+        });
+        answer
+    };
+    tokio::task::spawn_blocking(exchange).await.unwrap()
+}
+
 #[tokio::test]
 async fn tunnel_connects_to_address_of_host() {
     let sshd = Sshd::start();
     let pool = sshd.pool();
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = listener.local_addr().unwrap().port();
-    std::thread::spawn(move || {
-        for stream in listener.incoming() {
-            stream.unwrap().write_all(b"hello").unwrap();
-        }
-    });
-    let endpoint = sshd.endpoint();
-    let (host, local_port) = pool.forward(&endpoint, "127.0.0.1", port).await.unwrap();
-    assert_ne!(local_port, port);
-    let socket = pool.forward_socket(&endpoint, "127.0.0.1", port).await.unwrap();
-    let received = tokio::task::spawn_blocking(move || {
-        let (mut first, mut second) = (String::new(), String::new());
-        TcpStream::connect((host, local_port)).unwrap().read_to_string(&mut first).unwrap();
-        UnixStream::connect(socket).unwrap().read_to_string(&mut second).unwrap();
-        (first, second)
-    });
-    assert_eq!(received.await.unwrap(), ("hello".to_owned(), "hello".to_owned()));
-    assert_eq!(pool.forward(&local(), "::1", 6443).await.unwrap(), ("::1".to_owned(), 6443));
+    let port = echo_server("127.0.0.1");
+
+    let address = pool.forward(&sshd.endpoint(), None, "127.0.0.1", port).await.unwrap();
+
+    assert_ne!(address.1, port);
+    assert_eq!(exchange(address, b"hello".into()).await, b"hello");
+    assert_eq!(pool.forward(&local(), None, "::1", 6443).await.unwrap(), ("::1".to_owned(), 6443));
     pool.close().await;
 }
 
 #[tokio::test]
 async fn tunnel_accepts_ipv6_address_without_brackets() {
-    let listener = TcpListener::bind("[::1]:0").expect("no IPv6: tests/run leaves this test out");
-    let port = listener.local_addr().unwrap().port();
-    std::thread::spawn(move || listener.accept().unwrap().0.write_all(b"hello").unwrap());
+    let port = echo_server("::1");
     let sshd = Sshd::start();
     let pool = sshd.pool();
-    let to = pool.forward(&sshd.endpoint(), "::1", port).await.unwrap();
-    let received = tokio::task::spawn_blocking(move || {
-        let mut heard = String::new();
-        TcpStream::connect(to).unwrap().read_to_string(&mut heard).unwrap();
-        heard
-    });
-    assert_eq!(received.await.unwrap(), "hello");
+
+    let address = pool.forward(&sshd.endpoint(), None, "::1", port).await.unwrap();
+
+    assert_eq!(exchange(address, b"hello".into()).await, b"hello");
+    pool.close().await;
+}
+
+#[tokio::test]
+async fn agent_carries_the_tunnel_when_sshd_forwards_nothing() {
+    let sshd = Sshd::with("", "DisableForwarding yes");
+    let pool = sshd.pool();
+    let (endpoint, port) = (sshd.endpoint(), echo_server("127.0.0.1"));
+    let bytes: Vec<_> = (0..=u8::MAX).cycle().take(3 << 20).collect();
+
+    // More connections than sshd allows sessions.
+    let address = pool.forward(&endpoint, None, "127.0.0.1", port).await.unwrap();
+    let exchanges = (0..12).map(|_| exchange(address.clone(), bytes.clone()));
+    assert!(futures::future::join_all(exchanges).await.iter().all(|answer| *answer == bytes));
+
+    // As after a reboot.
+    pool.reset(&endpoint).await;
+    let address = pool.forward(&endpoint, None, "127.0.0.1", port).await.unwrap();
+    assert_eq!(exchange(address, b"again".into()).await, b"again");
     pool.close().await;
 }
 

@@ -1,11 +1,14 @@
 //! dnf 4 and 5, on Fedora, RHEL and their derivatives.
 
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
+use super::keys::Keyring;
+use super::rpm::repositories::{self, Repositories};
 use super::transaction::{self, Transaction};
 use super::{
-    Address, Available, Change, Installed, Manual, Order, Package, PackageManager, Source, cache,
-    rpm,
+    Address, Available, Change, Installed, KeyQuery, Manual, Order, Package, PackageManager,
+    Source, cache, rpm,
 };
 use crate::module_utils::process::Output;
 use crate::module_utils::{Context, Failure, commands};
@@ -17,6 +20,7 @@ pub enum Dnf {
     V5,
 }
 
+const REPOSITORIES: &str = "etc/yum.repos.d";
 /// Configuration of dnf 4's plugin for version locks. dnf 5 needs none.
 const LOCK_PLUGIN: &str = "/etc/dnf/plugins/versionlock.conf";
 /// Beginnings of lines with the reason of a failure.
@@ -99,6 +103,23 @@ impl Dnf {
             [rpm::words(&["--quiet"]), options, rpm::words(&query), names.to_vec()].concat();
         let output = self.must(context, "cannot list the available packages", &words)?;
         Ok(rpm::versions(&output.stdout))
+    }
+
+    /// Asks which repositories offer kubeadm, once for each state of their files: dnf takes a second.
+    fn repositories(self, context: &Context) -> Repositories {
+        static LAST: Mutex<(Vec<Source>, Vec<String>)> = Mutex::new((Vec::new(), Vec::new()));
+        let root = Path::new("/");
+        let files = super::sources::files_in(root, REPOSITORIES, &["repo"]);
+        let sources = Source::read_all(root, &files).unwrap_or_default();
+
+        let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
+        if last.0 != sources {
+            let query = ["--quiet", "repoquery", "--available", "--qf", "%{repoid}\\n", "kubeadm"];
+            let words = [self.unrestricted(), rpm::words(&query)].concat();
+            let output = self.run(context, super::LOCK_TIMEOUT, &words).unwrap_or_default();
+            *last = (sources, output.stdout.split_whitespace().map(str::to_owned).collect());
+        }
+        Repositories { offering: last.1.clone() }
     }
 
     /// Returns the names of packages with a version lock.
@@ -217,7 +238,8 @@ impl PackageManager for Dnf {
 
     fn refresh(&self, context: &Context, sources: &[Source], _: u64) -> Result<(), Failure> {
         let mut words = rpm::words(&["makecache", "--refresh"]);
-        let ids = rpm::ids(sources);
+        let ids =
+            if sources.is_empty() { Vec::new() } else { self.repositories(context).ids(sources) };
         if !ids.is_empty() {
             words.push("--disablerepo=*".to_owned());
             words.extend(ids.iter().map(|id| format!("--enablerepo={id}")));
@@ -296,9 +318,14 @@ impl PackageManager for Dnf {
     }
 
     fn directories(&self, _: &Context) -> Vec<PathBuf> {
-        ["/etc/yum.repos.d", "/var/cache/dnf", "/var/cache/libdnf5", "/var/lib/dnf"]
+        let own = ["/etc/yum.repos.d", "/var/cache/dnf", "/var/cache/libdnf5", "/var/lib/dnf"];
+        // The database of rpm has the keys. On newer distributions, the first is a link to the second.
+        let database = ["/var/lib/rpm", "/usr/lib/sysimage/rpm"];
+        own.into_iter()
+            .chain(database)
             .map(PathBuf::from)
-            .into()
+            .filter(|path| !path.is_symlink())
+            .collect()
     }
 
     fn unpack(
@@ -310,12 +337,28 @@ impl PackageManager for Dnf {
         rpm::unpack(context, &cache::file(self, package)?, package, directory)
     }
 
-    fn source_files(&self, _: &Context) -> Vec<PathBuf> {
-        rpm::source_files(Path::new("/"), "etc/yum.repos.d")
+    fn source_files(&self, context: &Context) -> Vec<PathBuf> {
+        self.repositories(context).files(Path::new("/"), REPOSITORIES)
     }
 
-    fn switched(&self, _: &Context, sources: &[Source], address: Address<'_>) -> Vec<Source> {
-        rpm::switched(sources, address)
+    fn switched(&self, context: &Context, sources: &[Source], address: Address<'_>) -> Vec<Source> {
+        self.repositories(context).switched(sources, address)
+    }
+
+    fn unusable_repository(&self, context: &Context) -> Option<String> {
+        self.repositories(context).unusable(Path::new("/"), REPOSITORIES)
+    }
+
+    fn keyrings(&self, context: &Context, query: KeyQuery) -> Result<Vec<Keyring>, Failure> {
+        let sections = || {
+            let sources = Source::read_all(Path::new("/"), &self.source_files(context));
+            self.repositories(context).sections(&sources.unwrap_or_default())
+        };
+        rpm::keys::keyrings(context, sections, query)
+    }
+
+    fn store_keys(&self, context: &Context, keyring: &Keyring, file: &[u8]) -> Result<(), Failure> {
+        rpm::keys::store(context, &keyring.name, file)
     }
 
     fn available_from(
@@ -324,7 +367,7 @@ impl PackageManager for Dnf {
         sources: &[Source],
         names: &[String],
     ) -> Result<Available, Failure> {
-        let directory = rpm::write_all(context, sources)?;
+        let directory = repositories::write_all(context, sources)?;
         let mut options = self.unrestricted();
         options.push(format!("--setopt=reposdir={}", directory.display()));
         self.query(context, options, names)

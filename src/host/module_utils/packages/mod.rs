@@ -11,6 +11,7 @@
 mod apt;
 mod cache;
 mod dnf;
+mod keys;
 mod programs;
 mod request;
 mod rpm;
@@ -27,8 +28,8 @@ use super::os_release::{distributions, os_release};
 use super::programs::kubelet_of_unit;
 use super::{Context, Failure, commands};
 pub use apt::Apt;
-pub use apt::keys::Expiry;
 pub use dnf::Dnf;
+pub use keys::{Expiry, Keyring};
 pub use request::{Request, State};
 pub use sources::{Address, Source};
 pub use zypper::Zypper;
@@ -54,7 +55,7 @@ pub type Available = BTreeMap<String, Vec<String>>;
 /// Names are those of packages, which for Kubernetes are also those of the programs: `kubeadm`, `kubelet`, `kubectl`.
 /// Versions are strings of the manager (`1.34.2-1.1`); callers compare them with patterns, or with `Version::parse`.
 /// Methods without a default have to be implemented by every manager. Only `set_held`, `refresh`, `download`, `prepare`,
-/// `install` and `recover` change the host; in check mode, `download`, `prepare` and `install` only find out whether they
+/// `install`, `recover` and `store_keys` change the host; in check mode, `download`, `prepare` and `install` only find out whether they
 /// would succeed, and the others are not called.
 pub trait PackageManager: Sync {
     /// Returns Ansible's name, the value of the fact `pkg_mgr`.
@@ -140,6 +141,11 @@ pub trait PackageManager: Sync {
         Ok(None)
     }
 
+    /// Returns the name and the ID of another process that uses the package manager now.
+    fn lock_holder(&self) -> Option<String> {
+        None
+    }
+
     /// Returns whether versions come from repositories that are configured on the host, which an upgrade has to switch.
     fn has_repositories(&self) -> bool {
         true
@@ -172,6 +178,21 @@ pub trait PackageManager: Sync {
         sources.to_vec()
     }
 
+    /// Returns the reason why the host has no repository of Kubernetes that can be used, if its files tell.
+    fn unusable_repository(&self, _: &Context) -> Option<String> {
+        None
+    }
+
+    /// Returns the host's keys for the repositories of Kubernetes, with those that the repositories offer.
+    fn keyrings(&self, _: &Context, _: KeyQuery) -> Result<Vec<Keyring>, Failure> {
+        Ok(Vec::new())
+    }
+
+    /// Replaces the content of one of these keyrings.
+    fn store_keys(&self, _: &Context, _: &Keyring, _: &[u8]) -> Result<(), Failure> {
+        Ok(())
+    }
+
     /// Returns the versions in the repositories that these files define, which need not be configured.
     fn available_from(
         &self,
@@ -180,6 +201,22 @@ pub trait PackageManager: Sync {
         _: &[String],
     ) -> Result<Available, Failure> {
         Ok(Available::new())
+    }
+}
+
+/// The keyrings to look for.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct KeyQuery<'a> {
+    /// Address of another repository to ask for keys.
+    repository: Option<&'a str>,
+    /// Also those without a key that has expired, or does so soon.
+    is_all: bool,
+}
+
+impl<'a> KeyQuery<'a> {
+    /// `repository` can also be a word such as `switch`, which is not an address.
+    pub fn new(repository: Option<&'a str>, is_all: bool) -> Self {
+        Self { repository: repository.filter(|address| address.contains(":/")), is_all }
     }
 }
 
@@ -255,14 +292,6 @@ pub fn of_kubelet(context: &Context) -> Option<&'static dyn PackageManager> {
     let Some(kubelet) = kubelet else { return own };
     let mut managers = own.into_iter().chain(MANAGERS.iter().copied());
     managers.find(|manager| manager.owns(context, &kubelet)).or(own)
-}
-
-/// Returns the keys of Kubernetes' repositories that have expired, or do so soon. Only apt refuses these.
-pub fn expiring_keys(context: &Context) -> Result<Vec<Expiry>, Failure> {
-    if of_kubelet(context).is_none_or(|manager| manager.name() != Apt.name()) {
-        return Ok(Vec::new());
-    }
-    Ok(apt::keys::keyrings(context)?.iter().filter_map(|keyring| keyring.expiry(context)).collect())
 }
 
 /// Returns the package manager with this name.

@@ -122,7 +122,7 @@ impl PackageManager for PlainPrograms {
             let installed = package.installed.as_deref().and_then(Version::parse);
             if installed > Some(wanted) && !order.allow_downgrade {
                 return Err(Failure::new(format!(
-                    "cannot install {} {wanted}: it is older than the installed version\nhint: set \
+                    "cannot install {} {wanted}: it is older than the installed version\nhint: set the argument \
                      allow_downgrade to install it",
                     package.name
                 )));

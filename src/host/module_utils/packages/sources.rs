@@ -51,11 +51,18 @@ impl Source {
     }
 }
 
+/// Returns the minor version in an address.
+pub(super) fn minor_in(address: &str) -> Option<u32> {
+    address.split('/').find_map(minor_of_part)
+}
+
+fn minor_of_part(part: &str) -> Option<u32> {
+    part.trim_end().strip_prefix("v1.")?.parse().ok()
+}
+
 /// Returns the text with another minor version in each address that has one, or `None` if there is none.
 pub(super) fn with_minor(text: &str, minor: u32) -> Option<String> {
-    let is_minor = |part: &str| {
-        part.trim_end().strip_prefix("v1.").is_some_and(|minor| minor.parse::<u32>().is_ok())
-    };
+    let is_minor = |part: &str| minor_of_part(part).is_some();
     let new = format!("v1.{minor}");
     let parts: Vec<_> = text.split('/').collect();
     parts.iter().any(|part| is_minor(part)).then(|| {

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::rpm::repositories::{self, Repositories};
 use super::transaction::{self, Transaction};
 use super::{
     Address, Available, Change, Installed, Manual, Order, Package, PackageManager, PlannedChange,
@@ -9,6 +10,8 @@ use super::{
 };
 use crate::module_utils::process::Output;
 use crate::module_utils::{Context, Failure, commands};
+
+const REPOSITORIES: &str = "etc/zypp/repos.d";
 
 pub struct Zypper;
 
@@ -199,7 +202,9 @@ impl PackageManager for Zypper {
         sources: &[Source],
         lock_timeout: u64,
     ) -> Result<(), Failure> {
-        let words = [rpm::words(&["--non-interactive", "refresh"]), rpm::ids(sources)].concat();
+        let words =
+            [rpm::words(&["--non-interactive", "refresh"]), Repositories::default().ids(sources)]
+                .concat();
         let output = Zypper::run(context, lock_timeout, &words)?;
         // A skipped repository is the one that was to be refreshed.
         if output.success() {
@@ -263,11 +268,15 @@ impl PackageManager for Zypper {
     }
 
     fn source_files(&self, _: &Context) -> Vec<PathBuf> {
-        rpm::source_files(Path::new("/"), "etc/zypp/repos.d")
+        Repositories::default().files(Path::new("/"), REPOSITORIES)
     }
 
     fn switched(&self, _: &Context, sources: &[Source], address: Address<'_>) -> Vec<Source> {
-        rpm::switched(sources, address)
+        Repositories::default().switched(sources, address)
+    }
+
+    fn unusable_repository(&self, _: &Context) -> Option<String> {
+        Repositories::default().unusable(Path::new("/"), REPOSITORIES)
     }
 
     fn available_from(
@@ -276,7 +285,7 @@ impl PackageManager for Zypper {
         sources: &[Source],
         names: &[String],
     ) -> Result<Available, Failure> {
-        let directory = rpm::write_all(context, sources)?;
+        let directory = repositories::write_all(context, sources)?;
         let directory = directory.display();
         let options =
             ["--reposd-dir", &directory.to_string(), "--cache-dir", &format!("{directory}/cache")];

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use crate::node::flags::{self, COMMAND_LISTS};
+use crate::node::kubelet::flags_file::FlagsFile;
 use crate::node::tree;
 use crate::{credentials, yaml};
 
@@ -138,8 +139,21 @@ impl Merge {
         Some(words.collect())
     }
 
-    /// Merges documents in YAML by their values, and other texts by their lines.
+    fn kubelet_flags(&mut self, all: &[FlagsFile; 3]) -> Option<String> {
+        let [before, after, now] = all;
+        let frame = diffy::merge(&after.frame, &now.frame, &before.frame).ok()?;
+        self.kept.extend((now.frame != after.frame).then(|| self.location()));
+
+        let lists = all.each_ref().map(|file| Json::from(file.words.clone()));
+        let merged = self.command_line(lists.each_ref().map(Some))?;
+        Some(FlagsFile { words: flags::words(&merged.into()), frame }.text())
+    }
+
+    /// Merges documents in YAML by their values, the kubelet's flags by their names, and other texts by their lines.
     fn text(&mut self, all: [&String; 3]) -> Option<String> {
+        if let [Some(a), Some(b), Some(c)] = all.map(|text| FlagsFile::parse(text)) {
+            return self.kubelet_flags(&[a, b, c]);
+        }
         let [before, after, now] = all;
         if !all.iter().all(|text| text.contains('\n')) {
             return None;
@@ -280,6 +294,18 @@ mod tests {
 
         assert_eq!(merged, json!({"args": ["--a", "true", "--b", "true", "--v", "4"]}));
         assert_eq!((merge.kept, merge.conflicts), (vec!["args.--v".to_owned()], Vec::new()));
+    }
+
+    #[test]
+    fn later_flag_of_the_kubelet_is_no_conflict() {
+        let file = |flags: &str| json!(format!("KUBELET_KUBEADM_ARGS=\"{flags}\"\n"));
+        let runtime = "--container-runtime-endpoint=unix:///run/crio/crio.sock";
+
+        let (merged, merge) =
+            undo(Side::Previous, [file(runtime), file(""), file("--node-ip=::1")]);
+
+        assert_eq!(merged, file(&format!("{runtime} --node-ip=::1")));
+        assert_eq!((merge.kept, merge.conflicts), (vec!["--node-ip".to_owned()], Vec::new()));
     }
 
     #[test]

@@ -11,6 +11,7 @@ use crate::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 use crate::node::edits::record::{self, PREVIOUS};
+use crate::node::kubelet::runtime;
 use crate::node::layout::Root;
 use crate::version::Version;
 
@@ -43,6 +44,9 @@ enum Action {
 pub struct Listed {
     /// The changes since the version, if any were recorded.
     pub change: Option<Change>,
+    /// Address of the node's container runtime.
+    #[serde(default)]
+    pub runtime_endpoint: Option<String>,
 }
 
 impl ChangesHost {
@@ -85,7 +89,9 @@ impl Module for ChangesHost {
                 store.forget(version)?;
             }
             Action::Listed => {
-                return Ok(Outcome::from_output(&Listed { change: store.since(version)? }));
+                let runtime_endpoint = Some(runtime::endpoint_or_default());
+                let listed = Listed { change: store.since(version)?, runtime_endpoint };
+                return Ok(Outcome::from_output(&listed));
             }
         }
         Ok(Outcome::default())

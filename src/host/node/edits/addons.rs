@@ -13,6 +13,9 @@ use crate::node::kubectl::Kubectl;
 use crate::node::wait::{self, Limit};
 use crate::version::Version;
 
+/// First minor version whose `kubeadm upgrade` has a phase for each add-on.
+pub const PHASES_SINCE: u32 = 32;
+
 const PROXY: &str = "daemonset/kube-proxy";
 /// Time without progress after which a rollout is not waited for.
 const STALLED: Duration = Duration::from_secs(90);

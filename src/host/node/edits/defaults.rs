@@ -144,6 +144,9 @@ pub(super) fn is_of_kubeadm(edit: &Edit, written: Option<&Json>) -> bool {
     if section(&edit.component).is_none() {
         return false;
     }
+    if written.is_none() && is_flex_volume(edit) {
+        return true;
+    }
     let live = edit.value.as_ref();
     // The value that only one side has.
     let single = live.xor(written);
@@ -159,13 +162,8 @@ pub(super) fn is_of_kubeadm(edit: &Edit, written: Option<&Json>) -> bool {
     }
     let is_ca = |path: &Json| CA_DIRECTORIES.iter().any(|known| path == known);
     let is_path = |path: Option<&Json>| path.is_some_and(|p| PROBE_PATHS.iter().any(|k| p == k));
-    let is_port = |port: Option<&Json>| port.is_some_and(|port| port == "probe-port");
     match edit.in_container().as_deref() {
         Some([_, "httpGet", "path"]) => is_path(live) && is_path(written),
-        Some([_, "httpGet", "port"]) => is_port(live) || is_port(written),
-        Some(["ports"]) => {
-            single.is_some_and(|all| all.get(1).is_none() && is_port(all[0].get("name")))
-        }
         Some(["readinessProbe"]) => live.is_none() && edit.component != super::API_SERVER,
         Some(["resources", "requests", "ephemeral-storage"]) => {
             single.is_some_and(|v| v == "100Mi")
@@ -182,7 +180,16 @@ pub(super) fn is_of_kubeadm(edit: &Edit, written: Option<&Json>) -> bool {
 
 /// Returns whether kubeadm derives a value from others, so that it changes with them.
 pub(super) fn is_derived(edit: &Edit) -> bool {
-    matches!(edit.in_container().as_deref(), Some([_, "httpGet", "host" | "port"] | ["ports"]))
+    matches!(edit.in_container().as_deref(), Some([_, "httpGet", "host" | "port"]))
+}
+
+/// Returns whether a value belongs to the controller manager's directory of volume plugins, which kubeadm mounts before 1.36.
+pub(super) fn is_flex_volume(edit: &Edit) -> bool {
+    const NAME: &str = "flexvolume-dir";
+    match edit.in_container().as_deref() {
+        Some(["volumeMounts", _]) => edit.value.as_ref().is_some_and(|mount| mount["name"] == NAME),
+        _ => edit.keys().starts_with(&["spec", "volumes", NAME]),
+    }
 }
 
 #[cfg(test)]
@@ -211,5 +218,15 @@ mod tests {
         let edited = old.replace("check=true", "check=false").replace(": 15", ": 60");
         let expected = ["--experimental-initial-corrupt-check", "livenessProbe.timeoutSeconds"];
         assert_eq!(edits(&edited, new), expected);
+    }
+
+    #[test]
+    fn directory_of_volume_plugins_is_an_edit_only_when_removed() {
+        let without = "spec: {containers: [{name: etcd}]}";
+        let with = "spec: {volumes: [{name: flexvolume-dir, hostPath: {path: /opt}}], \
+            containers: [{name: etcd, volumeMounts: [{name: flexvolume-dir, mountPath: /opt}]}]}";
+
+        assert_eq!(edits(with, without), [""; 0]);
+        assert_eq!(edits(without, with).len(), 2);
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json, json};
 
+use super::ports::{self, PORTS, Port};
 use super::{ETCD, KUBELET, defaults, flags, section};
 use crate::node::tree;
 pub use crate::node::tree::read;
@@ -33,6 +34,7 @@ pub(super) fn normalize(component: &str, mut document: Json) -> Json {
         // Other containers are the user's, and are compared as a whole.
         if let Some(container) = spec.get_mut("containers").and_then(|all| all.get_mut(name)) {
             index_lists(container, &["env", "volumeMounts"]);
+            ports::normalize(container);
             if let Some(Json::String(image)) = container.get_mut("image") {
                 *image = defaults::repository(image);
             }
@@ -98,6 +100,12 @@ pub fn set(document: &mut Json, path: &[String], value: Option<&Json>) {
         *document = Json::Object(Map::new());
     }
     let Some(map) = document.as_object_mut() else { return };
+    if let ([entry], PORTS) = (rest, key.as_str())
+        && let Some(port) = Port::parse(entry)
+        && let Json::Array(list) = map.entry(key).or_insert_with(|| json!([]))
+    {
+        return port.set(list, value);
+    }
     match (tree::key_of(key), rest.split_first()) {
         (Some(field), Some((name, rest))) => {
             let Json::Array(list) = map.entry(key).or_insert_with(|| json!([])) else { return };

@@ -3,12 +3,15 @@
 use std::fmt;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value as Json;
 
 use super::document::{self, Documents, FLAGS};
+use super::ports::{self, PORTS, Port};
 use super::{ETCD, KUBELET, flags};
 use crate::credentials;
+use crate::module_utils::glob;
+use crate::node::etcd_flags::{self, Successor};
 use crate::node::tree;
 
 /// Maximum length of a value that is shown.
@@ -34,8 +37,27 @@ impl Edit {
         found
     }
 
+    /// Reads the edits in a record. Earlier releases have stored all ports of a container as one.
+    pub(crate) fn read_all<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<Self>, D::Error> {
+        let split = |edit: Self| match (edit.in_container().as_deref(), &edit.value) {
+            (Some([PORTS]), Some(Json::Array(list))) => {
+                let port = |(key, value)| Self {
+                    component: edit.component.clone(),
+                    path: [edit.path.clone(), vec![key]].concat(),
+                    value: Some(value),
+                };
+                ports::by_key(list).into_iter().map(port).collect()
+            }
+            (Some([PORTS]), None) => Vec::new(),
+            _ => vec![edit.clone()],
+        };
+        Ok(Vec::deserialize(input)?.into_iter().flat_map(split).collect())
+    }
+
     fn compare(&self, live: Option<&Json>, written: Option<&Json>, found: &mut Vec<Self>) {
-        if let (Some(Json::Object(live)), Some(Json::Object(written))) = (live, written) {
+        if let (Some(Json::Object(live)), Some(Json::Object(written))) = (live, written)
+            && self.port().is_none()
+        {
             for key in live.keys().chain(written.keys().filter(|key| !live.contains_key(*key))) {
                 let mut inner = self.clone();
                 inner.path.push(key.clone());
@@ -110,6 +132,25 @@ impl Edit {
         }
     }
 
+    /// Returns the identity of the container's port, if the value is one.
+    pub(super) fn port(&self) -> Option<Port<'_>> {
+        match self.in_container()?.as_slice() {
+            [PORTS, key] => Port::parse(key),
+            _ => None,
+        }
+    }
+
+    /// Returns the edit under its new name, if it is of a flag of etcd that kubeadm writes with another name for etcd 3.6.
+    pub(super) fn renamed(&self) -> Option<Self> {
+        let old = self.flag().filter(|flag| etcd_flags::OF_KUBEADM.contains(flag))?;
+        let value = flags::values(self.value.as_ref()?).last()?;
+        let (name, value) = Successor::find(old)?.with_value(value);
+
+        let mut renamed = Self { value: Some(vec![value].into()), ..self.clone() };
+        name.clone_into(renamed.path.last_mut()?);
+        Some(renamed)
+    }
+
     /// Returns whether the value tells where etcd has its data.
     pub fn is_data_directory(&self) -> bool {
         self.component == ETCD
@@ -131,6 +172,13 @@ impl Edit {
     /// Returns the name in `drop_edits`, such as `kubelet:maxPods`.
     pub fn id(&self) -> String {
         format!("{}:{}", self.component, self.name())
+    }
+
+    /// Returns whether a pattern in `drop_edits` matches it. `COMPONENT:ports` matches each port.
+    pub fn matches(&self, pattern: &str) -> bool {
+        glob::matches(pattern, &self.id())
+            || self.port().is_some()
+                && glob::matches(pattern, &format!("{}:{PORTS}", self.component))
     }
 }
 
@@ -193,6 +241,21 @@ mod tests {
         let expected = ["--a=2", "--new=x", "no --old", "resources: {\"limits\":{\"cpu\":1}}"];
         assert_eq!(shown("kube-apiserver", &live, &written), expected);
         assert_eq!(shown(KUBELET, "readOnlyPort: 0", "{}"), ["readOnlyPort: 0"]);
+    }
+
+    #[test]
+    fn stored_list_of_ports_is_read_as_single_ports() {
+        let stored = json!([{
+            "component": "etcd",
+            "path": ["spec", "containers", "etcd", "ports"],
+            "value": [{"name": "metrics", "containerPort": 2381, "protocol": "TCP"}],
+        }]);
+
+        let edits = Edit::read_all(stored).expect("edits");
+
+        let shown: Vec<_> = edits.iter().map(Edit::to_string).collect();
+        assert_eq!(shown, [r#"ports.2381/TCP: {"name":"metrics","containerPort":2381}"#]);
+        assert!(edits[0].matches("etcd:ports"));
     }
 
     #[test]

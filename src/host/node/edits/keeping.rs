@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
 
+use super::document::Documents;
 use super::patches::{self, COREDNS, Patches};
 use super::record::{self, FORMAT, PLANNED, Record};
-use super::render::{self, Renderer, Texts};
+use super::render::{self, PRINTS_WITH_CONFIG, Renderer, Texts};
 use super::survey::{Question, running_version};
-use super::{Edit, KUBELET, STATIC_PODS, addons, is_file, units};
+use super::{Edit, KUBELET, STATIC_PODS, addons, is_file, ports, units};
 use crate::module_utils::files::cannot;
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::layout::Root;
@@ -43,6 +45,8 @@ pub struct Keeping {
     pub patches: Patches,
     /// The user's patches.
     pub patches_of_user: Patches,
+    /// The Deployment of CoreDNS as the target's kubeadm would write it, on a control plane node.
+    pub coredns: Option<Json>,
 }
 
 impl Wanted {
@@ -69,16 +73,23 @@ impl Wanted {
         let supported: Vec<_> = patched.iter().copied().filter(is_supported).collect();
         let own = patches::create(&supported, &written, &documents)?;
         let all = directory.with(&own);
+        let mut coredns = None;
         let kept = match next {
             Some(program) => {
-                let texts =
-                    Renderer::new(context, program, &texts)?.files(target, configuration, &all)?;
+                let renderer = Renderer::new(context, program, &texts)?;
+                let texts = renderer.files(target, configuration, &all)?;
                 check_images(&texts, target)?;
+                if texts.contains_key(super::API_SERVER) && target.minor >= PRINTS_WITH_CONFIG {
+                    let mut objects = renderer.addons(target, configuration, &all)?.into_iter();
+                    coredns = objects.find(|object| addons::component(object) == COREDNS);
+                }
                 render::documents(&texts)?
             }
             None if own.is_empty() => documents,
             None => render::documents(&renderer.files(version, configuration, &all)?)?,
         };
+        check_probes(&kept)?;
+
         let is_lost = |edit: &&Edit| match is_file(edit) {
             true => !edit.holds_in(&kept),
             false => matches!(edit.in_container().as_deref(), Some([] | ["image"])),
@@ -88,6 +99,7 @@ impl Wanted {
             patched: patched.into_iter().cloned().collect(),
             patches: own,
             patches_of_user: directory.of_user,
+            coredns,
         })
     }
 
@@ -135,6 +147,20 @@ impl Record {
     pub fn has_edited_proxy(&self) -> bool {
         self.addons.iter().any(|edit| addons::is_of_proxy(&edit.component))
     }
+}
+
+/// Fails if a patch takes the port away from a probe.
+fn check_probes(documents: &Documents) -> Result<(), Failure> {
+    for (component, document) in documents {
+        let container = &document["spec"]["containers"][component];
+        if let Some((probe, name)) = ports::probe_without_port(container) {
+            return Err(Failure::new(format!(
+                "a patch removes the port {name} of {component}, which its {probe} uses; keep that name in the patch, or \
+                 give the probes the port's number"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Fails if a patch keeps a component from getting the new version.

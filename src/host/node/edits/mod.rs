@@ -7,11 +7,13 @@ use crate::node::layout;
 
 pub mod addons;
 mod apply;
+pub mod coredns;
 mod defaults;
 pub mod document;
 mod edit;
 pub mod keeping;
 pub mod patches;
+mod ports;
 pub mod record;
 pub mod render;
 pub mod survey;

@@ -12,6 +12,7 @@ use std::time::SystemTime;
 use serde_json::{Value as Json, json};
 
 use super::document::{self, Documents};
+use super::ports::{PORTS, PROBES, Port};
 use super::render::Texts;
 use super::{Edit, KUBELET, flags, section};
 use crate::module_utils::Failure;
@@ -30,6 +31,8 @@ const HEADER: &str = "\
 # Each upgrade with kup-play replaces this file. Change the component itself, or add a patch of another name.
 ";
 pub(super) const COREDNS: &str = "deployment/coredns";
+/// The first ports of CoreDNS, in kubeadm's order.
+const COREDNS_PORTS: [&str; 3] = ["53/UDP", "53/TCP", "9153/TCP"];
 
 /// The patches in a directory.
 #[derive(Debug, Default)]
@@ -131,12 +134,9 @@ pub(super) fn create(
                 let path =
                     format!("/spec/containers/{}/command/-", container_index(texts, component));
                 for value in flags::missing(name, wanted, edit.found_in(written)) {
-                    let patch = by_file.entry(file("json")).or_insert_with(|| json!([]));
                     let append =
                         json!({"op": "add", "path": path, "value": format!("--{name}={value}")});
-                    if let Json::Array(operations) = patch {
-                        operations.push(append);
-                    }
+                    add_operation(by_file.entry(file("json")).or_default(), append);
                 }
             }
             // It would need the flag's position.
@@ -145,7 +145,18 @@ pub(super) fn create(
                 let patch = by_file.entry(file("merge")).or_default();
                 document::set(patch, &edit.path, Some(&edit.value.clone().unwrap_or_default()));
             }
-            (None, _) => add_to_strategic(by_file.entry(file("strategic")).or_default(), edit),
+            (None, _) => match edit.port() {
+                Some(port) if component == COREDNS => {
+                    if let Some(entry) = &edit.value {
+                        let patch = by_file.entry(file("json")).or_default();
+                        add_operation(patch, coredns_port(port, entry));
+                    }
+                }
+                Some(port) => {
+                    add_port(by_file.entry(file("strategic")).or_default(), edit, port, written);
+                }
+                None => add_to_strategic(by_file.entry(file("strategic")).or_default(), edit),
+            },
         }
     }
     let format = |(name, patch): (String, Json)| match yaml::to_string(&patch) {
@@ -159,6 +170,37 @@ pub(super) fn create(
 fn container_index(texts: &Texts, component: &str) -> usize {
     let pod = texts.get(component).and_then(|text| tree::read(text).ok()).unwrap_or_default();
     Manifest::container_index(component, &pod)
+}
+
+fn add_operation(patch: &mut Json, operation: Json) {
+    match patch {
+        Json::Array(operations) => operations.push(operation),
+        _ => *patch = json!([operation]),
+    }
+}
+
+/// Returns the operation for a port of CoreDNS. A strategic patch identifies ports by their number, and CoreDNS has 53 twice.
+fn coredns_port(port: Port, entry: &Json) -> Json {
+    let list = format!("/spec/template/spec/containers/0/{PORTS}");
+    match COREDNS_PORTS.iter().position(|key| Port::parse(key) == Some(port)) {
+        Some(index) => json!({"op": "replace", "path": format!("{list}/{index}"), "value": entry}),
+        None => json!({"op": "add", "path": format!("{list}/-"), "value": entry}),
+    }
+}
+
+/// Adds a port of a static pod. It takes the place of kubeadm's port with that number, so the probes must not use the name.
+fn add_port(patch: &mut Json, edit: &Edit, port: Port, written: &Documents) {
+    let removal = || json!({"containerPort": port.number, "$patch": "delete"});
+    document::set(patch, &edit.path, Some(&edit.value.clone().unwrap_or_else(removal)));
+
+    let container = &edit.path[..edit.path.len() - 2];
+    for probe in PROBES {
+        let path = [container, &[probe, "httpGet", "port"].map(str::to_owned)].concat();
+        let probed = written.get(&edit.component).and_then(|pod| document::get(pod, &path));
+        if probed == Some(&json!(port.number)) {
+            document::set(patch, &path, probed);
+        }
+    }
 }
 
 fn add_to_strategic(patch: &mut Json, edit: &Edit) {

@@ -38,8 +38,10 @@ pub struct Record {
     /// Directory of patches, if it has any.
     pub patches: Option<PathBuf>,
     /// Edits and other settings in the files of this host.
+    #[serde(deserialize_with = "Edit::read_all")]
     pub expected: Vec<Edit>,
     /// Edits of the add-ons.
+    #[serde(deserialize_with = "Edit::read_all")]
     pub addons: Vec<Edit>,
     /// The files that were compared.
     pub files: Texts,

@@ -5,20 +5,21 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use serde_json::{Map, Value as Json, json};
 
 use super::document::{self, Documents};
 use super::patches::Patches;
-use super::{API_SERVER, ETCD, KUBELET, STATIC_PODS, defaults, file};
+use super::{API_SERVER, ETCD, KUBELET, STATIC_PODS, coredns, defaults, file};
 use crate::module_utils::files::cannot;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
 use crate::node::layout::Root;
+use crate::node::proxy::Proxy;
 use crate::node::static_pod::Manifest;
 use crate::node::{kubelet, tree};
 use crate::version::Version;
@@ -28,7 +29,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// First minor version whose kubeadm prints the objects of add-ons.
 const PRINTS_ADDONS: u32 = 25;
 /// First minor version that does so for a configuration, and not only for flags.
-const PRINTS_WITH_CONFIG: u32 = 32;
+pub(super) const PRINTS_WITH_CONFIG: u32 = 32;
 const CONFIG: &str = "--config=/kubeadm.yaml";
 const RESOLVED: &str = "/run/systemd/resolve/resolv.conf";
 const ENDPOINT: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
@@ -86,6 +87,8 @@ pub struct Renderer<'a> {
     /// Version of the program.
     pub kubeadm: Version,
     pub node: Node,
+    /// The program's help on `init`, which lists its feature gates.
+    help: OnceLock<String>,
 }
 
 /// Settings that are this node's own.
@@ -94,7 +97,8 @@ pub struct Node {
     /// Address and port of the API server, on a control plane node.
     pub endpoint: Option<(String, u16)>,
     has_etcd: bool,
-    runtime: Option<String>,
+    runtime: String,
+    pub(crate) proxy: Proxy,
     /// kubeadm points the kubelet to systemd-resolved, if that runs.
     has_resolved: bool,
 }
@@ -105,7 +109,25 @@ impl<'a> Renderer<'a> {
         let kubeadm = Version::parse(output.stdout.trim()).ok_or_else(|| {
             Failure::new(format!("cannot parse the version of kubeadm: '{}'", output.stdout))
         })?;
-        Ok(Self { context, program: program.to_owned(), kubeadm, node: Node::read(context, live) })
+        let node = Node::read(context, live);
+        Ok(Self { context, program: program.to_owned(), kubeadm, node, help: OnceLock::new() })
+    }
+
+    /// Returns the feature gates in a `ClusterConfiguration` that this kubeadm does not know. Its upgrade ignores them, but
+    /// the phases of `init` refuse them.
+    pub fn unknown_gates(&self, cluster: &Json) -> Vec<String> {
+        let read_help = || Process::new(&self.program).args(["init", "--help"]).run();
+        let is_unknown = |gate: &&String| {
+            let help = self.help.get_or_init(|| read_help().unwrap_or_default().stdout);
+            !help.split_whitespace().any(|word| word.strip_suffix("=true|false") == Some(gate))
+        };
+        let gates = cluster["featureGates"].as_object().into_iter().flat_map(Map::keys);
+        gates.filter(is_unknown).cloned().collect()
+    }
+
+    /// Returns the CoreDNS of this kubeadm's own version.
+    pub(super) fn coredns(&self) -> Option<Version> {
+        coredns::bundled(self.context, &self.program, self.kubeadm)
     }
 
     /// Returns the manifests and the kubelet's configuration for a version of Kubernetes.
@@ -238,7 +260,8 @@ impl<'a> Renderer<'a> {
         let written = || WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
         let size = fs::metadata(&self.program).map(|it| it.len()).ok();
         let input = self.input(version, configuration, !patches.is_empty())?;
-        let host = json!([self.context.environment, authorities().collect::<Vec<_>>()]);
+        let authorities: Vec<_> = authorities().collect();
+        let host = json!([self.context.environment, self.node.proxy, authorities]);
         let key = json!([self.kubeadm.to_string(), size, words, input, patches, host]).to_string();
         if let Some(texts) = written().get(&key) {
             return Ok(texts.clone());
@@ -280,6 +303,10 @@ impl<'a> Renderer<'a> {
         has_patches: bool,
     ) -> Result<String, Failure> {
         let Configuration { mut cluster, kubelet } = configuration.clone();
+        let unknown = self.unknown_gates(&cluster);
+        if let Some(Json::Object(gates)) = cluster.get_mut("featureGates") {
+            gates.retain(|gate, _| !unknown.contains(gate));
+        }
         if self.node.endpoint.is_none() {
             // The kubeadm of a worker may not know the format of the cluster's configuration yet, unless that is the oldest.
             let format = match is_v1beta2(&cluster) {
@@ -291,6 +318,7 @@ impl<'a> Renderer<'a> {
                 "apiVersion": format,
                 "kind": "ClusterConfiguration",
                 "networking": networking,
+                "featureGates": cluster["featureGates"],
             });
         }
         if !cluster["apiVersion"].is_string() {
@@ -301,13 +329,11 @@ impl<'a> Renderer<'a> {
         cluster["kubernetesVersion"] = json!(format!("v{version}"));
         // Without an address, kubeadm would look for one in /proc.
         let (address, port) = self.node.endpoint.clone().unwrap_or(("192.0.2.1".to_owned(), 6443));
-        let runtime =
-            self.node.runtime.as_deref().unwrap_or("unix:///run/containerd/containerd.sock");
         let mut init = json!({
             "apiVersion": cluster["apiVersion"],
             "kind": "InitConfiguration",
             "localAPIEndpoint": {"advertiseAddress": address, "bindPort": port},
-            "nodeRegistration": {"name": self.node.name, "criSocket": runtime},
+            "nodeRegistration": {"name": self.node.name, "criSocket": self.node.runtime},
         });
         if has_patches && !is_v1beta2(&cluster) {
             init["patches"] = json!({"directory": "/patches"});
@@ -335,7 +361,8 @@ impl<'a> Renderer<'a> {
             .args(words)
             .arg("--rootfs")
             .arg(root);
-        let output = process.in_context(self.context).timeout(TIMEOUT).run()?;
+        let output =
+            self.node.proxy.limit(process.in_context(self.context)).timeout(TIMEOUT).run()?;
         if output.success() {
             return Ok(output);
         }
@@ -394,7 +421,8 @@ impl Node {
             name: kubelet::node_name(flag(live, ETCD, "name").as_deref()),
             endpoint: annotated().or_else(flagged),
             has_etcd: live.contains_key(ETCD),
-            runtime: kubelet::runtime_endpoint(),
+            runtime: kubelet::runtime::endpoint_or_default(),
+            proxy: Proxy::read(context, Root::HOST),
             has_resolved: resolved.is_ok_and(|output| output.success()),
         }
     }

@@ -10,13 +10,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::document::Documents;
-use super::patches::{Directory, Patches};
+use super::patches::{COREDNS, Directory, Patches};
 use super::record::{APPLIED, Record};
 use super::render::{self, Configuration, Renderer, Texts};
-use super::{API_SERVER, Edit, KUBELET, addons, defaults, file, units};
+use super::{API_SERVER, Edit, KUBELET, addons, coredns, defaults, file, units};
 use crate::module_utils::args;
 use crate::module_utils::{Context, Failure, commands};
+use crate::node::etcd_flags;
+use crate::node::kubelet::runtime;
 use crate::node::layout::{self, Root};
+use crate::node::static_pod::Manifest;
 use crate::version::Version;
 
 /// The last change of a ConfigMap with kubeadm's input.
@@ -59,6 +62,13 @@ pub struct Survey {
     pub has_directory: bool,
     /// Name and address of the node, which do not belong into the cluster's configuration.
     pub own_words: Vec<String>,
+    /// Edits that have the name of the target's etcd. The installed one must not get them, so only a patch keeps them.
+    pub renamed: Vec<Edit>,
+    /// kubeadm's feature gates in the configuration that the installed version does not know.
+    pub unknown_gates: Vec<String>,
+    /// Names of the host's proxy variables that its components do not have.
+    pub withheld_proxy: Vec<String>,
+    pub unknown_coredns: Option<coredns::Unknown>,
 }
 
 /// A value that kubeadm would change.
@@ -145,14 +155,24 @@ impl Question {
             patches: Directory::read(directory)?.of_user.into_keys().collect(),
             has_directory: directory.is_dir(),
             own_words: address.chain([renderer.node.name.clone()]).collect(),
+            unknown_gates: renderer.unknown_gates(&self.configuration.cluster),
+            withheld_proxy: renderer.node.proxy.withheld(),
             ..Survey::default()
         };
         let version = running_version(&texts, &renderer);
         self.compare_files(&renderer, version, &texts, &mut survey)?;
         if !self.addons.is_empty() && texts.contains_key(API_SERVER) {
             self.compare_addons(&renderer, version, &mut survey)?;
+            survey.unknown_coredns = self.unknown_coredns(&renderer);
         }
+        survey.adapt_to(self.target()?, &self.configuration.cluster);
         Ok(survey)
+    }
+
+    fn unknown_coredns(&self, renderer: &Renderer) -> Option<coredns::Unknown> {
+        let deployment = self.addons.iter().find(|object| addons::component(object) == COREDNS)?;
+        let pod = Manifest::new("coredns", &deployment["spec"]["template"]);
+        coredns::Unknown::new(pod.image()?, renderer.coredns()?)
     }
 
     fn compare_files(
@@ -277,9 +297,33 @@ impl Survey {
         let settings = Edit::all(component, live, plain).into_iter().filter(|edit| {
             edit.equals(edit.found_in(&outputs.written))
                 && !defaults::is_derived(edit)
+                && !defaults::is_flex_volume(edit)
                 && !super::patches::would_pin(edit)
         });
         self.settings.extend(settings);
+    }
+
+    /// Follows the values that the target's kubeadm writes in another place.
+    fn adapt_to(&mut self, target: Version, cluster: &Json) {
+        // The module kubeadm passes the address on. Without one, the kubelet has a flag, or its default.
+        let is_passed_on = runtime::has_instance_file(target, cluster);
+        let is_runtime = |edit: &Edit| {
+            edit.component == KUBELET
+                && edit.keys() == [runtime::FIELD]
+                && (is_passed_on || edit.value.is_none())
+        };
+        self.differences.retain(|difference| !is_runtime(&difference.edit));
+        self.settings.retain(|edit| !is_runtime(edit));
+
+        if !etcd_flags::has_new_names(target, cluster) {
+            return;
+        }
+        for difference in self.differences.iter_mut().filter(|it| it.origin == Origin::Edit) {
+            if let Some(edit) = difference.edit.renamed() {
+                self.renamed.push(edit.clone());
+                *difference = Difference { edit, written: None, origin: Origin::Edit };
+            }
+        }
     }
 }
 

@@ -1,15 +1,18 @@
 //! Classifies the files of a saved state, and packs and unpacks its archive.
 
 use std::fs;
+use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
 
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
 use sha2::{Digest, Sha256};
 
 use super::Part;
+use crate::module_utils::Failure;
 use crate::module_utils::files::{cannot, digest_of, hex};
-use crate::module_utils::process::Process;
-use crate::module_utils::{Context, Failure};
 use crate::node::layout;
 use crate::node::node_files::KUBELET;
 pub(super) use crate::node::node_files::{all, below as unpacked};
@@ -71,29 +74,21 @@ pub(super) fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
 }
 
 /// Packs files of `root` into an archive that only root can read.
-pub(super) fn pack(
-    context: &Context,
-    root: &Path,
-    paths: &[PathBuf],
-    archive: &Path,
-) -> Result<(), Failure> {
-    let names: Vec<u8> = paths
-        .iter()
-        .flat_map(|path| [path.as_os_str().as_encoded_bytes(), b"\0"].concat())
-        .collect();
-    let made =
-        fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(archive);
-    made.map_err(|error| cannot("write", archive, &error))?;
-    tar(context, archive, |tar| {
-        tar.arg("-czf")
-            .arg(archive)
-            .arg("-C")
-            .arg(root)
-            .args(["--null", "--no-recursion", "--files-from=-"])
-            .stdin(names)
-    })?;
-    let synced = fs::File::open(archive).and_then(|file| file.sync_all());
-    synced.map_err(|error| cannot("sync", archive, &error))
+pub(super) fn pack(root: &Path, paths: &[PathBuf], archive: &Path) -> Result<(), Failure> {
+    let pack = || {
+        let file = fs::OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(archive)?;
+        let mut builder = tar::Builder::new(GzEncoder::new(file, Compression::default()));
+        for path in paths {
+            builder.append_path_with_name(root.join(path), path)?;
+        }
+        builder.into_inner()?.finish()?.sync_all()
+    };
+    pack().map_err(|error| cannot("write", archive, &error))
 }
 
 /// Creates a directory that only root can read.
@@ -103,23 +98,18 @@ pub(super) fn create(directory: &Path) -> Result<(), Failure> {
 }
 
 /// Unpacks an archive into a new directory that only root can read.
-pub(super) fn unpack(context: &Context, archive: &Path, into: &Path) -> Result<(), Failure> {
+pub(super) fn unpack(archive: &Path, into: &Path) -> Result<(), Failure> {
     create(into)?;
-    tar(context, archive, |tar| tar.arg("-xpzf").arg(archive).arg("-C").arg(into))
-}
+    let unpack = || {
+        let mut reader = tar::Archive::new(GzDecoder::new(fs::File::open(archive)?));
+        reader.set_preserve_permissions(true);
+        reader.set_preserve_ownerships(rustix::process::geteuid().is_root());
+        reader.unpack(into)?;
 
-fn tar(
-    context: &Context,
-    archive: &Path,
-    words: impl FnOnce(Process) -> Process,
-) -> Result<(), Failure> {
-    let output = words(Process::new("tar").in_context(context)).run()?;
-    if output.success() {
-        return Ok(());
-    }
-    Err(Failure::new(format!("tar failed for {}: {}", archive.display(), output.stderr.trim()))
-        .with("rc", output.rc)
-        .with("stderr", output.stderr.clone()))
+        // The checksum follows the last file.
+        io::copy(&mut reader.into_inner(), &mut io::sink()).map(drop)
+    };
+    unpack().map_err(|error| cannot("unpack", archive, &error))
 }
 
 #[cfg(test)]
@@ -165,13 +155,12 @@ mod tests {
             (tempfile::tempdir().expect("one entry"), tempfile::tempdir().expect("two"));
         fs::create_dir_all(root.path().join("etc/kubernetes")).expect("create");
         fs::write(root.path().join("etc/kubernetes/a b.conf"), "text").expect("write file");
-        let context = Context::default();
         let paths = all(root.path(), &[]);
         let archive = into.path().join("state.tar.gz");
-        pack(&context, root.path(), &paths, &archive).expect("pack");
+        pack(root.path(), &paths, &archive).expect("pack");
         assert_eq!(fs::metadata(&archive).expect("must exist").mode() & 0o777, 0o600);
         let out = into.path().join("out");
-        unpack(&context, &archive, &out).expect("unpack");
+        unpack(&archive, &out).expect("unpack");
         assert_eq!(unpacked(&out), paths);
     }
 }

@@ -150,7 +150,7 @@ fn with_sources<T>(
 ) -> Result<T, Failure> {
     let root = context.scratch.join("saved-sources");
     let _ = fs::remove_dir_all(&root);
-    let unpacked = files::unpack(context, &archive(Path::new(&record.path)), &root);
+    let unpacked = files::unpack(&archive(Path::new(&record.path)), &root);
     let result = unpacked.map(|()| {
         let mut paths = files::unpacked(&root);
         paths.retain(|path| files::classify(path) == Some(Part::Sources));

@@ -74,19 +74,13 @@ impl HostState {
     ) -> Result<T, Failure> {
         let (record, from) = (self.record()?, context.scratch.join("state"));
         let _ = fs::remove_dir_all(&from);
-        let result =
-            self.prepare(&record, &from, context).and_then(|undo| call(&from, &record, undo));
+        let result = self.prepare(&record, &from).and_then(|undo| call(&from, &record, undo));
         // It contains private keys.
         let _ = fs::remove_dir_all(&from);
         result
     }
 
-    fn prepare(
-        &self,
-        record: &Record,
-        from: &Path,
-        context: &Context,
-    ) -> Result<Option<Undo>, Failure> {
+    fn prepare(&self, record: &Record, from: &Path) -> Result<Option<Undo>, Failure> {
         match self.path.as_ref().map(|state| archive(state)) {
             Some(packed) if !packed.exists() => {
                 return Err(Failure::new(format!(
@@ -95,7 +89,7 @@ impl HostState {
                 )));
             }
             Some(packed) => {
-                files::unpack(context, &packed, from).and_then(|()| verify(from, record))?;
+                files::unpack(&packed, from).and_then(|()| verify(from, record))?;
             }
             None => files::create(from)?,
         }

@@ -106,7 +106,7 @@ impl Host<'_> {
     /// its archive is damaged.
     fn merge(&self, archive: &Path) -> Result<bool, Failure> {
         let _ = fs::remove_dir_all(self.staged);
-        if files::unpack(self.context, archive, self.staged).is_err() {
+        if files::unpack(archive, self.staged).is_err() {
             return Ok(false);
         }
         for path in files::unpacked(self.staged) {
@@ -126,8 +126,7 @@ impl Host<'_> {
         files::create(state)?;
         // The record is written after the archive, so that both always belong to the same state.
         let (whole, partial) = (archive(state), archive(state).with_extension("part"));
-        files::pack(self.context, root, paths, &partial)
-            .inspect_err(|_| drop(fs::remove_file(&partial)))?;
+        files::pack(root, paths, &partial).inspect_err(|_| drop(fs::remove_file(&partial)))?;
         let _ = fs::remove_file(state.join(RECORD));
         fs::rename(&partial, &whole).map_err(|error| cannot("create", &whole, &error))?;
         write(&state.join(RECORD), record)
@@ -239,7 +238,7 @@ mod tests {
             let unpacked = self.path("unpacked");
             let _ = fs::remove_dir_all(&unpacked);
             let archive = archive(&self.path("states/1.20.2"));
-            files::unpack(&self.context, &archive, &unpacked).expect("unpack");
+            files::unpack(&archive, &unpacked).expect("unpack");
             fs::read_to_string(unpacked.join(path)).expect("read")
         }
     }

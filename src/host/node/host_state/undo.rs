@@ -11,7 +11,10 @@ use super::{Part, files};
 use crate::module_utils::Failure;
 use crate::module_utils::files::{cannot, write_private};
 use crate::node::changes::{self, Change, Side, State, Store, Undone};
+use crate::node::static_pod::{Manifest, image_tag};
+use crate::node::{etcd_flags, flags, layout, tree};
 use crate::version::Version;
+use crate::yaml;
 
 /// A rollback of this host's files.
 pub(super) struct Undo {
@@ -45,7 +48,12 @@ impl Undo {
         for (name, file) in &mut change.before {
             *file = with_tag(name, file, components).unwrap_or_else(|| file.clone());
         }
-        Ok(Self { undone: change.undo(&now, side), is_recorded })
+
+        let mut undone = change.undo(&now, side);
+        if let Some(etcd) = undone.state.get_mut(layout::ETCD_MANIFEST) {
+            *etcd = with_flags_of_its_version(etcd).unwrap_or_else(|| etcd.clone());
+        }
+        Ok(Self { undone, is_recorded })
     }
 
     /// Leaves only the files of these parts.
@@ -79,6 +87,25 @@ fn with_tag(name: &str, file: &Json, tags: &BTreeMap<String, String>) -> Option<
     Some(changes::files::with_text(file, &text))
 }
 
+/// Returns a manifest of etcd 3.5 without the flags of 3.6, if it has any: on a node that has joined since the upgrade, or
+/// after a later change.
+fn with_flags_of_its_version(file: &Json) -> Option<Json> {
+    let image = changes::files::image(layout::ETCD_MANIFEST, file)?;
+    Version::parse(image_tag(&image)?).filter(|version| *version < etcd_flags::RENAMED_IN)?;
+
+    let original = tree::read(changes::files::text(file)).ok()?;
+    let mut pod = original.clone();
+    let index = Manifest::container_index(layout::ETCD, &pod);
+    for list in flags::COMMAND_LISTS {
+        if let Some(words) = pod.pointer_mut(&format!("/spec/containers/{index}/{list}")) {
+            *words = etcd_flags::with_old_names(&flags::words(words)).into();
+        }
+    }
+
+    let text = yaml::to_string(&pod).ok().filter(|_| pod != original)?;
+    Some(changes::files::with_text(file, &text))
+}
+
 /// Replaces the files of an unpacked state by these, except for the package sources.
 pub(super) fn stage(state: &State, saved: &Path) -> Result<(), Failure> {
     for path in files::unpacked(saved) {
@@ -99,4 +126,28 @@ pub(super) fn stage(state: &State, saved: &Path) -> Result<(), Failure> {
         owned.map_err(|error| cannot("set the owner and mode of", &path, &error))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn etcd_gets_the_flags_of_its_version() {
+        let command = |tag: &str| {
+            let text = format!(
+                "spec: {{containers: [{{name: etcd, image: 'etcd:{tag}', \
+                 command: [etcd, --feature-gates=InitialCorruptCheck=true]}}]}}"
+            );
+            let file = with_flags_of_its_version(&json!({"text": text}))?;
+            Some(Manifest::parse(layout::ETCD, changes::files::text(&file)).command().join(" "))
+        };
+
+        let previous = command("3.5.21-0");
+
+        assert_eq!(previous.as_deref(), Some("etcd --experimental-initial-corrupt-check=true"));
+        assert_eq!(command("3.6.5-0"), None);
+    }
 }

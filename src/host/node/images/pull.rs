@@ -72,7 +72,7 @@ fn kubeadm_options(image: &str) -> Option<Vec<String>> {
     Some(
         options
             .into_iter()
-            .chain(kubelet::runtime_endpoint().map(|socket| format!("--cri-socket={socket}")))
+            .chain(kubelet::runtime::endpoint().map(|socket| format!("--cri-socket={socket}")))
             .collect(),
     )
 }

@@ -16,7 +16,7 @@ pub(super) fn explain(what: &str, output: &Output, timeout: i64) -> Failure {
     let findings = preflight::findings(&output.stderr);
     let errors: Vec<_> = findings
         .iter()
-        .filter(|finding| finding.severity == "error")
+        .filter(|finding| finding.is_error())
         .map(|error| format!("{}: {}", error.id, error.message))
         .collect();
     let mut msg = format!("kubeadm {what} failed");
@@ -38,7 +38,7 @@ pub(super) fn explain(what: &str, output: &Output, timeout: i64) -> Failure {
     } else {
         msg += &format!(
             " its preflight checks: {}\n\
-             hint: fix the errors, or list checks to ignore in ignore_preflight_errors",
+             hint: fix the errors, or list the checks to ignore in the setting kubeadm_ignore_preflight_errors",
             errors.join("; ")
         );
     }

@@ -5,8 +5,11 @@ use std::time::Duration;
 use super::preflight;
 use crate::module_utils::Failure;
 use crate::module_utils::process::{Output, Process};
+use crate::node::kubectl::Kubectl;
 use crate::node::wait::{self, Attempt, Limit};
 
+/// Beginning of the name of the Job.
+const JOB: &str = "upgrade-health-check";
 /// Number of times that health checks are repeated.
 const REPETITIONS: u32 = 3;
 /// Longest interval between runs while a node is not Ready.
@@ -39,6 +42,30 @@ pub(crate) fn run(process: &Process) -> Result<Output, Failure> {
         output = process.run()?;
     }
     Ok(output)
+}
+
+/// Deletes the Jobs of a check that has failed, which would stay for good, and adds their last event to its message. Only
+/// that tells why a pod was not created.
+pub(super) fn clear_failed_jobs(kubectl: &Kubectl, output: &mut Output) {
+    let findings = preflight::findings(&output.stderr);
+    let Some(failed) = findings.iter().find(|finding| finding.id == "CreateJob") else { return };
+    let read = |words: &[&str]| kubectl.run(words, None).unwrap_or_default().stdout;
+
+    let jobs = read(&["get", "jobs", "--output=jsonpath={.items[*].metadata.name}"]);
+    let mut reason = None;
+    for job in jobs.split_whitespace().filter(|name| name.starts_with(JOB)) {
+        let selector = format!("--field-selector=involvedObject.name={job},type=Warning");
+        let events = read(&["get", "events", &selector, "--output=jsonpath={.items[*].message}"]);
+        reason = events.lines().next().map(str::to_owned).or(reason);
+        read(&["delete", "job", job, "--wait=false"]);
+    }
+
+    if let Some(reason) = reason {
+        // The events of several attempts are the same.
+        let reason = reason.split(" Error creating: ").next().unwrap_or_default();
+        output.stderr =
+            output.stderr.replace(&failed.message, &format!("{}: {reason}", failed.message));
+    }
 }
 
 #[cfg(test)]

@@ -11,9 +11,13 @@ use crate::node::{changes, layout};
 use crate::version::Version;
 
 /// Minor versions that run the phase by default, and whose other phases are [`OTHERS`].
-const VERSIONS: RangeInclusive<u32> = 33..=35;
+const VERSIONS: RangeInclusive<u32> = 33..=36;
 /// The phase is hidden, and has no command of its own.
 const OTHERS: &str = "preflight,control-plane,kubelet-config,addon,post-upgrade";
+
+pub(super) fn has_phase(kubeadm: Version) -> bool {
+    VERSIONS.contains(&kubeadm.minor)
+}
 
 impl Kubeadm {
     /// Returns the phase if `apply` and `node` have to skip it.
@@ -38,6 +42,6 @@ impl Kubeadm {
     }
 
     fn has_phase(&self, target: Version) -> bool {
-        VERSIONS.contains(&target.minor) && self.config.is_none() && state::is_control_plane()
+        has_phase(target) && self.config.is_none() && state::is_control_plane()
     }
 }

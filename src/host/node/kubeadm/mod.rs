@@ -14,19 +14,24 @@ mod mark;
 mod node;
 mod plan;
 mod preflight;
+mod preflight_host;
 mod results;
 mod safeguard;
 mod state;
 mod upgrade;
 
+use std::path::Path;
 use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::changes;
+use super::edits::coredns;
 use super::edits::record::Record;
 use super::emulation::Step;
+use super::kubectl::Kubectl;
+use super::proxy::Proxy;
 use crate::module_utils::args::{self, Flag, Number, Text, TextList};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{
@@ -35,6 +40,7 @@ use crate::module_utils::{
 };
 use crate::node::layout::{self, Root};
 pub(super) use crate::version::Version;
+pub use preflight_host::{Checked, PreflightHost, Refusal};
 use safeguard::Safeguard;
 use state::ControlPlane;
 
@@ -60,7 +66,7 @@ pub(super) struct Kubeadm {
     certificate_renewal: Option<Flag>,
     /// Upgrade etcd as well. Default: `true`, as in kubeadm.
     etcd_upgrade: Option<Flag>,
-    /// Let `apply` and `node` restart the kubelet, which kubeadm 1.33 to 1.35 do once to point it at the API server of its own
+    /// Let `apply` and `node` restart the kubelet, which kubeadm 1.33 to 1.36 do once to point it at the API server of its own
     /// host. If not, the command `kubeconfig` does that later. Default: `true`, as in kubeadm.
     restart_kubelet: Option<Flag>,
     /// Upgrade CoreDNS and kube-proxy, once all control plane nodes have the version. Default: `true`, as in kubeadm.
@@ -84,6 +90,12 @@ pub(super) struct Kubeadm {
     /// interrupted upgrade. Default: `0`.
     #[serde(default)]
     ready_timeout: Number,
+    /// Whether the cluster's CoreDNS is unknown to kubeadm, and is left alone.
+    #[serde(skip)]
+    leaves_coredns: bool,
+    /// The checks in `ignore_preflight_errors` before the module has added its own.
+    #[serde(skip)]
+    ignored_by_user: Vec<String>,
 }
 
 fn admin_conf() -> String {
@@ -132,8 +144,10 @@ impl Module for Kubeadm {
     ];
 
     fn run(mut self, context: &Context) -> Result<Outcome, Failure> {
+        self.ignored_by_user = self.ignore_preflight_errors.0.clone();
         if matches!(self.command, Command::Plan | Command::Apply | Command::Node) {
             self.follow_record()?;
+            self.spare_unknown_coredns(context);
         }
         match self.command {
             Command::Version => {
@@ -159,14 +173,21 @@ impl Kubeadm {
         if self.config.is_none() && self.patches.is_none() {
             self.patches = record.patches.map(|path| path.display().to_string());
         }
-        // kubeadm also checks a Corefile that it leaves alone.
-        let ignored = &mut self.ignore_preflight_errors.0;
-        if record.configuration.cluster["dns"]["disabled"] == true
-            && !ignored.iter().any(|it| it == "all")
-        {
-            ignored.extend(["CoreDNSUnsupportedPlugins", "CoreDNSMigration"].map(str::to_owned));
+        if record.configuration.cluster["dns"]["disabled"] == true {
+            preflight::ignore(&mut self.ignore_preflight_errors.0, &coredns::CHECKS);
         }
         Ok(())
+    }
+
+    fn spare_unknown_coredns(&mut self, context: &Context) {
+        let Ok(target) = self.target() else { return };
+        self.leaves_coredns = self.config.is_none()
+            && state::is_control_plane()
+            && coredns::is_left_alone(context, &self.kubeconfig, Path::new("kubeadm"), target);
+
+        if self.leaves_coredns {
+            preflight::ignore(&mut self.ignore_preflight_errors.0, &coredns::CHECKS);
+        }
     }
 
     /// Completes the checks of an upgrade whose kubeadm has nothing left to do.
@@ -192,16 +213,16 @@ impl Kubeadm {
     /// that.
     fn process(&self, context: &Context, words: &[String]) -> Process {
         let seconds = u64::try_from(self.timeout.0).unwrap_or(u64::MAX);
-        Process::new("kubeadm")
-            .in_context(context)
-            .timeout(Duration::from_secs(seconds))
-            .args(words)
+        let process = Process::new("kubeadm").in_context(context).args(words);
+        Proxy::read(context, Root::HOST).limit(process).timeout(Duration::from_secs(seconds))
     }
 
     /// Runs kubeadm until its preflight checks have a lasting result.
-    fn run_checked(&self, process: &Process) -> Result<Output, Failure> {
+    fn run_checked(&self, context: &Context, process: &Process) -> Result<Output, Failure> {
         let seconds = u64::try_from(self.ready_timeout.0).unwrap_or(0);
-        health_checks::run_when_ready(process, Duration::from_secs(seconds))
+        let mut output = health_checks::run_when_ready(process, Duration::from_secs(seconds))?;
+        health_checks::clear_failed_jobs(&Kubectl::new(context, &self.kubeconfig), &mut output);
+        Ok(output)
     }
 
     fn must(&self, process: Process, what: &str) -> Result<Output, Failure> {
@@ -212,7 +233,8 @@ impl Kubeadm {
         if output.success() {
             return Ok(output);
         }
-        Err(failure::explain(what, &output, self.timeout.0))
+        Err(failure::explain(what, &output, self.timeout.0)
+            .with_milestones(preflight::remedy(&output, &self.ignored_by_user)))
     }
 
     fn program_version(&self, context: &Context) -> Result<Version, Failure> {

@@ -20,7 +20,7 @@ impl Kubeadm {
         if program.minor >= 25 {
             words.push("-o=json".to_owned());
         }
-        let output = self.run_checked(&self.process(context, &words))?;
+        let output = self.run_checked(context, &self.process(context, &words))?;
         let output = self.judge(output, "upgrade plan")?;
         let plan = parse(&output.stdout).map_err(Failure::new)?;
         let planned = Planned { components: plan.components, manual_upgrades: plan.manual };

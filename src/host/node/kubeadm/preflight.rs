@@ -3,6 +3,9 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::module_utils::Milestone;
+use crate::module_utils::process::Output;
+
 /// Name of the check of the host's kernel and control groups.
 pub(super) const SYSTEM: &str = "SystemVerification";
 
@@ -13,6 +16,25 @@ pub(super) struct Finding {
     /// `error` or `warning`.
     pub severity: &'static str,
     pub message: String,
+}
+
+impl Finding {
+    pub(super) fn is_error(&self) -> bool {
+        self.severity == "error"
+    }
+}
+
+/// Adds checks to those that are ignored. kubeadm refuses others next to `all`.
+pub(super) fn ignore(ignored: &mut Vec<String>, checks: &[&str]) {
+    if !ignored.iter().any(|name| name.eq_ignore_ascii_case("all")) {
+        ignored.extend(checks.iter().map(|name| (*name).to_owned()));
+    }
+}
+
+/// Returns the checks that a run has to ignore to get past the errors in kubeadm's output.
+pub(super) fn remedy(output: &Output, ignored: &[String]) -> Option<Milestone> {
+    let errors = findings(&output.stderr).into_iter().filter(Finding::is_error);
+    Milestone::failed_checks(errors.map(|error| error.id), ignored)
 }
 
 /// Parses lines of the form `[ERROR Name]: message`, which all versions since 1.20 print.
@@ -50,7 +72,7 @@ pub(super) fn only_unready_nodes(findings: &[Finding]) -> bool {
 
 /// Returns whether there are errors, and all of them match.
 fn all_errors(findings: &[Finding], matches: impl Fn(&Finding) -> bool) -> bool {
-    let mut errors = findings.iter().filter(|finding| finding.severity == "error").peekable();
+    let mut errors = findings.iter().filter(|finding| finding.is_error()).peekable();
     errors.peek().is_some() && errors.all(matches)
 }
 

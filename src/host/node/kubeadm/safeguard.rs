@@ -14,7 +14,7 @@ use super::Kubeadm;
 use super::mark::{Mark, Problem};
 use crate::format::Format;
 use crate::module_utils::files::write_private;
-use crate::module_utils::{Context, Failure, commands};
+use crate::module_utils::{Context, Failure, Milestone, commands};
 use crate::node::edits::patches::Directory;
 use crate::node::edits::record::{self, APPLIED, FORMAT, PLANNED, PREVIOUS, Record};
 use crate::node::edits::render::{self, Configuration, Renderer, Texts};
@@ -22,12 +22,10 @@ use crate::node::edits::{Edit, addons, file};
 use crate::node::kubectl::Kubectl;
 use crate::node::kubelet::{self, flags_file};
 use crate::node::layout::{self, API_SERVER, ETCD, KUBELET, Root};
+use crate::node::proxy::Proxy;
 use crate::node::static_pod::{Manifest, outage};
 use crate::node::{tree, upgrade_process};
 use crate::version::Version;
-
-/// First minor version whose `kubeadm upgrade` has a phase for each add-on.
-const ADDON_PHASES: u32 = 32;
 
 /// Time for which the files from before an interrupted run are restored. Later, the cluster has lived on with the new ones.
 const RESUMABLE: SignedDuration = SignedDuration::from_hours(1);
@@ -41,6 +39,7 @@ struct Previous {
     files: Texts,
     /// Content of kubeadm-flags.env.
     kubelet_flags: String,
+    #[serde(deserialize_with = "Edit::read_all")]
     expected: Vec<Edit>,
     /// Value of the mark, if one could be written.
     mark: Option<String>,
@@ -105,7 +104,7 @@ impl<'a> Safeguard<'a> {
     }
 
     /// Returns the phases to skip: CoreDNS is left to [`Self::finish`], and kubeadm must not replace an edited kube-proxy, even
-    /// for a moment.
+    /// for a moment, or give it the variables of a proxy.
     pub(super) fn skipped_phases(&self) -> Vec<&'static str> {
         if self.skips_phases() && !self.module.upgrades_addons() {
             return vec!["addon"];
@@ -116,11 +115,16 @@ impl<'a> Safeguard<'a> {
     }
 
     fn skips_phases(&self) -> bool {
-        self.target.minor >= ADDON_PHASES && self.module.config.is_none()
+        self.target.minor >= addons::PHASES_SINCE && self.module.config.is_none()
     }
 
     fn skips_proxy(&self) -> bool {
-        self.skips_phases() && self.record.as_ref().is_some_and(Record::has_edited_proxy)
+        let would_change = |record: &Record| {
+            let is_managed = record.configuration.cluster["proxy"]["disabled"] != true;
+            record.has_edited_proxy()
+                || is_managed && Proxy::read(self.context, self.host.root).is_passed()
+        };
+        self.skips_phases() && self.record.as_ref().is_some_and(would_change)
     }
 
     /// Runs kubeadm between the checks. Ends it as soon as the cluster has lost its data.
@@ -236,7 +240,8 @@ impl<'a> Safeguard<'a> {
                 "cannot run kubeadm: it would not write {lost}\n\
                  hint: files, patches or the cluster's configuration have changed since they were compared; \
                  start the upgrade again instead of resuming it"
-            ))),
+            ))
+            .with_milestones([Milestone::NewRunNeeded])),
         }
     }
 
@@ -296,7 +301,8 @@ impl<'a> Safeguard<'a> {
         changed |= self.skips_proxy() && addons::upgrade_proxy(&kubectl, self.target)?;
         // The stored state also shows a run that was interrupted too long ago to be undone.
         let stored = record::read::<Previous>(self.host.root, PREVIOUS)?;
-        if self.skips_phases() && stored.is_some_and(|it| it.version == self.target.to_string()) {
+        let is_due = stored.is_some_and(|it| it.version == self.target.to_string());
+        if self.skips_phases() && is_due && !self.module.leaves_coredns {
             addons::await_proxy(&kubectl);
             let mut words =
                 ["upgrade", "node", "phase", "addon", "coredns"].map(str::to_owned).to_vec();
@@ -375,7 +381,7 @@ impl<'a> Safeguard<'a> {
         }
         let _ = self.forget();
         text += "\nhint: run kup-play precheck, which lists the edits that kubeadm does not know";
-        Failure { changed: true, ..Failure::new(text) }
+        Failure { changed: true, ..Failure::new(text) }.with_milestones([Milestone::NewRunNeeded])
     }
 }
 

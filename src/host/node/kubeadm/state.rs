@@ -6,6 +6,7 @@ use std::path::Path;
 
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure};
+use crate::node::edits::coredns;
 use crate::node::static_pod::{Manifest, image_tag};
 use crate::node::{emulation, layout, tree};
 use crate::version::Version;
@@ -99,16 +100,10 @@ pub(super) fn cluster_version(
     let image = "jsonpath={.spec.template.spec.containers[?(@.name==\"coredns\")].image}";
     let dns = get(&["deployment", "coredns", "--ignore-not-found", "-o", image])?;
     let dns = image_tag(dns.trim()).and_then(Version::parse);
-    (dns.is_none() || is_disabled("dns") || dns >= dns_version(context, version)).then_some(version)
-}
-
-/// Returns the version of CoreDNS that kubeadm installs with a version of Kubernetes.
-fn dns_version(context: &Context, version: Version) -> Option<Version> {
-    let version = format!("--kubernetes-version=v{version}");
-    let words = ["config", "images", "list", &version];
-    let output = Process::new("kubeadm").in_context(context).args(words).run().ok()?;
-    let dns = output.stdout.lines().find(|image| image.contains("/coredns"))?;
-    Version::parse(image_tag(dns.trim())?)
+    (dns.is_none()
+        || is_disabled("dns")
+        || dns >= coredns::bundled(context, Path::new("kubeadm"), version))
+    .then_some(version)
 }
 
 fn configured_version(configuration: &str) -> Option<Version> {

@@ -38,7 +38,8 @@ impl Kubeadm {
         let before = state::files();
         if context.check {
             words.push("--dry-run".to_owned());
-            let output = self.run_upgrade(&words, what, |words| self.process(context, words))?;
+            let output =
+                self.run_upgrade(context, &words, what, |words| self.process(context, words))?;
             let after = dry_run::files(&output.stdout);
             let outcome = Outcome::changed(true)
                 .with_output(&DryRun { would_write: after.keys().collect() })
@@ -54,8 +55,10 @@ impl Kubeadm {
             words.push(format!("--skip-phases={}", skipped.join(",")));
         }
         let (output, outage, has_changed_addons) = changes::files::record(target, || {
+            kubelet::runtime::store_for(program)?;
             let (output, outage) = safeguard.run(|| {
-                let (output, outage) = outage::shorten(|| self.run_upgrade(&words, what, process));
+                let (output, outage) =
+                    outage::shorten(|| self.run_upgrade(context, &words, what, process));
                 Ok((output?, outage))
             })?;
             Ok((output, outage, safeguard.finish()?))
@@ -88,11 +91,12 @@ impl Kubeadm {
     /// accept them, until its check is ignored too.
     fn run_upgrade(
         &self,
+        context: &Context,
         words: &[String],
         what: &str,
         process: impl Fn(&[String]) -> Process,
     ) -> Result<Output, Failure> {
-        let output = self.run_checked(&process(words))?;
+        let output = self.run_checked(context, &process(words))?;
         let findings = preflight::findings(&output.stderr);
         if !output.success() && preflight::only_cgroup_v1(&findings) && !kubelet::fail_cgroup_v1() {
             let ignored = format!("--ignore-preflight-errors={}", preflight::SYSTEM);

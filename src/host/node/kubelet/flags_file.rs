@@ -11,6 +11,30 @@ use crate::module_utils::files::write_private;
 use crate::node::layout::Root;
 
 pub(super) const FILE: &str = "/var/lib/kubelet/kubeadm-flags.env";
+const VARIABLE: &str = "KUBELET_KUBEADM_ARGS=\"";
+
+/// The content of the file.
+#[derive(Debug, PartialEq)]
+pub(crate) struct FlagsFile {
+    /// The kubelet's flags.
+    pub words: Vec<String>,
+    /// The text without them.
+    pub frame: String,
+}
+
+impl FlagsFile {
+    /// Returns `None` unless the text has kubeadm's variable once, with a value in quotes.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let [before, rest] = text.split(VARIABLE).collect::<Vec<_>>()[..] else { return None };
+        let (value, after) = rest.split_once('"')?;
+        let words = value.split_whitespace().map(str::to_owned).collect();
+        Some(Self { words, frame: format!("{before}{VARIABLE}\"{after}") })
+    }
+
+    pub(crate) fn text(&self) -> String {
+        self.frame.replacen(VARIABLE, &format!("{VARIABLE}{}", self.words.join(" ")), 1)
+    }
+}
 
 pub(crate) fn read(root: Root) -> String {
     fs::read_to_string(root.path(FILE)).unwrap_or_default()

@@ -2,6 +2,7 @@
 
 pub(crate) mod flags_file;
 pub(crate) mod options;
+pub(crate) mod runtime;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -29,18 +30,15 @@ pub(crate) fn fail_cgroup_v1() -> bool {
     configuration().get("failCgroupV1").and_then(Json::as_bool).unwrap_or(true)
 }
 
-/// Returns the address of the container runtime in the settings of the kubelet.
-pub(crate) fn runtime_endpoint() -> Option<String> {
-    let text = |path: &str| fs::read_to_string(path).unwrap_or_default();
-    let flags = text(flags_file::FILE);
-    let flag = flags.split("--container-runtime-endpoint=").nth(1);
-    let flag = flag.and_then(|rest| rest.split(['"', ' ', '\n']).next());
-    let field = |path: &str| {
-        tree::read(&text(path)).ok()?["containerRuntimeEndpoint"].as_str().map(str::to_owned)
-    };
-    let files = ["/var/lib/kubelet/instance-config.yaml", layout::KUBELET_CONFIGURATION];
-    let found = flag.map(str::to_owned).or_else(|| files.into_iter().find_map(field));
-    found.filter(|address| !address.is_empty())
+/// Returns the arguments of the running kubelet.
+pub(crate) fn arguments() -> Vec<String> {
+    let mut found = processes::all().filter(|(_, words)| processes::is_program(words, "kubelet"));
+    let words = found.next().map(|(_, words)| words).unwrap_or_default();
+    let words = words.split(|byte| *byte == 0).skip(1);
+    words
+        .map(|word| String::from_utf8_lossy(word).into_owned())
+        .filter(|word| !word.is_empty())
+        .collect()
 }
 
 /// Returns the name of the node: that in the kubelet's certificate, from where an upgrade takes it, or else that of its

@@ -30,6 +30,10 @@ pub struct Facts {
     pub kubelet_server: Option<String>,
     pub certificates: Vec<Certificate>,
     pub disks: Vec<Disk>,
+    /// Programs and directories of the upgrade that are on a read-only file system.
+    pub read_only: Vec<String>,
+    /// Address of the container runtime.
+    pub runtime_endpoint: Option<String>,
     pub manifests: Vec<Manifest>,
     pub packages: Option<Packages>,
     pub versions: Option<crate::node::host_state::Versions>,
@@ -92,6 +96,10 @@ pub struct Packages {
     pub previous_unread: Option<String>,
     /// Problem that prevents any installation.
     pub broken: Option<String>,
+    /// Another process that uses the package manager.
+    pub lock_holder: Option<String>,
+    /// Version of cri-tools, if it is held.
+    pub held_tools: Option<String>,
     /// Keys of the repositories that have expired, or do so within a month.
     pub keys: Vec<crate::module_utils::packages::Expiry>,
 }

@@ -19,7 +19,7 @@ use super::pki;
 use crate::module_utils::args::Text;
 use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{
-    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
 };
 use crate::node::layout::{self, Root};
 use crate::node::{etcd, images};
@@ -83,6 +83,8 @@ impl Module for PrecheckHost {
             kubelet_server: system::kubelet_server(),
             certificates: pki::certificates(Path::new("/")),
             disks: self.disks(context),
+            read_only: self.read_only(context),
+            runtime_endpoint: Some(kubelet::runtime::endpoint_or_default()),
             manifests: system::manifests(),
             packages,
             etcd: etcd::status(context, Root::HOST),
@@ -107,6 +109,20 @@ impl PrecheckHost {
         programs: Option<Source>,
     ) -> Call<Facts> {
         Call::new(&Self { package_version, backup_folder, repository, programs })
+    }
+
+    fn read_only(&self, context: &Context) -> Vec<String> {
+        let programs =
+            ["kubeadm", "kubelet"].into_iter().filter_map(|name| commands::find(context, name));
+        let directories = [layout::CONFIGURATION, layout::KUBELET_CONFIGURATION].map(PathBuf::from);
+        let paths = programs
+            .chain(directories)
+            .filter(|path| path.exists())
+            .chain([self.backup_folder.clone()]);
+        paths
+            .filter(|path| system::is_read_only(path))
+            .map(|path| path.display().to_string())
+            .collect()
     }
 
     fn disks(&self, context: &Context) -> Vec<Disk> {

@@ -5,11 +5,14 @@ use std::path::Path;
 use super::facts::Packages;
 use crate::module_utils::glob::matches;
 use crate::module_utils::packages::{
-    self, Available, KUBERNETES, LOCK_TIMEOUT, PackageManager, Request, State,
+    self, Available, KUBERNETES, KeyQuery, Keyring, LOCK_TIMEOUT, PackageManager, Request, State,
 };
 use crate::module_utils::{Context, Failure};
 use crate::node::{host_state, kube_repository};
 use crate::version::Version;
+
+/// The package of crictl.
+const TOOLS: &str = "cri-tools";
 
 /// Returns `None` on hosts without a known package manager. `repository` is the address that `kube_repository` will
 /// configure before the upgrade, and `states` the directory of the host's saved states.
@@ -32,7 +35,11 @@ fn query(
 ) -> Result<Packages, Failure> {
     let names = KUBERNETES.map(str::to_owned);
     let installed = manager.installed(context, &names)?;
-    let mut held = manager.held(context, &names)?;
+    let tools = manager.installed(context, &[TOOLS.to_owned()])?.remove(TOOLS);
+    let asked: Vec<_> =
+        names.iter().cloned().chain(tools.as_ref().map(|_| TOOLS.to_owned())).collect();
+    let mut held = manager.held(context, &asked)?;
+    let held_tools = tools.filter(|_| held.iter().any(|name| name == TOOLS));
     held.retain(|name| installed.contains_key(name));
     let (offered, refused) = match manager.available(context, &names) {
         Ok(offered) => (offered, None),
@@ -40,6 +47,7 @@ fn query(
         Err(failure) if !manager.has_repositories() => (Available::new(), Some(failure.msg)),
         Err(failure) => return Err(failure),
     };
+    let keyrings = manager.keyrings(context, KeyQuery::new(repository, false))?;
     let mut packages = Packages {
         manager: manager.name().to_owned(),
         held,
@@ -47,10 +55,20 @@ fn query(
         offered,
         refused,
         broken: manager.problem(context)?,
-        keys: packages::expiring_keys(context)?,
+        lock_holder: manager.lock_holder(),
+        held_tools,
+        keys: keyrings.iter().filter_map(Keyring::expiry).collect(),
         ..Packages::default()
     };
     packages.unfitting = unfitting(&packages, version);
+    if packages.offered.values().all(Vec::is_empty)
+        && let Some(reason) = manager.unusable_repository(context)
+    {
+        return Ok(Packages {
+            refused: Some(reason).filter(|_| !packages.unfitting.is_empty()),
+            ..packages
+        });
+    }
     if let (false, Some(address), Some(target)) =
         (packages.unfitting.is_empty(), repository, Version::parse(version))
     {

@@ -56,6 +56,12 @@ pub fn disk(path: &Path) -> Option<Disk> {
     })
 }
 
+/// Returns whether a path is on a file system that is mounted read-only, or would be.
+pub(super) fn is_read_only(path: &Path) -> bool {
+    let stat = path.ancestors().find_map(|path| rustix::fs::statvfs(path).ok());
+    stat.is_some_and(|stat| stat.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY))
+}
+
 /// Returns the total size of the files in a directory in bytes. Ignores files that are removed
 /// meanwhile.
 pub(super) fn dir_size(dir: &Path) -> u64 {

@@ -36,8 +36,9 @@ pub(super) fn start(preparation: Preparation) -> Result<Started, Failure> {
         return Ok(Started { refusals, ..Started::default() });
     }
     let components = preparation.components.iter().cloned();
-    let (servers, others): (Vec<_>, Vec<_>) =
+    let (servers, mut others): (Vec<_>, Vec<_>) =
         components.partition(|component| matches!(component.name.as_str(), ETCD | APISERVER));
+    others.extend(preparation.previous_etcd.clone());
     let heap = memory::heap(preparation.memory).to_string();
     let servers = servers.into_iter().map(|mut component| {
         component.environment.insert("GOMEMLIMIT".to_owned(), heap.clone());

@@ -10,6 +10,7 @@ use super::isolation::FILES;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure, commands};
 use crate::node::images::{self, crio, pull, snapshotter};
+use crate::node::kubelet::runtime;
 
 /// Time limit of a request to the runtime.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -44,7 +45,7 @@ pub(super) fn program(
         Failure::new(format!("cannot read {name} from the image {image}: {error}"))
     };
     fs::create_dir_all(&directory).and_then(|()| File::create(&program)).map_err(&failed)?;
-    let is_found = if commands::find(context, "ctr").is_some() {
+    let is_found = if has_containerd(context) {
         let _snapshot = SNAPSHOT.lock().unwrap_or_else(PoisonError::into_inner);
         let view = View::mount(context, image)?;
         bind(std::slice::from_ref(&view.directory), name, &program)
@@ -56,6 +57,12 @@ pub(super) fn program(
     }
     fs::remove_file(&program).map_err(failed)?;
     Ok(None)
+}
+
+/// A host with CRI-O can have ctr too, as a part of Docker.
+fn has_containerd(context: &Context) -> bool {
+    let is_crio = runtime::endpoint().is_some_and(|address| address.contains("crio"));
+    !is_crio && commands::find(context, "ctr").is_some()
 }
 
 /// Makes the program visible at `path`, from the first of the directories that has it.

@@ -8,8 +8,8 @@ use super::isolation::FILES;
 use super::manifest::{Component, Flags};
 use super::root::Root;
 use super::{Refusal, reason};
+use crate::module_utils::Failure;
 use crate::module_utils::files::cannot;
-use crate::module_utils::{Failure, processes};
 use crate::node::edits::file;
 use crate::node::kubelet::options;
 use crate::node::layout::KUBELET;
@@ -24,17 +24,6 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// The only flag that kubeadm removes in the same upgrade in which the kubelet drops it.
 const REMOVED_BY_KUBEADM: &str = "pod-infra-container-image";
 const CERTIFICATES: &str = "/var/lib/kubelet/pki";
-
-/// Returns the arguments of the running kubelet.
-pub(super) fn arguments() -> Vec<String> {
-    let mut found = processes::all().filter(|(_, words)| processes::is_program(words, "kubelet"));
-    let words = found.next().map(|(_, words)| words).unwrap_or_default();
-    let words = words.split(|byte| *byte == 0).skip(1);
-    words
-        .map(|word| String::from_utf8_lossy(word).into_owned())
-        .filter(|word| !word.is_empty())
-        .collect()
-}
 
 /// Hides the kubelet's configuration behind another one, for the processes of the trial.
 pub(super) fn replace_configuration(text: &str) -> Result<(), Failure> {

@@ -18,7 +18,8 @@ use serde_json::Value as Json;
 use super::memory::{Group, Usage};
 use super::{Setup, Started, control_plane, images, isolation, preparation};
 use crate::module_utils::process::stop_requested;
-use crate::module_utils::{Failure, Outcome, Reply};
+use crate::module_utils::{Context, Failure, Outcome, Reply};
+use crate::node::new_kubeadm::NewKubeadm;
 use crate::node::wait::{self, Limit};
 
 /// The argument that starts the program as a trial.
@@ -56,7 +57,7 @@ impl Drop for Trial {
 }
 
 /// Starts a trial and returns its result.
-pub(super) fn start(setup: &Setup) -> Result<Outcome, Failure> {
+pub(super) fn start(context: &Context, setup: &Setup) -> Result<Outcome, Failure> {
     stop();
     let failed = |error: io::Error| Failure::new(format!("cannot start a trial: {error}"));
     // The program's own path may have been replaced.
@@ -97,8 +98,11 @@ pub(super) fn start(setup: &Setup) -> Result<Outcome, Failure> {
     }
     let reply: Reply = serde_json::from_str(&line)
         .map_err(|_| failed(io::Error::other(line.trim().to_owned())))?;
-    let port = reply.as_ref().ok().and_then(|outcome| outcome.result.get("port"));
-    if port.is_some_and(Json::is_u64) {
+    let value = |key: &str| reply.as_ref().ok().and_then(|outcome| outcome.result.get(key));
+    if let Some(program) = value("kubeadm").and_then(Json::as_str) {
+        NewKubeadm::adopt(context, &setup.package_version, Path::new(program))?;
+    }
+    if value("port").is_some_and(Json::is_u64) {
         *current() = Some(trial);
     }
     reply
@@ -117,7 +121,8 @@ pub fn run(phase: Option<&Path>) -> i32 {
         None => prepare(),
         Some(_) => start_components(),
     };
-    let is_running = reply.as_ref().is_ok_and(|started| started.port.is_some());
+    let is_running =
+        reply.as_ref().is_ok_and(|started| started.port.is_some() || started.kubeadm.is_some());
     let Ok(text) = serde_json::to_string(&reply.and_then(outcome)) else { return 1 };
     println!("{text}");
     if is_running {

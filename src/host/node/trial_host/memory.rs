@@ -15,6 +15,8 @@ const PREFIX: &str = "kup-play-trial-";
 const PROGRAMS: u64 = 700 << 20;
 /// The snapshot, the restored data and etcd's own memory, as a multiple of the size of its database.
 const COPIES: u64 = 3;
+/// Share of the processors with cgroup v2, where all pods of a node have about 39 for each processor.
+const CPU_WEIGHT: &str = "10";
 /// Age from which an empty group is not that of a trial that starts.
 const STALE: Duration = Duration::from_secs(600);
 const PAUSE: Duration = Duration::from_millis(100);
@@ -109,6 +111,8 @@ impl Group {
                 self.file("memory.memsw.limit_in_bytes", "memory.swap.max"),
                 swap.to_string(),
             );
+            // By default, it would get more of the processors than all pods together.
+            let _ = fs::write(self.directory.join("cpu.weight"), CPU_WEIGHT);
             fs::write(self.directory.join("cgroup.procs"), "0")
         };
         enter().map_err(|error| {

@@ -68,6 +68,9 @@ pub struct TrialHost {
     /// With `current`: values that are changed in the manifests and in the kubelet's configuration.
     #[serde(default)]
     pub changes: Vec<Edit>,
+    /// Only download the kubeadm of the version, for later tasks of this run.
+    #[serde(default)]
+    pub only_kubeadm: bool,
 }
 
 /// Settings of a trial, which its process reads from its standard input.
@@ -83,6 +86,7 @@ struct Setup {
     is_current: bool,
     previous: Vec<Json>,
     changes: Vec<Edit>,
+    only_kubeadm: bool,
     group: memory::Group,
     environment: BTreeMap<String, String>,
     /// Arguments of the running kubelet.
@@ -125,6 +129,8 @@ pub struct Started {
     pub refusals: Vec<Refusal>,
     /// Reason why the trial did not take place.
     pub skipped: Option<String>,
+    /// Path of the downloaded kubeadm for other processes of the host, with `only_kubeadm`.
+    pub kubeadm: Option<std::path::PathBuf>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -152,20 +158,24 @@ impl Module for TrialHost {
             return Ok(Outcome::from_output(&Stopped { memory: launcher::stop() }));
         }
         let text = |text: Option<Text>| text.map_or_else(String::new, |text| text.0);
-        launcher::start(&Setup {
-            version: text(self.version),
-            package_version: text(self.package_version),
-            repository: text(self.repository),
-            programs: self.programs,
-            folder: self.folder.map(|folder| folder.to_path_buf()),
-            configuration: self.configuration,
-            patches: self.patches,
-            is_current: self.current,
-            previous: self.previous,
-            changes: self.changes,
-            group: memory::Group::new(),
-            environment: context.environment.clone(),
-            kubelet: kubelet::arguments(),
-        })
+        launcher::start(
+            context,
+            &Setup {
+                version: text(self.version),
+                package_version: text(self.package_version),
+                repository: text(self.repository),
+                programs: self.programs,
+                folder: self.folder.map(|folder| folder.to_path_buf()),
+                configuration: self.configuration,
+                patches: self.patches,
+                is_current: self.current,
+                previous: self.previous,
+                changes: self.changes,
+                only_kubeadm: self.only_kubeadm,
+                group: memory::Group::new(),
+                environment: context.environment.clone(),
+                kubelet: super::kubelet::arguments(),
+            },
+        )
     }
 }

@@ -15,7 +15,7 @@ use crate::module_utils::{Context, Failure, commands};
 use crate::node::edits::render::{self, Renderer};
 use crate::node::edits::{self, STATIC_PODS};
 use crate::node::etcd::{Client, LocalMember};
-use crate::node::layout::{API_SERVER, KUBELET, Root};
+use crate::node::layout::{API_SERVER, ETCD, KUBELET, Root};
 use crate::version::Version;
 
 /// Files and settings of a trial.
@@ -30,6 +30,8 @@ pub(super) struct Preparation {
     pub kubeadm: PathBuf,
     pub kubelet: PathBuf,
     pub components: Vec<Component>,
+    /// The etcd of a rollback. It cannot read today's data, and only parses its flags.
+    pub previous_etcd: Option<Component>,
     /// Limit of the memory in bytes.
     pub memory: u64,
 }
@@ -44,6 +46,11 @@ pub(super) fn context(setup: &Setup) -> Result<Context, Failure> {
 /// Takes a snapshot of etcd, and fetches the new programs and manifests. Returns the result of the trial if it ends here.
 pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Failure> {
     let context = context(&setup)?;
+    if setup.only_kubeadm {
+        let [program] = new_files::programs(&context, &setup, ["kubeadm"])?;
+        let kubeadm = format!("/proc/{}/root{}", std::process::id(), program.display());
+        return Ok(Err(Started { kubeadm: Some(kubeadm.into()), ..Started::default() }));
+    }
     let previous =
         (!setup.previous.is_empty()).then(|| Previous::new(&context, &setup)).transpose()?;
     // Without manifests, only the kubelet is tried.
@@ -74,8 +81,10 @@ pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Fail
     let [kubeadm, kubelet] = match &previous {
         Some(previous) => [installed("kubeadm")?, previous.kubelet(&context, &setup)?],
         None if setup.is_current => [installed("kubeadm")?, installed("kubelet")?],
-        None => new_files::programs(&context, &setup)?,
+        None => new_files::programs(&context, &setup, ["kubeadm", "kubelet"])?,
     };
+    let previous_etcd = previous.as_ref().and_then(Previous::etcd);
+    let previous_etcd = previous_etcd.map(|text| Component::parse(ETCD, text)).transpose()?;
     let renderer = Renderer::new(&context, &kubeadm, &live)?;
     let manifests = match (previous, Version::parse(&setup.version).filter(|_| !setup.is_current)) {
         (Some(previous), _) => Ok(previous.manifests()),
@@ -103,6 +112,7 @@ pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Fail
         kubeadm,
         kubelet,
         components,
+        previous_etcd,
         memory,
     }))
 }

@@ -39,12 +39,17 @@ impl Previous {
         manifests
     }
 
+    /// Returns the manifest of etcd, if it is restored.
+    pub(super) fn etcd(&self) -> Option<&str> {
+        self.0.get(&file(ETCD)).map(String::as_str)
+    }
+
     /// Returns the previous kubelet if its configuration is restored, which then hides the host's own in the trial.
     pub(super) fn kubelet(&self, context: &Context, setup: &Setup) -> Result<PathBuf, Failure> {
         let Some(text) = self.0.get(&file(KUBELET)) else {
             return commands::program(context, "kubelet");
         };
-        let [_, kubelet] = new_files::programs(context, setup)?;
+        let [kubelet] = new_files::programs(context, setup, ["kubelet"])?;
         super::kubelet::replace_configuration(text)?;
         Ok(kubelet)
     }

@@ -23,7 +23,9 @@ pub(super) struct Root {
 impl Root {
     /// Creates the root with the files that the component mounts. `program` is that of its image.
     pub(super) fn new(component: Component, program: &Path) -> Result<Self, Failure> {
-        let directory = Path::new(FILES).join("roots").join(&component.name);
+        // A rollback has two of etcd.
+        let name = format!("{}-{:x}", component.name, rand::random::<u32>());
+        let directory = Path::new(FILES).join("roots").join(name);
         let root = Self { component, directory };
         root.prepare(program).map_err(|error| {
             let name = &root.component.name;

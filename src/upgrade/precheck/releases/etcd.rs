@@ -1,7 +1,6 @@
 //! Versions of etcd that kubeadm installs, and the flags with which they do not start.
 //!
-//! Sources: `cmd/kubeadm/app/constants/constants.go` of Kubernetes; CHANGELOG-3.6.md and CHANGELOG-3.7.md of etcd,
-//! `server/embed/config.go` and `server/features/etcd_features.go` of its branches release-3.6 and release-3.7;
+//! Sources: `cmd/kubeadm/app/constants/constants.go` of Kubernetes; CHANGELOG-3.6.md and CHANGELOG-3.7.md of etcd;
 //! <https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/>
 
 use kup_host::version::Version;
@@ -15,6 +14,8 @@ pub(crate) struct Release {
     pub safe_from: Version,
     /// Removed flags, each with its replacement, which the minor version before already knows.
     pub removed_flags: &'static [(&'static str, &'static str)],
+    /// Whether it also refuses the old names in `etcd_flags`.
+    pub needs_new_names: bool,
 }
 
 pub(crate) const V3_6: Release = Release {
@@ -33,6 +34,7 @@ pub(crate) const V3_6: Release = Release {
         ("proxy-refresh-interval", ""),
         ("proxy-write-timeout", ""),
     ],
+    needs_new_names: false,
 };
 
 pub(crate) const V3_7: Release = Release {
@@ -42,39 +44,8 @@ pub(crate) const V3_7: Release = Release {
     removed_flags: &[
         ("discovery", "discovery-token and discovery-endpoints"),
         ("discovery-proxy", "discovery-token and discovery-endpoints"),
-        (
-            "experimental-bootstrap-defrag-threshold-megabytes",
-            "bootstrap-defrag-threshold-megabytes",
-        ),
-        ("experimental-compact-hash-check-enabled", "feature-gates=CompactHashCheck=true"),
-        ("experimental-compact-hash-check-time", "compact-hash-check-time"),
-        ("experimental-compaction-batch-limit", "compaction-batch-limit"),
-        ("experimental-compaction-sleep-interval", "compaction-sleep-interval"),
-        ("experimental-corrupt-check-time", "corrupt-check-time"),
-        ("experimental-distributed-tracing-address", "distributed-tracing-address"),
-        ("experimental-distributed-tracing-instance-id", "distributed-tracing-instance-id"),
-        ("experimental-distributed-tracing-sampling-rate", "distributed-tracing-sampling-rate"),
-        ("experimental-distributed-tracing-service-name", "distributed-tracing-service-name"),
-        ("experimental-downgrade-check-time", "downgrade-check-time"),
-        ("experimental-enable-distributed-tracing", "enable-distributed-tracing"),
-        ("experimental-enable-lease-checkpoint", "feature-gates=LeaseCheckpoint=true"),
-        (
-            "experimental-enable-lease-checkpoint-persist",
-            "feature-gates=LeaseCheckpointPersist=true",
-        ),
-        ("experimental-initial-corrupt-check", "feature-gates=InitialCorruptCheck=true"),
-        ("experimental-memory-mlock", "memory-mlock"),
-        ("experimental-peer-skip-client-san-verification", "peer-skip-client-san-verification"),
-        ("experimental-snapshot-catchup-entries", "snapshot-catchup-entries"),
-        ("experimental-stop-grpc-service-on-defrag", "feature-gates=StopGRPCServiceOnDefrag=true"),
-        (
-            "experimental-txn-mode-write-with-shared-buffer",
-            "feature-gates=TxnModeWriteWithSharedBuffer=true",
-        ),
-        ("experimental-warning-apply-duration", "warning-apply-duration"),
-        ("experimental-warning-unary-request-duration", "warning-unary-request-duration"),
-        ("experimental-watch-progress-notify-interval", "watch-progress-notify-interval"),
     ],
+    needs_new_names: true,
 };
 
 /// Minor versions of etcd in their order.
@@ -82,4 +53,7 @@ pub(crate) const RELEASES: [&Release; 2] = [&V3_6, &V3_7];
 
 /// Oldest external etcd that kubeadm supports, from a minor version of Kubernetes on, latest first.
 pub(crate) const OLDEST_EXTERNAL: [(u32, &str); 4] =
-    [(36, "3.5.24"), (31, "3.5.11"), (28, "3.4.13"), (0, "3.2.18")];
+    [(33, "3.5.24"), (31, "3.5.11"), (28, "3.4.13"), (0, "3.2.18")];
+
+/// First minor version whose kubeadm writes the flags of etcd 3.6, whatever version the configuration pins.
+pub(crate) const IGNORES_PINNED_TAG: u32 = 36;

@@ -31,6 +31,11 @@ pub(crate) const DEFECTS: &[Defect] = &[
         source: "https://github.com/kubernetes/kubeadm/issues/3279",
     },
     Defect {
+        last: Version { major: 1, minor: 36, patch: 2 },
+        harm: "the kubelet leaks memory",
+        source: "https://github.com/kubernetes/kubernetes/issues/139823",
+    },
+    Defect {
         last: Version { major: 1, minor: 37, patch: 2 },
         harm: "if the upgrade of etcd fails, kubeadm restores its data to a directory in which etcd does not find them",
         source: "https://github.com/kubernetes/kubernetes/pull/143432",

@@ -24,6 +24,7 @@ use kup_host::node::etcd_status::{Etcd, Member};
 use kup_host::node::host_state::{Listed, Now, Versions};
 use kup_host::node::image_probe::Unavailable;
 use kup_host::node::image_pull::Pulled;
+use kup_host::node::kubeadm::Checked;
 use kup_host::node::layout::ADMIN_CONF;
 use kup_host::node::node_probe::{Answers, Errors, Kernel, PauseImage, Targets};
 use kup_host::node::precheck_host::{Facts, Manifest};
@@ -132,6 +133,7 @@ impl Script {
                     "path": arguments["path"], "checksum": checksum,
                 }})
             }
+            "preflight_host" => json!(Checked::default()),
             "image_probe" => json!(Unavailable::default()),
             "image_pull" => json!(Pulled::default()),
             "slurp" if arguments["src"] == ADMIN_CONF => {

@@ -1,46 +1,32 @@
-//! The keys that sign the repositories of Kubernetes. Their owner extends them, but hosts keep the copy that they have
-//! downloaded once, and apt refuses the repository when that has expired.
+//! The keyrings that apt's sources of Kubernetes name.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
-
 use super::sources;
-use crate::module_utils::openpgp::{self, Key};
-use crate::module_utils::packages::Source;
+use crate::module_utils::files::{cannot, write};
+use crate::module_utils::openpgp;
+use crate::module_utils::packages::keys::{Keyring, has_expiring, with_later_minors};
+use crate::module_utils::packages::{KeyQuery, PackageManager, Source};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Failure};
 
-/// Seconds before its expiry from which a key is reported and renewed.
-const MONTH: i64 = 31 * 24 * 3600;
 /// Downloads with the proxies and credentials of apt.
 const HELPER: &str = "/usr/lib/apt/apt-helper";
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The keyring that a source names in `signed-by`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Keyring {
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct SignedBy {
     pub path: PathBuf,
     /// Address of the repository.
-    pub address: String,
-}
-
-/// A key that has expired, or does so within a month.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Expiry {
-    pub keyring: Keyring,
-    pub fingerprint: String,
-    /// Seconds since the Unix epoch.
-    pub expires: i64,
-    /// Content of the keyring with the repository's later copy of this key, if it has one.
-    pub renewed: Option<Vec<u8>>,
+    address: String,
 }
 
 /// Returns the keyrings of the repositories from which this host installs Kubernetes.
-pub(crate) fn keyrings(context: &Context) -> Result<Vec<Keyring>, Failure> {
+pub(super) fn keyrings(context: &Context) -> Result<Vec<SignedBy>, Failure> {
     let (root, addresses) = (Path::new("/"), sources::addresses(context));
     let files = Source::read_all(root, &sources::files(root, &addresses))?;
     let mut all: Vec<_> = files.iter().flat_map(named_keyrings).collect();
@@ -50,7 +36,7 @@ pub(crate) fn keyrings(context: &Context) -> Result<Vec<Keyring>, Failure> {
 }
 
 /// Returns the keyrings that the entries of a file name, in lines or in stanzas.
-pub(super) fn named_keyrings(source: &Source) -> Vec<Keyring> {
+pub(super) fn named_keyrings(source: &Source) -> Vec<SignedBy> {
     let lines = source.text.lines().map(|line| line.split('#').next().unwrap_or_default().trim());
     let text = lines.collect::<Vec<_>>().join("\n");
     let has_stanzas = source.path.extension().is_some_and(|end| end == "sources");
@@ -65,77 +51,70 @@ pub(super) fn named_keyrings(source: &Source) -> Vec<Keyring> {
             .filter(|path| !path.is_empty())
             .or_else(|| words.next())?;
         let address = address.trim_end_matches('/').to_owned();
-        path.starts_with('/').then(|| Keyring { path: path.into(), address })
+        path.starts_with('/').then(|| SignedBy { path: path.into(), address })
     };
     entries.filter_map(keyring).collect()
 }
 
-impl Keyring {
-    /// Returns the key that needs attention. Changes nothing.
-    pub fn expiry(&self, context: &Context) -> Option<Expiry> {
-        let file = fs::read(&self.path).ok()?;
-        let mut keys = openpgp::read(&file)?;
-        let limit = Timestamp::now().as_second() + MONTH;
-        let is_expiring = |key: &Key| key.expires.is_some_and(|time| time < limit);
-        let last =
-            keys.iter().filter(|key| is_expiring(key)).max_by_key(|key| key.expires)?.clone();
-        let offered =
-            self.download(context).and_then(|file| openpgp::read(&file)).unwrap_or_default();
-        let has_other = !keys.iter().all(is_expiring);
-        let old = renew(&mut keys, &offered, Timestamp::now().as_second());
-        if old.is_none() && has_other {
+impl SignedBy {
+    /// Reads the keyring, and downloads the keys of its repositories. Changes nothing.
+    pub(super) fn read(&self, context: &Context, query: KeyQuery) -> Option<Keyring> {
+        let file = fs::read(&self.path).unwrap_or_default();
+        if !query.is_all && !has_expiring(&file) {
             return None;
         }
-        let renewed = old.as_ref().map(|_| openpgp::write(&keys, &file));
-        let key = old.unwrap_or(last);
-        Some(Expiry {
-            keyring: self.clone(),
-            fingerprint: key.fingerprint,
-            expires: key.expires?,
-            renewed,
-        })
+
+        let addresses =
+            with_later_minors(&self.address).into_iter().chain(query.repository.map(str::to_owned));
+        let urls =
+            addresses.map(|address| format!("{}/Release.key", address.trim_end_matches('/')));
+        let offered =
+            urls.filter_map(|url| openpgp::read(&download(context, &url)?)).flatten().collect();
+        Some(Keyring { name: self.path.display().to_string(), file, offered, is_enforced: true })
+    }
+}
+
+/// Writes a keyring, and restores it unless apt accepts the repositories: apt has the last word on whether a key has signed its
+/// own extension.
+pub(super) fn store(context: &Context, keyring: &Keyring, file: &[u8]) -> Result<(), Failure> {
+    let path = Path::new(&keyring.name);
+    write(path, &mut &*file, None, false)?;
+    if keyring.file.is_empty() {
+        // apt reads it as a user of its own.
+        let readable = fs::set_permissions(path, fs::Permissions::from_mode(0o644));
+        readable.map_err(|error| cannot("set the mode of", path, &error))?;
     }
 
-    fn url(&self) -> String {
-        format!("{}/Release.key", self.address)
-    }
+    let sources = Source::read_all(Path::new("/"), &super::Apt.source_files(context))?;
+    sources::available(context, &[], &sources).map(drop).or_else(|failure| {
+        write(path, &mut keyring.file.as_slice(), None, false)?;
+        Err(Failure::new(format!("cannot renew the key in {}: {}", keyring.name, failure.msg)))
+    })
+}
 
-    fn download(&self, context: &Context) -> Option<Vec<u8>> {
-        let url = self.url();
-        if let Some(path) = url.strip_prefix("file:") {
-            return fs::read(path).ok();
-        }
-        fs::create_dir_all(&context.scratch).ok()?;
-        let directory = tempfile::tempdir_in(&context.scratch).ok()?;
-        let (file, settings) =
-            (directory.path().join("Release.key"), directory.path().join("apt.conf"));
-        // A password in the address must not become an argument.
-        let public = crate::credentials::without_user(&url);
-        let mut text = "APT::Sandbox::User \"root\";\n".to_owned();
-        if let Some(login) = login(&url) {
-            let path = directory.path().join("auth.conf");
-            fs::write(&path, login).ok()?;
-            text += &format!("Dir::Etc::netrc \"{}\";\n", path.display());
-        }
-        fs::write(&settings, text).ok()?;
-        let process = Process::new(HELPER)
-            .arg("-c")
-            .arg(settings)
-            .args(["download-file", &public])
-            .arg(&file);
-        process.in_context(context).timeout(TIMEOUT).run().ok().filter(Output::success)?;
-        fs::read(file).ok()
+fn download(context: &Context, url: &str) -> Option<Vec<u8>> {
+    if let Some(path) = url.strip_prefix("file:") {
+        return fs::read(path).ok();
     }
+    fs::create_dir_all(&context.scratch).ok()?;
+    let directory = tempfile::tempdir_in(&context.scratch).ok()?;
+    let (file, settings) =
+        (directory.path().join("Release.key"), directory.path().join("apt.conf"));
 
-    /// Returns the command that replaces the keyring with what the repository offers.
-    pub fn command(&self) -> String {
-        let (url, path) = (self.url(), self.path.display());
-        let url = crate::credentials::hide(&url);
-        match self.path.extension().is_some_and(|end| end == "asc") {
-            true => format!("curl -fsSL {url} -o {path}"),
-            false => format!("curl -fsSL {url} | gpg --dearmor --yes -o {path}"),
-        }
+    // A password in the address must not become an argument.
+    let public = crate::credentials::without_user(url);
+    let mut text = "APT::Sandbox::User \"root\";\n".to_owned();
+    if let Some(login) = login(url) {
+        let path = directory.path().join("auth.conf");
+        fs::write(&path, login).ok()?;
+        text += &format!("Dir::Etc::netrc \"{}\";\n", path.display());
     }
+    fs::write(&settings, text).ok()?;
+
+    let process =
+        Process::new(HELPER).arg("-c").arg(settings).args(["download-file", &public]).arg(&file);
+    process.in_context(context).timeout(TIMEOUT).run().ok().filter(Output::success)?;
+    fs::read(file).ok()
 }
 
 /// Returns the entry of auth.conf for an address with a user and a password.
@@ -144,20 +123,6 @@ fn login(url: &str) -> Option<String> {
     let (account, host) = rest.split('/').next()?.rsplit_once('@')?;
     let (user, password) = account.split_once(':')?;
     Some(format!("machine {scheme}://{host} login {user} password {password}\n"))
-}
-
-/// Replaces keys by offered ones with the same fingerprint that are valid for longer. Returns one that was replaced.
-fn renew(keys: &mut [Key], offered: &[Key], now: i64) -> Option<Key> {
-    let end = |key: &Key| key.expires.unwrap_or(i64::MAX);
-    let mut replaced = None;
-    for key in keys.iter_mut().filter(|key| !key.fingerprint.is_empty()) {
-        let is_later =
-            |new: &&Key| new.fingerprint == key.fingerprint && end(new) > end(key).max(now);
-        if let Some(new) = offered.iter().find(is_later) {
-            replaced = Some(std::mem::replace(key, new.clone()));
-        }
-    }
-    replaced
 }
 
 #[cfg(test)]
@@ -169,7 +134,7 @@ mod tests {
         let found = |path: &str, text: &str| {
             named_keyrings(&Source { path: path.into(), text: text.to_owned() })
         };
-        let expected = [Keyring {
+        let expected = [SignedBy {
             path: "/k.gpg".into(),
             address: "https://example.com/v1.33/deb".to_owned(),
         }];
@@ -179,18 +144,5 @@ mod tests {
         let stanzas = "Types: deb\nURIs: https://example.com/other\n\n\
             Types: deb\nSigned-By: /k.gpg\nURIs: https://example.com/v1.33/deb/\nSuites: /\n";
         assert_eq!(found("a.sources", stanzas), expected);
-    }
-
-    #[test]
-    fn only_a_later_copy_of_the_same_key_is_taken() {
-        let read = |file: &[u8]| openpgp::read(file).expect("a key");
-        let old = read(include_bytes!("../../../../../tests/data/keys/expired.gpg"));
-        let new = read(include_bytes!("../../../../../tests/data/keys/extended.asc"));
-        let mut other = new.clone();
-        other[0].fingerprint = "0".repeat(40);
-        let mut keys = old.clone();
-        assert_eq!((renew(&mut keys, &other, 0), renew(&mut keys, &old, 0)), (None, None));
-        assert_eq!(renew(&mut keys, &[other, new.clone()].concat(), 0).as_ref(), old.first());
-        assert_eq!(keys, new);
     }
 }

@@ -1,6 +1,6 @@
 //! apt, on Debian, Ubuntu and their derivatives.
 
-pub(super) mod keys;
+mod keys;
 mod prepared;
 mod sources;
 
@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use super::transaction::{self, Transaction};
 use super::{
-    Address, Available, Change, Installed, Manual, Order, Package, PackageManager, Source, cache,
-    program_paths,
+    Address, Available, Change, Installed, KeyQuery, Keyring, Manual, Order, Package,
+    PackageManager, Source, cache, program_paths,
 };
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, commands, dpkg};
@@ -158,6 +158,10 @@ impl PackageManager for Apt {
         Ok((!words.is_empty()).then(|| words.join(" ")))
     }
 
+    fn lock_holder(&self) -> Option<String> {
+        dpkg::lock_holder()
+    }
+
     fn directories(&self, context: &Context) -> Vec<PathBuf> {
         let keyrings = keys::keyrings(context).unwrap_or_default().into_iter();
         let keyrings = keyrings.filter_map(|keyring| Some(keyring.path.parent()?.to_owned()));
@@ -187,6 +191,17 @@ impl PackageManager for Apt {
             text: sources::replace(text, &addresses, address),
         });
         switched.collect()
+    }
+
+    fn keyrings(&self, context: &Context, query: KeyQuery) -> Result<Vec<Keyring>, Failure> {
+        Ok(keys::keyrings(context)?
+            .iter()
+            .filter_map(|keyring| keyring.read(context, query))
+            .collect())
+    }
+
+    fn store_keys(&self, context: &Context, keyring: &Keyring, file: &[u8]) -> Result<(), Failure> {
+        keys::store(context, keyring, file)
     }
 
     fn available_from(
@@ -267,7 +282,10 @@ fn simulate(context: &Context, order: &Order, words: &[String]) -> Result<String
     }
     let failure = dpkg::explain(&format!("cannot install {}", words.join(" ")), &output);
     if output.stderr.contains("downgraded") && !order.allow_downgrade {
-        let msg = format!("{}\nhint: set allow_downgrade to install an older version", failure.msg);
+        let msg = format!(
+            "{}\nhint: set the argument allow_downgrade to install an older version",
+            failure.msg
+        );
         return Err(Failure { msg, ..failure });
     }
     Err(failure)

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::keys::{self, Expiry};
+use super::keys;
 use crate::module_utils::files::cannot;
 use crate::module_utils::packages::sources::{files_in, with_minor};
-use crate::module_utils::packages::{Address, Available, KUBERNETES, Source};
+use crate::module_utils::packages::{Address, Available, KUBERNETES, KeyQuery, Source};
 use crate::module_utils::{Context, Failure, commands, dpkg};
 
 /// Returns the files with repositories of Kubernetes' packages, the keys that they refer to, and the priorities of
@@ -107,8 +107,10 @@ pub(super) fn available(
         let mut copy = Source { path: source.path.clone(), text };
         let keyrings = keys::named_keyrings(&copy);
         // The upgrade renews such a key before it uses the repository.
-        for Expiry { keyring, renewed, .. } in keyrings.iter().filter_map(|it| it.expiry(context)) {
-            let (Some(renewed), Some(name)) = (renewed, keyring.path.file_name()) else { continue };
+        for keyring in &keyrings {
+            let renewed =
+                keyring.read(context, KeyQuery::default()).and_then(|keys| keys.expiry()?.renewed);
+            let Some((renewed, name)) = renewed.zip(keyring.path.file_name()) else { continue };
             let path = directory.join(name);
             let written = fs::create_dir_all(&directory).and_then(|()| fs::write(&path, renewed));
             written.map_err(|error| cannot("write", &path, &error))?;
@@ -132,11 +134,7 @@ pub(super) fn available(
         let updated = dpkg::apt_get(context).args(&options).arg("update").run()?;
         if !updated.success() {
             let what = format!("cannot read the repositories in /{}", source.path.display());
-            let mut failure = dpkg::explain(&what, &updated);
-            if let Some(keyring) = keyrings.first().filter(|_| dpkg::is_about_key(&failure.msg)) {
-                failure.msg += &format!("\nhint: download the key again: {}", keyring.command());
-            }
-            return Err(failure);
+            return Err(dpkg::explain(&what, &updated));
         }
         for name in names {
             let versions = dpkg::available_with(context, &options, name)?;

@@ -1,14 +1,19 @@
-//! Functions that dnf and zypper share: the database of rpm, versions, and files with repositories.
+//! Functions that dnf and zypper share: the database of rpm, versions, and packages.
+
+pub(super) mod keys;
+pub(super) mod repositories;
 
 use std::cmp::Reverse;
-use std::fs;
+use std::fs::{self, File};
+use std::io::{self, BufReader};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::sources::{files_in, with_minor};
-use super::{Address, Available, Installed, Order, Package, Source, cache, program_paths};
+use super::{Available, Installed, Order, Package, cache, program_paths};
 use crate::deadline;
+use crate::module_utils::files::cannot;
 use crate::module_utils::process::{Output, Process, stop_requested};
 use crate::module_utils::{Context, Failure, commands};
 use crate::version::Version;
@@ -90,7 +95,7 @@ pub(super) fn check_downgrade(order: &Order) -> Result<(), Failure> {
     match older {
         Some((Package { name, version, .. }, installed)) => Err(Failure::new(format!(
             "cannot install {name} {version}: it is older than the installed version {installed}\n\
-             hint: set allow_downgrade to install it"
+             hint: set the argument allow_downgrade to install it"
         ))),
         None => Ok(()),
     }
@@ -103,9 +108,36 @@ pub(super) fn unpack(
     package: &Package,
     directory: &Path,
 ) -> Result<PathBuf, Failure> {
-    let script = "rpm2cpio \"$0\" | cpio -idm --quiet";
-    let unpack = commands::command(context, "sh")?.args(["-c", script]).arg(file).cwd(directory);
-    cache::unpacked(&unpack.run()?, package, directory)
+    let archive = directory.join("package.cpio");
+    let convert = commands::command(context, "sh")?.args(["-c", "rpm2cpio \"$0\" >\"$1\""]);
+    let output = convert.arg(file).arg(&archive).run()?;
+
+    if output.success() {
+        let name = format!("usr/bin/{}", package.name);
+        let extracted =
+            File::open(&archive).and_then(|file| extract(BufReader::new(file), &name, directory));
+        extracted.map_err(|error| cannot("unpack", file, &error))?;
+    }
+    let _ = fs::remove_file(archive);
+    cache::unpacked(&output, package, directory)
+}
+
+/// Writes a program in a cpio archive to its path below a directory, if the archive has it.
+fn extract(mut archive: impl io::Read, name: &str, directory: &Path) -> io::Result<()> {
+    loop {
+        let mut entry = cpio::NewcReader::new(archive)?;
+        if entry.entry().is_trailer() {
+            return Ok(());
+        }
+        if entry.entry().name().trim_start_matches(['.', '/']) == name {
+            let path = directory.join(name);
+            fs::create_dir_all(path.parent().unwrap_or(directory))?;
+            let mut file =
+                File::options().write(true).create(true).truncate(true).mode(0o755).open(path)?;
+            return io::copy(&mut entry, &mut file).map(drop);
+        }
+        archive = entry.finish()?;
+    }
 }
 
 /// Describes a failed download or installation.
@@ -148,89 +180,6 @@ pub(super) fn versions(listing: &str) -> Available {
     versions
 }
 
-/// Returns the files in this directory that define repositories of Kubernetes.
-pub(super) fn source_files(root: &Path, directory: &str) -> Vec<PathBuf> {
-    let mut files = files_in(root, directory, &["repo"]);
-    files.retain(|file| {
-        let text = fs::read_to_string(root.join(file)).unwrap_or_default();
-        text.contains("kubernetes") || text.contains("k8s")
-    });
-    files
-}
-
-/// Returns the files with other addresses of Kubernetes' repositories, and of their keys.
-pub(super) fn switched(sources: &[Source], address: Address<'_>) -> Vec<Source> {
-    let switched = sources.iter().map(|Source { path, text }| {
-        let lines = sections(text).into_iter().flat_map(|section| {
-            let is_kubernetes = base_url(&section).is_some();
-            section.into_iter().map(move |line| {
-                let new = if is_kubernetes { replace(line, address) } else { None };
-                new.unwrap_or_else(|| line.to_owned())
-            })
-        });
-        Source { path: path.clone(), text: lines.collect() }
-    });
-    switched.collect()
-}
-
-/// Returns the line with another address, if it has one.
-fn replace(line: &str, address: Address<'_>) -> Option<String> {
-    let is_base = value(line, "baseurl").is_some();
-    match address {
-        Address::Url(new) => is_base.then(|| format!("baseurl={new}\n")),
-        Address::Minor(minor) if is_base || value(line, "gpgkey").is_some() => {
-            with_minor(line, minor)
-        }
-        Address::Minor(_) => None,
-    }
-}
-
-/// Returns the IDs of Kubernetes' repositories in these files.
-pub(super) fn ids(sources: &[Source]) -> Vec<String> {
-    let sections = sources.iter().flat_map(|source| sections(&source.text));
-    let kubernetes = sections.filter(|section| base_url(section).is_some());
-    let id = |section: Vec<&str>| {
-        let title = section.first()?.trim();
-        title.strip_prefix('[')?.strip_suffix(']').map(str::to_owned)
-    };
-    kubernetes.filter_map(id).collect()
-}
-
-/// Writes the files to a directory of their own, for the option that names the one with repositories.
-pub(super) fn write_all(context: &Context, sources: &[Source]) -> Result<PathBuf, Failure> {
-    let directory = context.scratch.join("repositories");
-    let _ = fs::remove_dir_all(&directory);
-    for source in sources {
-        source.write_to(&directory)?;
-    }
-    Ok(directory)
-}
-
-/// Returns the address in a section if it is a repository of Kubernetes.
-fn base_url<'a>(section: &[&'a str]) -> Option<&'a str> {
-    let url = section.iter().find_map(|line| value(line, "baseurl"))?;
-    (url.contains("kubernetes") || url.contains("/core:/stable:/")).then_some(url)
-}
-
-/// Splits a file into its sections, each with its lines and their ends.
-fn sections(text: &str) -> Vec<Vec<&str>> {
-    let mut sections = vec![Vec::new()];
-    for line in text.split_inclusive('\n') {
-        if line.trim_start().starts_with('[') {
-            sections.push(Vec::new());
-        }
-        if let Some(section) = sections.last_mut() {
-            section.push(line);
-        }
-    }
-    sections
-}
-
-fn value<'a>(line: &'a str, name: &str) -> Option<&'a str> {
-    let (key, value) = line.split_once('=')?;
-    (key.trim() == name).then(|| value.trim())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -266,34 +215,17 @@ mod tests {
     }
 
     #[test]
-    fn repository_is_found_by_its_contents() {
-        let root = tempfile::tempdir().expect("create temporary directory");
-        let dir = root.path().join("etc/yum.repos.d");
-        fs::create_dir_all(&dir).expect("create");
-        fs::write(dir.join("base.repo"), "[base]\n").expect("write file");
-        fs::write(dir.join("k.repo"), "[kubernetes]\n").expect("write file");
-        let files = source_files(root.path(), "etc/yum.repos.d");
-        assert_eq!(files, [PathBuf::from("etc/yum.repos.d/k.repo")]);
-    }
+    fn program_is_extracted_from_an_archive() {
+        let entry =
+            |name, text: &str| (cpio::NewcBuilder::new(name), io::Cursor::new(text.to_owned()));
+        let entries =
+            [entry("./usr/share/doc/kubeadm", "text"), entry("./usr/bin/kubeadm", "program")];
+        let archive = cpio::write_cpio(entries.into_iter(), Vec::new()).expect("an archive");
+        let directory = tempfile::tempdir().expect("create temporary directory");
 
-    #[test]
-    fn repository_is_replaced_with_its_key() {
-        let text = "\
-[base]
-baseurl=https://mirror.example/v1.33/os
-[kubernetes]
-name=Kubernetes
-baseurl=https://pkgs.k8s.io/core:/stable:/v1.33/rpm/
-gpgkey=https://pkgs.k8s.io/core:/stable:/v1.33/rpm/repodata/repomd.xml.key
-exclude=kubelet kubeadm kubectl
-";
-        let source = [Source { path: "etc/yum.repos.d/k.repo".into(), text: text.to_owned() }];
-        assert_eq!(ids(&source), ["kubernetes"]);
-        let replaced = |address| switched(&source, address)[0].text.clone();
-        let expected = text.replace("stable:/v1.33", "stable:/v1.34");
-        assert_eq!(replaced(Address::Minor(34)), expected);
-        let replaced = replaced(Address::Url("https://mirror.example/k"));
-        assert!(replaced.contains("\nbaseurl=https://mirror.example/k\n"), "{replaced}");
-        assert!(replaced.starts_with("[base]\nbaseurl=https://mirror.example/v1.33/os\n"));
+        extract(archive.as_slice(), "usr/bin/kubeadm", directory.path()).expect("extract");
+
+        let program = fs::read_to_string(directory.path().join("usr/bin/kubeadm"));
+        assert_eq!(program.expect("a file"), "program");
     }
 }

@@ -1,0 +1,53 @@
+//! The commands that make sense after a run.
+
+use super::{Kind, NextStep, Remedy, RunReport};
+use crate::journal::{State, ignoring_checks};
+
+impl RunReport {
+    pub(super) fn next_steps(&self) -> Vec<NextStep> {
+        let is_left =
+            self.is_upgraded() || self.kind == Kind::Upgrade && self.has_switched_repository;
+        let previous = self.previous.as_ref().filter(|_| is_left);
+        let back = previous.map(|version| self.step("rollback", &format!("restores {version}")));
+
+        let forward = match self.result {
+            State::Finished if self.emulation().is_some() => {
+                vec![self.step("upgrade --finish", "ends the emulation, and upgrades the nodes")]
+            }
+            State::Finished => Vec::new(),
+            State::Running => return Vec::new(),
+            // Nothing is to be continued or restored.
+            _ if !self.has_changes || self.is_restored || self.has_taken_back() => {
+                return Vec::new();
+            }
+            // A resumed run would continue the upgrade.
+            _ if self.rolled_back.is_some() => {
+                return vec![self.step("rollback", "completes the rollback")];
+            }
+            _ => self.continuations(),
+        };
+        forward.into_iter().chain(back).collect()
+    }
+
+    /// Returns the commands that continue a run that has not finished.
+    fn continuations(&self) -> Vec<NextStep> {
+        let resume = |options: &str, effect: &str| NextStep {
+            command: format!("kup-play resume {}{options}", self.id),
+            effect: effect.to_owned(),
+        };
+        match &self.remedy {
+            Remedy::Resume => vec![resume("", "continues")],
+            Remedy::IgnoreChecks(names) => vec![
+                resume("", "continues once the cause is fixed"),
+                resume(&format!(" {}", ignoring_checks(names)), "ignores the failed checks"),
+            ],
+            Remedy::NewRun => {
+                vec![self.step(&self.repetition, "compares the files again, and continues")]
+            }
+        }
+    }
+
+    fn step(&self, words: &str, effect: &str) -> NextStep {
+        NextStep { command: format!("kup-play {words}{}", self.options), effect: effect.to_owned() }
+    }
+}

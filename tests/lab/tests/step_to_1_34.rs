@@ -1,0 +1,58 @@
+//! From 1.33 to 1.34 in two steps, each interrupted and started again, and back.
+
+use crate::harness::furniture::{TRAITS, assert_furnished, furnished};
+use crate::harness::{Lab, Writer, assert_has};
+use crate::support::versions::{minor, new, old};
+
+const PORT: &str = r#"[{"op": "add", "path": "/spec/template/spec/containers/0/ports/-",
+    "value": {"name": "tls", "containerPort": 853}}]"#;
+
+#[test]
+fn furnished_cluster_is_upgraded_and_rolled_back() {
+    let lab = furnished(1, TRAITS);
+    lab.kubectl(&[
+        "-n",
+        "kube-system",
+        "patch",
+        "deployment",
+        "coredns",
+        "--type=json",
+        "-p",
+        PORT,
+    ]);
+    lab.kubectl(&["-n", "kube-system", "scale", "deployment", "coredns", "--replicas=3"]);
+    let interval = "--experimental-watch-progress-notify-interval=9s";
+    lab.edit_manifest("etcd", "s/notify-interval=5s/notify-interval=9s/", interval, true);
+    lab.wait_for_system_pods();
+    lab.start_app();
+    let writer = Writer::start(&lab);
+    let user = Lab::user();
+
+    let soak = lab.play(&user.args("upgrade --yes --soak --to").arg(minor(new())));
+    let mut run = soak.start();
+    lab.wait_for_kubeadm(&mut run, &user, "cp1");
+    run.kill();
+    println!("{}", soak.run());
+
+    // The worker has the new kubeadm, and its old files.
+    let finish = lab.play(&user.args("upgrade --yes --finish"));
+    let mut run = finish.start();
+    run.wait_until("the worker's drain", || lab.cordoned() == ["w1"]);
+    run.kill();
+    let finished = finish.run();
+    println!("{finished}");
+
+    assert!(!finished.contains("kubeadm-unchecked") && !finished.contains("trial-skipped"));
+    lab.assert_version(new());
+    assert_furnished(&lab);
+    assert_has(&lab.system("deployment/coredns"), &["containerPort: 853", "name: readiness-probe"]);
+    assert_has(&lab.system("pod/etcd-cp1"), &["etcd:3.6.", "--watch-progress-notify-interval=9s"]);
+
+    println!("{}", lab.play(&user.args("rollback --yes")).run());
+
+    lab.assert_version(old());
+    assert_furnished(&lab);
+    assert_has(&lab.system("pod/etcd-cp1"), &["etcd:3.5.", interval]);
+    lab.ssh("cp1", &format!("kubeadm upgrade plan {}", old()));
+    writer.assert_nothing_is_lost(&lab);
+}
