@@ -62,8 +62,8 @@ argument_specs:
         default: true
         feeds: [precheck.renew_repository_key]
         description: >-
-          Renew the key of apt's repository if it expires within a month: from the repository's own address, only the key with
-          the same fingerprint.
+          Renew the key of the package repository if it expires within a month: only the key with the same fingerprint, from
+          that repository or those of later versions.
       kube_programs:
         type: dict
         default: {}

@@ -13,7 +13,7 @@ use crate::{Api, ApiError, CollectionPath, ObjectPath, Pod, Query, Resource};
 /// Label of a released pod, with the value that [`HASH`] had. Cilium leaves labels that begin with the name of that one out
 /// of a pod's identity.
 const RELEASED: &str = "pod-template-hash.kup-play.dev/released";
-/// Its name in 0.2.0 and before.
+/// Its name in earlier releases.
 const FORMERLY_RELEASED: &str = "kup-play.dev/released";
 /// Number of attempts to change a pod that others change too.
 const TRIES: usize = 5;

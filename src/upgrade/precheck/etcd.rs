@@ -458,10 +458,10 @@ mod tests {
             assert_eq!(ids(&found), [Id::EtcdExternal]);
             (found[0].severity, found[0].evidence.clone())
         };
-        let (severity, evidence) = found("1.34.9", "3.5.16");
+        let (severity, evidence) = found("1.32.9", "3.5.16");
         assert_eq!(severity, Severity::Info);
-        assert!(evidence.ends_with("v1.34.9 needs 3.5.11 or later"), "{evidence}");
-        assert_eq!(found("1.36.3", "3.5.16").0, Severity::Warning);
+        assert!(evidence.ends_with("v1.32.9 needs 3.5.11 or later"), "{evidence}");
+        assert_eq!(found("1.34.9", "3.5.16").0, Severity::Warning);
         assert_eq!(found("1.21.2", "3.4.23").0, Severity::Info);
     }
 

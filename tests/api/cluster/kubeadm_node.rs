@@ -61,7 +61,9 @@ impl Cluster {
         node.link(&format!("/var/lib/kup-play/backup/{TO}/programs/kubeadm"), TO);
 
         let cluster = format!(
-            "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\nkubernetesVersion: v{FROM}\n"
+            "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\nkubernetesVersion: v{FROM}\n\
+             networking: {{serviceSubnet: 127.96.0.0/24}}\nproxy: {{disabled: true}}\ndns: {{disabled: {}}}\n",
+            name != "cp1"
         );
         let own = if name == "cp1" {
             &["control-plane all", "etcd local", "addon coredns"][..]

@@ -7,9 +7,16 @@ use crate::support::versions::{minor, new, old};
 const PORT: &str = r#"[{"op": "add", "path": "/spec/template/spec/containers/0/ports/-",
     "value": {"name": "tls", "containerPort": 853}}]"#;
 
+/// The trial takes only the binary `etcd` from its image, so the one behind the lab's wrapper has to be on the host.
+const INSTALL_STAND_IN: &str = r#"
+    ctr -n k8s.io images mount "$(ctr -n k8s.io images ls -q | grep /etcd:3.5)" /mnt
+    cp /mnt/usr/local/bin/etcd /usr/local/bin/etcd-3.5
+    ctr -n k8s.io images unmount --rm /mnt"#;
+
 #[test]
 fn furnished_cluster_is_upgraded_and_rolled_back() {
     let lab = furnished(1, TRAITS);
+    lab.ssh("cp1", INSTALL_STAND_IN);
     lab.kubectl(&[
         "-n",
         "kube-system",
