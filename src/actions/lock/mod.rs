@@ -183,7 +183,7 @@ impl Guard {
             async move {
                 match release::restore(&tester).await.map_err(|error| error.to_string())? {
                     Release::Restored(_) => {
-                        record_restored(journal.as_deref(), &cluster, &tester.name, true)
+                        record_restored(journal.as_deref(), &cluster, &tester.name, true);
                     }
                     Release::Held(reason) => {
                         return Err(format!("it has failed its test: {reason}"));

@@ -65,7 +65,7 @@ impl Tester {
             api: api.clone(),
             name: name.to_owned(),
             batch,
-            remote: cluster::remote(context, name).map_err(|error| error.message()),
+            remote: cluster::remote(context, name).map_err(Error::message),
             ignored: Vec::new(),
             access: context.access.clone(),
             session: context.session.clone(),
@@ -289,9 +289,7 @@ impl Tester {
 
         let outcome = tokio::time::timeout(ANSWER, answer).await;
         let outcome = outcome.map_err(|_| "the host does not answer".to_owned())?;
-        outcome
-            .and_then(|outcome| parse_response(&self.name, &outcome))
-            .map_err(|error| error.message())
+        outcome.and_then(|outcome| parse_response(&self.name, &outcome)).map_err(Error::message)
     }
 
     /// Runs work with a test pod, which the end of the run deletes if the work is interrupted.

@@ -62,7 +62,7 @@ fn messages(paths: &[&str]) -> Vec<(PathBuf, String)> {
     found
 }
 
-/// Returns the words of a command in a sentence, which ends at the first word that is no subcommand, option or value.
+/// Returns the words of a command in a sentence, which ends at the first word that is not a subcommand, option or value.
 fn words(definition: &clap::Command, text: &str) -> Vec<String> {
     let placeholder = Regex::new(r"\{\{[^}]*\}\}|\{[^}]*\}").expect("a pattern");
     let text = placeholder.replace_all(text, " 1.34 ");

@@ -80,7 +80,7 @@ pub(crate) struct RunReport {
     /// Whether a host has got the package repository of another version.
     #[serde(skip)]
     has_switched_repository: bool,
-    /// What the last failure has said about the way on.
+    /// The next step that the last failure calls for.
     #[serde(skip)]
     remedy: Remedy,
     /// Command of a new run like this one, without `options`.

@@ -289,7 +289,7 @@ impl Reader {
             Milestone::Begun => report.has_begun = true,
             Milestone::Repository => report.has_switched_repository = true,
             Milestone::FailedChecks { names } => {
-                report.remedy = Remedy::IgnoreChecks(names.clone())
+                report.remedy = Remedy::IgnoreChecks(names.clone());
             }
             Milestone::NewRunNeeded => report.remedy = Remedy::NewRun,
             Milestone::Drained(drained) => self.moves.drained(drained),

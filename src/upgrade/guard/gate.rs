@@ -212,7 +212,7 @@ impl Gate<'_> {
         match self.conditions {
             Conditions::Data if self.context.check => return Ok(Default::default()),
             _ if self.context.check => {
-                return self.look_for(Conditions::Components, api, leaders, data).await;
+                return Box::pin(self.look_for(Conditions::Components, api, leaders, data)).await;
             }
             Conditions::Data => return Ok(self.look_for_data(api, data).await),
             _ => {}
@@ -233,7 +233,7 @@ impl Gate<'_> {
             true => (Vec::new(), kured::try_take(self.context, api).await),
             false => (kured::take(self.context, api).await?, Vec::new()),
         };
-        let (reasons, warnings) = self.look_for(conditions, api, leaders, data).await?;
+        let (reasons, warnings) = Box::pin(self.look_for(conditions, api, leaders, data)).await?;
         Ok(([of_kured, reasons].concat(), [unawaited, warnings].concat()))
     }
 

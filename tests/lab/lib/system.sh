@@ -37,7 +37,7 @@ debian_install() {
     echo "deb $(debian_mirror) $suite main" >"$root/etc/apt/sources.list"
     cp /etc/resolv.conf /etc/hosts "$root/etc/"
     # This machine's mirror may be a snapshot, for which its apt is set up.
-    mapfile -t dates < <(apt-config dump --format '-o%f=%v%n' Acquire::Check-Valid-Until Acquire::Check-Date)
+    mapfile -t dates < <(apt-config dump --format='-o%f=%v%n' Acquire::Check-Valid-Until Acquire::Check-Date)
     in_root "$root" apt-get -o Acquire::Languages=none "${dates[@]}" update
     in_root "$root" env DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 \
         apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@"

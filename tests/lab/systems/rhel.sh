@@ -28,7 +28,8 @@ exclude=kubelet kubeadm kubectl cri-tools
 REPOSITORY
     quietly with_mirror "$base" dnf -y --nogpgcheck --setopt=disable_excludes=all install "${PACKAGES[@]}" cri-tools
     # The key has expired since the host was installed, and the repository of that version still has this copy.
-    quietly chroot "$base" rpm --import /dev/stdin <"$STORE/rpm-repository/v${version%.*}/rpm/repodata/repomd.xml.key"
+    cp "$STORE/rpm-repository/v${version%.*}/rpm/repodata/repomd.xml.key" "$base/root/repository.key"
+    in_root "$base" rpm --import /root/repository.key
 }
 
 system_finish() {

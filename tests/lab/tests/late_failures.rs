@@ -45,7 +45,7 @@ fn precheck_finds_each_obstacle_and_its_fix_works() {
     lab.apply(POLICY);
     lab.ssh("w1", &format!("{LOCK}; mount --bind -o ro /usr/bin /usr/bin"));
 
-    let found = Findings::from_run(&lab.kup("precheck --to").arg(new()).code(2));
+    let found = Findings::from_run(&lab.kup(&format!("precheck --to {}", new())).code(2));
 
     assert_eq!(found.with_id("addon-left-alone"), [("info", "coredns")]);
     assert_eq!(found.with_id("host-proxy"), [("info", "cp1")]);

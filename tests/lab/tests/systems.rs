@@ -21,7 +21,7 @@ fn upgrade_and_roll_back(lab: &Lab) {
     lab.kubectl(&["create", "configmap", "orders"]);
     let user = Lab::user();
 
-    let trial = Findings::from_run(&lab.kup("trial --to").arg(minor(new())).code(2));
+    let trial = Findings::from_run(&lab.kup(&format!("trial --to {}", minor(new()))).code(2));
     assert_eq!(trial.with_id("kubeadm-refuses"), [("error", "cp1")], "{trial:#?}");
     assert_eq!(
         [trial.with_id("trial-skipped"), trial.with_id("kubeadm-unchecked")],

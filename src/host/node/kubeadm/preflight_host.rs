@@ -105,7 +105,7 @@ impl PreflightHost {
             true => ControlPlane::read()?.all_run(target),
             false => kubelet::version(context)? == Some(target),
         };
-        let hidden = kubeconfig::has_phase(target).then_some(",kubeconfig").unwrap_or_default();
+        let hidden = if kubeconfig::has_phase(target) { ",kubeconfig" } else { "" };
 
         let command = match (self.is_first, target.minor >= PHASES_SINCE) {
             _ if is_done => return Ok(None),
