@@ -1,7 +1,7 @@
 //! From 1.33 to 1.34 in two steps, each interrupted and started again, and back.
 
 use crate::harness::furniture::{TRAITS, assert_furnished, furnished};
-use crate::harness::{Lab, Writer, assert_has};
+use crate::harness::{KUBECTL, Lab, Writer, assert_has};
 use crate::support::versions::{minor, new, old};
 
 const PORT: &str = r#"[{"op": "add", "path": "/spec/template/spec/containers/0/ports/-",
@@ -44,7 +44,9 @@ fn furnished_cluster_is_upgraded_and_rolled_back() {
     // The worker has the new kubeadm, and its old files.
     let finish = lab.play(&user.args("upgrade --yes --finish"));
     let mut run = finish.start();
-    run.wait_until("the worker's drain", || lab.cordoned() == ["w1"]);
+    // The only API server restarts meanwhile.
+    let is_cordoned = format!("{KUBECTL} get node w1 | grep -q SchedulingDisabled");
+    run.wait_until("the worker's drain", || lab.succeeds("cp1", &is_cordoned));
     run.kill();
     let finished = finish.run();
     println!("{finished}");
