@@ -96,6 +96,8 @@ fn upgrade_of_a_worker_is_in_four_files() {
     let text = files.map(|file| test.read(file)).concat();
     let listed = test.args("upgrade-worker.yml -i hosts --list-tasks").run().stdout;
     let (_, tasks) = listed.split_once("Prepare the workers").expect("the play");
+    // The checks between batches follow.
+    let (tasks, _) = tasks.split_once("Wait before the next batch").expect("the pause");
     let tasks: BTreeSet<_> =
         tasks.lines().skip(2).filter_map(|line| Some(line.split_once('\t')?.0.trim())).collect();
     assert!(tasks.contains("Drain the node") && tasks.contains("Restart the kubelet"), "{tasks:?}");

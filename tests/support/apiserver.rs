@@ -316,6 +316,9 @@ fn merge(object: &mut Value, patch: &Value) {
         *object = patch.clone();
         return;
     };
+    if !object.is_object() {
+        *object = json!({});
+    }
     for (name, value) in fields {
         match value {
             Value::Null => drop(object.as_object_mut().and_then(|object| object.remove(name))),

@@ -137,6 +137,12 @@ fn not_restorable(host: &str, packages: &Packages) -> Option<Finding> {
     )))
 }
 
+/// Returns whether a package manager says that a server has not answered.
+fn is_about_network(message: &str) -> bool {
+    let signs = ["not connect", "Unable to connect", "resolv", "timed out", "Curl error"];
+    signs.iter().any(|sign| message.contains(sign))
+}
+
 /// Checks that the target version can be installed; returns the most general problem only.
 fn target_of(host: &str, packages: &Packages, target: Version, plan: &Plan) -> Option<Finding> {
     let manual = manual(packages);
@@ -181,6 +187,10 @@ fn target_of(host: &str, packages: &Packages, target: Version, plan: &Plan) -> O
         );
         let repository = manual.repository.replace("1.N", &minor);
         let fix = match manual.refresh {
+            _ if is_about_network(&why) => {
+                "check that the host can reach the repository: its proxy, DNS and firewall"
+                    .to_owned()
+            }
             "" => repository,
             refresh => {
                 format!("add the repository of this minor version ({repository}), then {refresh}")
@@ -237,6 +247,18 @@ mod tests {
     fn missing_repository_differs_from_missing_patch_version() {
         assert_eq!(found(&packages(&["1.20.2-00"])), [Id::TargetRepositoryMissing]);
         assert_eq!(found(&packages(&["1.21.1-00"])), [Id::PackageVersionMissing]);
+    }
+
+    #[test]
+    fn repository_that_does_not_answer_need_not_be_added() {
+        let mut packages = packages(&["1.20.2-00"]);
+        packages.refused = Some("Failed to fetch: Could not connect to 127.0.0.1:3128".to_owned());
+        let target = Version::parse("1.21.2").expect("a version");
+
+        let found = host_findings("w1", &packages, target, &Plan::default());
+
+        assert!(found[0].evidence.contains("127.0.0.1:3128"), "{found:?}");
+        assert!(found[0].fix.contains("its proxy"), "{found:?}");
     }
 
     #[test]

@@ -101,6 +101,7 @@ pub(super) fn available(
 ) -> Result<Available, Failure> {
     let configured = addresses(context);
     let mut found = Available::new();
+    let mut unreached = None;
     for (index, source) in sources.iter().enumerate() {
         let directory = context.scratch.join(format!("sources-{index}"));
         let text = only_kubernetes(source, &configured);
@@ -132,8 +133,8 @@ pub(super) fn available(
             options.extend(["-o".to_owned(), option]);
         }
         let updated = dpkg::apt_get(context).args(&options).arg("update").run()?;
+        let what = format!("cannot read the repositories in /{}", source.path.display());
         if !updated.success() {
-            let what = format!("cannot read the repositories in /{}", source.path.display());
             return Err(dpkg::explain(&what, &updated));
         }
         for name in names {
@@ -141,8 +142,14 @@ pub(super) fn available(
             found.entry(name.clone()).or_default().extend(versions);
         }
         let _ = fs::remove_dir_all(&directory);
+        // apt only warns of a server that does not answer.
+        let warning = updated.stderr.lines().find(|line| line.starts_with("W: Failed to fetch"));
+        unreached = unreached.or(warning.map(|line| format!("{what}: {}", &line["W: ".len()..])));
     }
-    Ok(found)
+    match unreached.filter(|_| found.values().all(Vec::is_empty)) {
+        Some(message) => Err(Failure::new(message)),
+        None => Ok(found),
+    }
 }
 
 /// Leaves out the other lines of a file such as `/etc/apt/sources.list`, whose package lists are large.
