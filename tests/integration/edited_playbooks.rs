@@ -85,11 +85,13 @@ fn copy_has_all_files_of_its_playbooks() {
 }
 
 #[test]
-fn upgrade_of_a_worker_is_in_four_files() {
+fn upgrade_of_a_worker_is_in_six_files() {
     let test = copy();
     let files = [
         "upgrade-worker.yml",
         "tasks/node.yml",
+        "tasks/node-test.yml",
+        "tasks/node-back.yml",
         "kubeadm/worker-kubelet.yml",
         "kubeadm/kubelet.yml",
     ];

@@ -193,10 +193,10 @@ impl State {
         while self.hangs.load(Ordering::SeqCst) {
             std::thread::sleep(std::time::Duration::from_secs(1));
         }
-        let path = words[1].split('?').next().unwrap_or_default();
+        let (path, query) = words[1].split_once('?').unwrap_or((words[1], ""));
         let path = percent_decode_str(path).decode_utf8_lossy();
         let path = path.trim_end_matches('/');
-        let answer = self.answer(words[0], path, &body);
+        let answer = self.answer(words[0], path, &body).map(|answer| selected(answer, query));
         while words[0] == "PATCH" && self.holds_answers.load(Ordering::SeqCst) {
             std::thread::sleep(Duration::from_millis(20));
         }
@@ -253,6 +253,19 @@ impl State {
             }
         }
     }
+}
+
+/// Applies a selector that only demands a label. Other selectors are ignored.
+fn selected(mut answer: Value, query: &str) -> Value {
+    let selector = query.split('&').find_map(|part| part.strip_prefix("labelSelector="));
+    let label = percent_decode_str(selector.unwrap_or_default()).decode_utf8_lossy();
+    if let Some(Value::Array(items)) = answer.get_mut("items")
+        && !label.is_empty()
+        && !label.contains(['=', '!', ',', '('])
+    {
+        items.retain(|item| item["metadata"]["labels"].get(&*label).is_some());
+    }
+    answer
 }
 
 /// The discovery document of a version.
