@@ -22,7 +22,7 @@ fn upgrade_and_roll_back(lab: &Lab) {
     let user = Lab::user();
 
     let trial = Findings::from_run(&lab.kup(&format!("trial --to {}", minor(new()))).code(2));
-    assert_eq!(trial.with_id("kubeadm-refuses"), [("error", "cp1")], "{trial:#?}");
+    assert_has(&trial.text("kubeadm-refuses", "cp1"), &["SystemVerification"]);
     assert_eq!(
         [trial.with_id("trial-skipped"), trial.with_id("kubeadm-unchecked")],
         [[]; 2],
