@@ -93,7 +93,8 @@ impl Output {
     /// Returns the next step with this effect in the summary of a run, as a user would paste it.
     #[track_caller]
     pub(crate) fn suggested(&self, user: &Test, effect: &str) -> Test {
-        let line = self.stdout.lines().find(|line| line.ends_with(&format!("# {effect}")));
+        let text = self.to_string();
+        let line = text.lines().find(|line| line.ends_with(&format!("# {effect}")));
         let command = line.and_then(|line| shlex::split(line.split_once("kup-play ")?.1));
         let words = command.unwrap_or_else(|| panic!("no next step that {effect}:\n{self}"));
         words.into_iter().fold(user.clone(), |test, word| test.arg(word))
