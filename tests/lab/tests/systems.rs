@@ -55,5 +55,5 @@ fn host_like_rhel_is_upgraded_and_keeps_its_labels() {
 
 #[test]
 fn host_like_ubuntu_is_upgraded() {
-    upgrade_and_roll_back(&Lab::with_options(1, 0, "--system ubuntu"));
+    upgrade_and_roll_back(&Lab::with_options(1, 0, "--system ubuntu --furnish expired-key"));
 }
