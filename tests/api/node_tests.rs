@@ -264,8 +264,10 @@ fn fault_from_before_is_not_demanded_but_reported_by_verify() {
 fn pod_that_admission_refuses_is_not_checked() {
     let (cluster, hosts) = with_network();
     cluster.limit_pods("kube-system", 0);
+    // The quota also refuses the pod of kubeadm's own check.
+    let ignored = json!({"kubeadm_ignore_preflight_errors": ["CreateJob"]});
 
-    let output = upgrade(&hosts.user(&cluster)).run();
+    let output = upgrade(&hosts.user(&cluster)).arg("-e").arg(ignored.to_string()).run();
 
     output.assert_message(
         "the start of a pod is not checked: pods \"kup-play-test\" is forbidden: exceeded quota",
