@@ -13,6 +13,7 @@ fn assert_version(lab: &Lab, version: &str) {
     assert_eq!(lab.ssh("cp1", "kubeadm version -o short").trim(), version);
     assert_has(&lab.system("pod/kube-apiserver-cp1"), &[&format!("kube-apiserver:{version}")]);
     lab.kubectl(&["get", "configmap", "orders"]);
+    lab.wait_for_rollout("kube-system", "deployment/coredns");
     lab.assert_released();
 }
 
@@ -49,7 +50,7 @@ fn host_like_rhel_is_upgraded_and_keeps_its_labels() {
     upgrade_and_roll_back(&lab);
     assert_eq!(lab.ssh("cp1", WRONG_LABELS), "");
 
-    lab.restore_etcd(&Lab::user()).run();
+    lab.restore_etcd(&Lab::user()).args("-e restore_confirm=true").run();
     assert_eq!(lab.ssh("cp1", WRONG_LABELS), "");
 }
 
