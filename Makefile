@@ -35,7 +35,7 @@ test-dist: deps dist
 # make bench SHAPES="tasks20 hosts100" measures these shapes; bench/run -l lists them.
 bench: build
 	bench/run $(SHAPES)
-	$(if $(SHAPES),,bench/gate && bench/outage)
+	$(if $(SHAPES),,bench/gate && bench/outage && bench/pools)
 
 instructions: build
 	bench/instructions

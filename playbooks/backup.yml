@@ -48,6 +48,7 @@
 
 - name: Back up the cluster
   hosts: kube_control_plane[0]
+  stand_ins: "{{ kup.stand_ins }}"
   become: true
   gather_facts: false
   tasks:

@@ -32,6 +32,8 @@
             kup_download_only: true
           when: containerd_version | length > 0
 
+        - import_tasks: tasks/download-updates.yml
+
         - name: Pull the images
           image_pull: {images: "{{ kup.node.missing_images }}"}
           register: kup_pulled

@@ -5,5 +5,7 @@
   become: true
   gather_facts: false
   tasks:
+    - import_tasks: tasks/host-work.yml
+
     - name: Find the hosts that lack the version
       upgrade_plan: {kubelets: "{{ kup.upgrades_kubelets }}"}

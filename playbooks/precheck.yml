@@ -16,6 +16,8 @@
       when: kube_version | length == 0
       tags: [download, upgrade-cp, upgrade-worker]
 
+    - import_tasks: tasks/host-work.yml
+
     - import_tasks: tasks/precheck.yml
 
     - name: Show the findings

@@ -191,11 +191,13 @@
       changed_when: false
       run_once: true
 
+    - import_tasks: tasks/node-name.yml
+
     - name: Wait until the control plane pods are Ready
       k8s_info:
         kind: Pod
         namespace: kube-system
-        name: "{{ item }}-{{ inventory_hostname }}"
+        name: "{{ item }}-{{ kup.node.name }}"
         wait: true
         wait_timeout: "{{ ready_timeout }}"
       loop: "{{ ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] | reject('equalto', 'etcd' if inventory_hostname in kup.restore.services else '') | list }}"

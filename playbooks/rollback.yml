@@ -144,6 +144,16 @@
             label: "{{ item.key }} {{ item.value }}"
           when: kup.node.rollback.changes | length > 0 and kup_has_packages
 
+# A dead worker can return at any time.
+- name: Cordon the nodes that are left out
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Cordon the nodes that keep a newer kubelet
+      left_out_nodes: {nodes: "{{ kup.rollback.ahead }}"}
+      when: kup.rollback.ahead | length > 0
+
 # A kubelet must not be newer than its API server, so all kubelets are rolled back first: those of the workers, then those of
 # the control plane nodes. If a node fails, the run ends.
 - name: Roll back the workers' packages
@@ -231,12 +241,14 @@
             state: restarted
           when: "'/etc/kubernetes/kubelet.conf' in kup_configured.files"
 
+        - import_tasks: tasks/node-name.yml
+
         - name: Wait until the control plane runs the saved version
           k8s_info:
             api_version: v1
             kind: Pod
             namespace: kube-system
-            name: "{{ item.key }}-{{ inventory_hostname }}"
+            name: "{{ item.key }}-{{ kup.node.name }}"
             wait: true
             wait_timeout: "{{ ready_timeout }}"
             wait_definition:
@@ -271,25 +283,10 @@
       cluster_changes: {state: relabelled, version: "{{ kup.rollback.version }}"}
       when: kup.rollback.case == 'B'
 
-    - name: Check whether the cluster runs kube-proxy
-      k8s_info:
-        api_version: apps/v1
-        kind: DaemonSet
-        namespace: kube-system
-        name: kube-proxy
-      register: kup_proxies
-      when: kup.rollback.case == 'B'
-
-    # Every node has to run the previous version before the rollback counts as complete.
+    # Every living node has to run the previous version before the rollback counts as complete.
     - name: Wait until every node runs the restored kube-proxy
-      k8s_info:
-        api_version: apps/v1
-        kind: DaemonSet
-        namespace: kube-system
-        name: kube-proxy
-        wait: true
-        wait_timeout: "{{ ready_timeout }}"
-      when: kup.rollback.case == 'B' and not ansible_check_mode and kup_proxies.resources | length > 0
+      proxy_rollout:
+      when: kup.rollback.case == 'B'
 
     # A node without its kube-proxy would send lookups to pods that have ended.
     - name: Restore CoreDNS
@@ -312,6 +309,10 @@
       cluster_changes: {state: forgotten, version: "{{ kup.rollback.version }}"}
       when: kup.rollback.case != 'nothing'
 
+    - name: Delete the record of its parts
+      upgrade_part: {version: "{{ kup.rollback.version }}"}
+      when: kup.rollback.case != 'nothing'
+
     # A rollback must not fail for it.
     - name: Delete the Secret that an interrupted kubeadm task has left
       k8s: {state: absent, kind: Secret, namespace: kube-system, name: kup-play-mark}
@@ -327,11 +328,16 @@
       vars: {node_procedure: rollback, kup_may_fail: true, kup_was_tested: "{{ kup.node.needs_drain }}"}
       when: kup.rollback.case != 'nothing'
 
+    # A restored snapshot has lost the cordons.
+    - name: Keep the nodes cordoned that are left out, and uncordon those that have caught up
+      left_out_nodes: {nodes: "{{ kup.rollback.ahead }}"}
+
 - import_playbook: verify.yml
 
 # For the summary of a run that rolls back by itself.
 - name: Record the result
   hosts: kube_control_plane[0]
+  stand_ins: "{{ kup.stand_ins }}"
   gather_facts: false
   tasks:
     - name: Record that the rollback is complete

@@ -4,12 +4,13 @@
 
 - name: Record the objects for a rollback
   hosts: kube_control_plane[0]
+  stand_ins: "{{ kup.stand_ins }}"
   become: true
   gather_facts: false
   tasks:
     - name: Record the objects before the upgrade
       cluster_changes: {state: begun, health: "{{ kup.baseline }}"}
-      when: kup.has_work
+      when: kup.plan.has_control_plane
 
 - import_playbook: edits.yml
 
@@ -21,7 +22,7 @@
     - name: Measure the network of some nodes
       cluster_test: {state: measured}
       register: kup_network
-      when: kup.has_work
+      when: kup.plan.has_control_plane
 
 # First the components of all control plane nodes, then their kubelets: a load balancer can send a kubelet to any API
 # server, and none of them must be older than the kubelet (kubernetes/kubernetes#127316).
@@ -65,6 +66,10 @@
           cluster_changes: {state: ended}
           when: kup.node.is_in_last_batch
 
+        - name: Replace kube-proxy on the nodes that are Ready
+          proxy_rollout:
+          when: kup.node.is_in_last_batch and kup.drains.absent | length > 0
+
         # kubeadm copies the database of etcd at each upgrade, and never deletes the copies.
         - name: Delete kubeadm's old backups
           stored_files: {state: absent, kubeadm_backups: "{{ kubeadm_backups_keep }}"}
@@ -75,6 +80,7 @@
 
 - name: Test the network
   hosts: kube_control_plane[0]
+  stand_ins: "{{ kup.stand_ins }}"
   become: true
   gather_facts: false
   tasks:

@@ -76,3 +76,12 @@
       rescue:
         - import_tasks: tasks/failure.yml
       rescued_when: rollback_automatically
+
+- name: End the cordons of an earlier rollback
+  hosts: "{{ kup.drains.workers }}"
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Uncordon the nodes that a rollback has left out
+      left_out_nodes:
+      when: not kup.is_rolling_back

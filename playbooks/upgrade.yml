@@ -2,7 +2,8 @@
 # The whole upgrade. Each phase is a playbook and a tag, so this runs only the backup:
 #   kup-play upgrade.yml -i inventory.yml --tags backup
 # With rollback_automatically, the cluster is rolled back under the conditions in rollback_on, and the run fails. An
-# unreachable host ends the run without a rollback.
+# unreachable host ends the run without a rollback. With --limit, the run is a part of the upgrade, and the plays for the whole
+# cluster run on one of their `stand_ins`.
 
 # Nothing is written before the run holds the lock, also if another person starts at the same time.
 - name: Lock the cluster
@@ -42,6 +43,7 @@
 
 - name: Prepare the upgrade
   hosts: kube_control_plane[0]
+  stand_ins: "{{ kup.stand_ins }}"
   become: true
   gather_facts: false
   tags: upgrade-cp
@@ -63,6 +65,7 @@
 
 - name: Judge the upgrade
   hosts: kube_control_plane[0]
+  stand_ins: "{{ kup.stand_ins }}"
   become: true
   gather_facts: false
   tags: always
@@ -90,6 +93,7 @@
 
 - name: Report the outcome
   hosts: kube_control_plane[0]
+  stand_ins: "{{ kup.stand_ins }}"
   gather_facts: false
   tasks:
     - name: Check that the upgrade was not rolled back
@@ -106,6 +110,16 @@
           run upgrade.yml to continue
       when: kup.decision.failures | length > 0 or kup.is_rolling_back
       tags: always
+
+    - name: Record the nodes that are left for a later part
+      upgrade_part:
+        version: "{{ kup.plan.version }}"
+        left: "{{ kup.plan.left }}"
+        absent: "{{ kup.drains.absent }}"
+        upgraded: "{{ kup.has_work }}"
+      become: true
+      when: kup.plan is not none and kup.path.steps | default([]) | length < 2
+      tags: verify
 
     # Upgrades over several minor versions take one at a time, each with its own backup and checks. Without the
     # verification, it is unknown whether the cluster has reached the version.

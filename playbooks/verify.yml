@@ -2,6 +2,7 @@
 # Checks the cluster: after an upgrade, after a rollback, or on its own.
 - name: Verify the cluster
   hosts: kube_control_plane[0]
+  stand_ins: "{{ kup.stand_ins }}"
   become: true
   gather_facts: false
   tasks:

@@ -94,7 +94,7 @@ argument_specs:
       containerd_version:
         type: str
         default: ""
-        feeds: [precheck.containerd_version, upgrade_plan.containerd_version]
+        feeds: [precheck.containerd_version, upgrade_plan.containerd_version, host_work.containerd_version]
         description: >-
           Version of containerd that each node gets while it is drained, such as `2.1.4`, or `2.1` for its newest patch
           version. Empty: containerd is not changed. A rollback keeps the new version.
@@ -134,6 +134,13 @@ argument_specs:
         default: true
         description: >-
           Start without a prompt. If false, the upgrade shows its plan and asks once; `kup-play upgrade` does that.
+      ask_before_batch:
+        type: bool
+        default: false
+        feeds: [upgrade_guard.ask]
+        description: >-
+          Ask before each control plane node and each batch of workers, as `--ask-before-batch` does. Any answer but yes
+          [stops the run](../guides/large-clusters.md#stop-between-batches).
       maintenance_window:
         type: dict
         default: {}
@@ -275,6 +282,7 @@ argument_specs:
           - upgrade_guard.ignore
           - kubectl_drain.ignore
           - rollback_trial.ignore
+          - host_reboot.ignore
         description: "Findings to ignore: an id, or `ID:OBJECT` for one object, such as `budget-blocks-drain:shop/web`. `*` matches any text."
       trial:
         type: bool
@@ -320,6 +328,9 @@ argument_specs:
           releases:
             type: dict
             description: "First and last minor version by release, such as `{v3.30: 1.31-1.35}`, or only the first one: `1.31+`."
+          consecutive:
+            type: bool
+            description: "Whether it has to be upgraded one minor release at a time. Default: false."
       verify_version:
         type: str
         default: "{{ kube_version }}"
@@ -345,6 +356,13 @@ argument_specs:
           Workers that are upgraded at the same time: a number, a percentage, or a list with the size of each batch. The last
           size applies to all further batches. `100%` takes all workers at once. Workers whose pods
           [must not be away together](../guides/databases.md#batches) are in different batches.
+      worker_pools:
+        type: list
+        default: []
+        feeds: [precheck.pools]
+        description: >-
+          [Pools of workers](../guides/large-clusters.md#pools), in their order: patterns of the inventory, or mappings with `hosts` and
+          `serial`, such as `[general, {hosts: gpu, serial: 1}]`. Each begins with one node. Workers in no pool come last.
       worker_order:
         type: str
         choices: [room, inventory]
@@ -356,7 +374,7 @@ argument_specs:
         type: str
         default: ""
         feeds: [precheck.canary]
-        description: Worker that is upgraded first, whatever the order is.
+        description: Worker that is upgraded first, whatever the order is. Its pool comes first too.
       worker_max_unavailable:
         type: str
         default: ""
@@ -454,7 +472,7 @@ argument_specs:
       ready_timeout:
         type: int
         default: 300
-        feeds: [kubeadm.ready_timeout, node_ready.timeout, verify_versions.timeout, node_test.timeout, cluster_test.timeout]
+        feeds: [kubeadm.ready_timeout, node_ready.timeout, verify_versions.timeout, node_test.timeout, cluster_test.timeout, proxy_rollout.timeout]
         feeds_when_set: [upgrade_guard.health_timeout]
         enables_when_unset: [k8s_health.extend_timeout]
         description: >-
@@ -470,9 +488,10 @@ argument_specs:
       node_tasks:
         type: path
         default: ""
+        feeds: [host_work.tasks]
         description: >-
-          File of your own tasks that run on each node while it is drained, such as updates of the operating system and a
-          reboot. A relative path begins at the inventory.
+          File of your own tasks that run on each node while it is drained, such as an update of its
+          firmware. A relative path begins at the inventory.
       kubeadm_ignore_preflight_errors:
         type: list
         elements: str

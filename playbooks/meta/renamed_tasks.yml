@@ -88,9 +88,9 @@ Restore the cluster configuration:
   - Put the cluster's configuration back
 Restore the objects that the upgrade changed:
   - Put back what the upgrade changed in kube-system
-Check whether the cluster runs kube-proxy:
-  - Look whether the nodes run kube-proxy
 Wait until every node runs the restored kube-proxy:
+  - Check whether the cluster runs kube-proxy
+  - Look whether the nodes run kube-proxy
   - Wait until kube-proxy is what it was on every node
 Copy the snapshot to every control plane node:
   - Copy the snapshot to every control plane
@@ -172,6 +172,7 @@ Install kubeadm:
   - '{{ ''Download'' if download_only else ''Install'' }} containerd {{ containerd_version }}'
   - '{{ ''Download'' if download_only else ''Install'' }} containerd {{ containerd_version }} with dnf or zypper'
 Look for updates of packages:
+  - Determine what the node has to do
   - Update the lists of packages
   - Look for the file that requires a reboot
   - Ask dnf whether a reboot is required
@@ -268,3 +269,6 @@ Test the node:
   - Start and delete a pod
   - Start a pod on this node
   - Delete the pod
+Work on the operating system:
+  - Upgrade containerd
+  - Run your own tasks on the drained node

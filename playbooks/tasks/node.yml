@@ -47,3 +47,7 @@
       when: kup.node.has_drain
 
 - import_tasks: node-back.yml
+
+- name: Remove the unused packages
+  host_updates: {state: cleaned, exclude: "{{ kup.node.work.exclude }}"}
+  when: kup.node.work.is_enabled and maintenance_autoremove and not kup_drained.node_skipped | default(false)

@@ -199,8 +199,10 @@ pub(crate) async fn apiserver(
     Ok(connect(&Source::Tunnel { kubeconfig, address }).await?)
 }
 
-/// Returns another host, with the privileges of the task.
-pub(crate) fn remote(context: &Context, host: &str) -> Result<Remote, Error> {
+/// Returns another host, with the privileges of the task. The name can also be that of its node.
+pub(crate) fn remote(context: &Context, name: &str) -> Result<Remote, Error> {
+    let names = context.known_node_names();
+    let host = names.host(name);
     if context.remote.host == host {
         return Ok(context.remote.clone());
     }

@@ -23,17 +23,19 @@ pub(crate) mod k8s;
 mod keyboard;
 pub(crate) mod lock;
 mod lock_cluster;
+mod node_names;
 pub(crate) mod node_test;
 pub(crate) mod output;
 mod pause;
 mod raw;
-mod reboot;
+pub(crate) mod reboot;
 mod registry;
 mod script;
 pub(crate) mod selectors;
 mod session;
 mod set_fact;
 mod set_stats;
+pub(crate) mod stop;
 mod synchronize;
 mod template;
 mod tunnels;
@@ -57,6 +59,7 @@ pub(crate) use kup_host::module_utils::{
     ReadFile, Repeat,
 };
 use kup_host::module_utils::{Module, Spec};
+pub(crate) use node_names::NodeNames;
 pub(crate) use registry::Registry;
 use registry::sender;
 pub(crate) use registry::spec;

@@ -22,7 +22,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(12);
 /// Reboots a host and waits until it is available again.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Reboot {
+pub(crate) struct Reboot {
     /// Delay before the reboot in seconds, rounded down to minutes. Default: 0.
     #[serde(default, alias = "pre_reboot_delay_sec")]
     pre_reboot_delay: Number,
@@ -109,6 +109,25 @@ impl Action for Reboot {
 }
 
 impl Reboot {
+    pub(crate) fn with_timeout(reboot_timeout: Number) -> Self {
+        Self {
+            pre_reboot_delay: Number(0),
+            post_reboot_delay: Number(0),
+            reboot_timeout,
+            connect_timeout: None,
+            test_command: whoami(),
+            msg: Text("Reboot initiated by kup-play".to_owned()),
+            search_paths: search_paths(),
+            boot_time_command: boot_id(),
+            reboot_command: None,
+        }
+    }
+
+    /// Waits until the host answers, which can be in the middle of a reboot.
+    pub(crate) async fn wait_for_host(&self, context: &Context) -> Result<(), Failure> {
+        self.until(context, &context.remote, seconds(self.reboot_timeout), Step::TestCommand).await
+    }
+
     async fn boot_time(&self, remote: &Remote) -> Result<String, String> {
         let output = raw(remote, &self.boot_time_command.0).await?;
         if output.rc != 0 {

@@ -7,6 +7,7 @@ use tokio::sync::Mutex;
 
 use super::decrypted_copy;
 use super::lock::{self, Guard};
+use super::node_names::KnownNames;
 use super::node_test::SurroundingsReader;
 use super::undo::Undo;
 use super::{Failure, Remote};
@@ -26,6 +27,7 @@ pub(crate) struct Session {
     pub guard: Guard,
     /// API clients of connected clusters, by the source of their kubeconfig.
     pub clusters: Mutex<HashMap<String, Api>>,
+    pub node_names: KnownNames,
     /// Coordination of concurrent drains.
     pub turns: Arc<Turns>,
     /// Coordination of concurrent tests of nodes.
@@ -42,6 +44,10 @@ pub(crate) trait Hosts: Send + Sync {
     fn remote(&self, host: &str, inherited: Option<&Become>) -> Result<Remote, Failure>;
     /// Returns the hosts of a group in the order of the inventory; empty if there is no such group.
     fn group(&self, name: &str) -> Vec<String>;
+    /// Returns the hosts that a pattern selects in the whole inventory.
+    fn matching(&self, pattern: &str) -> Result<Vec<String>, Failure>;
+    /// Returns those of these hosts that `--limit` selects.
+    fn within_limit(&self, hosts: Vec<String>) -> Vec<String>;
     /// Returns a variable of a host, with its templates rendered.
     fn variable(&self, host: &str, name: &str) -> Option<Value>;
 }
@@ -87,6 +93,7 @@ impl Session {
             undo,
             guard,
             clusters,
+            node_names: KnownNames::default(),
             turns: Arc::default(),
             surroundings: SurroundingsReader::default(),
             diff_limit,

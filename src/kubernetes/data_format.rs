@@ -1,5 +1,5 @@
-//! Format version of the data that kup-play stores in the cluster: node annotations and the Lease
-//! of the lock.
+//! Format version of the data that kup-play stores in the cluster: node annotations, the Lease
+//! of the lock, and the record of an upgrade in parts.
 
 use serde_json::Value as Json;
 

@@ -18,6 +18,10 @@ pub static CLUSTER_LOCK: Lease = Lease {
 /// Time for which a Lease is valid after its last renewal.
 pub const DURATION: Duration = Duration::from_secs(30);
 
+/// Annotations with the identity of a holder that is asked to stop, and with the person who asks. A later holder is not meant.
+const STOP: &str = "kup-play.dev/stop";
+const STOP_BY: &str = "kup-play.dev/stop-by";
+
 /// A Lease that serves as a lock.
 #[derive(Clone, Debug)]
 pub struct Lease {
@@ -196,6 +200,33 @@ pub async fn renew(api: &Api, lock: &Lease, identity: &str) -> Result<Renewed, A
         "spec": {"renewTime": micro_time()},
     });
     api.merge(&lock.path, &renewed).await.map(|_| Renewed::Yes)
+}
+
+/// Asks the holder of the lock to stop. Returns its identity, unless the lock is free.
+pub async fn request_stop(
+    api: &Api,
+    lock: &Lease,
+    by: &str,
+    dry: bool,
+) -> Result<Option<String>, ApiError> {
+    let lease = api.get_opt(&lock.path).await?.unwrap_or_default();
+    let Some(holder) = holder_identity(&lease) else { return Ok(None) };
+    if !dry {
+        api.merge(&lock.path, &json!({"metadata": {"annotations": {STOP: holder, STOP_BY: by}}}))
+            .await?;
+    }
+    Ok(Some(holder.to_owned()))
+}
+
+/// Returns the person who has asked `identity` to stop.
+pub async fn stop_request(
+    api: &Api,
+    lock: &Lease,
+    identity: &str,
+) -> Result<Option<String>, ApiError> {
+    let lease = api.get_opt(&lock.path).await?.unwrap_or_default();
+    let annotations = &lease["metadata"]["annotations"];
+    Ok(annotations[STOP_BY].as_str().filter(|_| annotations[STOP] == identity).map(str::to_owned))
 }
 
 /// Releases the lock if `identity` holds it. Returns false if another run holds it.

@@ -23,6 +23,7 @@ pub mod node;
 pub mod node_test;
 pub mod objects;
 pub mod operators;
+pub mod parts;
 pub mod path;
 pub mod patience;
 pub mod pod;

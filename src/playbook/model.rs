@@ -15,6 +15,8 @@ pub struct Play {
     pub name: String,
     /// A pattern or a list of patterns.
     pub hosts: Node,
+    /// Hosts of which one runs the play if `--limit` leaves it none.
+    pub stand_ins: Option<Node>,
     /// Keywords of the play and of surrounding imports, inherited by its tasks.
     pub keywords: Arc<Keywords>,
     pub gather_facts: Option<Node>,

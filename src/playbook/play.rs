@@ -31,6 +31,7 @@ pub(super) const PLAY: &[&str] = &[
     "roles",
     "user",
     "validate_argspec",
+    "stand_ins",
 ];
 
 impl Loader<'_> {
@@ -81,6 +82,7 @@ impl Loader<'_> {
                 None => pattern_text(hosts),
             },
             hosts: hosts.clone(),
+            stand_ins: keyword("stand_ins"),
             gather_facts: keyword("gather_facts"),
             gather_subset: keyword("gather_subset"),
             gather_timeout: keyword("gather_timeout"),

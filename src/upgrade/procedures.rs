@@ -50,6 +50,8 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
         "Updates the operating system of each node and reboots it if necessary, one after the other",
     )
     .with_countdown("maintenance_confirm"),
+    Procedure::new("stop", "stop request", "Asks the run that is changing a cluster to stop before its next batch")
+        .without_lock(),
     Procedure::new(
         "renew-certificates",
         "certificate renewal",

@@ -11,9 +11,11 @@ impl Test {
     /// Runs kup-play on a terminal of 100 columns. Each prompt is answered with its keys when it is
     /// shown; all of them have to be.
     pub(crate) fn run_on_terminal(&self, answers: &[(&str, &str)]) -> Output {
-        let arguments = self.arguments.iter().map(|word| word.to_str().expect("UTF-8"));
+        let words =
+            [self.program.as_os_str()].into_iter().chain(self.arguments.iter().map(AsRef::as_ref));
+        let arguments = words.map(|word| word.to_str().expect("UTF-8"));
         let arguments = shlex::try_join(arguments).expect("an argument has a zero byte");
-        let line = format!("stty cols 100 rows 40; exec kup-play {arguments}");
+        let line = format!("stty cols 100 rows 40; exec {arguments}");
         let script = self.program("script").with(|test| test.arguments.clear());
         let mut script = script
             .command()

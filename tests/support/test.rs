@@ -28,7 +28,7 @@ use super::run::{Output, Run};
 pub(crate) struct Test {
     temporary: Arc<TempDir>,
     current_dir: PathBuf,
-    program: PathBuf,
+    pub(super) program: PathBuf,
     pub(super) arguments: Vec<OsString>,
     environment: Vec<(String, OsString)>,
     stdin: Vec<u8>,

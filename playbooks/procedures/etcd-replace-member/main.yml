@@ -50,8 +50,10 @@
   become: true
   gather_facts: false
   tasks:
+    - import_tasks: ../../tasks/node-name.yml
+
     - name: Wait until the control plane pods are Ready
-      k8s_info: {kind: Pod, namespace: kube-system, name: "{{ item }}-{{ inventory_hostname }}", wait: true, wait_timeout: "{{ ready_timeout }}"}
+      k8s_info: {kind: Pod, namespace: kube-system, name: "{{ item }}-{{ kup.node.name }}", wait: true, wait_timeout: "{{ ready_timeout }}"}
       loop: [etcd, kube-apiserver, kube-controller-manager, kube-scheduler]
       when: inventory_hostname == etcd_replace_host and not ansible_check_mode
 

@@ -1,6 +1,6 @@
 # kup-play: procedures/maintenance/main.yml
 # Maintains the operating systems, in rolling batches: drains a node if it has something to do, runs steps.yml, and
-# uncordons it. Kubernetes packages are held, so they remain as they are.
+# uncordons it. The packages of Kubernetes remain as they are.
 #   kup-play maintenance -i inventory.yml
 - name: Plan the maintenance
   hosts: kube_control_plane:kube_node
@@ -9,32 +9,23 @@
   vars:
     kup_in_order: >-
       {{ (groups['kube_control_plane'] | default([]) + (kup.drains.workers if kup.drains.nodes else ansible_play_hosts)) | unique | select('in', ansible_play_hosts) }}
-    kup_planned: "{{ kup_in_order | map('extract', hostvars) | selectattr('kup_maintenance_work') | list }}"
+    kup_planned: "{{ kup_in_order | select('in', kup.host_work | dict2items | selectattr('value.is_needed') | map(attribute='key') | list) | list }}"
   tasks:
     # Nothing is written before the run holds the lock, also if another person starts at the same time.
     - name: Lock the cluster until the end of the run
       lock_cluster:
 
     - name: Look for updates of packages
-      host_updates: {state: "{{ 'listed' if maintenance_packages else 'ignored' }}"}
-      register: kup_updates
-
-    - name: Determine what the node has to do
-      set_fact:
-        kup_maintenance_work: >-
-          {{ ['update packages' if kup_updates.available else '', 'run ' ~ node_tasks if node_tasks else '', kup_reboot] | select | join(', ') }}
-      vars:
-        kup_reboot: >-
-          {{ 'reboot' if maintenance_reboot == 'always' or maintenance_reboot == 'required' and kup_updates.reboot_required else
-             'reboot if required' if maintenance_reboot == 'required' and (kup_updates.available or node_tasks) else '' }}
+      host_work:
 
     - import_tasks: ../../tasks/untested-nodes.yml
-      vars: {node_procedure: maintenance, kup_may_fail: "{{ kup_maintenance_work | length > 0 }}"}
+      vars: {node_procedure: maintenance, kup_may_fail: "{{ kup.node.work.is_needed }}"}
 
     - name: Plan the drains
       drain_plan:
-        nodes: "{{ kup_planned | map(attribute='inventory_hostname') | list }}"
+        nodes: "{{ kup_planned }}"
         serial: "{{ worker_serial }}"
+        pools: "{{ worker_pools }}"
         settle: "{{ precheck_settle }}"
       register: drains
       when: kup_planned | length > 0
@@ -43,7 +34,7 @@
       debug:
         msg: >-
           {{ ['These nodes are drained, in this order:' if kup_planned else 'No node has anything to do.']
-             + kup_planned | map(attribute='inventory_hostname') | zip(kup_planned | map(attribute='kup_maintenance_work')) | map('join', ': ') | list
+             + kup_planned | zip(kup_planned | map('extract', kup.host_work, 'summary')) | map('join', ': ') | list
              + kup.drains.lines }}
       run_once: true
 
@@ -60,6 +51,9 @@
         question: The maintenance will start.
         confirmed: "{{ maintenance_confirm or kup_planned | length == 0 }}"
         countdown: 10
+
+    - import_tasks: ../../tasks/download-updates.yml
+      any_errors_fatal: true
 
 - name: Maintain the control plane nodes
   hosts: kube_control_plane

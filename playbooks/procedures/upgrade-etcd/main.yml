@@ -45,12 +45,14 @@
     # The next upgrade of Kubernetes writes the manifest anew, unless the etcd that belongs to it is older.
     - name: Change the image in the manifest
       static_pods: {name: etcd, state: started, image: "{{ etcd_image }}", timeout: "{{ ready_timeout }}"}
+    - import_tasks: ../../tasks/node-name.yml
+
     - name: Wait until the member runs the new version
       k8s_info:
         api_version: v1
         kind: Pod
         namespace: kube-system
-        name: "etcd-{{ inventory_hostname }}"
+        name: "etcd-{{ kup.node.name }}"
         wait: true
         wait_timeout: "{{ ready_timeout }}"
         wait_definition:

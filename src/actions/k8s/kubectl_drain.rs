@@ -6,7 +6,6 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use futures::FutureExt;
-use rustix::process::{Signal, getpid, kill_process};
 use schemars::JsonSchema;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
@@ -18,9 +17,10 @@ pub(crate) use crate::actions::k8s::drain::K8sDrain;
 use crate::actions::k8s::drain_outcomes::{self, drained, undrained};
 use crate::actions::k8s::drain_results::{Completed, Evictions, Named, Preview, Remaining};
 use crate::actions::selectors::Selectors;
+use crate::actions::stop::stop;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Part, Repeat, cluster,
-    lock,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Part, Repeat,
+    cluster, lock,
 };
 use crate::kubernetes::drain::handover;
 use crate::kubernetes::drain::order::{Order, PodGroup};
@@ -38,7 +38,7 @@ use kup_host::module_utils::{SchemaOf, schema_of};
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct KubectlDrain {
-    /// Name of the node. Default: the name of the host in the inventory.
+    /// Name of the node. Default: that of the host.
     #[serde(alias = "node")]
     pub(crate) name: Option<String>,
     /// Operation to perform.
@@ -216,7 +216,10 @@ impl Action for KubectlDrain {
             true => String::new(),
             false => lock::enter(context).await?,
         };
-        let name = self.name.clone().unwrap_or_else(|| context.host.clone());
+        let name = match self.name.as_deref() {
+            Some(name) if name != context.host => name.to_owned(),
+            _ => context.node_name().await,
+        };
         match self.state {
             State::Restored | State::Uncordoned | State::Schedulable => {
                 cordons::end(&api, &name, &cluster, self.state, context).await
@@ -228,17 +231,6 @@ impl Action for KubectlDrain {
             State::Drained => self.drain(&api, &name, &cluster, context).await,
         }
     }
-}
-
-/// Stops the run, as Ctrl-C does, before it drains the node on which it runs itself.
-async fn leave_node(node: &str, context: &Context) -> Result<Outcome, Error> {
-    context.urgent(format!(
-        "kup-play runs on node {node}, which is to be drained: resume the run on another node"
-    ));
-    kill_process(getpid(), Signal::TERM)
-        .map_err(|error| Error::failed(format!("cannot stop the run: {error}")))?;
-    // The signal interrupts this task.
-    std::future::pending().await
 }
 
 impl KubectlDrain {
@@ -297,7 +289,8 @@ impl KubectlDrain {
         let mut options = self.options();
         options.handover.turns = context.session.turns.clone();
         options.handover.accepted = self.accepted(context);
-        options.handover.batch = cluster::hosts_in(context, "ansible_play_batch");
+        let names = context.known_node_names();
+        options.handover.batch = names.nodes(&cluster::hosts_in(context, "ansible_play_batch"));
         // Find pods that cannot be evicted before the node is cordoned.
         let plan = drain::plan(api, name, &options).await.map_err(|e| undrained(name, e))?;
         if context.check {
@@ -308,7 +301,10 @@ impl KubectlDrain {
                 .with_output(&Preview { would_evict: &plan.evicted, blocked: &plan.left }));
         }
         if std::env::var(drain::OWN_NODE).is_ok_and(|own| own == name) {
-            return leave_node(name, context).await;
+            let reason = format!(
+                "kup-play runs on node {name}, which is to be drained: resume the run on another node"
+            );
+            return Err(stop(context, reason).await);
         }
         let cordoned = cordon(api, name, cluster, context).await?;
         let last = Mutex::new(String::new());
@@ -348,7 +344,9 @@ impl KubectlDrain {
             true => outcome,
             false => outcome.with("warnings", warnings),
         };
+        let is_renamed = name != context.host && names.node(&context.host) == name;
         Ok(outcome
+            .with_milestones(is_renamed.then(|| Milestone::NodeName { node: name.to_owned() }))
             .with_milestones([drained(name, &result)])
             .with_output(&Named { name })
             .with_output(&Evictions::new(&result, false))

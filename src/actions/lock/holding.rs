@@ -47,6 +47,10 @@ impl HeldLock {
         self.parts.release().await
     }
 
+    pub(super) fn parts(&self) -> Arc<LockParts> {
+        self.parts.clone()
+    }
+
     /// Returns true if only the lock file is held, because the API did not respond.
     pub(super) fn is_without_api(&self) -> bool {
         self.parts.api.is_none()
@@ -54,6 +58,11 @@ impl HeldLock {
 }
 
 impl LockParts {
+    pub(super) async fn stop_request(&self) -> Option<String> {
+        let request = lease::stop_request(self.api.as_ref()?, &CLUSTER_LOCK, &self.identity);
+        timeout(HEARTBEAT, request).await.ok()?.ok()?
+    }
+
     /// Releases the components that are held.
     pub(super) async fn release(&self) -> Result<(), String> {
         let Self { identity, api, file } = self;

@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::FutureExt;
+use futures::future::join_all;
 use jiff::Timestamp;
 pub(crate) use previous_locks::enter_again;
 use serde_json::Value as Json;
@@ -195,6 +196,13 @@ impl Guard {
         });
     }
 
+    /// Returns the person who has asked this run to stop. An API that is unavailable has no such request.
+    pub(super) async fn stop_request(&self) -> Option<String> {
+        let parts: Vec<_> = self.held().iter().map(HeldLock::parts).collect();
+        let requests = join_all(parts.iter().map(|parts| parts.stop_request())).await;
+        requests.into_iter().flatten().next()
+    }
+
     /// Releases all locks.
     pub(crate) async fn leave(&self, events: &Events) {
         previous_locks::settle(self).await;
@@ -238,7 +246,7 @@ impl Guard {
         self.attempts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn note(&self, events: &Events, text: String) {
+    pub(super) fn note(&self, events: &Events, text: String) {
         if let Some(journal) = &self.run.journal {
             journal.put(&Record::Note { at: journal::now(), text: text.clone(), failure: None });
         }

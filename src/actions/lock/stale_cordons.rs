@@ -35,6 +35,7 @@ pub(super) async fn restore_nodes(guard: &Guard, api: &Api, uid: &str, context: 
     for (_, node) in guard.run.left.iter().filter(|(cluster, _)| cluster == uid) {
         // This run continues with these nodes; they are restored at its end if the playbook does
         // not do it.
+        context.node_names().await;
         guard.undo_cordon(api, uid, node, context);
     }
     let runs = Store::find().and_then(|store| Ok((store.runs()?, store)));
@@ -55,7 +56,7 @@ pub(super) async fn restore_nodes(guard: &Guard, api: &Api, uid: &str, context: 
         }
         let cordons = history.cordons.iter().filter(|((cluster, _), _)| cluster == uid);
         for ((cluster, name), at) in cordons {
-            let left = restore_left_by(&Tester::new(context, api, name).alone(), at).await;
+            let left = restore_left_by(&tester(context, api, name).await, at).await;
             let is_settled = !matches!(left, Ok(NodeState::Held(_)) | Err(_));
             if !matches!(left, Ok(NodeState::Alone)) {
                 guard.mark_uncordon();
@@ -69,6 +70,12 @@ pub(super) async fn restore_nodes(guard: &Guard, api: &Api, uid: &str, context: 
             }
         }
     }
+}
+
+async fn tester(context: &Context, api: &Api, node: &str) -> Tester {
+    // The test needs the node's host.
+    context.node_names().await;
+    Tester::new(context, api, node).alone()
 }
 
 /// Describes the result for a node that was left cordoned.
@@ -158,7 +165,7 @@ pub(super) async fn restore_nodes_of(holder: &Holder, guard: &Guard, api: &Api, 
         if own || !by_holder || node.test_failure().is_some() {
             continue;
         }
-        let left = restore(&Tester::new(context, api, name).alone()).await;
+        let left = restore(&tester(context, api, name).await).await;
         guard.mark_uncordon();
         guard.note(events, describe(&holder.identity, name, left));
     }

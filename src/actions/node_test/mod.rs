@@ -125,7 +125,7 @@ impl NodeTest {
     async fn perform(&self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::persistent_api(context).await?;
         lock::enter(context).await?;
-        let node = node::get(&api, &context.host).await?;
+        let node = node::get(&api, &context.node_name().await).await?;
         if !self.enabled.0 {
             return discard(&api, &node).await;
         }

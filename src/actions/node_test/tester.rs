@@ -59,7 +59,8 @@ pub(crate) struct Tester {
 
 impl Tester {
     pub(crate) fn new(context: &Context, api: &Api, name: &str) -> Self {
-        let mut batch = cluster::hosts_in(context, "ansible_play_batch");
+        let hosts = cluster::hosts_in(context, "ansible_play_batch");
+        let mut batch: Vec<_> = context.known_node_names().nodes(&hosts);
         batch.push(name.to_owned());
         Self {
             api: api.clone(),

@@ -44,7 +44,7 @@ pub(super) fn run(options: Options) -> CommandResult {
             let plan = json!({"from": report.version, "to": report.target, "emulates": report.emulates, "steps": report.steps,
                 "edits": report.edits().collect::<Vec<_>>(), "renewed_keys": report.renewed_keys,
                 "outages": report.forecast.outages, "replaced": report.forecast.replaced,
-                "errors": report.errors, "last_upgrade": last});
+                "updates": report.updates, "left": report.left, "errors": report.errors, "last_upgrade": last});
             println!("{plan:#}");
         }
     }
@@ -104,8 +104,9 @@ fn text(report: &Report, last: Option<&RunReport>) -> String {
             let _ = writeln!(text, "   {load}");
         }
     }
-    let notes = [report.forecast.jobs(), report.forecast.replacements(), report.no_rollback()];
-    for (index, line) in report.forecast.outages.iter().chain(notes.iter().flatten()).enumerate() {
+    let notes = [report.forecast.jobs(), report.forecast.replacements()];
+    let notes: Vec<_> = notes.into_iter().flatten().chain(report.remarks()).collect();
+    for (index, line) in report.forecast.outages.iter().chain(&notes).enumerate() {
         let _ = writeln!(text, "{}{line}", if index == 0 { "\n" } else { "" });
     }
     if report.errors > 0 {

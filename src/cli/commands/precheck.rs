@@ -15,7 +15,11 @@ use crate::upgrade::precheck::Report;
 const QUESTION: Question = Question {
     hosts: question::NODES,
     groups: &["kube_control_plane", "kube_node"],
-    tasks: &[question::VERSION, include_str!("../../../playbooks/tasks/precheck.yml")],
+    tasks: &[
+        question::VERSION,
+        include_str!("../../../playbooks/tasks/host-work.yml"),
+        include_str!("../../../playbooks/tasks/precheck.yml"),
+    ],
     module: "precheck",
     next: Some("upgrade.yml"),
 };

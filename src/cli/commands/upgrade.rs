@@ -21,6 +21,10 @@ pub(super) struct Options {
     #[arg(short, long)]
     pub yes: bool,
 
+    /// Ask before each control plane node and each batch of workers
+    #[arg(long, conflicts_with = "clusters")]
+    pub ask_before_batch: bool,
+
     #[command(flatten)]
     pub fleet: FleetOptions,
 
@@ -32,7 +36,7 @@ pub(super) struct Options {
 }
 
 pub(super) fn run(options: Options) -> CommandResult {
-    let Options { target, yes, fleet, common, lock } = options;
+    let Options { target, yes, ask_before_batch, fleet, common, lock } = options;
     if let Some(directory) = &fleet.clusters {
         if common.is_listing() {
             return fleet::list(directory);
@@ -47,6 +51,10 @@ pub(super) fn run(options: Options) -> CommandResult {
     let step = target.step().map(|(option, step)| Assignment::new(option, "upgrade_step", step));
     let ignore =
         target.ignore.variable().map(|(name, value)| Assignment::new("--ignore", name, value));
-    invocation.assignments.extend(step.into_iter().chain(ignore));
+    let updates =
+        target.update_hosts.then(|| Assignment::new("--update-hosts", "update_hosts", true));
+    let asks =
+        ask_before_batch.then(|| Assignment::new("--ask-before-batch", "ask_before_batch", true));
+    invocation.assignments.extend([step, ignore, updates, asks].into_iter().flatten());
     invocation.run()
 }

@@ -27,6 +27,10 @@ pub(crate) struct TargetOptions {
     #[arg(long, conflicts_with_all = ["to", "soak"])]
     pub finish: bool,
 
+    /// Also update each node's operating system while it is drained, and reboot it if necessary
+    #[arg(long, conflicts_with = "soak")]
+    pub update_hosts: bool,
+
     #[command(flatten)]
     pub ignore: IgnoreOptions,
 }
@@ -47,7 +51,8 @@ impl TargetOptions {
             .iter()
             .map(|to| ("kube_version", json!(to.trim().trim_start_matches(['v', 'V']))));
         let step = self.step().map(|(_, step)| ("upgrade_step", json!(step)));
-        version.chain(step).chain(self.ignore.variable()).collect()
+        let updates = self.update_hosts.then(|| ("update_hosts", json!(true)));
+        version.chain(step).chain(updates).chain(self.ignore.variable()).collect()
     }
 
     /// Returns the option that chooses one of two steps, and that step.

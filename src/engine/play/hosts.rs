@@ -15,10 +15,16 @@ pub(super) fn select(
     play: &Play,
     scope: &Arc<dyn Scope>,
 ) -> Result<Vec<String>, Stop> {
-    let (hosts, warnings) =
+    let (mut hosts, warnings) =
         select_hosts(&services.manager, &play.hosts, &services.settings.limit, scope)?;
     for text in warnings {
         services.warn(text);
+    }
+    if let Some(stand_ins) = play.stand_ins.as_ref().filter(|_| hosts.is_empty()) {
+        let (selected, _) =
+            select_hosts(&services.manager, stand_ins, &services.settings.limit, scope)?;
+        let (all, _) = select_hosts(&services.manager, stand_ins, &None, scope)?;
+        hosts.extend(selected.into_iter().chain(all).next());
     }
     let order = match &play.order {
         Some(node) => keywords::render_string(services.templar(), node, scope)

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::connection::Resolver;
 use crate::actions::{Failure, Hosts, Remote};
 use crate::engine::settings::Settings;
+use crate::inventory::Pattern;
 use crate::template::{Scope, Value, Variable};
 use crate::transport::{Become, Pool};
 use crate::vars::Manager;
@@ -43,6 +44,20 @@ impl Hosts for InventoryHosts {
 
     fn group(&self, name: &str) -> Vec<String> {
         self.manager.inventory().group_hosts(name)
+    }
+
+    fn matching(&self, pattern: &str) -> Result<Vec<String>, Failure> {
+        let pattern = Pattern::new(pattern).ok_or_else(|| Failure::new("the pattern is empty"))?;
+        let selected = self.manager.inventory().select(&pattern);
+        selected.map(|(hosts, _)| hosts).map_err(|error| Failure::new(error.message))
+    }
+
+    fn within_limit(&self, hosts: Vec<String>) -> Vec<String> {
+        match &self.settings.limit {
+            // The run has not begun with an invalid limit.
+            Some(limit) => self.manager.inventory().limit(hosts, limit).unwrap_or_default(),
+            None => hosts,
+        }
     }
 
     fn variable(&self, host: &str, name: &str) -> Option<Value> {

@@ -49,6 +49,16 @@ pub enum Milestone {
         to: Option<String>,
     },
     Drained(Drained),
+    /// The host's node has another name than the host.
+    NodeName {
+        node: String,
+    },
+    /// A part of an upgrade is complete, and these hosts still lack its version.
+    Left {
+        hosts: Vec<String>,
+        /// Those of them whose node is not Ready.
+        absent: Vec<String>,
+    },
     /// The node is in service again.
     NodeBack {
         node: String,

@@ -18,6 +18,7 @@ pub mod file_diff;
 pub mod files;
 pub mod glob;
 pub mod http;
+pub mod kernels;
 pub mod milestone;
 pub mod mode;
 pub mod module;

@@ -1,4 +1,4 @@
-//! `kubelet_status`: how long the kubelet has been running.
+//! `kubelet_status`: the kubelet's node, and how long it has been running.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::module_utils::{
 /// Seconds after which a new kubelet has restarted the pods that it restarts.
 pub const SETTLED: u64 = 10;
 
-/// Returns for how long the kubelet of this host has been running. Changes nothing.
+/// Returns for how long the kubelet of this host has been running, and the name of its node. Changes nothing.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct KubeletStatus {
@@ -29,6 +29,8 @@ pub struct KubeletStatus {
 pub struct Age {
     /// Whole seconds since the kubelet has started; null if it is not running.
     pub seconds: Option<f64>,
+    /// Name of its node; null on a host that has not joined a cluster.
+    pub node: Option<String>,
 }
 
 impl KubeletStatus {
@@ -49,7 +51,8 @@ impl Module for KubeletStatus {
             outage::await_api_server(left)
         });
         let seconds = youngest().map(f64::floor);
-        Ok(Outcome::from_output(&Age { seconds }).with_milestones(outage.flatten()))
+        Ok(Outcome::from_output(&Age { seconds, node: super::kubelet::registered_name() })
+            .with_milestones(outage.flatten()))
     }
 }
 

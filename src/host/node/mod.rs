@@ -1,9 +1,11 @@
 //! Host modules that work on a node of a kubeadm cluster. `layout` has the paths of its files.
 
 mod apt_hold;
+pub mod boot_host;
 pub mod certificate;
 pub mod changes;
 pub mod cluster_lock;
+pub mod containerd_change;
 pub mod edits;
 pub mod edits_host;
 pub mod emulation;
@@ -15,7 +17,7 @@ pub mod etcd_snapshot;
 pub mod etcd_status;
 pub mod flags;
 pub mod host_state;
-mod host_updates;
+pub mod host_updates;
 pub mod image_probe;
 pub mod image_pull;
 mod images;
@@ -59,8 +61,10 @@ use crate::modules::{OnHost, spec};
 /// To add a module, declare it above and add it here.
 pub static MODULES: &[Spec<OnHost>] = &[
     spec::<apt_hold::AptHold>(),
+    spec::<boot_host::BootHost>(),
     spec::<changes::objects::ChangesHost>(),
     spec::<cluster_lock::ClusterLock>(),
+    spec::<containerd_change::ContainerdChange>(),
     spec::<edits_host::EditsHost>(),
     spec::<etcd_downgrade::EtcdDowngrade>(),
     spec::<etcd_member::EtcdMember>(),

@@ -27,7 +27,7 @@ impl Node {
 
     /// Returns whether the node was already cordoned before this program cordoned it; None if this
     /// program has not cordoned the node, or has restored it.
-    fn previous_state(&self) -> Result<Option<bool>, ApiError> {
+    pub(super) fn previous_state(&self) -> Result<Option<bool>, ApiError> {
         let Some(text) = self.annotation(CORDONED_BEFORE) else { return Ok(None) };
 
         let version = self.annotation(FORMAT_ANNOTATION).map(Json::from);

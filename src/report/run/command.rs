@@ -39,13 +39,32 @@ pub(super) fn command(start: &Start) -> String {
 
 /// Returns the command that starts a run anew, without the options that each command for its cluster needs.
 pub(super) fn repetition(start: &Start) -> String {
+    with_options(start, &SELECTIONS) + &step_option(start) + update_option(start)
+}
+
+/// Returns the options of an upgrade that its next part needs too, each with a space before it.
+pub(super) fn part_options(start: &Start) -> String {
+    step_option(start) + update_option(start)
+}
+
+fn step_option(start: &Start) -> String {
     let step = start.extra_vars.iter().rev().find_map(|text| variable(text, &["upgrade_step"]));
-    let option = match step.filter(|step| step != "whole") {
+    match step.filter(|step| step != "whole") {
         Some(step) if is_of_command(start) => format!(" --{step}"),
         Some(step) => format!(" -e upgrade_step={step}"),
         None => String::new(),
+    }
+}
+
+fn update_option(start: &Start) -> &'static str {
+    let is_set = |text: &String| {
+        serde_json::from_str::<Json>(text).is_ok_and(|all| all["update_hosts"] == true)
     };
-    with_options(start, &SELECTIONS) + &option
+    match start.extra_vars.iter().any(is_set) {
+        true if is_of_command(start) => " --update-hosts",
+        true => " -e update_hosts=true",
+        false => "",
+    }
 }
 
 /// `options` has the names of options, and where they are stored.

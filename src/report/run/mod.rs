@@ -62,6 +62,15 @@ pub(crate) struct RunReport {
     /// Minor version that the control plane emulates after the first of two steps.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub emulates: Option<String>,
+    /// Hosts that still lack the version after a part of an upgrade.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub left: Vec<String>,
+    /// The hosts among them whose node is not Ready.
+    #[serde(skip)]
+    absent: Vec<String>,
+    /// Options of the upgrade that its next part needs too.
+    #[serde(skip)]
+    part_options: String,
     /// Version that a rollback restores, if the run has proved that it can.
     pub previous: Option<String>,
     /// Packages that a rollback could not install, by host.

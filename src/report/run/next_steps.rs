@@ -1,7 +1,7 @@
 //! The commands that make sense after a run.
 
 use super::{Kind, NextStep, Remedy, RunReport};
-use crate::journal::{State, ignoring_checks};
+use crate::journal::{State, ignoring_checks, quoted};
 
 impl RunReport {
     pub(super) fn next_steps(&self) -> Vec<NextStep> {
@@ -11,6 +11,7 @@ impl RunReport {
         let back = previous.map(|version| self.step("rollback", &format!("restores {version}")));
 
         let forward = match self.result {
+            State::Finished if !self.left.is_empty() => vec![self.next_part()],
             State::Finished if self.emulation().is_some() => {
                 vec![self.step("upgrade --finish", "ends the emulation, and upgrades the nodes")]
             }
@@ -27,6 +28,26 @@ impl RunReport {
             _ => self.continuations(),
         };
         forward.into_iter().chain(back).collect()
+    }
+
+    /// Returns the command for the nodes that a part has left out.
+    fn next_part(&self) -> NextStep {
+        let mut words = match &self.to {
+            Some(version) if !self.part_options.contains("--finish") => {
+                format!("upgrade --to {version}")
+            }
+            _ => "upgrade".to_owned(),
+        };
+        words += &self.part_options;
+
+        if self.absent.len() == self.left.len() {
+            return self.step(&words, "upgrades the rest, once it is Ready again");
+        }
+        if !self.absent.is_empty() {
+            let limit: Vec<_> = self.absent.iter().map(|host| format!("!{host}")).collect();
+            words += &format!(" --limit {}", quoted(&limit.join(",")));
+        }
+        self.step(&words, "upgrades the rest; --limit selects another part")
     }
 
     /// Returns the commands that continue a run that has not finished.

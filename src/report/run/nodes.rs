@@ -59,6 +59,8 @@ pub(super) struct Nodes {
     since: HashMap<String, Timestamp>,
     /// Versions that the run has found on the hosts.
     first: HashMap<String, String>,
+    /// Nodes with other names than their hosts, by host.
+    names: HashMap<String, String>,
 }
 
 impl Nodes {
@@ -92,7 +94,7 @@ impl Nodes {
 
     /// Takes the installed version as the one that runs, because a service of the host was restarted.
     pub(super) fn restarted(&mut self, host: &str) {
-        if let Some(node) = self.nodes.get_mut(host)
+        if let Some(node) = self.nodes.get_mut(self.names.get(host).map_or(host, String::as_str))
             && let Some(version) = node.installed.take()
         {
             node.to = Some(version);
@@ -105,16 +107,18 @@ impl Nodes {
             Milestone::Saved { version, .. } => {
                 self.first.entry(host.to_owned()).or_insert_with(|| version.clone());
             }
+            Milestone::NodeName { node } => self.names.extend([(host.to_owned(), node.clone())]),
             Milestone::Package { name, to, .. } if name == KUBELET => {
+                let name = self.names.get(host).map_or(host, String::as_str).to_owned();
                 let to = to.as_deref().map(plain);
                 let replaced = replaced_kubelet(milestone).map(|(from, _)| from);
                 // The installation has continued after the run was killed.
                 let first = self.first.get(host).map(String::as_str);
                 let before =
-                    || first.filter(|first| self.nodes.contains_key(host) && to != Some(first));
+                    || first.filter(|first| self.nodes.contains_key(&name) && to != Some(first));
                 if let Some(from) = replaced.or_else(|| before().map(Some)) {
                     let from = from.map(str::to_owned);
-                    let node = self.node(host);
+                    let node = self.node(&name);
                     node.from = node.from.take().or(from);
                     node.installed = to.map(str::to_owned);
                 }

@@ -245,6 +245,7 @@ impl Reader {
         self.report.operator.clone_from(&start.operator);
         self.report.command = command::command(start);
         self.report.repetition = command::repetition(start);
+        self.report.part_options = command::part_options(start);
         command::noun(start).clone_into(&mut self.report.noun);
         self.report.cluster = Some(start.cluster.clone()).filter(|name| !name.is_empty());
         self.report.started = to_seconds(&start.at);
@@ -273,6 +274,10 @@ impl Reader {
                 report.rolled_back = Some(version.clone());
             }
             Milestone::Rollback { version, .. } => report.to = Some(version.clone()),
+            Milestone::Left { hosts, absent } => {
+                report.left.clone_from(hosts);
+                report.absent.clone_from(absent);
+            }
             Milestone::Declined => report.is_declined = true,
             Milestone::Plan(plan) => {
                 report.planned = plan.steps.iter().map(|step| step.nodes.len()).sum();

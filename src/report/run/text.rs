@@ -96,6 +96,11 @@ impl RunReport {
                 ),
             );
         }
+        if !self.left.is_empty() {
+            let more = self.left.len().checked_sub(SHOWN).filter(|more| *more > 0);
+            let more = more.map(|more| format!(" and {more} more")).unwrap_or_default();
+            line("left", &(self.left[..self.left.len().min(SHOWN)].join(", ") + &more));
+        }
         if !self.moves.is_empty() {
             line("pods", &moves::describe(&self.moves));
         }
@@ -298,6 +303,9 @@ impl RunReport {
             && !self.has_begun
             && let Some(version) = &self.to
         {
+            if !self.left.is_empty() {
+                return format!("Nothing to upgrade: the selected nodes already run {version}");
+            }
             let name = self.cluster.as_ref().map(|name| format!(" {name}")).unwrap_or_default();
             return format!("Nothing to upgrade: cluster{name} already runs {version}");
         }
@@ -311,6 +319,12 @@ impl RunReport {
         let rollback = match &self.rolled_back {
             Some(version) if self.is_restored => format!(", and was rolled back to {version}"),
             Some(version) => format!("; its rollback to {version} is not complete"),
+            None if self.result == State::Finished && !self.left.is_empty() => {
+                match self.left.len() {
+                    1 => " a part: 1 node is left".to_owned(),
+                    count => format!(" a part: {count} nodes are left"),
+                }
+            }
             None => self
                 .emulation()
                 .map(|version| format!(" its first step: the control plane emulates {version}"))

@@ -116,9 +116,11 @@ pub(crate) async fn create(
     };
     let (objects, left_alone) = read_addons(api, &maps).await?;
     let planes = cluster::control_plane_names(context);
+    let names = context.node_names().await;
     let nodes = node::all(api).await?.into_iter().map(|node| {
-        let is_control_plane = node.is_control_plane() || planes.contains(&node.metadata.name);
-        (node.metadata.name, is_control_plane)
+        let host = names.host(node.name()).to_owned();
+        let is_control_plane = node.is_control_plane() || planes.contains(&host);
+        (host, is_control_plane)
     });
     let nodes = nodes.collect();
     let mut plan = Plan::new(target, settings, maps, left_alone);

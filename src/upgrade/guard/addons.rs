@@ -10,7 +10,7 @@ use kup_host::module_utils::glob;
 
 static DEPLOYMENTS: CollectionPath =
     CollectionPath::fixed("/apis/apps/v1/namespaces/kube-system/deployments");
-static PROXY: ObjectPath =
+pub(super) static PROXY: ObjectPath =
     ObjectPath::fixed("/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy");
 
 /// Returns the add-ons that are not rolled out. A cluster can lack either.
@@ -59,7 +59,7 @@ fn dns_problem(deployment: &Json) -> Option<String> {
 }
 
 /// `away` is the number of nodes that are not Ready: their pods never become ready, and stop the rollout.
-fn proxy_problem(set: &Json, away: i64) -> Option<String> {
+pub(super) fn proxy_problem(set: &Json, away: i64) -> Option<String> {
     let [wanted, updated, ready] =
         ["desiredNumberScheduled", "updatedNumberScheduled", "numberReady"]
             .map(|name| count(set, name));

@@ -50,7 +50,7 @@ impl Action for AwaitingNodes {
             // Removes the marks of earlier runs, so it comes before the nodes are read.
             lock::enter(context).await?;
         }
-        let hosts = cluster::hosts_in(context, "ansible_play_hosts_all");
+        let hosts = context.nodes_in("ansible_play_hosts_all").await;
         let mut nodes = node::all(&api).await?;
         nodes.retain(|node| node.kubelet() != Some(version) && hosts.contains(&node.metadata.name));
         let names: Vec<_> = nodes.iter().map(|node| node.name().to_owned()).collect();

@@ -14,7 +14,7 @@ use super::workers::{availability_problem, control_plane_among, untested};
 use super::{addons, alerts, kured, workloads};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, Roles,
-    cluster, lock,
+    cluster, lock, stop,
 };
 use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::health::Health;
@@ -45,7 +45,8 @@ const PAUSE: Duration = Duration::from_secs(3);
 ///
 /// Before a drain, the controller manager and the scheduler also have to hold their Leases, CoreDNS and kube-proxy have to be
 /// rolled out, objects that were healthy have to be so, and databases and storage have to have all their copies. The task
-/// takes the lock of kured, and fails at once if another node has not passed its test.
+/// takes the lock of kured, and fails at once if another node has not passed its test. It stops the run if a person has asked for
+/// that with `kup-play stop`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct UpgradeGuard {
@@ -94,6 +95,13 @@ pub(crate) struct UpgradeGuard {
     /// The task belongs to a rollback, which does not wait for the lock of kured. Default: false.
     #[serde(default)]
     rollback: Flag,
+    /// Workers that were not Ready when the run began, and that it leaves out. They count only for `max_unavailable`. Default:
+    /// none.
+    #[serde(default)]
+    absent: TextList,
+    /// Ask the user before a node is taken down, except in a rollback, and stop the run unless the answer is yes. Default: false.
+    #[serde(default)]
+    ask: Flag,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -142,6 +150,12 @@ impl Action for UpgradeGuard {
             findings: Ignore::from_names(&self.ignore.0).map_err(Error::failed)?,
             objects: self.health_ignore.0.clone(),
         };
+        let batch = gate.batch.join(", ");
+        let takes_down = self.conditions.is_none_or(|conditions| conditions == Conditions::Drain);
+        if self.ask.0 && takes_down && !self.rollback.0 && !context.check {
+            stop::unless_confirmed(context, &batch).await?;
+        }
+
         let mut data = Data::new(context, &gate.api, self.operators.with_known(), tolerated);
         let seconds = |number: Number| Duration::from_secs(u64::try_from(number.0).unwrap_or(0));
         let mut limits = Limits::new(
@@ -153,6 +167,10 @@ impl Action for UpgradeGuard {
         let mut leaders = Leaders::default();
         let mut last = String::new();
         loop {
+            // In other runs, the wait for data follows a batch.
+            if gate.conditions != Conditions::Data || self.rollback.0 {
+                stop::if_requested(context, &batch).await?;
+            }
             let api = gate.api.clone().with_end(limits.deadline());
             let (mut reasons, mut warnings) =
                 Box::pin(gate.look(&api, &mut leaders, &mut data)).await?;
@@ -165,7 +183,7 @@ impl Action for UpgradeGuard {
                     outcome.with("warnings", warnings)
                 });
             }
-            let (batch, text) = (gate.batch.join(", "), describe(&reasons));
+            let text = describe(&reasons);
             if let Some(limit) = limits.expired(&reasons) {
                 let mut msg = match gate.conditions {
                     Conditions::Data => format!(
@@ -323,7 +341,9 @@ impl Gate<'_> {
         if let Some(host) = control_plane_among(nodes, workers, batch) {
             return Err(settings.unknown_role(host));
         }
-        reasons.extend(availability_problem(nodes, workers, batch, self.limit));
+        let mut counted = workers.clone();
+        counted.retain(|worker| self.limit.is_some() || !settings.absent.0.contains(worker));
+        reasons.extend(availability_problem(nodes, &counted, batch, self.limit));
         if let Some(url) = settings.prometheus_url.as_ref().filter(|url| !url.0.is_empty()) {
             reasons.extend(alerts::reasons(context, &url.0, &settings.prometheus_query.0).await);
         }
@@ -360,6 +380,9 @@ impl UpgradeGuard {
                 lock::enter(context).await?;
             }
         }
+        let names = context.node_names().await;
+        let (planes, workers, batch) =
+            (names.nodes(&planes), names.nodes(&workers), names.nodes(&batch));
         let settings = self;
         Ok(Gate {
             settings,

@@ -59,7 +59,7 @@ impl Kubelets {
 }
 
 /// Returns whether kubeadm refuses to upgrade a cluster with kubelets of this minor version to the target.
-fn is_too_old(kubelet: Option<u32>, target: Version) -> bool {
+pub(super) fn is_too_old(kubelet: Option<u32>, target: Version) -> bool {
     kubelet.is_some_and(|minor| minor + kubeadm_skew(target.minor) < target.minor)
 }
 
@@ -90,6 +90,17 @@ impl TargetVersion {
             minor.parse().ok().map(Self::Minor)
         };
         Version::parse(text).map(Self::Exact).or_else(of_minor)
+    }
+
+    /// Returns the version of an upgrade that an earlier part has begun, if this one means the same.
+    pub(super) fn within(self, begun: Version, current: Version) -> Self {
+        let minor = match self {
+            Self::Exact(_) => return self,
+            Self::Minor(minor) => minor,
+            Self::Patch => current.minor,
+            Self::NextMinor => current.minor + 1,
+        };
+        if minor == begun.minor { Self::Exact(begun) } else { self }
     }
 
     /// Returns the minor versions whose available versions decide the path.

@@ -2,20 +2,22 @@
 
 mod choice;
 pub(crate) mod outdated_nodes;
+mod parts;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 
 pub(crate) use self::choice::TargetVersion;
 use self::choice::{Installed, Kubelets, Offered};
+use self::parts::{NodeVersions, Parts};
 use super::plan::{self, component_versions, system_pods, usual_roles};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Effect, Error, Failure, Locking, Milestone,
     Outcome, Part, Repeat, Roles, cluster, output,
 };
 use crate::events::EXPLANATION;
-use crate::kubernetes::{Api, ApiPath, Node, node};
+use crate::kubernetes::{self, Api, ApiPath, Node, node};
 use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{SchemaOf, schema_of};
@@ -26,7 +28,7 @@ use kup_host::version::Version;
 /// Finds the next version to upgrade to, and sets `kube_version` to it for the rest of the run, or until
 /// the playbook is repeated, even if the command line sets it. `kube_target_version` is the last one. Upgrades go one minor version at a time;
 /// the result lists them as `steps`, and those that upgrade the kubelets too as `kubelet_steps`. `kubelets` tells
-/// whether the next one does.
+/// whether the next one does. A later part of an upgrade keeps the version of the first, and switches `rollback_automatically` off.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct UpgradePath {
@@ -71,6 +73,9 @@ pub(crate) struct Path {
     pub kubelet_steps: Vec<String>,
     /// All versions, one for each minor version.
     pub steps: Vec<String>,
+    /// Whether the run continues an upgrade that an earlier part has begun.
+    #[serde(default)]
+    pub is_later_part: bool,
 }
 
 impl Path {
@@ -84,6 +89,7 @@ impl Path {
             emulates: None,
             kubelet_steps: vec![version.clone()],
             steps: vec![version.clone()],
+            is_later_part: false,
             version,
         }
     }
@@ -120,10 +126,12 @@ impl Action for UpgradePath {
         }
         let read = self.installed(context).await;
         let is_known = read.is_ok();
-        let installed = match (read, target) {
+        let (installed, parts) = match (read, target) {
             (Ok(installed), _) => installed,
             // precheck reports the problem of the cluster, with others.
-            (Err(_), Some(TargetVersion::Exact(version))) => Installed { version, kubelet: None },
+            (Err(_), Some(TargetVersion::Exact(version))) => {
+                (Installed { version, kubelet: None }, Parts::default())
+            }
             (Err(error), _) => return Err(error),
         };
         let current = installed.version;
@@ -133,6 +141,8 @@ impl Action for UpgradePath {
             let explanation = format!("{msg}: {}", choice::choices(current, &offered));
             return Err(Failure::new(msg).with(EXPLANATION, explanation).into());
         };
+        let begun = parts.begun();
+        let target = begun.map_or(target, |begun| target.within(begun, current));
         let undecided = target.undecided(installed);
         let (offered, reasons) = match undecided.is_empty() {
             true => Default::default(),
@@ -142,10 +152,19 @@ impl Action for UpgradePath {
             Some(reason) => Error::failed(format!("{missing}: {reason}")),
             None => Error::failed(missing),
         })?;
+        if let Some(refusal) = parts.refusal(&path) {
+            return Err(Error::failed(refusal));
+        }
         let steps: Vec<_> = path.iter().map(ToString::to_string).collect();
         let last = steps.last().cloned().unwrap_or_default();
         if self.direct.0 {
             return choose(context, &Path::direct(&last));
+        }
+        let is_later_part = begun.is_some() && begun.as_ref() == path.last();
+        if is_later_part {
+            context.urgent(format!(
+                "continuing the upgrade to {last}; a later part is never rolled back automatically"
+            ));
         }
         let emulates = path.first().and_then(|next| self.step.emulated(*next)).map(emulation::text);
         let kubelets = if emulates.is_some() {
@@ -175,21 +194,23 @@ impl Action for UpgradePath {
             emulates,
             kubelet_steps,
             steps,
+            is_later_part,
         };
         Ok(choose(context, &chosen)?.with_milestones([target]).with("msg", msg))
     }
 }
 
-/// Sets the variables with the next version and the last one.
+/// Sets the variables with the next version and the last one, and switches the rollback of a later part off.
 fn choose(context: &Context, path: &Path) -> Result<Outcome, Error> {
     let variables = [("kube_version", &path.version), ("kube_target_version", &path.target)];
     let variables = variables.map(|(name, version)| (name.to_owned(), json!(version)));
-    context.effect(Effect::Chosen(Map::from_iter(variables)));
+    let rollback = path.is_later_part.then(|| ("rollback_automatically".to_owned(), json!(false)));
+    context.effect(Effect::Chosen(variables.into_iter().chain(rollback).collect()));
     output::outcome(path)
 }
 
 impl UpgradePath {
-    async fn installed(&self, context: &Context) -> Result<Installed, Error> {
+    async fn installed(&self, context: &Context) -> Result<(Installed, Parts), Error> {
         let api = cluster::api(context).await?;
         installed(context, &api).await
     }
@@ -227,7 +248,7 @@ impl UpgradePath {
 }
 
 /// Reads the versions of the control planes and of the nodes in the inventory.
-async fn installed(context: &Context, api: &Api) -> Result<Installed, Error> {
+async fn installed(context: &Context, api: &Api) -> Result<(Installed, Parts), Error> {
     let served = api.get(&ApiPath::fixed("/version")).await?;
     let served = served.get("gitVersion").and_then(Json::as_str).and_then(Version::parse);
     let components = component_versions(&system_pods(api).await?);
@@ -236,9 +257,25 @@ async fn installed(context: &Context, api: &Api) -> Result<Installed, Error> {
         oldest.or(served).ok_or_else(|| Error::failed("cannot find the version of the cluster"))?;
 
     let Roles { control_planes, workers } = usual_roles(context);
-    let nodes = node::all(api).await?;
-    let own = nodes
-        .iter()
-        .filter(|node| control_planes.iter().chain(&workers).any(|host| node.name() == *host));
-    Ok(Installed { version, kubelet: own.filter_map(Node::kubelet).min() })
+    let hosts = [control_planes, workers].concat();
+    let selected = context.session.hosts.within_limit(hosts.clone());
+    let (names, nodes) = (context.node_names().await, node::all(api).await?);
+    let nodes = hosts.into_iter().map(|host| {
+        let name = names.node(&host);
+        NodeVersions {
+            is_selected: selected.contains(&host),
+            kubelet: nodes.iter().find(|node| node.name() == name).and_then(Node::kubelet),
+            components: components
+                .get(name)
+                .into_iter()
+                .flat_map(|own| own.values().flatten())
+                .copied()
+                .collect(),
+            host,
+        }
+    });
+
+    let parts = Parts { recorded: kubernetes::parts::begun(api).await?, nodes: nodes.collect() };
+    let kubelet = parts.nodes.iter().filter_map(|node| node.kubelet).min();
+    Ok((Installed { version, kubelet }, parts))
 }

@@ -46,6 +46,7 @@ impl Action for OutdatedNodes {
         let components = component_versions(&system_pods(&api).await?);
         let target = Version::parse(&self.version.0);
 
+        let names = context.node_names().await;
         let mut outdated = Vec::new();
         let mut containerd = Vec::new();
         for node in node::all(&api).await? {
@@ -56,10 +57,10 @@ impl Action for OutdatedNodes {
             let mut versions = of_node.copied().chain([node.kubelet()]);
 
             if needs_containerd || versions.any(|version| version != target) {
-                outdated.push(name.to_owned());
+                outdated.push(names.host(name).to_owned());
             }
             if needs_containerd {
-                containerd.push(name.to_owned());
+                containerd.push(names.host(name).to_owned());
             }
         }
         Ok(Outcome::from_output(&Outdated { nodes: outdated, containerd }))

@@ -11,10 +11,11 @@ use super::{
     system_pods, usual_roles,
 };
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, output,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, NodeNames, Outcome, Repeat,
+    cluster, output,
 };
 use crate::kubernetes::{emulation, node};
-use kup_host::module_utils::args::{Flag, Text};
+use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::emulation::Step;
 use kup_host::node::host_state::HostState;
@@ -38,6 +39,9 @@ pub(crate) struct UpgradePlan {
     containerd_version: Text,
     /// Directory with the saved states on the hosts. Default: `/var/lib/kup-play/backup`.
     folder: Option<String>,
+    /// Hosts that are drained for their updates. Default: none.
+    #[serde(default)]
+    updated: TextList,
 }
 
 impl Action for UpgradePlan {
@@ -55,12 +59,14 @@ impl Action for UpgradePlan {
                 self.version.0
             ))
         })?;
-        let observed = self.observe(context).await?;
+        let names = context.node_names().await;
+        let observed = self.observe(context, &names).await?;
         let request = Request {
             target,
             step: self.step,
             kubelets: self.kubelets.0,
             containerd: self.containerd_version.0,
+            updated: names.nodes(&self.updated.0),
         };
 
         // Whoever skips the precheck leaves it to the tasks to fail on a host or on its kubelet.
@@ -74,12 +80,12 @@ impl Action for UpgradePlan {
         if !reasons.is_empty() {
             return Err(Error::failed(format!("cannot upgrade to {target}:{}", reasons.concat())));
         }
-        output::outcome(&Plan::new(&observed, &request))
+        output::outcome(&Plan::new(&observed, &request).for_hosts(&names))
     }
 }
 
 impl UpgradePlan {
-    async fn observe(&self, context: &Context) -> Result<Observed, Error> {
+    async fn observe(&self, context: &Context, names: &NodeNames) -> Result<Observed, Error> {
         let api = cluster::api(context).await?;
         let (nodes, pods, emulated) =
             try_join3(node::all(&api), system_pods(&api), emulation::of_apiservers(&api)).await?;
@@ -92,7 +98,7 @@ impl UpgradePlan {
             emulated: &emulated,
         };
 
-        let hosts = cluster::hosts_in(context, "ansible_play_hosts_all").into_iter();
+        let hosts = context.nodes_in("ansible_play_hosts_all").await.into_iter();
         let calls = hosts.map(|host| (host, HostState::list(self.folder.as_deref()))).collect();
         let mut access = BTreeMap::new();
         for (host, listed) in context.call_all(calls).await {
@@ -103,6 +109,6 @@ impl UpgradePlan {
             };
         }
 
-        Ok(Observed::new(&view, &usual_roles(context), access))
+        Ok(Observed::new(&view, &names.roles(&usual_roles(context)), access))
     }
 }

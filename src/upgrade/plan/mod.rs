@@ -20,6 +20,7 @@ pub(crate) use self::observed::{
 use self::observed::{Node, Role};
 pub(crate) use self::refusal::{Refusal, refusals};
 pub(crate) use self::skew::kubeadm_skew;
+use crate::actions::NodeNames;
 use kup_host::node::emulation::Step;
 use kup_host::version::Version;
 
@@ -33,6 +34,8 @@ pub(crate) struct Request {
     pub kubelets: bool,
     /// Version of containerd for the nodes, such as `2.1.4` or `2.1`; empty to keep theirs.
     pub containerd: String,
+    /// Nodes whose hosts get updates or a reboot.
+    pub updated: BTreeSet<String>,
 }
 
 impl Request {
@@ -52,13 +55,19 @@ pub(crate) struct Plan {
     pub upgrades_kubelets: bool,
     /// Hosts on which kubeadm is installed and run.
     pub hosts: BTreeSet<String>,
-    /// Nodes that are drained for their kubelet or for containerd.
+    /// Nodes that are drained for their kubelet, for containerd, or for the updates of their host.
     pub drained: BTreeSet<String>,
     /// Nodes that get `containerd_version`.
     pub containerd: BTreeSet<String>,
     /// Control plane nodes that a rollback cannot restore, because somebody has begun to upgrade
     /// them without a backup.
     pub without_rollback: BTreeSet<String>,
+    /// Whether a control plane node is among `hosts`.
+    #[serde(default)]
+    pub has_control_plane: bool,
+    /// Hosts that lack the version, and that `--limit` leaves for a later part.
+    #[serde(default)]
+    pub left: BTreeSet<String>,
 }
 
 impl Plan {
@@ -72,6 +81,7 @@ impl Plan {
             version: request.target.to_string(),
             is_needed,
             upgrades_kubelets: request.upgrades_kubelets(),
+            left: names(observed.nodes.iter().filter(|node| is_left(node, request))),
             ..Self::default()
         };
         if !is_needed {
@@ -87,7 +97,20 @@ impl Plan {
             without_rollback: names(
                 hosts().filter(|node| lacks_previous_state(observed, node, request.target)),
             ),
+            has_control_plane: hosts().any(|node| node.role == Role::ControlPlane),
             ..plan
+        }
+    }
+
+    /// Returns the plan with the names of the hosts instead of those of their nodes.
+    pub(crate) fn for_hosts(self, names: &NodeNames) -> Self {
+        Self {
+            hosts: names.hosts(&self.hosts),
+            drained: names.hosts(&self.drained),
+            containerd: names.hosts(&self.containerd),
+            without_rollback: names.hosts(&self.without_rollback),
+            left: names.hosts(&self.left),
+            ..self
         }
     }
 }
@@ -98,6 +121,13 @@ fn names<'a>(nodes: impl Iterator<Item = &'a Node>) -> BTreeSet<String> {
 
 fn is_included(node: &Node, request: &Request) -> bool {
     node.is_selected() && (node.role == Role::ControlPlane || request.step != Step::Soak)
+}
+
+fn is_left(node: &Node, request: &Request) -> bool {
+    let lacks_kubelet = request.upgrades_kubelets() && node.kubelet != Some(request.target);
+    !node.is_selected()
+        && node.role != Role::Unlisted
+        && (lacks_kubelet || needs_components(node, request))
 }
 
 fn has_work(node: &Node, request: &Request) -> bool {
@@ -123,8 +153,9 @@ fn needs_drain(node: &Node, request: &Request) -> bool {
     // ahead of the components.
     let needs_restart = node.role == Role::ControlPlane && needs_components(node, request);
 
+    let is_updated = request.updated.contains(&node.name);
     request.upgrades_kubelets()
-        && (needs_kubelet || needs_restart || needs_containerd(node, request))
+        && (needs_kubelet || needs_restart || is_updated || needs_containerd(node, request))
 }
 
 /// Returns whether kubeadm or kubectl is installed in another version than the node needs.
@@ -237,6 +268,23 @@ mod tests {
             leave(&mut observed);
             assert!(plan(&observed).is_needed, "remainder {index}");
         }
+    }
+
+    #[test]
+    fn part_lists_the_nodes_that_lack_the_version() {
+        let mut observed = cluster("1.32.3", 1, 2);
+        observed.nodes[1].install_all(version("1.33.4"));
+        observed.nodes[1].access = Access::NotSelected;
+        observed.nodes[2].access = Access::NotSelected;
+
+        assert_eq!(list(&plan(&observed).left), ["w2"]);
+    }
+
+    #[test]
+    fn node_with_the_version_is_drained_for_its_updates() {
+        let request = Request { updated: ["w2".to_owned()].into(), ..request("1.33.4") };
+
+        assert_eq!(list(&Plan::new(&cluster("1.33.4", 1, 2), &request).drained), ["w2"]);
     }
 
     #[test]

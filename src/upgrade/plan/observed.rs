@@ -278,7 +278,13 @@ pub(super) mod testing {
 
     pub(crate) fn request(target: &str) -> Request {
         let target = version(target);
-        Request { target, step: Step::Whole, kubelets: true, containerd: String::new() }
+        Request {
+            target,
+            step: Step::Whole,
+            kubelets: true,
+            containerd: String::new(),
+            updated: [].into(),
+        }
     }
 
     /// Returns a cluster in which everything has one version, and all hosts answer.

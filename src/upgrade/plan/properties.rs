@@ -76,6 +76,7 @@ fn next_request(random: &mut StdRng, observed: &Observed, current: Version) -> R
         step: if is_soak { Step::Soak } else { Step::Whole },
         kubelets: random.random_bool(0.85),
         containerd: if has_workers && random.random_bool(0.2) { "2.1" } else { "" }.to_owned(),
+        updated: [].into(),
     }
 }
 

@@ -9,10 +9,11 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::host_work::HostsWork;
 use super::{
     Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, Ignore, LeftOut, Plan, Report, World,
 };
-use super::{batches, evictions, kubeadm, recreation, stateful};
+use super::{PoolSetting, batches, evictions, kubeadm, pools, recreation, stateful};
 use crate::actions::call::{on_hosts, parse_response};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
@@ -83,6 +84,13 @@ pub(crate) struct Precheck {
     /// Default: 1.
     #[serde(default)]
     serial: TextList,
+    /// Pools of workers, in their order: patterns of the inventory, or mappings with `hosts` and `serial`. Default: none.
+    #[serde(default)]
+    pools: Vec<PoolSetting>,
+    /// Results of the module `host_work`, by host. Default: none.
+    #[serde(default)]
+    #[schemars(with = "BTreeMap<String, serde_json::Value>")]
+    host_work: HostsWork,
     /// Order in which the workers are drained. Default: `inventory`.
     #[serde(default)]
     order: Order,
@@ -207,7 +215,9 @@ impl Action for Precheck {
         let target = self.version;
         let last = self.final_version.filter(|last| *last > target);
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
-        let plan = Plan { last, ..self.plan(context, self.containerd()?) };
+        let node_names = context.node_names().await;
+        let pools = pools::resolve(context, &node_names, &self.pools)?;
+        let mut plan = Plan { last, pools, ..self.plan(context, self.containerd()?) };
         let settings = edit_plan::settings(
             self.keep_edits,
             &self.drop_edits,
@@ -215,6 +225,7 @@ impl Action for Precheck {
             self.step,
         )?;
         let names = names(context, &plan);
+        plan.select(&names);
         if !self.wait_for_objects.is_empty() {
             let api = cluster::api(context).await?;
             stateful::check_conditions(context, &api, &self.wait_for_objects).await?;
@@ -225,7 +236,7 @@ impl Action for Precheck {
         )
         .await;
         let mut world = World { target, plan, cluster, hosts, edits, now: Timestamp::now() };
-        self.arrange(&mut world, &names);
+        self.arrange(&mut world);
         examine_workloads(context, &mut world).await;
         let poll = Poll::from_seconds(self.settle.0, PAUSE);
         let later = match last {
@@ -253,7 +264,7 @@ impl Action for Precheck {
             let unread = world.edits.is_none().then_some((names.as_slice(), &settings));
             let (cluster, edits) = self.cluster_for(context, &world.plan, target, unread).await;
             (world.cluster, world.edits) = (cluster, world.edits.or(edits));
-            self.arrange(&mut world, &names);
+            self.arrange(&mut world);
             examine_workloads(context, &mut world).await;
         };
         let mut pulled = false;
@@ -261,18 +272,17 @@ impl Action for Precheck {
             pulled = pull(context, &mut world, &report).await;
             report = examine(&world);
         }
-        let missing = world
-            .facts()
-            .map(|(host, facts)| (host.to_owned(), precheck::missing_images(&world, host, facts)));
-        let cluster = world.cluster.as_ref().ok();
+        let missing = world.facts().map(|(node, facts)| {
+            (node_names.host(node).to_owned(), precheck::missing_images(&world, node, facts))
+        });
         let output = Output {
             lines: report.findings.iter().map(Finding::line).collect(),
             plan: report.plan(),
             missing_images: missing.collect(),
-            upgrade: cluster
-                .map(|cluster| plan::Plan::new(&world.observed(cluster), &world.request())),
-            serial: world.plan.serial(&names),
-            workers: world.plan.workers.clone(),
+            upgrade: world.upgrade(),
+            serial: world.plan.serial(),
+            workers: node_names.hosts(&world.plan.workers),
+            absent: world.absent(),
             lost: report.lost(&world),
         };
 
@@ -297,6 +307,9 @@ pub(crate) struct Output {
     pub workers: Vec<String>,
     /// The sizes of their batches.
     pub serial: Vec<usize>,
+    /// Workers that the run leaves out, and that are not Ready.
+    #[serde(default)]
+    pub absent: Vec<String>,
     /// Workloads whose pods will not come back, so that nothing waits for them.
     #[serde(default)]
     pub lost: BTreeSet<String>,
@@ -343,7 +356,8 @@ impl Precheck {
             context.session.roles(&self.control_planes.0, &self.workers.0);
         let address =
             |host: &String| Some(hosts.variable(host, "ansible_host")?.as_str()?.to_owned());
-        let with_address = |host: &String| Some((host.clone(), address(host)?));
+        let names = context.known_node_names();
+        let with_address = |host: &String| Some((names.node(host).to_owned(), address(host)?));
         let all = if is_default { hosts.group("all") } else { Vec::new() }.into_iter();
         let others = all.filter(|host| !control_planes.contains(host) && !workers.contains(host));
         let left_out = others.map(|host| {
@@ -362,9 +376,14 @@ impl Precheck {
             addresses: control_planes.iter().chain(&workers).filter_map(with_address).collect(),
             groups: [self.control_planes.0.clone(), self.workers.0.clone()],
             left_out: left_out.collect(),
-            control_planes,
-            workers,
+            control_planes: names.nodes(&control_planes),
+            workers: names.nodes(&workers),
             batches: Vec::new(),
+            pools: Vec::new(),
+            canary: self.canary.as_ref().map(|canary| names.node(&canary.0).to_owned()),
+            unselected: BTreeSet::new(),
+            host_work: self.host_work.clone(),
+            names: names.clone(),
             force: self.force.0,
             delete_emptydir_data: self.delete_emptydir_data.0,
             stepwise: self.stepwise.0,
@@ -390,14 +409,14 @@ impl Precheck {
     }
 
     /// Sorts the workers, finds the nodes that are drained, and divides them into batches.
-    fn arrange(&self, world: &mut World, of_play: &[String]) {
+    fn arrange(&self, world: &mut World) {
         let workers = &mut world.plan.workers;
         if self.order == Order::Room
             && let Ok(cluster) = &world.cluster
         {
             precheck::sort_by_room(cluster, workers);
         }
-        if let Some(Text(canary)) = &self.canary {
+        if let Some(canary) = &world.plan.canary {
             // The sort is stable.
             workers.sort_by_key(|host| host != canary);
         }
@@ -407,7 +426,7 @@ impl Precheck {
             let request = if world.plan.kubelets { world.request() } else { with_kubelets };
             world.plan.drained = Some(plan::Plan::new(&world.observed(cluster), &request).drained);
         }
-        batches::arrange(world, of_play, &self.serial.0);
+        batches::arrange(world, &self.serial.0);
     }
 
     /// Checks the hosts in parallel.
@@ -461,7 +480,8 @@ impl Precheck {
             let api = cluster::api(context).await?;
             let mut cluster = precheck::collect(&api, target.minor).await?;
             let Some((hosts, settings)) = edits else { return Ok((cluster, None)) };
-            let plan = edit_plan::create(context, &api, hosts, target, settings.clone(), None);
+            let hosts: Vec<_> = context.known_node_names().hosts(hosts);
+            let plan = edit_plan::create(context, &api, &hosts, target, settings.clone(), None);
             let plan = plan.await.inspect_err(|error| {
                 cluster.unread.push(format!("kubeadm's configuration and add-ons ({error})"));
             });
@@ -485,11 +505,12 @@ async fn examine_workloads(context: &Context, world: &mut World) {
     }
 }
 
-/// Returns the hosts that belong to both the play and the upgrade.
+/// Returns the nodes that belong to both the play and the upgrade.
 fn names(context: &Context, plan: &Plan) -> Vec<String> {
-    let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
+    let of_play: BTreeSet<_> =
+        plan.names.nodes(&cluster::hosts_in(context, "ansible_play_hosts_all"));
     let all = plan.control_planes.iter().chain(&plan.workers);
-    all.filter(|host| of_play.contains(host)).cloned().collect()
+    all.filter(|host| of_play.contains(*host)).cloned().collect()
 }
 
 /// Queries a host, and records the controller's clock before and after.

@@ -1,6 +1,7 @@
 //! Add-ons whose installed release does not support the target version.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::LazyLock;
 
 use schemars::JsonSchema;
@@ -9,7 +10,7 @@ use serde::Deserialize;
 use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World};
 use crate::source::suggest;
-use kup_host::module_utils::args::TextList;
+use kup_host::module_utils::args::{Flag, TextList};
 use kup_host::version::Version;
 
 /// Add-ons by name.
@@ -30,6 +31,8 @@ pub(crate) struct Addon {
     /// First and last minor version of Kubernetes by release, such as `{v3.30: 1.31-1.35}`, or only the first one:
     /// `1.31+`.
     releases: BTreeMap<Release, Range>,
+    /// Whether it has to be upgraded one minor release at a time. Default: false.
+    consecutive: Option<Flag>,
 }
 
 /// Minor release of an add-on, such as `v3.30`. The `v` keeps YAML from reading it as a number.
@@ -84,6 +87,12 @@ impl TryFrom<String> for Range {
     }
 }
 
+impl fmt::Display for Release {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "v{}.{}", self.0, self.1)
+    }
+}
+
 impl Range {
     fn reaches(self, minor: u32) -> bool {
         self.to.is_none_or(|to| minor <= to)
@@ -92,7 +101,7 @@ impl Range {
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let Some(current) = Version::parse(&cluster.version) else { return Vec::new() };
-    let target = world.target.minor;
+    let target = world.plan.last.unwrap_or(world.target).minor;
     if target <= current.minor {
         return Vec::new();
     }
@@ -153,6 +162,7 @@ fn extended(own: &Addons) -> Addons {
         if !own.source.is_empty() {
             addon.source.clone_from(&own.source);
         }
+        addon.consecutive = own.consecutive.or(addon.consecutive);
         addon.releases.extend(&own.releases);
     }
     addons
@@ -185,22 +195,45 @@ impl Addon {
         let last = range.to.unwrap_or(range.from);
         let evidence =
             format!("{name} {installed} supports Kubernetes up to 1.{last} ({})", self.source);
-        let mut suitable = self.releases.iter().filter(|(_, range)| range.reaches(target));
-        let first = suitable.clone().next();
-        // A release that also supports the current version can be installed before the upgrade.
-        let fix = match (suitable.find(|(_, range)| range.from <= from), first) {
-            (Some((release, _)), _) => {
-                format!("upgrade it to v{}.{} or later first", release.0, release.1)
+        let steps = self.steps(Release(installed.major, installed.minor), range, from, target);
+        Finding::warning(Id::AddonUnsupported, name, evidence).fix(steps.join("; "))
+    }
+
+    /// Returns the upgrades that keep it supported at each minor version of Kubernetes after `from`.
+    fn steps(&self, mut release: Release, mut range: Range, from: u32, target: u32) -> Vec<String> {
+        let mut steps = Vec::new();
+        // The table can begin after the installed release, and `range` is then that of a later one.
+        let mut is_known = self.releases.contains_key(&release);
+        for minor in from + 1..=target {
+            if is_known && range.reaches(minor) {
+                continue;
             }
-            (None, Some((release, range))) => format!(
-                "upgrade it to v{}.{} or later as soon as the cluster runs 1.{}",
-                release.0, release.1, range.from
-            ),
-            (None, None) => format!(
-                "no release is known that supports 1.{target}: look for one at its source, or wait with the upgrade"
-            ),
-        };
-        Finding::warning(Id::AddonUnsupported, name, evidence).fix(fix)
+            let mut later = self.releases.range(release..);
+            let Some((next, of_next)) = later.find(|(_, range)| range.reaches(minor)) else {
+                steps.push(format!(
+                    "no release is known that supports 1.{minor}: look for one at its source, or wait with the upgrade"
+                ));
+                break;
+            };
+
+            let way = self.way(release, *next);
+            steps.push(match of_next.from < minor {
+                true => format!("upgrade it to {way} before Kubernetes 1.{minor}"),
+                false => {
+                    format!("upgrade it to {way} as soon as the cluster runs 1.{}", of_next.from)
+                }
+            });
+            (release, range, is_known) = (*next, *of_next, true);
+        }
+        steps
+    }
+
+    /// Names the releases on the way from one to another.
+    fn way(&self, from: Release, to: Release) -> String {
+        let is_consecutive = self.consecutive.is_some_and(|flag| flag.0) && from.0 == to.0;
+        let first = if is_consecutive { from.1 + 1 } else { to.1 };
+        let releases = (first..=to.1).map(|minor| Release(to.0, minor).to_string());
+        releases.collect::<Vec<_>>().join(", then ")
     }
 }
 
@@ -238,7 +271,7 @@ mod tests {
                 .evidence
                 .starts_with("Calico 3.29.3 supports Kubernetes up to 1.32 (https://")
         );
-        assert_eq!(calico[0].fix, "upgrade it to v3.30 or later first");
+        assert_eq!(calico[0].fix, "upgrade it to v3.30 before Kubernetes 1.35");
         let older = found("mirror.example.com:5000/calico/node:v3.25.0", "v1.34.9", "1.35.6", "{}");
         assert_eq!(ids(&older), [Id::AddonUnsupported]);
         assert_eq!(found("calico/node:v3.31.1@sha256:0a", "v1.34.9", "1.35.6", "{}"), []);
@@ -246,6 +279,17 @@ mod tests {
             found("calico/node:v3.29.3", "v1.34.8", "1.34.9", "{}"),
             [],
             "a patch changes nothing"
+        );
+    }
+
+    #[test]
+    fn releases_are_named_for_each_minor_version_without_a_jump() {
+        let cilium = found("quay.io/cilium/cilium:v1.16.5", "v1.32.3", "1.36.3", "{}");
+
+        assert_eq!(
+            cilium[0].fix,
+            "upgrade it to v1.17, then v1.18 before Kubernetes 1.33; upgrade it to v1.19 before Kubernetes 1.34; \
+             upgrade it to v1.20 before Kubernetes 1.36"
         );
     }
 

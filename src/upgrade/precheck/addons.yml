@@ -1,6 +1,7 @@
 # Versions of Kubernetes that releases of add-ons support, as their projects say. The setting precheck_addons has the
 # same format: a release with its leading v, and the first and last minor version of Kubernetes, or the first one with +.
-# `images` are the last parts of the names of images whose tag is the release.
+# `images` are the last parts of the names of images whose tag is the release. `consecutive` marks those whose projects support
+# upgrades only from one minor release to the next.
 
 # Tested versions, up to date on 2026-08-21. Those of v3.33 are from later quotations of the page.
 Calico:
@@ -16,6 +17,7 @@ Calico:
 # Tested versions, from the documentation of v1.18.14. Those of later releases are from quotations of the page, up to
 # date on 2026-11-03.
 Cilium:
+  consecutive: true
   images: [cilium/cilium]
   source: https://docs.cilium.io/en/stable/network/kubernetes/compatibility/
   releases:
@@ -31,6 +33,7 @@ Flannel:
 
 # Up to date on 2026-08-22.
 cert-manager:
+  consecutive: true
   images: [cert-manager-controller]
   source: https://cert-manager.io/docs/releases/
   releases:
@@ -105,6 +108,7 @@ Ceph CSI:
 
 # From https://endoflife.date/istio.
 Istio:
+  consecutive: true
   images: [istio/pilot, istio-release/pilot, release/pilot]
   source: https://istio.io/latest/docs/releases/supported-releases/
   releases:
@@ -122,6 +126,7 @@ Istio:
 
 # Minimum versions, from the release notes up to v1.13.1. Unlike the other patches of v1.11, v1.11.3 needs 1.34.
 Longhorn:
+  consecutive: true
   images: [longhornio/longhorn-manager]
   source: https://github.com/longhorn/longhorn/releases
   releases:
@@ -137,6 +142,7 @@ Longhorn:
 # From the documentation of the last patch of each release, up to date on 2026-08-21. The versions of v1.20 and v1.21
 # are from quotations of the page in November 2026.
 Rook:
+  consecutive: true
   images: [rook/ceph]
   source: https://rook.io/docs/rook/latest-release/Getting-Started/Prerequisites/prerequisites/
   releases:

@@ -6,6 +6,7 @@ use std::collections::{BTreeSet, HashMap};
 use super::budgets::Budgets;
 use super::input::{Cluster, Plan, World, text};
 use super::outages::ready_pods;
+use super::pools;
 use super::scheduling::Scheduler;
 use crate::kubernetes::{Node, Pod};
 use crate::playbook::serial;
@@ -55,30 +56,49 @@ impl<'a> Shares<'a> {
     }
 }
 
-/// Sets the batches of the plan, and gives its workers their order. Those that `--limit` leaves out of the play come last.
-pub(super) fn arrange(world: &mut World, of_play: &[String], sizes: &[String]) {
+/// Sets the batches of the plan, and gives its workers their order. Those that `--limit` leaves out come last.
+pub(super) fn arrange(world: &mut World, sizes: &[String]) {
     let (cluster, plan) = (world.cluster.as_ref().ok(), &world.plan);
-    let of_play: BTreeSet<_> = of_play.iter().collect();
-    let (selected, others): (Vec<_>, Vec<_>) =
-        plan.workers.iter().cloned().partition(|host| of_play.contains(host));
+    let (others, mut selected): (Vec<_>, Vec<_>) =
+        plan.workers.iter().cloned().partition(|host| plan.unselected.contains(host));
+
     // No other node goes down before these have passed their test.
     let nodes = cluster.iter().flat_map(|cluster| &cluster.nodes);
     let held: BTreeSet<_> = nodes.filter(|node| node.is_held()).map(Node::name).collect();
-    let (first, selected): (Vec<_>, Vec<_>) =
-        selected.into_iter().partition(|host| held.contains(host.as_str()));
+    let first = selected.extract_if(.., |host| held.contains(host.as_str()));
+    let mut batches: Vec<_> = first.map(|host| vec![host]).collect();
 
-    let divided = [selected, others].map(|workers| divide(cluster, plan, &workers, sizes)).concat();
-    let batches: Vec<_> = first.into_iter().map(|host| vec![host]).chain(divided).collect();
+    // Workers that are not drained would take the places of others, such as that of a pool's first node.
+    let is_drained =
+        |host: &String| plan.drained.as_ref().is_none_or(|drained| drained.contains(host));
+    batches.push(selected.iter().filter(|host| !is_drained(host)).cloned().collect());
+
+    let mut pools = pools::split(&plan.pools, selected, sizes);
+    pools.sort_by_key(|(workers, _)| {
+        plan.canary.as_ref().is_none_or(|canary| !workers.contains(canary))
+    });
+    for (mut workers, sizes) in pools {
+        let mut sizes: Vec<_> =
+            sizes.iter().filter_map(|text| serial::size(text, workers.len())).collect();
+        if sizes.is_empty() || !plan.pools.is_empty() && sizes[0] != 1 {
+            sizes.insert(0, 1);
+        }
+        workers.retain(is_drained);
+        batches.extend(divide(cluster, plan, &workers, &sizes));
+    }
+    batches.push(others);
+    batches.retain(|batch| !batch.is_empty());
+
     let planes = plan.control_planes.iter().map(|host| vec![host.clone()]);
     (world.plan.workers, world.plan.batches) = (batches.concat(), planes.chain(batches).collect());
 }
 
 impl Plan {
-    /// Returns the sizes of the batches of these workers, for the keyword `serial`.
-    pub(super) fn serial(&self, of_play: &[String]) -> Vec<usize> {
+    /// Returns the sizes of the batches of the selected workers, for the keyword `serial`.
+    pub(super) fn serial(&self) -> Vec<usize> {
         let of_workers = self.batches.iter().skip(self.control_planes.len());
         of_workers
-            .filter(|batch| batch.iter().any(|host| of_play.contains(host)))
+            .filter(|batch| batch.iter().any(|host| !self.unselected.contains(host)))
             .map(Vec::len)
             .collect()
     }
@@ -89,17 +109,12 @@ fn divide(
     cluster: Option<&Cluster>,
     plan: &Plan,
     workers: &[String],
-    sizes: &[String],
+    sizes: &[usize],
 ) -> Vec<Vec<String>> {
-    let mut sizes: Vec<_> =
-        sizes.iter().filter_map(|text| serial::size(text, workers.len())).collect();
-    if sizes.is_empty() {
-        sizes.push(1);
-    }
     let Some(cluster) =
         cluster.filter(|_| workers.len() > 1 && sizes.iter().any(|size| *size != 1))
     else {
-        return serial::batches(workers, &sizes);
+        return serial::batches(workers, sizes);
     };
     let mut rest: Vec<_> = workers.iter().zip(shares(cluster, plan, workers)).collect();
     let mut batches = Vec::new();
@@ -163,7 +178,7 @@ mod tests {
     use super::*;
     use crate::kubernetes::drain::budget;
     use crate::kubernetes::operators::Operators;
-    use crate::upgrade::precheck::testing::{bound_volume, cluster, node, pod, typed};
+    use crate::upgrade::precheck::testing::{bound_volume, cluster, node, pod, typed, world};
 
     fn workers() -> Vec<String> {
         (1..=8).map(|number| format!("w{number}")).collect()
@@ -180,8 +195,7 @@ mod tests {
         }
         prepare(&mut cluster);
         let plan = Plan { operators: Operators::default().with_known(), ..Plan::default() };
-        let batches =
-            divide(Some(&cluster), &plan, &workers(), &["1".to_owned(), "25%".to_owned()]);
+        let batches = divide(Some(&cluster), &plan, &workers(), &[1, 2]);
         batches.iter().map(|batch| batch.join("+")).collect::<Vec<_>>().join(" ")
     }
 
@@ -202,6 +216,23 @@ mod tests {
             cluster.add_volumes(workers().iter().map(|name| bound_volume(name, name)).collect());
         };
         assert_eq!(divided(with_claim, with_volumes), "w1 w2+w5 w3+w6 w4+w7 w8");
+    }
+
+    #[test]
+    fn each_pool_begins_with_one_node_that_is_drained() {
+        let mut world = world("1.21.2", &[], &[]);
+        let pool = |nodes: &[usize], sizes: &[&str]| pools::Pool {
+            nodes: nodes.iter().map(|number| format!("w{number}")).collect(),
+            sizes: sizes.iter().map(|size| (*size).to_owned()).collect(),
+        };
+        world.plan.workers = workers();
+        world.plan.pools = vec![pool(&[5, 6, 7, 8], &["100%"]), pool(&[4, 5], &[])];
+        world.plan.drained = Some(workers().into_iter().filter(|name| name != "w5").collect());
+
+        arrange(&mut world, &["2".to_owned()]);
+
+        let batches: Vec<_> = world.plan.batches.iter().map(|batch| batch.join("+")).collect();
+        assert_eq!(batches.join(" "), "w5 w6 w7+w8 w4 w1 w2+w3");
     }
 
     #[test]

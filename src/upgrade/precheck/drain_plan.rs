@@ -7,8 +7,9 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::host_work::{self, HostsWork};
 use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, batches, collect};
-use super::{jobs, node_managers, recreation, stateful};
+use super::{PoolSetting, jobs, node_managers, pools, recreation, stateful};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, Roles, cluster,
@@ -39,6 +40,13 @@ pub(crate) struct DrainPlan {
     /// Number of workers that are drained at the same time, as in the play keyword `serial`. Default: 1.
     #[serde(default)]
     serial: TextList,
+    /// Pools of workers, in their order: patterns of the inventory, or mappings with `hosts` and `serial`. Default: none.
+    #[serde(default)]
+    pools: Vec<PoolSetting>,
+    /// Results of the module `host_work`, by host. Default: none.
+    #[serde(default)]
+    #[schemars(with = "BTreeMap<String, serde_json::Value>")]
+    host_work: HostsWork,
     /// The drains repair the cluster: workers that are not Ready come first, and nothing is refused. Default: false.
     #[serde(default)]
     repair: Flag,
@@ -84,7 +92,7 @@ impl Action for DrainPlan {
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let api = cluster::api(context).await?;
-        let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
+        let of_play = context.nodes_in("ansible_play_hosts_all").await;
         if !self.repair.0 {
             stateful::check_conditions(context, &api, &self.wait_for_objects).await?;
         }
@@ -112,9 +120,10 @@ impl Action for DrainPlan {
         };
         let lines: Vec<_> =
             report.findings.iter().map(line).chain(report.forecast.lines()).collect();
-        let serial = world.plan.serial(&of_play);
+        let serial = world.plan.serial();
         let lost = Lost { lost: report.lost(&world) };
-        let drains = Drains { nodes: self.nodes.0, workers: world.plan.workers, serial, lines };
+        let workers = world.plan.names.hosts(&world.plan.workers);
+        let drains = Drains { nodes: self.nodes.0, workers, serial, absent: world.absent(), lines };
         Ok(output::outcome(&drains)?.with_output(&lost))
     }
 }
@@ -128,6 +137,9 @@ pub(crate) struct Drains {
     pub workers: Vec<String>,
     /// Sizes of their batches, for the keyword `serial`; empty without a plan.
     pub serial: Vec<usize>,
+    /// Workers that the run leaves out, and that were not Ready when it began.
+    #[serde(default)]
+    pub absent: Vec<String>,
     /// The plan, as it is shown.
     pub lines: Vec<String>,
 }
@@ -145,7 +157,8 @@ impl DrainPlan {
         api: &Api,
         of_play: &[String],
     ) -> Result<(World, Vec<Finding>), Error> {
-        let Roles { control_planes, mut workers } = usual_roles(context);
+        let names = context.node_names().await;
+        let Roles { control_planes, mut workers } = names.roles(&usual_roles(context));
         let operators = self.operators.with_known();
         let mut cluster = collect::workloads(api).await?;
         stateful::collect(context, api, &operators, &self.health_ignore.0, &mut cluster).await;
@@ -155,22 +168,25 @@ impl DrainPlan {
                 cluster.nodes.iter().any(|node| node.name() == host && node.is_ready())
             });
         }
-        let plan = Plan {
+        let mut plan = Plan {
             control_planes,
             workers,
             operators,
             replaces: self.replace_first.0 && self.replacement_timeout != Some(Number(0)),
             policies: policies(self.budget_policy, Number(0), &self.budget_policies),
             wait_for: self.wait_for.clone(),
-            drained: Some(self.nodes.0.iter().cloned().collect()),
+            drained: Some(names.nodes(&self.nodes.0)),
+            pools: pools::resolve(context, &names, &self.pools)?,
+            names,
             ..Plan::default()
         };
+        plan.select(of_play);
         let target = Version::parse(&cluster.version).ok_or_else(|| {
             Error::failed(format!("cannot read the cluster's version '{}'", cluster.version))
         })?;
         let (hosts, now) = (BTreeMap::new(), Timestamp::now());
         let mut world = World { target, plan, cluster: Ok(cluster), hosts, edits: None, now };
-        batches::arrange(&mut world, of_play, &self.serial.0);
+        batches::arrange(&mut world, &self.serial.0);
         // A repair does not wait for hosts that may be down.
         recreation::collect(context, api, &mut world, if self.repair.0 { &[] } else { of_play })
             .await;
@@ -184,6 +200,7 @@ impl DrainPlan {
             }
             findings.extend(jobs::check(&world, cluster));
         }
+        findings.extend(host_work::findings(&self.host_work));
         Ok((world, findings))
     }
 }

@@ -74,8 +74,8 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: repair the API first.
     ClusterUnreachable,
-    /// Hosts of the inventory that are not a node, or have a node of another name.
-    /// Severity: error.
+    /// Hosts of the inventory that are not a node, or that have the name of another host's node.
+    /// Severity: error; warning for a worker that `--limit` leaves out.
     /// Fix: join it, rename it, or remove it from the inventory.
     NodeMissing,
     /// Nodes that the inventory does not name.
@@ -88,8 +88,8 @@ pub(crate) enum Id {
     /// Fix: add the host or its group to the right one.
     NodeInOtherGroup,
     /// The node's condition Ready.
-    /// Severity: error.
-    /// Fix: repair the node.
+    /// Severity: error; warning for a worker that `--limit` leaves out.
+    /// Fix: repair the node, or [leave a worker out](../guides/large-clusters.md#a-dead-worker).
     NodeNotReady,
     /// Cordoned nodes, and who cordoned them.
     /// Severity: warning.
@@ -220,6 +220,38 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: a version between them first.
     RuntimeStepUnsupported,
+    /// A new major version of containerd, from `containerd_version` or from the host's updates.
+    /// Severity: warning.
+    /// Fix: read its release notes, or leave it out with `maintenance_exclude`.
+    RuntimeMajorVersion,
+    /// A version of containerd with a defect that concerns the host's registry mirrors.
+    /// Severity: error.
+    /// Fix: a later version.
+    RuntimeBreaksMirrors,
+    /// With `--update-hosts`: a host whose updates cannot be listed.
+    /// Severity: error; warning if only its package lists are old.
+    /// Fix: the reason is in the finding.
+    HostUpdatesUnknown,
+    /// [Before a reboot](../guides/maintenance.md#before-a-reboot): swap that a boot would switch on, for a kubelet that refuses it.
+    /// Severity: error; warning if it does not exist, or a script may switch it off.
+    /// Fix: the command in the finding.
+    BootSwap,
+    /// Before a reboot: a kubelet or a container runtime that a boot would not start.
+    /// Severity: error; warning if a script may start it.
+    /// Fix: enable its unit.
+    BootUnit,
+    /// Before a reboot: `br_netfilter`, forwarding and the sysctls of `protectKernelDefaults`, if no file sets them.
+    /// Severity: warning.
+    /// Fix: the command in the finding.
+    BootKernelSetting,
+    /// Before a reboot: a mount with the data of etcd, kubelet or containerd that a boot would lose, or an entry of fstab without a device.
+    /// Severity: error; warning if a script may mount it.
+    /// Fix: the command in the finding.
+    BootMount,
+    /// Before a reboot: a new kernel without an initramfs, or no room for one in `/boot`.
+    /// Severity: error; warning for the room with dnf and zypper.
+    /// Fix: the command in the finding.
+    BootKernel,
     /// A target from 1.35 on, whose kubelet refuses cgroup v1 unless `failCgroupV1` is false.
     /// Severity: error.
     /// Fix: boot with cgroup v2.

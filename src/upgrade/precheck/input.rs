@@ -1,18 +1,20 @@
 //! Input of the checks.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use jiff::Timestamp;
 use serde_json::Value as Json;
 
 use super::addons::Addons;
 use super::finding::Finding;
+use super::host_work::{self, HostsWork};
 use super::jobs::Job;
 use super::owner::Controllers;
+use super::pools::Pool;
 use super::removed_apis::{Release, Requested, Written};
 use super::webhooks::Webhook;
-use crate::actions::Roles;
+use crate::actions::{NodeNames, Roles};
 use crate::kubernetes::drain::budget::Budget;
 use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::drain::policy::Policies;
@@ -20,7 +22,7 @@ use crate::kubernetes::drain::replacement::{Deployment, Obstacle};
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::service::Services;
 use crate::kubernetes::{Node, Pod};
-use crate::upgrade::plan::{Access, ApiView, Observed, Request};
+use crate::upgrade::plan::{self, Access, ApiView, Observed, Request};
 use kup_host::node::emulation::Step;
 use kup_host::node::precheck_host::{Disk, Facts};
 use kup_host::version::Version;
@@ -41,13 +43,21 @@ pub(crate) struct World {
     pub now: Timestamp,
 }
 
-/// Planned upgrade, as configured by the playbook's variables.
+/// Planned upgrade, as configured by the playbook's variables. Hosts have the names of their nodes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Plan {
     pub control_planes: Vec<String>,
     pub workers: Vec<String>,
     /// Nodes that are drained at the same time, in the order of the upgrade.
     pub batches: Vec<Vec<String>>,
+    pub pools: Vec<Pool>,
+    /// Worker that is drained first.
+    pub canary: Option<String>,
+    /// Nodes of the inventory that `--limit` leaves out.
+    pub unselected: BTreeSet<String>,
+    /// The work on the operating systems, by the names of the hosts.
+    pub host_work: HostsWork,
+    pub names: Arc<NodeNames>,
     /// The nodes are drained for the target, not for a later version.
     pub kubelets: bool,
     pub step: Step,
@@ -111,6 +121,28 @@ impl Plan {
 
     pub(crate) fn is_known(&self, host: &str) -> bool {
         self.control_planes.iter().chain(&self.workers).any(|known| known == host)
+    }
+
+    pub(super) fn leaves_out_worker(&self, node: &str) -> bool {
+        self.unselected.contains(node) && !self.is_control_plane(node)
+    }
+
+    /// Adds to the fix for a worker's fault that a run can do without it.
+    pub(super) fn or_leave_out(&self, node: &str, fix: &str) -> String {
+        match self.workers.iter().any(|worker| worker == node) {
+            true => format!(
+                "{fix}; or leave it for a later run, with --limit '!{}'",
+                self.names.host(node)
+            ),
+            false => fix.to_owned(),
+        }
+    }
+
+    /// Finds the nodes that are not among those of the play.
+    pub(super) fn select(&mut self, of_play: &[String]) {
+        let of_play: BTreeSet<_> = of_play.iter().collect();
+        let all = self.control_planes.iter().chain(&self.workers);
+        self.unselected = all.filter(|node| !of_play.contains(node)).cloned().collect();
     }
 
     pub(crate) fn is_control_plane(&self, host: &str) -> bool {
@@ -229,7 +261,22 @@ impl World {
             step: self.plan.step,
             kubelets: self.plan.kubelets,
             containerd: self.plan.containerd_text.clone(),
+            updated: self.plan.names.nodes(host_work::needing_drain(&self.plan.host_work)),
         }
+    }
+
+    /// Returns the plan that the playbooks follow, with the names of the hosts; None without the API.
+    pub(super) fn upgrade(&self) -> Option<plan::Plan> {
+        let observed = self.observed(self.cluster.as_ref().ok()?);
+        Some(plan::Plan::new(&observed, &self.request()).for_hosts(&self.plan.names))
+    }
+
+    /// Returns the workers that the run leaves out, and that are not Ready.
+    pub(super) fn absent(&self) -> Vec<String> {
+        let nodes = self.cluster.iter().flat_map(|cluster| &cluster.nodes);
+        let absent =
+            nodes.filter(|node| !node.is_ready() && self.plan.leaves_out_worker(node.name()));
+        absent.map(|node| node.name().to_owned()).collect()
     }
 
     /// Returns the facts of a host that responded.

@@ -4,6 +4,7 @@
 pub(super) mod action;
 mod addons;
 mod batches;
+pub(crate) mod boot;
 mod budgets;
 mod certificates;
 mod collect;
@@ -16,6 +17,7 @@ mod etcd;
 mod evictions;
 mod finding;
 mod finding_id;
+pub(crate) mod host_work;
 mod ignore;
 mod images;
 mod input;
@@ -28,6 +30,7 @@ mod outages;
 mod owner;
 mod packages;
 mod pods;
+mod pools;
 mod recreation;
 mod releases;
 mod removed_apis;
@@ -55,6 +58,7 @@ pub(crate) use ignore::{Ignore, Tolerated};
 pub(crate) use images::missing as missing_images;
 pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
 pub(crate) use kubeadm::ignoring_check;
+pub(crate) use pools::PoolSetting;
 pub(crate) use removed_apis::{
     Outdated, Unread, check_manifest, find_manifests, list_files, removed_version_in,
 };
@@ -114,6 +118,7 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
         images::check,
     ];
     found.extend(checks.into_iter().flat_map(|check| check(world)));
+    found.extend(host_work::findings(&world.plan.host_work));
     // Another finding reports a host that is unreachable.
     let is_reached = |host: &str| !matches!(world.hosts.get(host), Some(Host::Unreachable(_)));
     let edits = world.edits.iter().flat_map(edits::check);

@@ -14,9 +14,12 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let plan = &world.plan;
     for host in plan.control_planes.iter().chain(&plan.workers) {
         if !cluster.nodes.iter().any(|node| node.name() == host) {
-            found.push(missing(world, cluster, host));
+            found.push(missing(world, cluster, host).error_if(!plan.leaves_out_worker(host)));
         }
     }
+    found.extend(
+        world.facts().filter_map(|(name, facts)| mistaken(cluster, name, facts.node.as_deref()?)),
+    );
     for node in &cluster.nodes {
         found.extend(node_findings(world, node));
     }
@@ -65,6 +68,19 @@ fn missing(world: &World, cluster: &Cluster, host: &str) -> Finding {
     Finding::error(Id::NodeMissing, host, evidence).fix(fix)
 }
 
+/// Reports a host that has the name of another host's node, which would be drained in place of its own.
+fn mistaken(cluster: &Cluster, name: &str, own: &str) -> Option<Finding> {
+    let is_node = |name: &str| cluster.nodes.iter().any(|node| node.name() == name);
+    (name != own && is_node(name) && is_node(own)).then(|| {
+        Finding::error(
+            Id::NodeMissing,
+            name,
+            format!("the host is node {own}, but has the name of another node"),
+        )
+        .fix(format!("correct its address in the inventory, or call it {own} there"))
+    })
+}
+
 fn node_findings(world: &World, node: &Node) -> Vec<Finding> {
     let mut found = Vec::new();
     let host = node.name();
@@ -74,7 +90,13 @@ fn node_findings(world: &World, node: &Node) -> Vec<Finding> {
             None => not_in_inventory(node),
         });
     }
-    if !node.is_ready() {
+    if !node.is_ready() && world.plan.leaves_out_worker(host) {
+        found.push(Finding::warning(
+            Id::NodeNotReady,
+            host,
+            "the node is not Ready, and --limit leaves it out",
+        ));
+    } else if !node.is_ready() {
         let (status, why) = match node.condition("Ready") {
             Some(ready) => ("is not Ready", ready.message.as_str()),
             None => ("has no Ready condition", ""),
@@ -83,7 +105,7 @@ fn node_findings(world: &World, node: &Node) -> Vec<Finding> {
             "repair it: see kubectl describe node {host}, and journalctl -u kubelet on the host"
         );
         let finding = Finding::error(Id::NodeNotReady, host, format!("the node {status}: {why}"));
-        found.push(finding.fix(fix).may_heal_if(true));
+        found.push(finding.fix(world.plan.or_leave_out(host, &fix)).may_heal_if(true));
     }
     let pressures: Vec<_> = PRESSURES.into_iter().filter(|kind| node.has_condition(kind)).collect();
     if !pressures.is_empty() {
@@ -132,6 +154,11 @@ fn not_in_inventory(node: &Node) -> Finding {
 }
 
 fn cordoned(node: &Node, host: &str) -> Finding {
+    if node.is_left_out() {
+        let evidence = "cordoned, because a rollback has left it out with a newer kubelet";
+        return Finding::warning(Id::NodeCordoned, host, evidence)
+            .fix("nothing to do: an upgrade or a rollback that selects it returns it to service");
+    }
     if let Some(failure) = node.test_failure() {
         let evidence = format!("it stays cordoned, because it has failed its test: {failure}");
         let fix = format!(

@@ -9,8 +9,8 @@ use super::finding::{Finding, Id, Severity, few};
 use super::ignore::Ignore;
 use super::input::World;
 use super::outages::{self, Forecast};
-use super::packages;
 use super::steps::{self, Step};
+use super::{boot, host_work, packages};
 use crate::kubernetes::drain::replacement::Obstacle;
 use kup_host::module_utils::{self, PlannedStep};
 use kup_host::node::emulation;
@@ -54,6 +54,12 @@ pub(crate) struct Report {
     /// Effects of the drains on Services.
     #[serde(default)]
     pub forecast: Forecast,
+    /// Sentences about the updates of the hosts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub updates: Vec<String>,
+    /// Hosts that lack the version, and that `--limit` leaves for a later part.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub left: BTreeSet<String>,
 }
 
 impl Report {
@@ -75,6 +81,8 @@ impl Report {
             emulates: world.plan.step.emulated(world.target).map(emulation::text),
             forecast: outages::forecast(world),
             renewed_keys: packages::renewing_hosts(world),
+            updates: host_work::lines(&world.plan.host_work),
+            left: world.upgrade().map(|plan| plan.left).unwrap_or_default(),
             ..report
         }
     }
@@ -112,6 +120,8 @@ impl Report {
             emulates: None,
             renewed_keys: Vec::new(),
             forecast: Forecast::default(),
+            updates: Vec::new(),
+            left: BTreeSet::new(),
         }
     }
 
@@ -188,13 +198,25 @@ impl Report {
         [steps::lines(from, &self.target, &self.steps, later), self.notes()].concat()
     }
 
-    /// Returns the sentences after the steps: about Services, and about a rollback that will not be possible.
+    /// Returns the sentences after the steps: about Services, and those of [`Self::remarks`].
     fn notes(&self) -> Vec<String> {
-        self.forecast.lines().into_iter().chain(self.no_rollback()).collect()
+        [self.forecast.lines(), self.remarks()].concat()
+    }
+
+    /// Returns the sentences about hosts, add-ons, later parts, and a rollback that will not be possible.
+    pub(crate) fn remarks(&self) -> Vec<String> {
+        let addons = self
+            .findings
+            .iter()
+            .filter(|finding| finding.id == Id::AddonUnsupported && !finding.ignored);
+        let addons = addons.map(|finding| format!("{}: {}.", finding.object, finding.fix));
+        let left =
+            (!self.left.is_empty()).then(|| format!("Left for a later part: {}.", few(&self.left)));
+        self.updates.iter().cloned().chain(addons).chain(left).chain(self.no_rollback()).collect()
     }
 
     /// Returns the sentence about a rollback that will not be possible.
-    pub(crate) fn no_rollback(&self) -> Option<String> {
+    fn no_rollback(&self) -> Option<String> {
         let findings =
             self.findings.iter().filter(|finding| finding.id == Id::RollbackStateMissing);
         let hosts = few(findings.map(|finding| &finding.object));
@@ -271,7 +293,8 @@ fn block(finding: &Finding, objects: &[&str], columns: usize) -> String {
     for (index, line) in finding.fix.lines().enumerate() {
         let whole = if index == 0 { format!("Fix: {line}") } else { line.to_owned() };
         // A command stays on one line, so that it can be copied.
-        let is_command = line.starts_with("kup-play ");
+        let is_command =
+            line.starts_with("kup-play ") || index > 0 && finding.fix.starts_with(boot::AS_ROOT);
         text +=
             &if is_command { format!("{indent}{whole}") } else { textwrap::fill(&whole, &options) };
         text.push('\n');

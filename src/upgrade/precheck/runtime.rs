@@ -3,9 +3,11 @@
 use super::finding::{Finding, Id};
 use super::input::{Cluster, World};
 use super::releases::containerd::{
-    NEEDS_CRI_V1, NEEDS_RUNTIME_CONFIG, WITH_CRI_V1, WITH_RUNTIME_CONFIG, is_supported_step,
+    IGNORES_DIRECTORIES, NEEDS_CRI_V1, NEEDS_RUNTIME_CONFIG, REFUSE_MIRRORS, WITH_CRI_V1,
+    WITH_RUNTIME_CONFIG, is_supported_step,
 };
 use crate::kubernetes::Node;
+use kup_host::node::containerd_change::Usage;
 use kup_host::version::Version;
 
 /// First minor version without dockershim.
@@ -77,16 +79,7 @@ fn containerd(node: &str, installed: Version, world: &World) -> Vec<Finding> {
     let target = world.target;
     // The upgrade may replace it.
     let version = world.plan.containerd.unwrap_or(installed);
-    if !is_supported_step(installed, version) {
-        let evidence = format!(
-            "containerd does not support the step from {installed} to {version}: only to the next minor version, or \
-             from one LTS version to the next"
-        );
-        found.push(
-            Finding::warning(Id::RuntimeStepUnsupported, node, evidence)
-                .fix("set containerd_version to a version between them first"),
-        );
-    }
+    found.extend(unsupported_step(node, installed, version));
     let needs = |needed: Version| {
         format!("the node runs containerd {installed}; v{target} needs {needed} or later")
     };
@@ -98,6 +91,72 @@ fn containerd(node: &str, installed: Version, world: &World) -> Vec<Finding> {
             needs(WITH_RUNTIME_CONFIG) + ", as announced for v1.38: its kubelet may not start";
         found.push(Finding::warning(Id::RuntimeUnsupported, node, evidence).fix(fix));
     }
+    found
+}
+
+fn unsupported_step(node: &str, installed: Version, new: Version) -> Option<Finding> {
+    (!is_supported_step(installed, new)).then(|| {
+        let evidence = format!(
+            "containerd does not support the step from {installed} to {new}: only to the next minor version, or \
+             from one LTS version to the next"
+        );
+        Finding::warning(Id::RuntimeStepUnsupported, node, evidence)
+            .fix("set containerd_version to a version between them first")
+    })
+}
+
+/// Gives a version that comes with the host's updates the checks that `containerd_version` gets.
+pub(super) fn update(host: &str, usage: &Usage, old: Version, new: Version) -> Vec<Finding> {
+    unsupported_step(host, old, new)
+        .into_iter()
+        .chain(removed_settings(host, &usage.deprecations, new))
+        .collect()
+}
+
+/// Announces a new major version, and reports settings that do not work with a version. Unless `is_exact`, the host gets
+/// the newest patch version of `new`.
+pub(super) fn change(
+    host: &str,
+    usage: &Usage,
+    old: Version,
+    new: Version,
+    is_exact: bool,
+) -> Vec<Finding> {
+    let mut found = Vec::new();
+    if new.major > old.major {
+        let evidence = format!(
+            "containerd changes from {old} to {new}, a new major version; its configuration and the containers' limit of \
+             open files are kept, and a rollback does not restore the old version"
+        );
+        let fix = "read its release notes; to stay with the old version, add 'containerd*' to maintenance_exclude";
+        found.push(Finding::warning(Id::RuntimeMajorVersion, host, evidence).fix(fix));
+    }
+    if new.major > old.major && !usage.removed.is_empty() {
+        let evidence = format!("containerd {new} does not have {}", usage.removed.join(", "));
+        found.push(
+            Finding::warning(Id::SettingRemoved, host, evidence)
+                .fix("change /etc/containerd/config.toml first"),
+        );
+    }
+
+    let defect = match new {
+        _ if !is_exact || new == old => None,
+        _ if usage.has_inline_mirrors && REFUSE_MIRRORS.contains(&new) => {
+            Some("does not start with registry.mirrors")
+        }
+        IGNORES_DIRECTORIES if usage.has_several_directories => {
+            Some("ignores the mirrors if config_path has several directories")
+        }
+        _ => None,
+    };
+    found.extend(defect.map(|defect| {
+        Finding::error(
+            Id::RuntimeBreaksMirrors,
+            host,
+            format!("containerd {new} {defect}, as on this host"),
+        )
+        .fix("choose 2.2.2 or later, or add 'containerd*' to maintenance_exclude")
+    }));
     found
 }
 
@@ -190,5 +249,19 @@ mod tests {
         assert_eq!(found("1.34.9", true), []);
         assert_eq!(found("1.35.6", true), [Id::CgroupV1]);
         assert_eq!(found("1.35.6", false), []);
+    }
+
+    #[test]
+    fn new_major_version_is_announced_and_a_defect_with_mirrors_refused() {
+        let usage = Usage { has_inline_mirrors: true, ..Usage::default() };
+        let found = |new: &str, is_exact| {
+            let [old, new] = ["1.7.24", new].map(|text| Version::parse(text).expect("a version"));
+            ids(&change("w1", &usage, old, new, is_exact))
+        };
+
+        assert_eq!(found("1.7.28", true), []);
+        assert_eq!(found("2.2.1", true), [Id::RuntimeMajorVersion, Id::RuntimeBreaksMirrors]);
+        assert_eq!(found("2.2.2", true), [Id::RuntimeMajorVersion]);
+        assert_eq!(found("2.2.0", false), [Id::RuntimeMajorVersion]);
     }
 }

@@ -15,7 +15,10 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
     for (name, host) in &world.hosts {
         if let Host::Unreachable(why) = host {
             found.push(Finding::error(Id::HostUnreachable, name, why).fix(
-                "make sure that SSH and privilege escalation work on every host of the upgrade",
+                world.plan.or_leave_out(
+                    name,
+                    "make sure that SSH and privilege escalation work on every host of the upgrade",
+                ),
             ));
         }
     }

@@ -81,9 +81,10 @@ impl Action for ControlPlaneJoin {
         if context.check {
             return Ok(Outcome::changed(true));
         }
+        let name = context.node_names().await.node(host).to_owned();
         let mut registration =
-            json!({"name": host, "ignorePreflightErrors": self.ignore_preflight_errors});
-        if let Some(node) = former_node(context, &api, host, own.is_node).await? {
+            json!({"name": name, "ignorePreflightErrors": self.ignore_preflight_errors});
+        if let Some(node) = former_node(context, &api, &name, own.is_node).await? {
             // kubeadm adds its own taint unless it gets a list.
             let mut taints = node.spec.taints;
             taints.retain(|taint| taint.key.starts_with("node-role."));

@@ -53,7 +53,7 @@ impl Action for KubeletRestart {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
-        let host = &context.host;
+        let host = &context.node_name().await;
 
         let poll = Poll::new(RECOVERY, Duration::from_secs(1));
         let Exposure { mut services, can_drain, .. } = loop {

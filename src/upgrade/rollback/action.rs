@@ -106,7 +106,8 @@ impl Action for RollbackPlan {
         workers.retain(|host| of_play.contains(host));
         control_planes.retain(|host| of_play.contains(host));
         let all = control_planes.iter().chain(&workers).cloned().collect();
-        let (hosts, api) = tokio::join!(self.hosts(context, all), self.api(context));
+        let (hosts, api, names) =
+            tokio::join!(self.hosts(context, all), self.api(context), context.node_names());
         let (cluster, nodes) = match &api {
             Ok(api) => read_cluster(api).await.map_or_else(
                 |error| (Err(error.to_string()), BTreeMap::new()),
@@ -128,8 +129,12 @@ impl Action for RollbackPlan {
             objects: self.objects.clone().map_or_else(|| vec!["*".to_owned()], |objects| objects.0),
             recorded: None,
             unreadable: BTreeMap::new(),
-            nodes,
+            nodes: nodes
+                .into_iter()
+                .map(|(name, node)| (names.host(&name).to_owned(), node))
+                .collect(),
             inventory: inventory.group("all"),
+            names,
         };
         let plan = Box::pin(self.plan(context, api.as_ref().ok(), &mut world)).await?;
         let left: Vec<_> =
@@ -285,7 +290,7 @@ fn steps(plan: &Plan, world: &World) -> Vec<PlannedStep> {
     let drained =
         hosts.filter(|host| plan.api && plan.hosts.get(*host).is_some_and(|back| back.kubelet));
     let step = |host: &String| PlannedStep {
-        nodes: vec![host.clone()],
+        nodes: vec![world.names.node(host).to_owned()],
         minutes: MINUTES_PER_NODE,
         is_control_plane: world.control_planes.contains(host),
         ..PlannedStep::default()

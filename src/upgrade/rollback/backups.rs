@@ -16,7 +16,7 @@ use kup_host::paths;
 use kup_host::version::Version;
 
 /// Maximum time between the first saved host state and the snapshot of the same backup.
-const MAX_LAG: SignedDuration = SignedDuration::from_hours(1);
+pub(super) const MAX_LAG: SignedDuration = SignedDuration::from_hours(1);
 
 /// Returns the backup that the user has chosen.
 pub(super) fn named(directory: &str) -> Result<Backup, Error> {
@@ -113,7 +113,7 @@ fn matching_backups(world: &World, version: Version) -> impl Iterator<Item = &Ba
     let is_of_cluster = |backup: &Backup| match &world.cluster {
         Ok(now) => backup.cluster.uid == now.uid,
         // Without the API, compare the names of the control plane nodes.
-        Err(_) => world.control_planes.iter().all(|host| backup.cluster.nodes.contains(host)),
+        Err(_) => world.control_planes.iter().all(|host| world.is_node_of(&backup.cluster, host)),
     };
     let is_version = move |text: &String| Version::parse(text) == Some(version);
     world.backups.iter().filter(move |backup| {

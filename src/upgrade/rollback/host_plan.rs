@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use super::backups::MAX_LAG;
 use super::input::{Host, World};
 use super::nodes;
 use kup_host::node::host_state::{Now, Record};
@@ -40,6 +42,9 @@ pub(crate) struct HostPlan {
     pub repository: bool,
     /// True if the kubelet changes, so that the node has to be drained.
     pub kubelet: bool,
+    /// Version of a worker's kubelet, if it was older than the others before the upgrade.
+    #[serde(default)]
+    pub own_kubelet: Option<String>,
     /// Image tags of the static pods in the saved state.
     pub components: BTreeMap<String, String>,
     /// Static pods to change: current and restored image tag.
@@ -62,10 +67,18 @@ pub(super) fn host_plan(
     // Workers have no state of a version that their kubelet has skipped. The kubelets of a cluster can be older than
     // its control plane from the beginning.
     let (of_version, of_kubelet) = (find(version), find(kubelet));
+    let older = older_state(world, host, version).filter(|_| of_version.or(of_kubelet).is_none());
+    let of_kubelet = of_kubelet.or(older);
     let (Some(record), Some(with_kubelet)) = (of_version.or(of_kubelet), of_kubelet.or(of_version))
     else {
         if host.now.whole().is_some_and(|now| now == version || now == kubelet) {
             return Ok(HostPlan::default());
+        }
+        // No part of the upgrade has reached this worker.
+        if let Some(now) =
+            host.now.whole().filter(|now| *now < version && host.now.components.is_empty())
+        {
+            return Ok(HostPlan { own_kubelet: Some(now.to_string()), ..HostPlan::default() });
         }
         let like = nodes::versions_like_others(world, host, version, kubelet);
         if let Some(like) = like.filter(|_| nodes::has_joined(world, world.before(version), name)) {
@@ -88,6 +101,7 @@ pub(super) fn host_plan(
         |record: &Record| json!({"state": "restored", "path": record.path, "prefer": world.prefer});
     let back = HostPlan::new(&host.now, &record.host, &with_kubelet.host);
     Ok(HostPlan {
+        own_kubelet: older.map(|record| record.version.clone()),
         state: record.path.clone(),
         kubelet_state: with_kubelet.path.clone(),
         saved_at: record.at.clone(),
@@ -95,6 +109,22 @@ pub(super) fn host_plan(
         restore_kubelet: restore(with_kubelet),
         repository: back.changes.is_empty() && host.repository_switched,
         ..back
+    })
+}
+
+/// Returns the state of a worker that was older than the control plane when the upgrade from a version began.
+fn older_state<'a>(world: &World, host: &'a Host, version: Version) -> Option<&'a Record> {
+    let time = |record: &Record| record.at.parse::<Timestamp>().ok();
+    let of_planes = world.reachable_control_planes().flat_map(|(_, plane)| &plane.saved);
+    let began =
+        of_planes.filter(|record| record.version == version.to_string()).filter_map(time).min()?;
+
+    // The state of an earlier upgrade does not count.
+    let is_of_upgrade =
+        |record: &Record| time(record).is_some_and(|at| began.duration_since(at) < MAX_LAG);
+    host.saved.iter().rev().filter(|_| host.now.components.is_empty()).find(|record| {
+        is_of_upgrade(record)
+            && Version::parse(&record.version).is_some_and(|saved| saved < version)
     })
 }
 

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use jiff::Timestamp;
 
+use crate::actions::NodeNames;
 use crate::kubernetes::cluster::Cluster;
 use kup_host::node::changes::Side;
 use kup_host::node::etcd_status::Etcd;
@@ -43,10 +45,11 @@ pub(crate) struct World {
     pub recorded: Option<Recorded>,
     /// Names of the objects of kinds that the previous version cannot read, as far as they are known.
     pub unreadable: BTreeMap<String, Vec<String>>,
-    /// Nodes of the cluster, if the API responds.
+    /// Nodes of the cluster by the names of their hosts, if the API responds.
     pub nodes: BTreeMap<String, Node>,
     /// All hosts of the inventory, also those that the run leaves out.
     pub inventory: Vec<String>,
+    pub names: Arc<NodeNames>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -82,6 +85,11 @@ pub(crate) struct Backup {
 }
 
 impl World {
+    /// Returns whether the description of a cluster has the node of a host.
+    pub(super) fn is_node_of(&self, cluster: &Cluster, host: &str) -> bool {
+        cluster.nodes.iter().any(|node| node == self.names.node(host))
+    }
+
     /// Returns the hosts that responded.
     pub(crate) fn reachable(&self) -> impl Iterator<Item = (&str, &Host)> {
         self.hosts.iter().filter_map(|(name, host)| Some((name.as_str(), host.as_ref().ok()?)))

@@ -8,6 +8,7 @@ mod certificates;
 pub(super) mod decision;
 mod host_plan;
 mod input;
+pub(super) mod left_out;
 mod losses;
 mod node_marks;
 mod nodes;

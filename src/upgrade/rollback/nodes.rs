@@ -9,15 +9,14 @@ use kup_host::version::Version;
 
 /// Returns whether a host of the inventory is not a node any more.
 pub(super) fn has_left(world: &World, name: &str) -> bool {
-    world.prefer.is_some()
-        && world.cluster.as_ref().is_ok_and(|now| !now.nodes.iter().any(|node| node == name))
+    world.prefer.is_some() && world.cluster.as_ref().is_ok_and(|now| !world.is_node_of(now, name))
 }
 
 /// Returns whether a node was created after the cluster had this description, also anew with its former name.
 pub(super) fn has_joined(world: &World, before: Option<&Cluster>, name: &str) -> bool {
     let Some(before) = before.filter(|_| world.prefer.is_some()) else { return false };
     let created = world.nodes.get(name).and_then(|node| node.created);
-    !before.nodes.iter().any(|node| node == name)
+    !world.is_node_of(before, name)
         || created
             .zip(before.at.parse::<Timestamp>().ok())
             .is_some_and(|(created, then)| created > then)
@@ -64,6 +63,13 @@ pub(super) fn versions_like_others(
     Some(versions)
 }
 
+/// Returns the hosts that the rollback does not change, and whose kubelet is newer than API servers of a version.
+pub(super) fn ahead(world: &World, version: Version) -> impl Iterator<Item = (&String, Version)> {
+    let others = world.nodes.iter().filter(|(name, _)| !world.hosts.contains_key(*name));
+    let kubelets = others.filter_map(|(name, node)| Some((name, node.kubelet?)));
+    kubelets.filter(move |(_, kubelet)| kubelet.minor > version.minor)
+}
+
 /// Returns the problems and the notes about nodes that the rollback does not change. `version` is that of the API servers.
 pub(super) fn left_out(
     world: &World,
@@ -71,26 +77,27 @@ pub(super) fn left_out(
     version: Version,
 ) -> (Vec<String>, Vec<String>) {
     let (mut problems, mut notes) = (Vec::new(), Vec::new());
-    for (name, node) in world.nodes.iter().filter(|(name, _)| !world.hosts.contains_key(*name)) {
-        let Some(kubelet) = node.kubelet.filter(|kubelet| kubelet.minor > version.minor) else {
-            continue;
-        };
+    for (name, kubelet) in ahead(world, version) {
         let text = format!("the kubelet {kubelet} of {name} would be newer than the API servers");
-        match node.is_ready && !world.inventory.contains(name) && world.prefer.is_some() {
-            true => problems.push(format!(
+        let is_ready = world.nodes[name].is_ready && world.prefer.is_some();
+        if is_ready && !world.inventory.contains(name) {
+            problems.push(format!(
                 "{text}; add the node to the inventory, or remove it from the cluster"
-            )),
-            false => {
-                notes.push(format!("{text}; roll it back or remove it before it runs pods again"));
-            }
+            ));
+        } else if is_ready && world.workers.is_empty() {
+            problems.push(format!("{text}; add the workers to --limit"));
+        } else {
+            notes.push(format!(
+                "{text}: it stays cordoned until a rollback with --limit {name} restores it"
+            ));
         }
     }
     let planes = world.control_planes.iter().filter(|name| has_left(world, name));
     problems.extend(
         planes.map(|name| format!("{name} has left the cluster; remove it from the inventory")),
     );
-    let known =
-        before.iter().flat_map(|before| &before.nodes).filter(|name| !world.workers.contains(name));
+    let known: Vec<_> = world.names.hosts(before.iter().flat_map(|before| &before.nodes));
+    let known = known.iter().filter(|name| !world.workers.contains(name));
     let left = world.workers.iter().chain(known).filter(|name| has_left(world, name));
     notes.extend(left.map(|name| format!("{name} has left the cluster, and is not changed")));
     (problems, notes)
@@ -145,6 +152,7 @@ mod tests {
         let problems = Plan::from_world(&world).expect_err("refused");
         assert!(problems[0].contains("w9 would be newer"), "{problems:?}");
         world.inventory.push("w9".to_owned());
-        assert_eq!(Plan::from_world(&world).expect("it is left out on purpose").notes.len(), 1);
+        let plan = Plan::from_world(&world).expect("it is left out on purpose");
+        assert_eq!((plan.notes.len(), plan.ahead), (1, vec!["w9".to_owned()]));
     }
 }

@@ -186,7 +186,7 @@ async fn relabel(context: &Context, version: Version) -> Result<Outcome, Error> 
         let calls = planes.map(|host| (host, ChangesHost::list(version))).collect();
         for (host, answer) in context.call_all(calls).await {
             if let Some(address) = answer.ok().and_then(|listed| listed.runtime_endpoint) {
-                marks.assume_runtime(&host, address);
+                marks.assume_runtime(context.node_names().await.node(&host), address);
             }
         }
     }

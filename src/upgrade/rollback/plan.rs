@@ -34,8 +34,10 @@ pub(crate) struct Plan {
     pub steps: Vec<String>,
     /// The part of each host, as in `kup.node.rollback`.
     pub hosts: BTreeMap<String, HostPlan>,
-    /// Workers that keep their kubelet, because it had the newer version before the upgrade.
+    /// Workers that keep their kubelet, or get another one than the others, because they had it before the upgrade.
     pub unchanged: Vec<String>,
+    /// Nodes that are left out and cordoned, because their kubelet is newer than the restored version.
+    pub ahead: Vec<String>,
     /// True if the API responds.
     pub api: bool,
     /// Directory of the backup on this machine.
@@ -125,6 +127,8 @@ impl Plan {
             unchanged,
             ..Self::default()
         };
+        let own = plan.hosts.iter().filter(|(_, back)| back.own_kubelet.is_some());
+        plan.unchanged.extend(own.map(|(name, _)| name.clone()));
         let backup = backups::latest(world, version);
         plan.decide(world, version);
         if let Some(backup) = backup {
@@ -147,6 +151,7 @@ impl Plan {
             let (found, notes) = nodes::left_out(world, world.before(version), version);
             problems.extend(found);
             plan.notes.extend(notes);
+            plan.ahead = world.names.nodes(nodes::ahead(world, version).map(|(host, _)| host));
         }
         let case = plan.case;
         for (name, host) in world.reachable_control_planes() {

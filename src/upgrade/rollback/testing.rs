@@ -78,5 +78,6 @@ pub(crate) fn world(hosts: &[(&str, Host)]) -> World {
         unreadable: BTreeMap::new(),
         nodes: BTreeMap::new(),
         inventory: Vec::new(),
+        names: std::sync::Arc::default(),
     }
 }

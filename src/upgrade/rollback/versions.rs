@@ -31,8 +31,17 @@ fn previous_version(world: &World) -> Option<Version> {
     let latest = |states: &mut dyn Iterator<Item = &Record>| {
         states.max_by(|a, b| a.at.cmp(&b.at)).and_then(version)
     };
-    // Newer states are left from an upgrade that was rolled back.
-    latest(&mut saved().filter(is_older))
+    // A worker can have been older than the cluster, and a later part saves its state last. Newer states are left from an
+    // upgrade that was rolled back.
+    let of_planes = world.reachable_control_planes().flat_map(|(_, host)| &host.saved);
+    let is_ahead = |version: &Version| {
+        world
+            .reachable_control_planes()
+            .any(|(_, host)| component_versions(host).iter().any(|own| own > version))
+    };
+    latest(&mut of_planes.filter(is_older))
+        .filter(is_ahead)
+        .or_else(|| latest(&mut saved().filter(is_older)))
         .or_else(|| latest(&mut saved().filter(|record| version(record) <= reached)))
         .or_else(|| latest(&mut saved()))
 }

@@ -23,12 +23,13 @@ use crate::upgrade::playbooks::copies::Copy;
 use crate::vars::{BatchVars, Declarations, TaskLayers, error_at, node_of};
 
 /// Settings that apply to the whole run, so that values of single hosts have no effect.
-const OF_RUN: [&str; 6] = [
+const OF_RUN: [&str; 7] = [
     "kube_groups",
     "notifications",
     "required_groups",
     "worker_canary",
     "worker_order",
+    "worker_pools",
     "worker_serial",
 ];
 /// Host whose variables apply to the whole run.

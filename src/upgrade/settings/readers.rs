@@ -4,14 +4,16 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::app_checks;
+use crate::playbook::serial;
 use crate::report::Target;
 use crate::source::{Error, Node, Yaml};
 use crate::upgrade::MODULES;
 use crate::upgrade::guard::gate;
 use crate::upgrade::guard::maintenance_window::MaintenanceWindow;
 use crate::upgrade::path::TargetVersion;
-use crate::upgrade::precheck::{self, Addons, Ignore};
+use crate::upgrade::precheck::{self, Addons, Ignore, PoolSetting};
 use crate::vars::{Declarations, Kind, error_at};
+use kup_host::module_utils::args::TextList;
 
 /// Reasons why a value has no effect, or the reason why it cannot be used.
 pub(super) type Verdict = Result<Vec<String>, String>;
@@ -34,6 +36,11 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
             |value| accepts("precheck", json!({"version": "1.0.0", "programs": value}))
         }
         "kube_version" => target,
+        "maintenance_exclude" => package_patterns,
+        "maintenance_reboot_timeout" => |value| match text(value).parse().ok().or(value.as_i64()) {
+            Some(..=0) => Err("expected 1 second or more".to_owned()),
+            _ => Ok(Vec::new()),
+        },
         "maintenance_window" => window,
         "notifications" => notifications,
         "precheck_addons" => addons,
@@ -50,6 +57,7 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
         "stateful_operators" => |value| accepts("upgrade_guard", json!({"operators": value})),
         "wait_for_objects" => |value| accepts("upgrade_guard", json!({"wait_for_objects": value})),
         "worker_max_unavailable" => max_unavailable,
+        "worker_pools" => worker_pools,
         _ => return None,
     })
 }
@@ -127,6 +135,28 @@ fn max_unavailable(value: &Json) -> Verdict {
     match gate::max_unavailable(&text, WORKERS)? {
         Some(0) => Err("no worker could be drained: expected 1 or more".to_owned()),
         _ => Ok(Vec::new()),
+    }
+}
+
+fn worker_pools(value: &Json) -> Verdict {
+    let pools = Vec::<PoolSetting>::deserialize(value).map_err(|error| error.to_string())?;
+    let mut sizes = pools.iter().flat_map(PoolSetting::serial);
+    match sizes.find(|size| serial::size(size, WORKERS).is_none_or(|number| number == 0)) {
+        Some(size) => Err(format!("expected a number of workers or a percentage, not '{size}'")),
+        None => Ok(Vec::new()),
+    }
+}
+
+fn package_patterns(value: &Json) -> Verdict {
+    let is_pattern = |text: &&str| {
+        !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.+*?".contains(c))
+    };
+    let names = TextList::deserialize(value).map_err(|error| error.to_string())?.0;
+    match names.iter().map(String::as_str).find(|text| !is_pattern(text)) {
+        Some(text) => {
+            Err(format!("expected the name of a package, with * as a wildcard, not '{text}'"))
+        }
+        None => Ok(Vec::new()),
     }
 }
 

@@ -1,12 +1,14 @@
 //! Values of settings that have the right type, but cannot be used.
 
+use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::{Settings, UserSetting, readers};
 use crate::actions::Roles;
-use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::inventory::{CONTROL_PLANES, Pattern, WORKERS};
 use crate::playbook::serial;
 use crate::source::{Error, Node, suggest};
+use crate::upgrade::precheck::PoolSetting;
 use crate::vars::{Declarations, error_at, node_of};
 
 /// Size of a batch with all workers, for people who want that.
@@ -23,6 +25,7 @@ impl Settings<'_> {
             let value = setting.convert(name, &value)?.unwrap_or(value);
             let checked = match *name {
                 "worker_canary" => self.check_canary(&value),
+                "worker_pools" => self.check_pools(&value),
                 "worker_serial" => self.check_serial(&value),
                 _ => Ok(()),
             };
@@ -100,6 +103,26 @@ impl Settings<'_> {
         let help = suggest(&canary, workers.iter().map(String::as_str));
         let help = help.map(|name| format!("did you mean '{name}'?")).unwrap_or_default();
         Err((format!("there is no worker '{canary}'"), help))
+    }
+
+    /// Checks that the inventory knows the names in the patterns. The workers of a misspelt pool would come last.
+    fn check_pools(&self, value: &Node) -> Result<(), (String, String)> {
+        let inventory = self.prepared.manager.inventory();
+        // The reader of the setting reports an invalid form.
+        for pool in Vec::<PoolSetting>::deserialize(value.to_json()).unwrap_or_default() {
+            let text = pool.pattern();
+            let pattern = Pattern::new(text)
+                .ok_or_else(|| ("a pattern is empty".to_owned(), String::new()))?;
+            let (_, unmatched) =
+                inventory.select(&pattern).map_err(|error| (error.message, String::new()))?;
+            if !unmatched.is_empty() {
+                let groups: Vec<_> = inventory.groups().into_iter().map(|(name, _)| name).collect();
+                let help = suggest(text, groups.iter().map(String::as_str));
+                let help = help.map(|name| format!("did you mean '{name}'?")).unwrap_or_default();
+                return Err((format!("'{text}' names neither a group nor a host"), help));
+            }
+        }
+        Ok(())
     }
 
     /// Checks that no batch takes all workers at once, as nothing would be left for their pods.

@@ -12,9 +12,11 @@ use super::protections::{Evidence, Hosts, Status, Step};
 use crate::actions::Error;
 use crate::actions::output::parse;
 use crate::engine::Call;
+use crate::upgrade::guard::host_reboot::Rebooted;
 use crate::upgrade::precheck::drain_plan::Drains;
 use crate::upgrade::precheck::{self, Finding, Id};
 use crate::upgrade::rollback::decision::{FailedPart, Failure};
+use kup_host::node::kubelet_status::Age;
 
 /// Returns the changes after a module has succeeded.
 pub(super) fn from_result(
@@ -28,6 +30,7 @@ pub(super) fn from_result(
 }
 
 fn of_state(call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Change>, Error> {
+    let host = || call.scope.host().to_owned();
     let change = match (call.module, text(call, "state")) {
         ("backup_directory", _) => Change::BackupBegan(Timestamp::now().as_second()),
         ("backup_encryption", Some("opened")) => {
@@ -43,10 +46,18 @@ fn of_state(call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Change>, 
         ("etcd_snapshot", Some("checked")) => {
             return Ok(Vec::from_iter(owned(call, "sha256").map(Change::SnapshotChecked)));
         }
+        ("host_reboot", _) => {
+            Change::Rebooted { host: host(), rebooted: parse::<Rebooted>(result)?.rebooted }
+        }
+        ("host_work", _) => Change::HostWork { host: host(), work: parse(result)? },
         ("k8s_health", _) if is_baseline(call) => Change::Baseline(result.clone().into()),
         ("kube_images", _) => {
             let Listed { images } = parse(result)?;
-            Change::Images { host: call.scope.host().to_owned(), images }
+            Change::Images { host: host(), images }
+        }
+        ("kubelet_status", _) => {
+            let node = parse::<Age>(result)?.node;
+            return Ok(Vec::from_iter(node.map(|node| Change::NodeName { host: host(), node })));
         }
         ("precheck", _) => return Ok(checked(parse(result)?)),
         ("restore_plan", _) => Change::Restore(parse(result)?),
@@ -100,13 +111,21 @@ fn is_baseline(call: &Call<'_>) -> bool {
 }
 
 fn checked(output: precheck::action::Output) -> Vec<Change> {
-    let precheck::action::Output { lines, plan, missing_images, upgrade, workers, serial, .. } =
-        output;
+    let precheck::action::Output {
+        lines,
+        plan,
+        missing_images,
+        upgrade,
+        workers,
+        serial,
+        absent,
+        ..
+    } = output;
     let nodes = upgrade.iter().flat_map(|plan| plan.drained.clone()).collect();
 
     let mut changes = vec![
         Change::Checked { findings: lines, missing_images },
-        Change::Drains(Drains { nodes, workers, serial, lines: plan }),
+        Change::Drains(Drains { nodes, workers, serial, absent, lines: plan }),
     ];
     changes.extend(upgrade.map(Change::Plan));
     changes

@@ -21,6 +21,7 @@ pub(crate) use self::supervisor::{RunSupervisor, hook_variables};
 use super::path::Path;
 use super::plan::Plan;
 use super::precheck::drain_plan::Drains;
+use super::precheck::host_work::{HostWork, HostsWork};
 use super::repair::certificate_plan::Renewal;
 use super::repair::etcd_cluster::Status as Etcd;
 use super::repair::reconfigure::plan::Plan as Reconfiguration;
@@ -46,6 +47,14 @@ struct RunState {
     missing_images: BTreeMap<String, Vec<String>>,
     #[serde(skip)]
     images: BTreeMap<String, Vec<String>>,
+    /// Names of the nodes, by host.
+    #[serde(skip)]
+    node_names: BTreeMap<String, String>,
+    /// Hosts whose last reboot step has rebooted them.
+    #[serde(skip)]
+    rebooted: BTreeMap<String, bool>,
+    /// The work on each host's operating system, in a maintenance and with `update_hosts` or `containerd_version`.
+    host_work: HostsWork,
     /// The order of the drains in an upgrade, a rollback or a maintenance.
     drains: Drains,
     /// Result of `k8s_health` from before the first change.
@@ -87,6 +96,9 @@ enum Change {
     Plan(Plan),
     Checked { findings: Vec<String>, missing_images: BTreeMap<String, Vec<String>> },
     Images { host: String, images: Vec<String> },
+    HostWork { host: String, work: HostWork },
+    NodeName { host: String, node: String },
+    Rebooted { host: String, rebooted: bool },
     Drains(Drains),
     Baseline(Json),
     Lost(BTreeSet<String>),
@@ -114,6 +126,9 @@ impl RunState {
             findings: Vec::new(),
             missing_images: BTreeMap::new(),
             images: BTreeMap::new(),
+            node_names: BTreeMap::new(),
+            rebooted: BTreeMap::new(),
+            host_work: HostsWork::new(),
             drains: unplanned_drains(),
             baseline: None,
             lost: BTreeSet::new(),
@@ -146,6 +161,9 @@ impl RunState {
                 self.missing_images = missing_images;
             }
             Change::Images { host, images } => self.images.extend([(host, images)]),
+            Change::HostWork { host, work } => self.host_work.extend([(host, work)]),
+            Change::NodeName { host, node } => self.node_names.extend([(host, node)]),
+            Change::Rebooted { host, rebooted } => self.rebooted.extend([(host, rebooted)]),
             Change::Drains(drains) => self.drains = drains,
             Change::Baseline(health) => self.baseline = Some(health),
             Change::Lost(workloads) => self.lost.extend(workloads),

@@ -10,6 +10,7 @@ use serde::Serialize;
 use super::RunState;
 use crate::inventory::CONTROL_PLANES;
 use crate::template::{self, Scope, TemplateError, Value, Variable, python_text};
+use crate::upgrade::precheck::host_work::HostWork;
 use crate::upgrade::repair::reconfigure::plan::Node as NodeSettings;
 use crate::upgrade::rollback::HostPlan;
 use crate::vars::TaskScope;
@@ -24,6 +25,8 @@ const REPAIRS: [&str; 4] =
 /// The state as far as it concerns the task's host.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct NodeState {
+    /// Name of its node after `tasks/node-name.yml`; before, that of the host.
+    name: String,
     /// Whether it is the first control plane node of the inventory.
     is_first_control_plane: bool,
     /// Whether it is in the last batch of the play.
@@ -34,6 +37,10 @@ pub(super) struct NodeState {
     pub needs_drain: bool,
     /// Whether the upgrade installs `containerd_version` on it.
     needs_containerd: bool,
+    /// The work on its operating system; empty in a rollback.
+    work: HostWork,
+    /// Whether it was rebooted while it was drained.
+    has_rebooted: bool,
     /// Images of the next version that it does not have.
     missing_images: Vec<String>,
     /// Images that the next version of kubeadm uses on it, once `download.yml` has listed them.
@@ -108,7 +115,9 @@ impl NodeState {
         let procedure = parameters.procedure.as_deref();
         let kubelet_version = match procedure {
             Some(UPGRADE) => plan.map(|plan| plan.version.clone()),
-            Some(ROLLBACK) => rollback.map(|plan| plan.kubelet_version.clone()),
+            Some(ROLLBACK) => {
+                back.own_kubelet.clone().or(rollback.map(|plan| plan.kubelet_version.clone()))
+            }
             _ => None,
         };
         let is_repair = procedure.is_some_and(|name| REPAIRS.contains(&name));
@@ -119,6 +128,8 @@ impl NodeState {
         let batch = scope.batch();
         let settings = state.reconfiguration.as_ref();
         Self {
+            name: state.node_names.get(host).map_or(host, String::as_str).to_owned(),
+            has_rebooted: state.rebooted.get(host) == Some(&true),
             is_first_control_plane: control_planes(scope)
                 .first()
                 .is_some_and(|first| first == host),
@@ -129,6 +140,12 @@ impl NodeState {
             needs_kubeadm: plan.is_some_and(|plan| plan.hosts.contains(host)),
             needs_drain,
             needs_containerd: plan.is_some_and(|plan| plan.containerd.contains(host)),
+            work: state
+                .host_work
+                .get(host)
+                .filter(|_| rollback.is_none())
+                .cloned()
+                .unwrap_or_default(),
             missing_images: state.missing_images.get(host).cloned().unwrap_or_default(),
             pause_image: images.iter().find(|image| image.contains("/pause:")).cloned(),
             images,

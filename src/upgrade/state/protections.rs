@@ -197,6 +197,7 @@ pub(super) struct Missing(&'static str);
 /// Returns whether a module can depend on a protection.
 pub(super) fn is_protected(module: &str) -> bool {
     let modules = [
+        "host_reboot",
         "host_state",
         "host_updates",
         "keep_edits",
@@ -232,7 +233,9 @@ pub(super) fn required(call: &Call<'_>, state: &RunState, node: &NodeState) -> V
             [backup, drain].concat()
         }
         ("keep_edits", _) => backup.to_vec(),
-        ("host_updates", Some("installed")) | ("reboot", _) if node.procedure.is_some() => {
+        ("host_updates", Some("installed")) | ("reboot" | "host_reboot", _)
+            if node.procedure.is_some() =>
+        {
             vec![Step::Gate, Step::Drain]
         }
         // A restore of etcd has stopped the control plane.

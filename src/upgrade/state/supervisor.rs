@@ -22,7 +22,15 @@ use crate::vars::{Declarations, StateVariable, TaskScope, node_of};
 
 const IS_ROLLBACK: &str = "{{ kup.rollback is not none }}";
 /// Arguments that come from the state, as the settings feed others: module, argument and template.
-const FED_BY_STATE: [(&str, &str, &str); 7] = [
+const FED_BY_STATE: [(&str, &str, &str); 11] = [
+    ("drain_plan", "host_work", "{{ {} if kup.rollback else kup.host_work }}"),
+    ("precheck", "host_work", "{{ kup.host_work }}"),
+    ("upgrade_guard", "absent", "{{ kup.drains.absent }}"),
+    (
+        "upgrade_plan",
+        "updated",
+        "{{ kup.host_work | dict2items | selectattr('value.is_needed') | map(attribute='key') | list }}",
+    ),
     ("kubectl_drain", "rollback", IS_ROLLBACK),
     ("node_test", "rollback", IS_ROLLBACK),
     ("upgrade_guard", "rollback", IS_ROLLBACK),
@@ -192,7 +200,10 @@ impl Supervisor for RunSupervisor {
         match Change::deserialize(change)? {
             Change::Protection(evidence) => state.protections.record(&evidence),
             // Each host has this change, and only `kup.node` shows it.
-            change @ Change::Images { .. } => state.run.apply(change),
+            change
+            @ (Change::Images { .. } | Change::NodeName { .. } | Change::Rebooted { .. }) => {
+                state.run.apply(change)
+            }
             change => {
                 state.run.apply(change);
                 state.common = None;

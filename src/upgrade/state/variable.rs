@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::RunState;
 use super::node::{self, NodeState, Parameters};
 use super::supervisor::SharedState;
+use crate::inventory::CONTROL_PLANES;
 use crate::template::{self, TemplateError, Value};
 use crate::vars::TaskScope;
 
@@ -37,6 +38,8 @@ struct Conclusions {
     is_rolling_back: bool,
     /// False in a soak, and for a version that the kubelets skip.
     upgrades_kubelets: bool,
+    /// For the keyword `stand_ins`: the control plane nodes once an upgrade or a rollback is planned, and none before.
+    stand_ins: Vec<&'static str>,
 }
 
 impl Conclusions {
@@ -48,6 +51,9 @@ impl Conclusions {
             is_upgrading: plan.is_some_and(|plan| plan.is_needed) && state.rollback.is_none(),
             is_rolling_back: !state.decision.reasons.is_empty(),
             upgrades_kubelets: plan.map(|plan| plan.upgrades_kubelets).or(of_path).unwrap_or(true),
+            stand_ins: Vec::from_iter(
+                (plan.is_some() || state.rollback.is_some()).then_some(CONTROL_PLANES),
+            ),
         }
     }
 }

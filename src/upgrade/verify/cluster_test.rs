@@ -55,7 +55,7 @@ enum State {
 
 #[derive(Default, Serialize, JsonSchema)]
 struct Output {
-    /// With `listed`, the nodes that a run has changed, and that have not passed their test.
+    /// With `listed`, the hosts whose nodes a run has changed, and that have not passed their test.
     untested: Vec<String>,
     /// With `measured`, the measurements by node.
     #[schemars(with = "BTreeMap<String, serde_json::Value>")]
@@ -84,7 +84,7 @@ impl Action for ClusterTest {
             State::Listed => node::marked_for_test(&api).await?,
             _ => node::all(&api).await?,
         };
-        let hosts = cluster::hosts_in(context, "ansible_play_hosts_all");
+        let hosts = context.nodes_in("ansible_play_hosts_all").await;
         nodes.retain(|node| {
             hosts.contains(&node.metadata.name) || self.sample.contains_key(node.name())
         });
@@ -95,7 +95,8 @@ impl Action for ClusterTest {
         match self.state {
             State::Listed => {
                 let due = nodes.iter().filter(|node| node.test_stage().is_some());
-                let untested = due.map(|node| node.name().to_owned()).collect();
+                let untested =
+                    context.known_node_names().hosts(due.map(|node| &node.metadata.name));
                 Ok(Outcome::from_output(&Output { untested, ..Output::default() }))
             }
             State::Measured => measure(choose_sample(ready).map(tester).collect()).await,

@@ -3,6 +3,7 @@
 pub(crate) mod cluster_test;
 pub(crate) mod health;
 pub(crate) mod node_ready;
+pub(super) mod part;
 pub(crate) mod services;
 pub(crate) mod verify_versions;
 pub(crate) mod versions;

@@ -6,9 +6,11 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
+use crate::actions::node_test::Tester;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
+use crate::kubernetes::node_test::Verdicts;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, CollectionPath, Node, node};
 use kup_host::module_utils::args::{Number, Text};
@@ -44,7 +46,7 @@ impl Action for NodeReady {
         let api = cluster::persistent_api(context).await?;
         let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
         let poll = Poll::new(Duration::from_secs(seconds), PAUSE).with_backoff();
-        let (api, name) = (api.with_end(poll.end()), &context.host);
+        let (api, name) = (api.with_end(poll.end()), &context.node_name().await);
         let version = self.kubelet_version.0.trim_start_matches('v');
         let mut first_renewal = None;
         loop {
@@ -62,6 +64,9 @@ impl Action for NodeReady {
             };
             let Some(reason) = reason else { return Ok(Outcome::default()) };
             if poll.has_expired() {
+                let errors = Tester::new(context, &api, name).explain(&Verdicts::default()).await;
+                let reason = format!("{reason}\n{errors}");
+                let reason = reason.trim_end();
                 return Err(Error::failed(format!(
                     "node {name} is not back after {seconds} seconds: {reason}\n\
                      hint: read 'journalctl -u kubelet' on the host"

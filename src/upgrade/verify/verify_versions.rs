@@ -1,5 +1,6 @@
 //! Module `verify_versions`: checks nodes and control plane components after an upgrade or a rollback.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -23,7 +24,7 @@ const PAUSE: Duration = Duration::from_secs(3);
 static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 
 /// Checks that the nodes of the inventory and all control plane components have the expected version and are Ready, and that
-/// no run has left a node cordoned. In check mode, checks nothing.
+/// no run has left a node cordoned. Nodes that `--limit` leaves out do not count. In check mode, checks nothing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct VerifyVersions {
@@ -76,24 +77,31 @@ impl Action for VerifyVersions {
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
         let inventory = &context.session.hosts;
-        let hosts = [inventory.group(CONTROL_PLANES), inventory.group(WORKERS)].concat();
+        let names = context.node_names().await;
+        let all = [inventory.group(CONTROL_PLANES), inventory.group(WORKERS)].concat();
+        let selected: BTreeSet<_> = names.nodes(&inventory.within_limit(all.clone()));
+        let left_out: BTreeSet<_> = &names.nodes::<BTreeSet<_>>(&all) - &selected;
+        let exempt: Vec<_> = names.nodes(&self.any_kubelet.0);
         let query =
             Query::default().with_labels(&format!("component in ({})", STATIC_PODS.join(",")));
         let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
         let poll = Poll::new(Duration::from_secs(seconds), PAUSE).with_backoff();
         loop {
             let mut nodes = node::all(&api).await?;
-            // Other nodes were not changed.
-            nodes.retain(|node| hosts.iter().any(|host| node.name() == *host));
-            let own = match self.expected(&nodes, &context.host) {
+            let own = match self.expected(&nodes, names.node(&context.host)) {
                 Err(_) if context.check => return Ok(Outcome::default()),
                 version => version?,
             };
+            // Other nodes were not changed.
+            nodes.retain(|node| selected.contains(node.name()));
             let kubelet =
                 Some(self.kubelet_version.0.trim_start_matches('v')).filter(|it| !it.is_empty());
             let kubelet = if self.kubelets.0 { kubelet.unwrap_or(&own) } else { "" };
             let waits = poll.elapsed() < NODE_TIME;
-            let pods = api.list(&PODS, &query).await?;
+            let mut pods = api.list(&PODS, &query).await?;
+            pods.retain(|pod| {
+                pod["spec"]["nodeName"].as_str().is_none_or(|node| !left_out.contains(node))
+            });
             let components = components::from_cluster(&[], &pods);
             let emulating =
                 components.iter().find(|it| it.name == "kube-apiserver" && it.emulates.is_some());
@@ -102,7 +110,7 @@ impl Action for VerifyVersions {
                 emulating.filter(|_| self.version.0.is_empty()).map_or(&own, |it| &it.version);
             let problems = nodes.iter().filter_map(|node| too_new(node, emulates?));
             let problems = problems.chain(nodes.iter().filter_map(|node| {
-                let is_exempt = self.any_kubelet.0.iter().any(|name| node.name() == *name);
+                let is_exempt = exempt.contains(&node.metadata.name);
                 let cordon = left_cordoned(node).filter(|_| !(self.rollback.0 && node.is_held()));
                 cordon.or_else(|| node_problem(node, if is_exempt { "" } else { kubelet }, waits))
             }));
@@ -142,6 +150,11 @@ impl VerifyVersions {
 
 /// Returns the problem of a node that a run has not returned to service, or that has failed its test there.
 fn left_cordoned(node: &Node) -> Option<Problem> {
+    if node.is_left_out() {
+        let text =
+            format!("node {}: it is cordoned, because a rollback has left it out", node.name());
+        return Some(Problem { text, may_heal: false });
+    }
     let is_left = node.is_cordoned_by_run() && node.is_cordoned();
     let state = match (is_left, node.test_failure()) {
         (false, None) => return None,

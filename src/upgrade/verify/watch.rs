@@ -78,7 +78,7 @@ async fn read(api: &Api) -> Result<View, ApiError> {
 async fn log(context: &Context, node: &str) -> Option<String> {
     let words = ["journalctl", "-u", "kubelet", "-n", LINES, "--no-pager", "-o", "cat"];
     let arguments = Map::from_iter([("argv".to_owned(), json!(words))]);
-    let remote = cluster::remote(context, node).ok()?;
+    let remote = cluster::remote(context, context.node_names().await.host(node)).ok()?;
     let asked = remote.call(context.request("command", arguments), Vec::new());
     let outcome = tokio::time::timeout(PATIENCE, asked).await.ok()?.ok()?.ok()?;
     outcome.result.get("stdout").and_then(Json::as_str).map(str::to_owned)

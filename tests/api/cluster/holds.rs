@@ -11,6 +11,8 @@ pub(crate) enum Hold {
     WithoutImage,
     /// The pod remains after its deletion.
     Terminating,
+    /// The pod remains until the end of its grace period.
+    GracePeriod,
     /// The pod's containers have exited successfully.
     Finished,
 }

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 
 use super::client::{Client, JSON, MERGE};
 use super::holds::{Hold, Holds};
-use super::nodes::{NODES, now};
+use super::nodes::now;
 use super::{Kind, Pod};
 
 /// Interval between renewals of the Leases, and between retries of failed requests.
@@ -24,16 +24,18 @@ const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 244, 0, 1);
 const STRATEGIC: &str = "application/strategic-merge-patch+json";
 
 /// Starts the kubelets of all nodes. They stop with the client's runtime.
-pub(super) fn start(client: &Client, holds: watch::Receiver<Holds>) {
-    client.runtime.spawn(renew_leases(client.clone()));
+pub(super) fn start(client: &Client, nodes: Vec<String>, holds: watch::Receiver<Holds>) {
+    client.runtime.spawn(renew_leases(client.clone(), nodes));
     let kubelets = Kubelets { client: client.clone(), pods: HashMap::new(), started: 0 };
     client.runtime.spawn(kubelets.run(holds));
 }
 
-async fn renew_leases(client: Client) {
+async fn renew_leases(client: Client, nodes: Vec<String>) {
+    // Many nodes renew theirs as rarely as real kubelets do.
+    let pause = (PERIOD / 3).min(Duration::from_secs(10).div_f64(nodes.len() as f64));
     loop {
-        tokio::time::sleep(PERIOD).await;
-        for node in NODES {
+        for node in &nodes {
+            tokio::time::sleep(pause).await;
             let path = Kind::LEASE.object(&format!("kube-node-lease/{node}"));
             let renewal = json!({"spec": {"renewTime": now()}});
             // The next renewal follows soon.
@@ -180,7 +182,12 @@ impl Change {
         if pod.is_terminating {
             // Only finalizers keep a pod without a grace period.
             let is_removed = pod.object["metadata"]["deletionGracePeriodSeconds"] == 0;
-            return (!is_removed && !holds.has(pod, Hold::Terminating)).then_some(Self::Remove);
+            let end = pod.object["metadata"]["deletionTimestamp"]
+                .as_str()
+                .and_then(|text| text.parse().ok());
+            let is_ending = holds.has(pod, Hold::GracePeriod) && end > Some(jiff::Timestamp::now());
+            return (!is_removed && !is_ending && !holds.has(pod, Hold::Terminating))
+                .then_some(Self::Remove);
         }
 
         let phase = &pod.object["status"]["phase"];

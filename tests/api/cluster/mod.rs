@@ -38,6 +38,8 @@ pub(crate) use proxy::Mode;
 /// A cluster with the control plane node cp1 and the workers w1 and w2. It has no pods at first.
 pub(crate) struct Cluster {
     client: Client,
+    /// The control plane node, and the workers.
+    nodes: Vec<String>,
     holds: watch::Sender<Holds>,
     /// Runs the kubelets and the servers of the test. It is dropped before the control plane.
     runtime: Runtime,
@@ -46,15 +48,21 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub(crate) fn start() -> Self {
+        Self::with_workers(&["w1", "w2"].map(str::to_owned))
+    }
+
+    pub(crate) fn with_workers(workers: &[String]) -> Self {
+        let nodes = [&[nodes::CONTROL_PLANE_NODE.to_owned()], workers].concat();
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime = runtime.expect("cannot start a runtime");
         let mut control_plane = ControlPlane::start();
         let client = Client::new(&control_plane.kubeconfig, runtime.handle());
         control_plane.wait_for_api(&client);
 
-        let mut cluster = Self { client, holds: watch::Sender::default(), runtime, control_plane };
+        let mut cluster =
+            Self { client, nodes, holds: watch::Sender::default(), runtime, control_plane };
         cluster.register_nodes();
-        kubelets::start(&cluster.client, cluster.holds.subscribe());
+        kubelets::start(&cluster.client, cluster.nodes.clone(), cluster.holds.subscribe());
         cluster.control_plane.start_controllers();
         cluster
     }

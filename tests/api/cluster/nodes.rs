@@ -2,11 +2,10 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{Cluster, Kind};
+use super::{Cluster, Hold, Kind};
 use crate::support::versions::old;
 
-/// The control plane node, and the workers.
-pub(super) const NODES: [&str; 3] = ["cp1", "w1", "w2"];
+pub(super) const CONTROL_PLANE_NODE: &str = "cp1";
 /// Annotation in which a run records the previous state of a node that it has cordoned.
 pub(crate) const CORDONED_BEFORE: &str = "kup-play.dev/cordoned-before";
 /// Name of the Lease that is the cluster lock.
@@ -17,7 +16,7 @@ const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 impl Cluster {
     /// Creates the Nodes and their Leases, as kubelets do.
     pub(super) fn register_nodes(&self) {
-        for (index, name) in NODES.into_iter().enumerate() {
+        for (index, name) in self.nodes.iter().enumerate() {
             self.apply(&node(name, &format!("127.0.1.{}", index + 1)));
             self.apply(&json!({
                 "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
@@ -30,6 +29,20 @@ impl Cluster {
     /// Cordons a node, as a user does.
     pub(crate) fn cordon(&self, node: &str) {
         self.patch(Kind::NODE, node, json!({"spec": {"unschedulable": true}}));
+    }
+
+    /// Sets a node's condition Ready.
+    pub(crate) fn set_ready(&self, node: &str, is_ready: bool) {
+        let condition =
+            json!({"type": "Ready", "status": if is_ready { "True" } else { "Unknown" }});
+        self.patch_status(Kind::NODE, node, json!({"conditions": [condition]}));
+    }
+
+    /// Lets a node die, as far as the pods of an app are concerned: they become neither ready nor removed.
+    pub(crate) fn kill(&self, node: &str, app: &str) {
+        self.set_ready(node, false);
+        self.hold_on(node, app, Hold::Unready);
+        self.hold_on(node, app, Hold::Terminating);
     }
 
     /// Returns the names of the cordoned nodes.
@@ -89,7 +102,7 @@ fn node(name: &str, address: &str) -> Json {
             },
         },
     });
-    if name == NODES[0] {
+    if name == CONTROL_PLANE_NODE {
         node["metadata"]["labels"][CONTROL_PLANE] = json!("");
         node["spec"] = json!({"taints": [{"key": CONTROL_PLANE, "effect": "NoSchedule"}]});
     }

@@ -190,7 +190,10 @@ fn maintenance_updates_packages_with_each_package_manager() {
         host.with_updates(manager);
         let output = host.maintain();
         assert!(output.contains("TASK [Drain the node]"), "{manager}: {output}");
-        host.assert_versions("1.34.9");
+        assert!(output.contains("update packages (1)"), "{manager}: {output}");
+        assert!(host.command("rpm -q tool").contains("tool-1.34.9"), "{manager}");
+        // They are neither held nor excluded.
+        host.assert_versions("1.33.13");
         // Without updates, the node stays in service.
         let output = host.maintain();
         assert!(output.contains("changed=0 "), "{manager}: {output}");

@@ -132,7 +132,7 @@ fn keyword(name: &str) -> Json {
         | "debugger"
         | "max_fail_percentage" => text(),
         "when" | "until" | "changed_when" | "failed_when" | "break_when" | "serial" | "tags"
-        | "notify" | "listen" | "hosts" | "collections" => list(text()),
+        | "notify" | "listen" | "hosts" | "stand_ins" | "collections" => list(text()),
         "vars_files" => list(list(text())),
         "vars" | "loop_control" => or_template(json!({"type": ["object", "null"]})),
         "args" | "environment" | "module_defaults" => {

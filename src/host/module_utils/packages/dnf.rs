@@ -8,7 +8,7 @@ use super::rpm::repositories::{self, Repositories};
 use super::transaction::{self, Transaction};
 use super::{
     Address, Available, Change, Installed, KeyQuery, Manual, Order, Package, PackageManager,
-    Source, cache, rpm,
+    PlannedChange, Source, Update, cache, rpm,
 };
 use crate::module_utils::process::Output;
 use crate::module_utils::{Context, Failure, commands};
@@ -88,6 +88,32 @@ impl Dnf {
         rpm::explain(&REASONS, what, output)
     }
 
+    /// Simulates a command for all packages except these, and runs it if it has something to do.
+    fn transact(
+        self,
+        context: &Context,
+        what: &str,
+        command: &[&str],
+        excluded: &[String],
+    ) -> Result<Option<Change>, Failure> {
+        let run = |answer: &str| {
+            let options = rpm::words(&[answer, &format!("--exclude={}", excluded.join(","))]);
+            self.run(context, super::LOCK_TIMEOUT, &[options, rpm::words(command)].concat())
+        };
+        let simulated = run("--assumeno")?;
+        if simulated.success() {
+            return Ok(None);
+        }
+
+        let (is_planned, planned) =
+            (Self::is_aborted(&simulated), planned_changes(&simulated.stdout));
+        let output = if context.check || !is_planned { simulated } else { run("-y")? };
+        if output.success() || context.check && is_planned {
+            return Ok(Some(Change { planned, stdout: output.stdout, note: None }));
+        }
+        Err(Self::explain(what, &output))
+    }
+
     fn query(
         self,
         context: &Context,
@@ -154,6 +180,28 @@ impl Dnf {
         words.extend(rpm::arguments(order.packages, "-"));
         words
     }
+}
+
+/// Parses the table of a transaction, whose rows are indented below a heading such as `Upgrading:`.
+fn planned_changes(table: &str) -> Vec<PlannedChange> {
+    let mut heading = "";
+    let rows = table.lines().filter_map(|line| {
+        let mut words = line.split_whitespace();
+        let name = words.next().filter(|word| *word != "replacing")?;
+        if !line.starts_with(' ') {
+            heading = name.trim_end_matches(':');
+            return None;
+        }
+
+        let version = Some(words.nth(1)?.to_owned());
+        let (from, to) = match heading {
+            "Installing" | "Upgrading" | "Downgrading" => (None, version),
+            "Removing" => (version, None),
+            _ => return None,
+        };
+        Some(PlannedChange { name: name.to_owned(), from, to })
+    });
+    rows.collect()
 }
 
 impl PackageManager for Dnf {
@@ -285,20 +333,14 @@ impl PackageManager for Dnf {
         change(context, "install", order, output)
     }
 
-    fn update(&self, context: &Context) -> Result<Option<Change>, Failure> {
-        let upgrade = |option: &str| {
-            self.run(context, super::LOCK_TIMEOUT, &rpm::words(&[option, "upgrade"]))
-        };
-        let simulated = upgrade("--assumeno")?;
-        if simulated.success() {
-            return Ok(None);
-        }
-        let is_planned = Self::is_aborted(&simulated);
-        let output = if context.check || !is_planned { simulated } else { upgrade("-y")? };
-        if output.success() || context.check && is_planned {
-            return Ok(Some(Change { stdout: output.stdout, ..Change::default() }));
-        }
-        Err(Self::explain("cannot update the packages", &output))
+    fn update(&self, context: &Context, update: &Update) -> Result<Option<Change>, Failure> {
+        let command: &[&str] =
+            if update.only_downloads { &["upgrade", "--downloadonly"] } else { &["upgrade"] };
+        self.transact(context, "cannot update the packages", command, update.excluded)
+    }
+
+    fn remove_unused(&self, context: &Context, kept: &[String]) -> Result<Option<Change>, Failure> {
+        self.transact(context, "cannot remove the unused packages", &["autoremove"], kept)
     }
 
     fn recover(&self, context: &Context) -> Result<(), Failure> {
@@ -443,14 +485,28 @@ mod tests {
         let update = |script: &str, check| {
             let host = FakeHost::new().program("dnf5", script);
             let context = Context { check, ..host.context.clone() };
-            (Dnf::V5.update(&context).expect("update").is_some(), host.log())
+            let update = Update { excluded: &["kubelet".to_owned()], only_downloads: false };
+            (Dnf::V5.update(&context, &update).expect("update").is_some(), host.log())
         };
-        let simulated = "dnf5 --assumeno upgrade".to_owned();
+        let simulated = "dnf5 --assumeno --exclude=kubelet upgrade".to_owned();
         let script = "[ $1 = -y ] || { echo Operation aborted.; exit 1; }";
         assert_eq!(update(script, true), (true, vec![simulated.clone()]));
-        let both = vec![simulated.clone(), "dnf5 -y upgrade".to_owned()];
+        let both = vec![simulated.clone(), "dnf5 -y --exclude=kubelet upgrade".to_owned()];
         assert_eq!(update(script, false), (true, both));
         assert_eq!(update("echo Nothing to do.", false), (false, vec![simulated]));
+    }
+
+    #[test]
+    fn table_of_a_transaction_is_parsed() {
+        let table = "Package Arch Version Repository Size\nUpgrading:\n containerd.io x86_64 2.1.4-1.el9 docker 33 M\n   \
+            replacing containerd.io x86_64 1.7.24-3.el9 docker 9 M\nRemoving unused dependencies:\n old noarch 1-1 @System 1 k\n\n\
+            Transaction Summary:\n Upgrading: 1 package\n";
+
+        let changes = planned_changes(table);
+
+        let changes: Vec<_> =
+            changes.iter().map(|change| (&*change.name, change.to.as_deref())).collect();
+        assert_eq!(changes, [("containerd.io", Some("2.1.4-1.el9")), ("old", None)]);
     }
 
     #[test]

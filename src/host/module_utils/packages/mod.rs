@@ -13,6 +13,7 @@ mod cache;
 mod dnf;
 mod keys;
 mod programs;
+mod reboot;
 mod request;
 mod rpm;
 mod sources;
@@ -30,6 +31,7 @@ use super::{Context, Failure, commands};
 pub use apt::Apt;
 pub use dnf::Dnf;
 pub use keys::{Expiry, Keyring};
+pub use reboot::is_reboot_required;
 pub use request::{Request, State};
 pub use sources::{Address, Source};
 pub use zypper::Zypper;
@@ -38,9 +40,6 @@ pub use zypper::Zypper;
 /// last, because it is also installed next to others.
 static MANAGERS: &[&dyn PackageManager] =
     &[&Dnf::V5, &Dnf::V4, &Zypper, &Apt, &programs::PlainPrograms];
-
-/// Created by packages of Debian and Ubuntu, and by updates of other distributions.
-const REBOOT_REQUIRED: &str = "/var/run/reboot-required";
 
 /// Packages of Kubernetes.
 pub const KUBERNETES: [&str; 3] = ["kubeadm", "kubelet", "kubectl"];
@@ -121,8 +120,17 @@ pub trait PackageManager: Sync {
 
     /// Updates all packages that are not held; in check mode, only looks for updates. Returns `None` if there are none,
     /// or if this manager has no such update.
-    fn update(&self, _: &Context) -> Result<Option<Change>, Failure> {
+    fn update(&self, _: &Context, _: &Update) -> Result<Option<Change>, Failure> {
         Ok(None)
+    }
+
+    /// Removes the packages that were installed for others and that nothing needs any more, except those that match a pattern.
+    /// Returns `None` if there are none.
+    fn remove_unused(&self, _: &Context, _kept: &[String]) -> Result<Option<Change>, Failure> {
+        Err(Failure::new(format!(
+            "cannot remove the unused packages: {} cannot do that",
+            self.name()
+        )))
     }
 
     /// Completes an installation that was interrupted with the whole host. Called before each change.
@@ -254,6 +262,14 @@ pub struct Order<'a> {
     pub lock_timeout: u64,
 }
 
+/// An update of the whole host.
+#[derive(Debug)]
+pub struct Update<'a> {
+    /// Patterns of the packages that stay as they are, even if they are not held.
+    pub excluded: &'a [String],
+    pub only_downloads: bool,
+}
+
 /// A package at an exact version.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Package {
@@ -327,14 +343,6 @@ pub fn program(
     std::fs::create_dir_all(&directory)
         .map_err(|error| super::files::cannot("create", &directory, &error))?;
     manager.unpack(context, &package, &directory)
-}
-
-/// Returns whether the host has to be rebooted to use all installed packages.
-pub fn is_reboot_required(context: &Context) -> Result<bool, Failure> {
-    if Path::new(REBOOT_REQUIRED).exists() {
-        return Ok(true);
-    }
-    of_host(context).map_or(Ok(false), |manager| manager.is_reboot_required(context))
 }
 
 /// Returns the paths with which a package may have installed this program: `/bin` can be a link to `/usr/bin`, and the

@@ -6,10 +6,10 @@ use super::rpm::repositories::{self, Repositories};
 use super::transaction::{self, Transaction};
 use super::{
     Address, Available, Change, Installed, Manual, Order, Package, PackageManager, PlannedChange,
-    Source, cache, rpm,
+    Source, Update, cache, rpm,
 };
 use crate::module_utils::process::Output;
-use crate::module_utils::{Context, Failure, commands};
+use crate::module_utils::{Context, Failure, commands, glob};
 
 const REPOSITORIES: &str = "etc/zypp/repos.d";
 
@@ -224,21 +224,49 @@ impl PackageManager for Zypper {
         change(context, order, false)
     }
 
-    fn update(&self, context: &Context) -> Result<Option<Change>, Failure> {
-        let update = |options: &[&str]| {
-            let words = [&["--non-interactive", "update"], options].concat();
-            let output = Zypper::run(context, super::LOCK_TIMEOUT, &rpm::words(&words))?;
+    /// zypper has no option to leave packages out, so it gets the names of the others.
+    fn update(&self, context: &Context, update: &Update) -> Result<Option<Change>, Failure> {
+        let run = |options: &[&str], names: &[String]| {
+            let words = rpm::words(&[&["--non-interactive"], options].concat());
+            let output = Zypper::run(context, super::LOCK_TIMEOUT, &[&words, names].concat())?;
             let note = note(&output);
             if output.success() || note.is_some() {
-                return Ok(Change { stdout: output.stdout, note, ..Change::default() });
+                return Ok(Change {
+                    planned: Zypper::changes(&output.stdout),
+                    stdout: output.stdout,
+                    note,
+                });
             }
             Err(rpm::explain(&REASONS, "cannot update the packages", &output))
         };
-        let simulated = update(&["--dry-run"])?;
-        if simulated.stdout.contains("Nothing to do.") {
-            return Ok(None);
+        let simulate = |names: &[String]| run(&["--xmlout", "update", "--dry-run"], names);
+        let is_excluded = |change: &&PlannedChange| {
+            update.excluded.iter().any(|pattern| glob::matches(pattern, &change.name))
+        };
+
+        let mut simulated = simulate(&[])?;
+        let others = simulated.planned.iter().filter(|change| !is_excluded(change));
+        let updated = others.filter(|change| change.from.is_some() && change.to.is_some());
+        let mut names: Vec<_> = updated.map(|change| change.name.clone()).collect();
+        match simulated.planned.iter().find(is_excluded) {
+            None if simulated.planned.is_empty() => return Ok(None),
+            None => names.clear(),
+            Some(_) if names.is_empty() => return Ok(None),
+            Some(_) => simulated = simulate(&names)?,
         }
-        if context.check { Ok(Some(simulated)) } else { update(&[]).map(Some) }
+        if let Some(PlannedChange { name, .. }) = simulated.planned.iter().find(is_excluded) {
+            return Err(Failure::new(format!(
+                "cannot update the packages: another one needs a change of {name}, which is left out\n\
+                 hint: run zypper addlock {name}"
+            )));
+        }
+
+        if context.check {
+            return Ok(Some(simulated));
+        }
+        let options: &[&str] =
+            if update.only_downloads { &["update", "--download-only"] } else { &["update"] };
+        Ok(Some(Change { planned: simulated.planned, ..run(options, &names)? }))
     }
 
     fn recover(&self, context: &Context) -> Result<(), Failure> {

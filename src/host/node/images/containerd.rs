@@ -1,12 +1,72 @@
-//! The configuration of containerd, as far as it concerns images.
+//! The version and the configuration of containerd.
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
 
 use crate::module_utils::{Context, commands, processes};
 
+pub(crate) const CONFIGURATION: &str = "/etc/containerd/config.toml";
+/// Settings that containerd 2 does not have.
+const REMOVED: [(&str, &str); 4] = [
+    ("runtime_type", "io.containerd.runtime.v1.linux"),
+    ("runtime_type", "io.containerd.runc.v1"),
+    ("snapshotter", "aufs"),
+    ("systemd_cgroup", "true"),
+];
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// Default directory of containerd 2 for its mirrors.
 const HOSTS: &str = "/etc/containerd/certs.d";
+
+/// The features in use that other versions of containerd lack, or get wrong.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Usage {
+    /// None on a host without containerd.
+    pub version: Option<String>,
+    /// Its own warnings.
+    pub deprecations: Vec<String>,
+    /// Settings that version 2 does not have.
+    pub removed: Vec<String>,
+    /// Whether mirrors are in the configuration itself.
+    pub has_inline_mirrors: bool,
+    /// Whether `config_path` has several directories.
+    pub has_several_directories: bool,
+}
+
+impl Usage {
+    pub(crate) fn read(context: &Context) -> Self {
+        // A dump also has the defaults, which change with the version.
+        let own = Containerd(fs::read_to_string(CONFIGURATION).unwrap_or_default());
+        Self { version: version(context), deprecations: deprecations(context), ..own.usage() }
+    }
+}
+
+/// Returns the version of the installed program.
+pub(crate) fn version(context: &Context) -> Option<String> {
+    let output = commands::must(context, "containerd", ["--version"]).ok()?;
+    Some(output.split_whitespace().nth(2)?.trim_start_matches('v').to_owned())
+}
+
+/// Returns what containerd says about the host's use of features that later versions lack. Versions before 1.6.27 and 1.7.12
+/// do not tell.
+pub(crate) fn deprecations(context: &Context) -> Vec<String> {
+    let ctr = commands::command(context, "ctr");
+    let words = ["deprecations", "list", "--format", "json"];
+    let output = ctr.and_then(|ctr| ctr.args(words).timeout(TIMEOUT).run());
+    output.map(|output| messages(&output.stdout)).unwrap_or_default()
+}
+
+fn messages(text: &str) -> Vec<String> {
+    #[derive(Deserialize)]
+    struct Warning {
+        message: String,
+    }
+
+    let warnings: Vec<Warning> = serde_json::from_str(text).unwrap_or_default();
+    warnings.into_iter().map(|warning| warning.message).collect()
+}
 
 /// The output of `containerd config dump`.
 pub(crate) struct Containerd(String);
@@ -33,6 +93,25 @@ impl Containerd {
     pub(super) fn hosts_directory(&self) -> Option<&str> {
         let paths = self.values("config_path").flat_map(|value| value.split(':'));
         paths.chain([HOSTS]).find(|path| Path::new(path).is_dir())
+    }
+
+    fn has_inline_mirrors(&self) -> bool {
+        self.0.lines().any(|line| line.trim_start().starts_with('[') && line.contains(".mirrors."))
+    }
+
+    pub(crate) fn has_mirrors(&self) -> bool {
+        self.has_inline_mirrors() || self.hosts_directory().is_some()
+    }
+
+    fn usage(&self) -> Usage {
+        let removed =
+            REMOVED.iter().filter(|(key, value)| self.values(key).any(|own| own == *value));
+        Usage {
+            removed: removed.map(|(key, value)| format!("{key} = {value}")).collect(),
+            has_inline_mirrors: self.has_inline_mirrors(),
+            has_several_directories: self.values("config_path").any(|value| value.contains(':')),
+            ..Usage::default()
+        }
     }
 
     /// Returns whether it has credentials of its own for any registry.
@@ -70,5 +149,16 @@ mod tests {
         {
             assert_eq!(Containerd(dump.to_owned()).sandbox_image(), Some("pause:3"), "{dump}");
         }
+    }
+
+    #[test]
+    fn usage_is_read_from_settings_and_warnings() {
+        let text = "[plugins.cri.registry.mirrors.\"docker.io\"]\n  snapshotter = \"aufs\"\n  # systemd_cgroup = true";
+        let usage = Containerd(text.to_owned()).usage();
+        assert!(usage.has_inline_mirrors && !usage.has_several_directories);
+        assert_eq!(usage.removed, ["snapshotter = aufs"]);
+
+        assert_eq!(messages(r#"[{"id": "a", "message": "The property"}]"#), ["The property"]);
+        assert!(messages("").is_empty());
     }
 }

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use super::certificate::Parsed;
-use super::{layout, tree};
+use super::{flags, layout, tree};
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, processes};
 use crate::version::Version;
@@ -23,6 +23,22 @@ const DELAYS_PODS: u32 = 22;
 pub(crate) fn configuration() -> Json {
     let text = fs::read_to_string(layout::KUBELET_CONFIGURATION).unwrap_or_default();
     tree::read(&text).unwrap_or_default()
+}
+
+/// Files in which packages and kubeadm set the kubelet's flags.
+const KUBELET_FLAGS: [&str; 3] =
+    ["/etc/default/kubelet", "/etc/sysconfig/kubelet", "/var/lib/kubelet/kubeadm-flags.env"];
+
+/// Returns whether the kubelet refuses to start with swap, which is its default unless its
+/// configuration or a flag disables it.
+pub(crate) fn fail_swap_on() -> bool {
+    let lets_it =
+        |line: &str| !line.trim_start().starts_with('#') && line.contains("--fail-swap-on=false");
+    let allows = |path: &&str| fs::read_to_string(path).is_ok_and(|t| t.lines().any(lets_it));
+    if KUBELET_FLAGS.iter().any(allows) {
+        return false;
+    }
+    configuration().get("failSwapOn").and_then(Json::as_bool).unwrap_or(true)
 }
 
 /// Returns whether a kubelet from 1.35 on refuses version 1 of control groups.
@@ -44,13 +60,23 @@ pub(crate) fn arguments() -> Vec<String> {
 /// Returns the name of the node: that in the kubelet's certificate, from where an upgrade takes it, or else that of its
 /// member of etcd, or else that of the host.
 pub(crate) fn node_name(etcd_member: Option<&str>) -> String {
-    let certificate = Parsed::read(Path::new(CLIENT_CERTIFICATE));
-    let name =
-        certificate.as_ref().and_then(|parsed| parsed.common_name.strip_prefix("system:node:"));
-    match name.or(etcd_member) {
-        Some(name) => name.to_owned(),
-        None => rustix::system::uname().nodename().to_string_lossy().to_lowercase(),
-    }
+    certified_name().or_else(|| etcd_member.map(str::to_owned)).unwrap_or_else(host_name)
+}
+
+/// Returns the name under which the kubelet has registered; None on a host that has not joined a cluster.
+pub(crate) fn registered_name() -> Option<String> {
+    let overridden = || flags::last_value(&arguments(), "hostname-override").map(str::to_lowercase);
+    let has_joined = Path::new(layout::KUBELET_CONF).exists();
+    has_joined.then(|| certified_name().or_else(overridden).unwrap_or_else(host_name))
+}
+
+fn certified_name() -> Option<String> {
+    let certificate = Parsed::read(Path::new(CLIENT_CERTIFICATE))?;
+    certificate.common_name.strip_prefix("system:node:").map(str::to_owned)
+}
+
+fn host_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().to_lowercase()
 }
 
 /// Returns the version of the installed kubelet, which need not be the one that runs.

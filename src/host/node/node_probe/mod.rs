@@ -11,10 +11,9 @@ use serde::{Deserialize, Serialize};
 pub use self::network::{Answers, Targets};
 use super::images;
 use crate::module_utils::{
-    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, kernels,
 };
 
-const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 const FORWARDING: [&str; 2] =
     ["/proc/sys/net/ipv4/ip_forward", "/proc/sys/net/ipv6/conf/all/forwarding"];
 
@@ -84,11 +83,9 @@ impl Module for NodeProbe {
                 Outcome::from_output(&PauseImage { image: images::pause(context) })
             }
             Question::Kernel => {
-                let id = fs::read_to_string(BOOT_ID)
-                    .map_err(|error| Failure::new(format!("cannot read {BOOT_ID}: {error}")))?;
                 let is_on = |path| fs::read_to_string(path).is_ok_and(|value| value.trim() != "0");
                 let forwards = FORWARDING.into_iter().any(is_on);
-                Outcome::from_output(&Kernel { boot_id: id.trim().to_owned(), forwards })
+                Outcome::from_output(&Kernel { boot_id: kernels::boot_id()?, forwards })
             }
             Question::Network(targets) => Outcome::from_output(&network::probe(&targets)?),
             Question::Errors => Outcome::from_output(&Errors { lines: journal::errors(context) }),

@@ -15,6 +15,8 @@ pub struct Facts {
     pub clock: f64,
     /// Duration of the collection in seconds.
     pub took: f64,
+    /// Name of the kubelet's node.
+    pub node: Option<String>,
     /// Swap devices and files in use.
     pub swap: Vec<String>,
     /// Set if the kubelet refuses to start while swap is enabled.

@@ -3,7 +3,6 @@
 
 mod facts;
 mod packages;
-mod runtime;
 mod system;
 
 use std::collections::BTreeMap;
@@ -75,8 +74,9 @@ impl Module for PrecheckHost {
         let facts = Facts {
             versions: versions.ok(),
             clock,
+            node: kubelet::registered_name(),
             swap: system::swap(),
-            fail_swap_on: system::fail_swap_on(),
+            fail_swap_on: kubelet::fail_swap_on(),
             cgroup_v1: !Path::new("/sys/fs/cgroup/cgroup.controllers").exists(),
             fail_cgroup_v1: kubelet::fail_cgroup_v1(),
             options: options::all(Path::new("/")),
@@ -91,7 +91,7 @@ impl Module for PrecheckHost {
             lacks_restore_program: LocalMember::from_manifest(Root::HOST)
                 .is_some_and(|member| !etcd::tool::has_candidates(context, &member.image)),
             images: images::all(context),
-            runtime_deprecations: runtime::deprecations(context),
+            runtime_deprecations: images::containerd::deprecations(context),
             refused_images: BTreeMap::new(),
             kubelet_may_pull: images::pull::kubelet_may_pull(context),
             unread,

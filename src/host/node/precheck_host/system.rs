@@ -23,22 +23,6 @@ fn swaps(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// Files in which packages and kubeadm set the kubelet's flags.
-const KUBELET_FLAGS: [&str; 3] =
-    ["/etc/default/kubelet", "/etc/sysconfig/kubelet", "/var/lib/kubelet/kubeadm-flags.env"];
-
-/// Returns whether the kubelet refuses to start with swap, which is its default unless its
-/// configuration or a flag disables it.
-pub(super) fn fail_swap_on() -> bool {
-    let lets_it =
-        |line: &str| !line.trim_start().starts_with('#') && line.contains("--fail-swap-on=false");
-    let allows = |path: &&str| fs::read_to_string(path).is_ok_and(|t| t.lines().any(lets_it));
-    if KUBELET_FLAGS.iter().any(allows) {
-        return false;
-    }
-    kubelet::configuration().get("failSwapOn").and_then(Json::as_bool).unwrap_or(true)
-}
-
 /// Returns the server in the kubelet's kubeconfig.
 pub(super) fn kubelet_server() -> Option<String> {
     Kubeconfig::server(Path::new(layout::KUBELET_CONF))

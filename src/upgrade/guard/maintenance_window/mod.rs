@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use self::window::{State, Window};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, stop,
 };
 use kup_host::module_utils::Quirks;
 use kup_host::module_utils::args::{Flag, Text, TextList};
@@ -83,6 +83,11 @@ impl Action for MaintenanceWindow {
                 context.urgent(format!("{msg}; {} {nodes} left: {}", left.len(), left.join(", ")));
                 is_told = true;
             }
+            stop::if_requested(
+                context,
+                &cluster::hosts_in(context, "ansible_play_batch").join(", "),
+            )
+            .await?;
             let seconds = now.duration_until(opens).as_secs_f64().max(1.0);
             tokio::time::sleep(Duration::from_secs_f64(seconds).min(PAUSE)).await;
         }

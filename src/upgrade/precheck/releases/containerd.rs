@@ -15,6 +15,12 @@ pub(crate) const WITH_CRI_V1: Version = Version { major: 1, minor: 6, patch: 0 }
 pub(crate) const NEEDS_RUNTIME_CONFIG: u32 = 38;
 pub(crate) const WITH_RUNTIME_CONFIG: Version = Version { major: 2, minor: 0, patch: 0 };
 
+/// Versions that do not load the kubelet's plugin if the configuration has `registry.mirrors` (containerd/containerd#12612).
+pub(crate) const REFUSE_MIRRORS: [Version; 2] =
+    [Version { major: 2, minor: 2, patch: 0 }, Version { major: 2, minor: 2, patch: 1 }];
+/// Version that ignores a `config_path` with several directories (containerd/containerd#12636).
+pub(crate) const IGNORES_DIRECTORIES: Version = Version { major: 2, minor: 2, patch: 0 };
+
 /// Supported upgrades that are not to the next minor version of the same major version: to 2.0, and from one LTS
 /// version to the next.
 const FURTHER: [((u32, u32), (u32, u32)); 3] =

@@ -70,7 +70,7 @@ pub(super) async fn complete(settings: &Settings) -> Result<(), Error> {
 
 /// Replaces the pod on the task's host, if it has one, and waits until the next one runs.
 pub(super) async fn restart(context: &Context, api: &Api, limit: Duration) -> Result<(), Error> {
-    let on_node = field_is("spec.nodeName", &context.host)?;
+    let on_node = field_is("spec.nodeName", &context.node_name().await)?;
     let query = Query::default().with_labels("k8s-app=kube-proxy").with("fieldSelector", &on_node);
     let old = api.list(&PODS, &query).await?;
     for pod in &old {

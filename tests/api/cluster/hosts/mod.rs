@@ -4,6 +4,7 @@
 mod agent;
 mod modules;
 mod objects;
+mod system;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,8 +16,9 @@ use kup_host::module_utils::{Failure, Reply};
 
 use self::modules::Files;
 use self::objects::Objects;
+use self::system::System;
 use super::Cluster;
-use super::nodes::NODES;
+use super::nodes::CONTROL_PLANE_NODE;
 use crate::support::test::Test;
 use crate::support::versions::{new, old};
 
@@ -24,6 +26,7 @@ use crate::support::versions::{new, old};
 #[derive(Clone)]
 pub(crate) struct Hosts {
     script: Arc<Mutex<Script>>,
+    names: Vec<String>,
     port: u16,
 }
 
@@ -32,6 +35,8 @@ type NetworkFault = fn(&str, &BTreeMap<String, Host>) -> bool;
 
 struct Script {
     hosts: BTreeMap<String, Host>,
+    /// Versions in the package repositories.
+    offered: Vec<String>,
     calls: Vec<Call>,
     /// The call that fails, until it has.
     fault: Option<Call>,
@@ -53,6 +58,7 @@ pub(crate) struct Host {
     /// Static pods of Kubernetes; only on the control plane node.
     pub(crate) components: BTreeMap<String, String>,
     pub(crate) is_saved: bool,
+    pub(crate) system: System,
 }
 
 /// A call of a module, which is the same in each run.
@@ -67,12 +73,14 @@ pub(crate) struct Call {
 impl Host {
     fn new(name: &str, version: &str) -> Self {
         let with_version = |name: &&str| ((*name).to_owned(), version.to_owned());
-        let components = kup_host::node::layout::COMPONENTS.iter().filter(|_| name == NODES[0]);
+        let components =
+            kup_host::node::layout::COMPONENTS.iter().filter(|_| name == CONTROL_PLANE_NODE);
         Self {
             packages: ["kubeadm", "kubelet", "kubectl"].iter().map(with_version).collect(),
             kubelet: version.to_owned(),
             components: components.map(with_version).collect(),
             is_saved: false,
+            system: System::default(),
         }
     }
 }
@@ -87,6 +95,7 @@ impl Cluster {
     pub(crate) fn hosts(&self) -> Hosts {
         let script = Arc::new(Mutex::new(Script {
             hosts: BTreeMap::new(),
+            offered: vec![number(new()).to_owned()],
             calls: Vec::new(),
             fault: None,
             has_no_network: |_, _| false,
@@ -98,7 +107,7 @@ impl Cluster {
         let shared = script.clone();
         let port = agent::serve(move |host, request| lock(&shared).answer(host, request));
 
-        let hosts = Hosts { script, port };
+        let hosts = Hosts { script, names: self.nodes.clone(), port };
         hosts.reset();
         hosts
     }
@@ -116,10 +125,14 @@ impl Hosts {
         fs::set_permissions(&sudo, fs::Permissions::from_mode(0o755))
             .expect("cannot change a mode");
 
-        let [cp1, w1, w2] =
-            NODES.map(|name| format!("{name} ansible_become_flags='{name} {}'", self.port));
+        let lines = self
+            .names
+            .iter()
+            .map(|name| format!("{name} ansible_become_flags='{name} {}'", self.port));
+        let lines: Vec<_> = lines.collect();
+        let (cp1, workers) = (&lines[0], lines[1..].join("\n"));
         let inventory = format!(
-            "[kube_control_plane]\n{cp1}\n[kube_node]\n{w1}\n{w2}\n\
+            "[kube_control_plane]\n{cp1}\n[kube_node]\n{workers}\n\
              [all:vars]\nansible_connection=local\nansible_become_exe={}\n",
             sudo.display()
         );
@@ -131,7 +144,7 @@ impl Hosts {
         let mut script = lock(&self.script);
         script.calls.clear();
         script.objects.set_configured_version(number(old()));
-        for name in NODES {
+        for name in &self.names {
             script.set(name, Host::new(name, number(old())));
         }
     }
@@ -142,6 +155,15 @@ impl Hosts {
         let mut host = script.hosts[name].clone();
         change(&mut host);
         script.set(name, host);
+    }
+
+    pub(crate) fn host(&self, name: &str) -> Host {
+        lock(&self.script).hosts[name].clone()
+    }
+
+    /// Adds a version to the package repositories.
+    pub(crate) fn offer(&self, version: &str) {
+        lock(&self.script).offered.push(version.to_owned());
     }
 
     /// Lets a call fail once.
@@ -174,7 +196,12 @@ impl Hosts {
 
     pub(crate) fn is_upgraded(&self) -> bool {
         lock(&self.script).hosts.iter().all(|(name, host)| {
-            *host == Host { is_saved: host.is_saved, ..Host::new(name, number(new())) }
+            *host
+                == Host {
+                    is_saved: host.is_saved,
+                    system: host.system.clone(),
+                    ..Host::new(name, number(new()))
+                }
         })
     }
 

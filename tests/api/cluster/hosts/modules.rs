@@ -13,8 +13,7 @@ use sha1::Sha1;
 use sha2::Sha256;
 use tempfile::TempDir;
 
-use super::{Host, Script, number};
-use crate::support::versions::new;
+use super::{Host, Script, System, number};
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::files::digest_of;
 use kup_host::module_utils::{Failure, Milestone, Outcome, Reply};
@@ -79,7 +78,10 @@ impl Script {
                 json!({"archive": self.files.archive(), "version": host.kubelet, "packages": host.packages})
             }
             ("node_probe", _) => self.probe(name, &arguments["question"]),
-            (module, _) => self.read(host, module, &arguments)?,
+            ("host_updates", Some(state)) => {
+                host.system.update(state, self.objects.is_cordoned(name))
+            }
+            (module, _) => self.read(name, host, module, &arguments)?,
         };
 
         let Json::Object(result) = result else { panic!("not a mapping: {result}") };
@@ -98,13 +100,21 @@ impl Script {
     }
 
     /// Returns the result of a module that changes no version.
-    fn read(&self, host: &Host, module: &str, arguments: &Json) -> Result<Json, Failure> {
+    fn read(
+        &self,
+        name: &str,
+        host: &Host,
+        module: &str,
+        arguments: &Json,
+    ) -> Result<Json, Failure> {
         Ok(match module {
-            "precheck_host" => json!(facts(host)),
+            "precheck_host" => json!(Facts { node: Some(name.to_owned()), ..facts(host) }),
+            "boot_host" => json!({"obstacles": host.system.obstacles}),
+            "containerd_change" => System::containerd(),
             "host_state" => json!(Listed { versions: versions(host), ..Listed::default() }),
-            "kube_versions" => json!({"versions": [number(new())], "errors": {}}),
+            "kube_versions" => json!({"versions": self.offered, "errors": {}}),
             "kube_images" => json!({"images": ["pause:3.10"]}),
-            "kubelet_status" => json!({"seconds": 3600}),
+            "kubelet_status" => json!({"seconds": 3600, "node": name}),
             "etcd_status" => json!({"etcd": etcd(host), "member": etcd(host).map(|_| json!({}))}),
             "edits_host" if arguments["state"] == "compared" => {
                 json!({"answer": Survey::default()})

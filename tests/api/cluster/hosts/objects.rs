@@ -4,7 +4,7 @@ use http::Method;
 use serde_json::{Value as Json, json};
 
 use super::super::client::{Client, MERGE};
-use super::super::nodes::NODES;
+use super::super::nodes::CONTROL_PLANE_NODE;
 use super::super::{Cluster, Kind};
 use super::Host;
 use kup_host::node::layout::COMPONENTS;
@@ -32,14 +32,14 @@ impl Objects {
             cluster.apply(&json!({
                 "apiVersion": "v1", "kind": "Pod",
                 "metadata": {
-                    "namespace": "kube-system", "name": format!("{component}-{}", NODES[0]),
+                    "namespace": "kube-system", "name": format!("{component}-{CONTROL_PLANE_NODE}"),
                     "labels": {"component": component, "tier": "control-plane"},
                     "annotations": {
                         "kubernetes.io/config.mirror": "scripted",
                         ENDPOINT: server.trim_start_matches("https://"),
                     },
                 },
-                "spec": {"nodeName": NODES[0], "containers": [{"name": component, "image": component}]},
+                "spec": {"nodeName": CONTROL_PLANE_NODE, "containers": [{"name": component, "image": component}]},
             }));
         }
         Self(cluster.client.clone())

@@ -3,13 +3,14 @@
 mod keys;
 mod prepared;
 mod sources;
+mod updates;
 
 use std::path::{Path, PathBuf};
 
 use super::transaction::{self, Transaction};
 use super::{
     Address, Available, Change, Installed, KeyQuery, Keyring, Manual, Order, Package,
-    PackageManager, Source, cache, program_paths,
+    PackageManager, Source, Update, cache, program_paths,
 };
 use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, commands, dpkg};
@@ -127,25 +128,12 @@ impl PackageManager for Apt {
         installed?.map_or_else(|| install_with_apt(context, order), Ok)
     }
 
-    fn update(&self, context: &Context) -> Result<Option<Change>, Failure> {
-        let upgrade = |option: Option<&str>| {
-            let command = || {
-                let upgrade =
-                    dpkg::apt_get(context).args(option).args(["upgrade", "--with-new-pkgs"]);
-                if option.is_some() { upgrade } else { upgrade.uninterrupted() }
-            };
-            let output = dpkg::retry_while_locked(dpkg::LOCK_TIMEOUT, command)?;
-            let what = "cannot update the packages";
-            if output.success() { Ok(output.stdout) } else { Err(dpkg::explain(what, &output)) }
-        };
-        let simulated = upgrade(Some("-s"))?;
-        let planned = dpkg::planned_changes(&simulated);
-        // Packages of an interrupted installation still have to be configured.
-        if planned.is_empty() && !dpkg::has_unfinished(&simulated) {
-            return Ok(None);
-        }
-        let stdout = if context.check { simulated } else { upgrade(None)? };
-        Ok(Some(Change { planned, stdout, ..Change::default() }))
+    fn update(&self, context: &Context, update: &Update) -> Result<Option<Change>, Failure> {
+        updates::update(context, update)
+    }
+
+    fn remove_unused(&self, context: &Context, kept: &[String]) -> Result<Option<Change>, Failure> {
+        updates::remove_unused(context, kept)
     }
 
     fn recover(&self, context: &Context) -> Result<(), Failure> {

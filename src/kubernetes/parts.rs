@@ -1,0 +1,33 @@
+//! The record of an upgrade in parts. It is in the cluster, so that the next part can run on any machine.
+
+use serde_json::json;
+
+use super::data_format::{self, FORMAT_ANNOTATION};
+use super::{Api, ApiError, ObjectPath};
+use kup_host::version::Version;
+
+static RECORD: ObjectPath =
+    ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kup-play-upgrade");
+
+/// Returns the version of an upgrade of which a part was completed.
+pub async fn begun(api: &Api) -> Result<Option<Version>, ApiError> {
+    let Some(record) = api.get_opt(&RECORD).await? else { return Ok(None) };
+    data_format::check(&record)?;
+    Ok(record["data"]["version"].as_str().and_then(Version::parse))
+}
+
+pub async fn record(api: &Api, version: Version) -> Result<(), ApiError> {
+    let metadata = json!({
+        "name": "kup-play-upgrade",
+        "namespace": "kube-system",
+        "annotations": {FORMAT_ANNOTATION: data_format::version()},
+    });
+    let data = json!({"version": version.to_string()});
+    let record =
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data});
+    api.apply(&RECORD, &record, false).await.map(drop)
+}
+
+pub async fn forget(api: &Api) -> Result<(), ApiError> {
+    api.delete(&RECORD, &json!({})).await.map(drop)
+}

@@ -1,0 +1,94 @@
+//! Module `proxy_rollout`: completes the rollout of kube-proxy, also if a node is dead.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use super::addons::{PROXY, proxy_problem};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+};
+use crate::kubernetes::poll::Poll;
+use crate::kubernetes::{Api, ApiError, CollectionPath, Node, Pod, Query, node};
+use kup_host::module_utils::args::Number;
+
+static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Waits until kube-proxy is rolled out on all nodes that are Ready. The pod of a dead node stops the DaemonSet's own rollout,
+/// so the task then replaces the others, one at a time. In check mode, does nothing.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ProxyRollout {
+    /// Seconds to wait without any progress.
+    timeout: Number,
+}
+
+impl Action for ProxyRollout {
+    const DECLARATION: Declaration = Declaration::new(
+        "proxy_rollout",
+        Repeat::Converges,
+        Locking::Takes,
+        ClusterEffect::Changes,
+    )
+    .step();
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let api = cluster::api(context).await?;
+        let mut poll = Poll::from_seconds(self.timeout.0, PAUSE);
+        let mut states = BTreeSet::new();
+
+        while !context.check
+            && let Some(state) = advance(&api).await?
+        {
+            if states.insert(state.clone()) {
+                poll = Poll::from_seconds(self.timeout.0, PAUSE);
+            } else if poll.has_expired() {
+                return Err(Error::failed(format!("cannot complete the rollout: {state}")));
+            }
+            context.progress(state);
+            poll.pause().await;
+        }
+        Ok(Outcome::default())
+    }
+}
+
+/// Replaces the next pod if the DaemonSet cannot. Returns the state of the rollout, unless it is complete.
+async fn advance(api: &Api) -> Result<Option<String>, ApiError> {
+    let Some(set) = api.get_opt(&PROXY).await? else { return Ok(None) };
+    let nodes = node::all(api).await?;
+    let dead: Vec<_> = nodes.iter().filter(|node| !node.is_ready()).map(Node::name).collect();
+    let problem = proxy_problem(&set, dead.len().try_into().unwrap_or(0));
+    if dead.is_empty() || problem.is_some() || set["spec"]["updateStrategy"]["type"] == "OnDelete" {
+        return Ok(problem);
+    }
+
+    let mut pods: Vec<Pod> =
+        api.list_as(&PODS, &Query::default().with_labels("k8s-app=kube-proxy")).await?;
+    pods.retain(|pod| !dead.contains(&pod.spec.node_name.as_str()));
+    // The status of the DaemonSet can still count the pod that was just deleted.
+    let wanted = set["status"]["desiredNumberScheduled"].as_u64().unwrap_or(0);
+    let available = pods.iter().filter(|pod| pod.is_available()).count();
+    if available < pods.len() || ((available + dead.len()) as u64) < wanted {
+        return Ok(Some(format!("kube-proxy is ready on {available} of {wanted} nodes")));
+    }
+
+    let Some(next) = pods.iter().find(|pod| is_outdated(pod, &set)) else { return Ok(None) };
+    api.delete(&PODS.object(&next.metadata.name)?, &json!({})).await?;
+    Ok(Some(format!("kube-proxy is replaced on {}", next.spec.node_name)))
+}
+
+fn is_outdated(pod: &Pod, set: &Json) -> bool {
+    let image = set["spec"]["template"]["spec"]["containers"][0]["image"].as_str();
+    let generation = &set["metadata"]["annotations"]["deprecated.daemonset.template.generation"];
+
+    // A webhook can change the image of a new pod, and a rollback the generation of an unchanged template.
+    pod.spec.containers.first().map(|container| container.image.as_str()) != image
+        && pod.metadata.labels["pod-template-generation"] != *generation
+}

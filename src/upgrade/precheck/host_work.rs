@@ -1,0 +1,210 @@
+//! Module `host_work`: plans what happens to a host's operating system while its node is drained.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::action::containerd_version;
+use super::finding::{Finding, Id, few};
+use super::{boot, runtime};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
+};
+use kup_host::module_utils::args::{Flag, Text, TextList};
+use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::node::containerd_change::ContainerdChange;
+use kup_host::node::host_updates::{CONTAINERD, HostUpdates, Updates};
+use kup_host::version::Version;
+
+/// Looks for the updates of the task's host, and for the reasons why its node would not work with a new containerd or after a
+/// reboot. `precheck` and `drain_plan` report those. Changes only the package lists.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PlanHostWork {
+    /// The task belongs to an upgrade, which drains a node for its kubelet. Default: false.
+    #[serde(default)]
+    upgrade: Flag,
+    /// Whether the upgrade also updates the host. Default: false.
+    #[serde(default)]
+    update_hosts: Flag,
+    /// Whether packages are updated. Default: true.
+    #[serde(default = "Flag::yes")]
+    packages: Flag,
+    /// Patterns of packages that are left out, as in `host_updates`. Default: none.
+    #[serde(default)]
+    exclude: TextList,
+    /// Occasions for a reboot. Default: `required`.
+    #[serde(default)]
+    reboot: RebootPolicy,
+    /// The user's file of tasks for the drained node. Default: none.
+    #[serde(default)]
+    tasks: Text,
+    /// Version of containerd that the upgrade installs. Default: none.
+    #[serde(default)]
+    containerd_version: Text,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum RebootPolicy {
+    #[default]
+    Required,
+    Always,
+    Never,
+}
+
+impl RebootPolicy {
+    pub(crate) fn reboots(self, is_required: bool) -> bool {
+        self == Self::Always || self == Self::Required && is_required
+    }
+}
+
+/// The work on a host's operating system.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct HostWork {
+    /// Whether the settings for updates and reboots apply to the host.
+    pub is_enabled: bool,
+    /// Whether its node has to be drained for this work.
+    pub is_needed: bool,
+    /// Description of the work, such as `update packages (12, with kernel 6.1.0-28-amd64), reboot`.
+    pub summary: String,
+    /// Patterns of the packages that the updates leave out.
+    pub exclude: Vec<String>,
+    /// Whether containerd gets another version.
+    pub changes_containerd: bool,
+    /// Findings, as `precheck` returns them.
+    #[schemars(with = "Vec<serde_json::Value>")]
+    pub findings: Vec<Finding>,
+}
+
+/// The work of each host.
+pub(crate) type HostsWork = BTreeMap<String, HostWork>;
+
+impl Action for PlanHostWork {
+    const DECLARATION: Declaration =
+        Declaration::new("host_work", Repeat::Reads, Locking::None, ClusterEffect::None).step();
+    const INTERRUPTIBLE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<HostWork>];
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        match self.plan(context).await {
+            // The precheck reports all problems at once.
+            Err(error) if self.upgrade.0 => {
+                let message = error.message();
+                let (reason, hint) = message.split_once("\nhint: ").unwrap_or((&message, ""));
+                let finding =
+                    Finding::error(Id::HostUpdatesUnknown, &context.host, reason).fix(hint);
+                output::outcome(&HostWork { findings: vec![finding], ..HostWork::default() })
+            }
+            work => output::outcome(&work?),
+        }
+    }
+}
+
+impl PlanHostWork {
+    async fn plan(&self, context: &Context) -> Result<HostWork, Error> {
+        let host = &context.host;
+        let chosen =
+            Some(&*self.containerd_version.0).filter(|text| self.upgrade.0 && !text.is_empty());
+        let mut work = HostWork {
+            is_enabled: self.update_hosts.0 || !self.upgrade.0,
+            exclude: self.exclude.0.clone(),
+            ..HostWork::default()
+        };
+        work.exclude.extend(chosen.iter().flat_map(|_| CONTAINERD.map(str::to_owned)));
+        let updates = if work.is_enabled {
+            self.updates(context, &mut work).await?
+        } else {
+            Updates::default()
+        };
+
+        let mut contents: Vec<_> =
+            updates.kernel.iter().map(|kernel| format!("kernel {kernel}")).collect();
+        let offered = updates.containerd.as_deref().and_then(Version::parse);
+        if let Some(new) = chosen.and_then(|text| containerd_version(text).ok()).or(offered) {
+            let usage = context.call(host, ContainerdChange::describe()).await?;
+            if let Some(old) = usage.version.as_deref().and_then(Version::parse) {
+                // `2.1` stands for the newest patch version.
+                let is_exact = chosen.is_none_or(|text| Version::parse(text).is_some());
+                work.changes_containerd = old != new;
+                work.findings.extend(runtime::change(host, &usage, old, new, is_exact));
+                work.findings
+                    .extend(offered.iter().flat_map(|_| runtime::update(host, &usage, old, new)));
+                contents.extend(offered.map(|_| format!("containerd {old} to {new}")));
+            }
+        }
+        if !work.is_enabled {
+            return Ok(work);
+        }
+
+        let has_tasks = !self.tasks.0.is_empty();
+        let reboots = self.reboot.reboots(updates.reboot_required || updates.kernel.is_some());
+        let may_reboot = self.reboot.reboots(updates.available || has_tasks || chosen.is_some());
+        if reboots || may_reboot {
+            work.findings.extend(boot::check(context, updates.kernel.is_some()).await?);
+        }
+
+        work.is_needed = updates.available || reboots || has_tasks && !self.upgrade.0;
+        let steps = [
+            updates.available.then(|| packages(updates.packages, &contents)),
+            has_tasks.then(|| format!("run {}", self.tasks.0)),
+            (reboots || may_reboot)
+                .then(|| if reboots { "reboot" } else { "reboot if required" }.to_owned()),
+        ];
+        work.summary = steps.into_iter().flatten().collect::<Vec<_>>().join(", ");
+        Ok(work)
+    }
+
+    async fn updates(&self, context: &Context, work: &mut HostWork) -> Result<Updates, Error> {
+        let host = &context.host;
+        if !self.packages.0 {
+            return context.call(host, HostUpdates::ignore()).await;
+        }
+
+        match context.call(host, HostUpdates::list(work.exclude.clone(), true)).await {
+            // The upgrade renews an expired key of the repository later, and then updates the lists again.
+            Err(Error::Failed(failure)) if self.upgrade.0 => {
+                let updates =
+                    context.call(host, HostUpdates::list(work.exclude.clone(), false)).await?;
+                let evidence =
+                    format!("there may be more updates than the plan shows: {}", failure.msg);
+                work.findings.push(Finding::warning(Id::HostUpdatesUnknown, host, evidence));
+                Ok(updates)
+            }
+            updates => updates,
+        }
+    }
+}
+
+fn packages(count: usize, contents: &[String]) -> String {
+    match contents {
+        [] => format!("update packages ({count})"),
+        contents => format!("update packages ({count}, with {})", contents.join(" and ")),
+    }
+}
+
+pub(super) fn findings(work: &HostsWork) -> impl Iterator<Item = Finding> {
+    work.values().flat_map(|work| work.findings.iter().cloned())
+}
+
+/// Returns the hosts whose nodes have to be drained.
+pub(crate) fn needing_drain(work: &HostsWork) -> impl Iterator<Item = &String> {
+    work.iter().filter(|(_, work)| work.is_needed).map(|(host, _)| host)
+}
+
+/// Describes the work for the plan of an upgrade, on one line for all hosts that have the same.
+pub(super) fn lines(work: &HostsWork) -> Vec<String> {
+    let mut hosts = BTreeMap::<&str, Vec<&str>>::new();
+    for (host, work) in work.iter().filter(|(_, work)| work.is_needed) {
+        hosts.entry(&work.summary).or_default().push(host);
+    }
+
+    let lines = hosts
+        .iter()
+        .map(|(summary, hosts)| format!("In the same drain, on {}: {summary}.", few(hosts)));
+    let rollback =
+        (!hosts.is_empty()).then(|| "A rollback keeps the updates of the hosts.".to_owned());
+    lines.chain(rollback).collect()
+}

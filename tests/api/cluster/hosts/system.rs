@@ -1,0 +1,35 @@
+//! The operating system of a scripted host.
+
+use serde_json::{Value as Json, json};
+
+use kup_host::node::boot_host::Obstacle;
+use kup_host::node::containerd_change::Usage;
+use kup_host::node::host_updates::Updates;
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct System {
+    /// Updates that are not installed yet.
+    pub(crate) updates: Option<Updates>,
+    /// Reasons why the node would not work after a reboot.
+    pub(crate) obstacles: Vec<Obstacle>,
+    /// The states of `host_updates` that have changed it.
+    pub(crate) steps: Vec<String>,
+}
+
+impl System {
+    /// Runs `host_updates`.
+    pub(super) fn update(&mut self, state: &str, is_cordoned: bool) -> Json {
+        let updates = self.updates.clone().unwrap_or_default();
+        if !matches!(state, "listed" | "ignored") {
+            self.steps.push(format!("{state}{}", if is_cordoned { " while cordoned" } else { "" }));
+        }
+        if state == "installed" {
+            self.updates = None;
+        }
+        json!(updates)
+    }
+
+    pub(super) fn containerd() -> Json {
+        json!(Usage { version: Some("1.7.27".to_owned()), ..Usage::default() })
+    }
+}
