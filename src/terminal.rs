@@ -47,6 +47,18 @@ pub(crate) fn on_one_line(text: &str) -> Cow<'_, str> {
     escape(text, |_| false)
 }
 
+/// End of a line that is followed by a command for a host.
+pub(crate) const AS_ROOT: &str = "run this on the host, as root:";
+
+/// Returns each line of a message, and whether it is a command. A command is never wrapped, so that
+/// it can be copied.
+pub(crate) fn lines_and_commands(text: &str) -> impl Iterator<Item = (&str, bool)> {
+    let previous = std::iter::once("").chain(text.lines());
+    text.lines().zip(previous).map(|(line, previous)| {
+        (line, previous.ends_with(AS_ROOT) || line.trim_start().starts_with("kup-play "))
+    })
+}
+
 fn escape(text: &str, is_allowed: impl Fn(char) -> bool) -> Cow<'_, str> {
     let is_unsafe = |c: char| {
         let reverses = matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');

@@ -269,6 +269,3 @@ Test the node:
   - Start and delete a pod
   - Start a pod on this node
   - Delete the pod
-Work on the operating system:
-  - Upgrade containerd
-  - Run your own tasks on the drained node

@@ -9,7 +9,7 @@ use super::precheck;
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
 use crate::cli::options::common::Common;
-use crate::cli::options::target::TargetOptions;
+use crate::cli::options::target::{HostOptions, TargetOptions};
 use crate::journal::{State, Store};
 use crate::report::{RunReport, duration};
 use crate::upgrade::precheck::Report;
@@ -21,6 +21,9 @@ pub(super) struct Options {
     #[command(flatten)]
     pub target: TargetOptions,
 
+    #[command(flatten)]
+    pub hosts: HostOptions,
+
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
@@ -31,7 +34,9 @@ pub(super) struct Options {
 
 /// Exits with status 2 if something prevents the upgrade.
 pub(super) fn run(options: Options) -> CommandResult {
-    let report = precheck::report(&options.common, options.target.variables())?;
+    let mut variables = options.target.variables();
+    variables.extend(options.hosts.variable());
+    let report = precheck::report(&options.common, variables)?;
     let last = last_upgrade(&report);
     match options.format {
         Format::Text => print!("{}", text(&report, last.as_ref())),

@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
 use crate::cli::options::common::Common;
-use crate::cli::options::target::TargetOptions;
+use crate::cli::options::target::{HostOptions, TargetOptions};
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::question::{self, Question};
 use crate::upgrade::precheck::Report;
@@ -30,6 +30,9 @@ const QUESTION: Question = Question {
 pub(super) struct Options {
     #[command(flatten)]
     pub target: TargetOptions,
+
+    #[command(flatten)]
+    pub hosts: HostOptions,
 
     /// Pull images of the target version that are missing on the hosts, to prove that they can be
     /// pulled
@@ -56,6 +59,7 @@ pub(super) fn run(options: Options) -> CommandResult {
         return fleet::precheck(directory, options.format == Format::Json);
     }
     let mut variables = options.target.variables();
+    variables.extend(options.hosts.variable());
     if options.pull {
         variables.push(("precheck_pull_images", json!(true)));
     }

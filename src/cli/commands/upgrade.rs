@@ -5,7 +5,7 @@ use clap::Parser;
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::LockOptions;
-use crate::cli::options::target::TargetOptions;
+use crate::cli::options::target::{HostOptions, TargetOptions};
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::procedure::{Assignment, Invocation};
 use crate::upgrade::procedures::UPGRADE;
@@ -16,6 +16,9 @@ use crate::upgrade::procedures::UPGRADE;
 pub(super) struct Options {
     #[command(flatten)]
     pub target: TargetOptions,
+
+    #[command(flatten)]
+    pub hosts: HostOptions,
 
     /// Start without a prompt; required with --clusters
     #[arg(short, long)]
@@ -36,7 +39,7 @@ pub(super) struct Options {
 }
 
 pub(super) fn run(options: Options) -> CommandResult {
-    let Options { target, yes, ask_before_batch, fleet, common, lock } = options;
+    let Options { target, hosts, yes, ask_before_batch, fleet, common, lock } = options;
     if let Some(directory) = &fleet.clusters {
         if common.is_listing() {
             return fleet::list(directory);
@@ -52,7 +55,7 @@ pub(super) fn run(options: Options) -> CommandResult {
     let ignore =
         target.ignore.variable().map(|(name, value)| Assignment::new("--ignore", name, value));
     let updates =
-        target.update_hosts.then(|| Assignment::new("--update-hosts", "update_hosts", true));
+        hosts.variable().map(|(name, value)| Assignment::new("--update-hosts", name, value));
     let asks =
         ask_before_batch.then(|| Assignment::new("--ask-before-batch", "ask_before_batch", true));
     invocation.assignments.extend([step, ignore, updates, asks].into_iter().flatten());

@@ -27,12 +27,16 @@ pub(crate) struct TargetOptions {
     #[arg(long, conflicts_with_all = ["to", "soak"])]
     pub finish: bool,
 
+    #[command(flatten)]
+    pub ignore: IgnoreOptions,
+}
+
+/// Work on the hosts during an upgrade.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct HostOptions {
     /// Also update each node's operating system while it is drained, and reboot it if necessary
     #[arg(long, conflicts_with = "soak")]
     pub update_hosts: bool,
-
-    #[command(flatten)]
-    pub ignore: IgnoreOptions,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -51,14 +55,19 @@ impl TargetOptions {
             .iter()
             .map(|to| ("kube_version", json!(to.trim().trim_start_matches(['v', 'V']))));
         let step = self.step().map(|(_, step)| ("upgrade_step", json!(step)));
-        let updates = self.update_hosts.then(|| ("update_hosts", json!(true)));
-        version.chain(step).chain(updates).chain(self.ignore.variable()).collect()
+        version.chain(step).chain(self.ignore.variable()).collect()
     }
 
     /// Returns the option that chooses one of two steps, and that step.
     pub(crate) fn step(&self) -> Option<(&'static str, Step)> {
         let soak = self.soak.then_some(("--soak", Step::Soak));
         soak.or(self.finish.then_some(("--finish", Step::Finish)))
+    }
+}
+
+impl HostOptions {
+    pub(crate) fn variable(&self) -> Option<(&'static str, Json)> {
+        self.update_hosts.then(|| ("update_hosts", json!(true)))
     }
 }
 

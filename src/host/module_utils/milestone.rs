@@ -56,7 +56,7 @@ pub enum Milestone {
     /// A part of an upgrade is complete, and these hosts still lack its version.
     Left {
         hosts: Vec<String>,
-        /// Those of them whose node is not Ready.
+        /// The hosts among them whose node is not Ready.
         absent: Vec<String>,
     },
     /// The node is in service again.

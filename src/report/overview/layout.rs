@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::terminal::on_one_line;
+use crate::terminal::{lines_and_commands, on_one_line};
 
 /// Number of names in a list.
 const NAMED: usize = 3;
@@ -24,23 +24,27 @@ const REST: &str = "  ";
 /// others with as many spaces.
 pub(super) fn wrap(text: &str, prefix: &str, columns: usize) -> String {
     let space = " ".repeat(console::measure_text_width(prefix));
-    let lines = text.trim_end().lines().enumerate().map(|(index, line)| {
-        let begins_with = line.len() - line.trim_start().len();
-        let indent = format!("{space}{}", &line[..begins_with]);
-        let first = match index {
-            0 => format!("{prefix}{}", &line[..begins_with]),
-            _ => indent.clone(),
-        };
-        let rest = indent + REST;
-        let options = textwrap::Options::new(columns)
-            .initial_indent(&first)
-            .subsequent_indent(&rest)
-            .break_words(false)
-            .word_separator(textwrap::WordSeparator::AsciiSpace)
-            .word_splitter(textwrap::WordSplitter::NoHyphenation)
-            .wrap_algorithm(textwrap::WrapAlgorithm::FirstFit);
-        textwrap::fill(line.trim_start(), options)
-    });
+    let lines =
+        lines_and_commands(text.trim_end()).enumerate().map(|(index, (line, is_command))| {
+            let begins_with = line.len() - line.trim_start().len();
+            let indent = format!("{space}{}", &line[..begins_with]);
+            let first = match index {
+                0 => format!("{prefix}{}", &line[..begins_with]),
+                _ => indent.clone(),
+            };
+            if is_command {
+                return first + line.trim_start();
+            }
+            let rest = indent + REST;
+            let options = textwrap::Options::new(columns)
+                .initial_indent(&first)
+                .subsequent_indent(&rest)
+                .break_words(false)
+                .word_separator(textwrap::WordSeparator::AsciiSpace)
+                .word_splitter(textwrap::WordSplitter::NoHyphenation)
+                .wrap_algorithm(textwrap::WrapAlgorithm::FirstFit);
+            textwrap::fill(line.trim_start(), options)
+        });
     lines.collect::<Vec<_>>().join("\n")
 }
 
@@ -68,6 +72,13 @@ mod tests {
         let wrapped = "  0:07  w1 failed: Drain\n          kube-system/coredns-7d764666f9-8vvhg\n            \
                        stays\n        Fix: delete it";
         assert_eq!(wrap(text, &format!("{}  ", clock(Duration::from_secs(7))), 30), wrapped);
+    }
+
+    #[test]
+    fn commands_stay_on_one_line() {
+        let text = "Fix: run this on the host, as root:\n  sed -i '/ swap / s/^/#/' /etc/fstab /etc/fstab.d/swap\n\
+                    kup-play resume --yes --inventory production/inventory.yml";
+        assert_eq!(wrap(text, "", 40), text);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use super::finding::{Finding, Id};
 use crate::actions::{Context, Error};
+use crate::terminal::AS_ROOT;
 use kup_host::node::boot_host::{BootHost, Obstacle, Subject};
 
 /// Checks the task's host. `gets_kernel` if a kernel is installed before the reboot.
@@ -24,6 +25,3 @@ pub(crate) async fn check(context: &Context, gets_kernel: bool) -> Result<Vec<Fi
         });
     Ok(findings.collect())
 }
-
-/// Line of a fix before a command for the host.
-pub(super) const AS_ROOT: &str = "run this on the host, as root:";

@@ -10,8 +10,9 @@ use super::ignore::Ignore;
 use super::input::World;
 use super::outages::{self, Forecast};
 use super::steps::{self, Step};
-use super::{boot, host_work, packages};
+use super::{host_work, packages};
 use crate::kubernetes::drain::replacement::Obstacle;
+use crate::terminal::lines_and_commands;
 use kup_host::module_utils::{self, PlannedStep};
 use kup_host::node::emulation;
 use kup_host::version::Version;
@@ -290,11 +291,8 @@ fn block(finding: &Finding, objects: &[&str], columns: usize) -> String {
     let mut text = format!("\n{:8} {}: {}\n", word.to_uppercase(), finding.id, few(objects));
     text += &textwrap::fill(&finding.evidence, &options);
     text.push('\n');
-    for (index, line) in finding.fix.lines().enumerate() {
+    for (index, (line, is_command)) in lines_and_commands(&finding.fix).enumerate() {
         let whole = if index == 0 { format!("Fix: {line}") } else { line.to_owned() };
-        // A command stays on one line, so that it can be copied.
-        let is_command =
-            line.starts_with("kup-play ") || index > 0 && finding.fix.starts_with(boot::AS_ROOT);
         text +=
             &if is_command { format!("{indent}{whole}") } else { textwrap::fill(&whole, &options) };
         text.push('\n');

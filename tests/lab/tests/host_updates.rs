@@ -3,13 +3,14 @@
 use crate::harness::{Lab, assert_has};
 use crate::support::versions::new;
 
-/// Installs three packages, and offers a later version of each. That of `linux-image-lab` has a file in /boot.
+/// Installs three packages, and offers a later version of each. That of `linux-image-lab` has a kernel.
 const OFFER: &str = r#"
 mkdir -p /srv/updates && cd /srv/updates
 for version in 1 2; do
     for name in tool driver linux-image-lab; do
         mkdir -p /tmp/$name/DEBIAN /tmp/$name/boot
         printf 'Package: %s\nVersion: %s\nArchitecture: all\nMaintainer: lab\nDescription: lab\n' $name $version >/tmp/$name/DEBIAN/control
+        echo $version >/tmp/$name/boot/$name
         [ $name$version != linux-image-lab2 ] || echo kernel >/tmp/$name/boot/vmlinuz-lab
         dpkg-deb -b /tmp/$name $name.deb
         [ $version = 1 ] || { cat /tmp/$name/DEBIAN/control; printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' \
@@ -27,6 +28,9 @@ fn upgrade_updates_the_host_with_one_drain_and_one_reboot() {
     let lab = Lab::with_options(1, 0, "--system ubuntu");
     lab.ssh("cp1", OFFER);
     lab.ssh("cp1", SWAP);
+    // Unlike kubeadm's default, the lab's kubelets accept swap.
+    lab.edit_system("configmap/kubelet-config", "/failSwapOn/d");
+    lab.ssh("cp1", "sed -i /failSwapOn/d /var/lib/kubelet/config.yaml");
     let boots = || {
         lab.ssh("cp1", "journalctl --list-boots -q | wc -l")
             .trim()
