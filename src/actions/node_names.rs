@@ -129,9 +129,8 @@ async fn search(context: &Context) -> NodeNames {
     };
     let Some(mut nodes) = nodes else {
         let answers = ask(context, hosts).await.into_iter();
-        return NodeNames::new(&Vec::from_iter(
-            answers.filter_map(|(host, node)| Some((host, node?))),
-        ));
+        let known: Vec<_> = answers.filter_map(|(host, node)| Some((host, node?))).collect();
+        return NodeNames::new(&known);
     };
 
     let all: BTreeSet<_> = inventory.group("all").into_iter().collect();

@@ -217,7 +217,7 @@ impl Action for Precheck {
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let node_names = context.node_names().await;
         let pools = pools::resolve(context, &node_names, &self.pools)?;
-        let mut plan = Plan { last, pools, ..self.plan(context, self.containerd()?) };
+        let mut plan = Plan { pools, last, ..self.plan(context, self.containerd()?) };
         let settings = edit_plan::settings(
             self.keep_edits,
             &self.drop_edits,

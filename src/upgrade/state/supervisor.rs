@@ -202,7 +202,7 @@ impl Supervisor for RunSupervisor {
             // Each host has this change, and only `kup.node` shows it.
             change
             @ (Change::Images { .. } | Change::NodeName { .. } | Change::Rebooted { .. }) => {
-                state.run.apply(change)
+                state.run.apply(change);
             }
             change => {
                 state.run.apply(change);
