@@ -53,15 +53,20 @@ fn given_by<'a>(
 }
 
 impl Inventory {
+    /// Returns the variables of [`Level::BuiltIn`]: the defaults that are saved with the built-in playbooks.
+    pub fn built_in_defaults(&self) -> Arc<Layer> {
+        let all = self.groups.get("all").filter(|_| self.directories.playbook_is_built_in);
+        all.map(|group| group.vars.playbook.clone()).unwrap_or_default()
+    }
+
     /// Returns the variables of a host, lowest level first. Within a level, groups are sorted by
     /// depth, priority and name. A host that is in no source has the variables of `all`.
     pub fn layers(&self, host: &str) -> Vec<(Level, Arc<Layer>)> {
         let all = self.groups.get("all").map(|group| group.vars.clone()).unwrap_or_default();
         let groups = self.group_variables(host);
-        let (defaults, playbook) = match self.directories.playbook_is_built_in {
-            true => (all.playbook, Arc::default()),
-            false => (Arc::default(), all.playbook),
-        };
+        let defaults = self.built_in_defaults();
+        let playbook =
+            if self.directories.playbook_is_built_in { Arc::default() } else { all.playbook };
         let mut layers = vec![(Level::BuiltIn, defaults), (Level::GroupSource, all.inline)];
         layers.extend(given_by(&groups, Level::GroupSource, |sources| &sources.inline));
         layers.push((Level::InventoryAll, all.inventory));

@@ -125,12 +125,15 @@ impl TaskScope {
 
     /// Returns the settings of the built-in playbooks that the user has not set, not even to their defaults.
     pub(crate) fn unset_settings(&self) -> impl Iterator<Item = &'static str> {
-        let unset = Declarations::get().defaults.iter().filter(|(name, default)| {
-            let mut layers = std::iter::once(&self.locals).chain(&self.previous).chain(&self.layers);
-            matches!((layers.find_map(|layer| layer.get(*name)), default),
-                (Some(Variable::Source(value)), Variable::Source(default)) if Arc::ptr_eq(value, default))
-        });
-        unset.map(|(name, _)| name.as_str())
+        let defaults = &Declarations::get().defaults;
+        let saved = self.manager.inventory().built_in_defaults();
+        let layers = std::iter::once(&self.locals).chain(&self.previous).chain(&self.layers);
+        let of_user: Vec<_> = layers
+            .filter(|layer| !Arc::ptr_eq(layer, defaults) && !Arc::ptr_eq(layer, &saved))
+            .collect();
+
+        let names = defaults.keys().map(String::as_str);
+        names.filter(move |name| !of_user.iter().any(|layer| layer.contains_key(*name)))
     }
 
     /// Returns a variable as the playbook passes it to the task, whatever takes precedence.

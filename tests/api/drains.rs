@@ -2,7 +2,8 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{App, Cluster, Hold, Kind};
+use crate::cluster::{App, Cluster, Hold, Kind, number};
+use crate::support::versions::new;
 
 #[test]
 fn drain_evicts_concurrently_and_waits_for_terminating_pods() {
@@ -178,4 +179,21 @@ fn start_pod_with_volume(cluster: &Cluster) {
     cluster.apply_yaml(VOLUME);
     let volumes = json!([{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]);
     start_pod(cluster, "db", volumes);
+}
+
+/// The default of a limit is extended while the cluster makes progress; a limit of the user is not.
+#[test]
+fn limits_of_an_upgrade_are_fixed_only_if_the_user_sets_them() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let limits = "['drain_timeout', 'guard_timeout', 'ready_timeout']";
+    let hook = format!(
+        "- debug:\n    msg: \"extended: {{{{ {limits} | select('in', kup_play_defaults) | join(' ') }}}}.\""
+    );
+    let user = hosts.user(&cluster).hook("before_node", &hook);
+
+    let upgrade = user.args("upgrade --yes -v -e guard_timeout=300 --to").arg(number(new()));
+    let output = upgrade.using_hooks().run();
+
+    output.assert_message("extended: drain_timeout ready_timeout.");
 }
