@@ -29,6 +29,7 @@ pub(crate) mod output;
 mod pause;
 mod raw;
 pub(crate) mod reboot;
+pub(crate) mod rebooting;
 mod registry;
 mod script;
 pub(crate) mod selectors;

@@ -16,6 +16,8 @@ use kup_host::module_utils::args::{Number, Text, TextList};
 /// Time limit of a command in addition to the connection timeout: a connection to a host that goes
 /// down may not be closed.
 const PATIENCE: Duration = Duration::from_secs(20);
+/// Default time limit of a reboot.
+pub(super) const DEFAULT_TIMEOUT: Duration = Duration::from_mins(10);
 /// Maximum delay between connection attempts.
 const LONGEST_PAUSE: Duration = Duration::from_secs(12);
 
@@ -54,7 +56,7 @@ pub(crate) struct Reboot {
 }
 
 fn default_timeout() -> Number {
-    Number(600)
+    Number(DEFAULT_TIMEOUT.as_secs().cast_signed())
 }
 
 fn whoami() -> Text {
@@ -283,7 +285,7 @@ async fn start_reboot(remote: &Remote, command: &str) -> Result<(), Failure> {
 }
 
 /// Runs a command with a time limit, as the user of the task.
-async fn raw(remote: &Remote, command: &str) -> Result<RawOutput, String> {
+pub(super) async fn raw(remote: &Remote, command: &str) -> Result<RawOutput, String> {
     let run = remote.pool.raw(&remote.endpoint, remote.become_.as_ref(), command, &[]);
     match timeout(remote.endpoint.timeout + PATIENCE, run).await {
         Ok(output) => output.map_err(|error| error.to_string()),

@@ -258,6 +258,12 @@ impl Progress {
         self.begun.values().filter(|unfinished| !unfinished.again).cloned().collect()
     }
 
+    /// Returns the hosts on which a task of this module has begun and not ended.
+    pub fn hosts_within(&self, module: &str) -> Vec<String> {
+        let tasks = self.begun.values().filter(|task| task.module == module);
+        tasks.map(|task| task.key.host.clone()).collect()
+    }
+
     /// Treats a task with an unknown result as done. Returns the record of that decision, for the
     /// next resumption.
     pub fn assume_done(&mut self, key: &Key) -> Option<Record> {

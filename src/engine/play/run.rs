@@ -12,7 +12,7 @@ use super::recap::Recap;
 use super::start_at::StartAt;
 use super::stepping::Stepping;
 use super::{PlayResult, run_play};
-use crate::actions::{Failure, Session};
+use crate::actions::{Failure, Session, rebooting};
 use crate::engine::interrupt::Interrupt;
 use crate::engine::load::play::{play_scope, required_hosts};
 use crate::engine::load::tags::{self, Selection};
@@ -96,8 +96,13 @@ pub async fn run(prepared: Prepared, events: Events) -> u8 {
         events.emit(Event::Warning { text: text.clone() });
     }
     let (run, playbooks) = Run::start(prepared, events, interrupt);
-    let mut ended = run.run_playbooks(&playbooks).await;
     let Services { events, session, interrupt, recorder, .. } = &run.services;
+    let hosts = recorder.rebooting();
+    tokio::select! {
+        () = rebooting::wait(session, &hosts) => {}
+        () = interrupt.wait() => {}
+    }
+    let mut ended = run.run_playbooks(&playbooks).await;
     if let Some(name) = run.start_at.missing_task() {
         let text = format!(
             "No matching task \"{name}\" found. Note: --start-at-task can only follow static includes."

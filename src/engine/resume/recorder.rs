@@ -76,6 +76,11 @@ impl Recorder {
         lock::GuardedRun { journal: self.journal.clone(), left, break_lock, had, clusters }
     }
 
+    /// Returns the hosts that were rebooting when the run stopped.
+    pub(in crate::engine) fn rebooting(&self) -> Vec<String> {
+        self.progress.hosts_within(crate::actions::rebooting::MODULE)
+    }
+
     /// Returns the key for the next run of the block or task at this position; None without a
     /// journal.
     pub(in crate::engine) fn next_key(&self, host: &str, position: &Span) -> Option<Key> {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::actions::reboot::Reboot;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, rebooting,
 };
 use crate::upgrade::precheck::host_work::RebootPolicy;
 use crate::upgrade::precheck::{FINDINGS_WIDTH, Ignore, Report, boot};
@@ -40,7 +40,7 @@ pub(crate) struct Rebooted {
 
 impl Action for HostReboot {
     const DECLARATION: Declaration =
-        Declaration::new("host_reboot", Repeat::Converges, Locking::None, ClusterEffect::None)
+        Declaration::new(rebooting::MODULE, Repeat::Converges, Locking::None, ClusterEffect::None)
             .step();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Rebooted>];
 

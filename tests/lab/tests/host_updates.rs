@@ -20,6 +20,8 @@ for version in 1 2; do
 done
 echo 'deb [trusted=yes] file:/srv/updates ./' >/etc/apt/sources.list.d/updates.list
 apt-mark unhold kubeadm kubelet kubectl"#;
+/// What the guide of kubeadm makes permanent.
+const KERNEL: &str = "mkdir -p /etc/modules-load.d /etc/sysctl.d && echo br_netfilter >/etc/modules-load.d/k8s.conf && echo net.ipv4.ip_forward=1 >/etc/sysctl.d/k8s.conf";
 const REBOOT: &str = "Reboot the host";
 const SWAP: &str = "dd if=/dev/zero of=/swap.img bs=1M count=16 && mkswap /swap.img && echo '/swap.img none swap sw 0 0' >>/etc/fstab";
 
@@ -27,6 +29,7 @@ const SWAP: &str = "dd if=/dev/zero of=/swap.img bs=1M count=16 && mkswap /swap.
 fn upgrade_updates_the_host_with_one_drain_and_one_reboot() {
     let lab = Lab::with_options(1, 0, "--system ubuntu");
     lab.ssh("cp1", OFFER);
+    lab.ssh("cp1", KERNEL);
     lab.ssh("cp1", SWAP);
     // Unlike kubeadm's default, the lab's kubelets accept swap.
     lab.edit_system("configmap/kubelet-config", "/failSwapOn/d");
@@ -56,6 +59,7 @@ fn upgrade_updates_the_host_with_one_drain_and_one_reboot() {
     println!("{}", run.output());
     let resumed = user.args("resume --yes").run();
     println!("{resumed}");
+    assert_has(&resumed, &["Waiting for cp1, which was rebooting"]);
 
     assert_eq!(lab.versions(), [new()]);
     assert_eq!(boots(), before + 1);
