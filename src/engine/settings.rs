@@ -46,6 +46,8 @@ pub struct Settings {
     pub diff_limit: u64,
     /// Maximum number of hosts that run tasks concurrently.
     pub forks: usize,
+    /// In a play with `serial`, all hosts of a batch run a task concurrently, also beyond `forks`.
+    pub fills_batches: bool,
     pub verbosity: u8,
     pub user: Option<String>,
     pub private_key: Option<PathBuf>,

@@ -197,3 +197,26 @@ fn limits_of_an_upgrade_are_fixed_only_if_the_user_sets_them() {
 
     output.assert_message("extended: drain_timeout ready_timeout.");
 }
+
+#[test]
+fn batch_that_exceeds_the_default_forks_is_drained_at_once() {
+    let workers: Vec<_> = (1..=7).map(|number| format!("w{number}")).collect();
+    let cluster = Cluster::with_workers(&workers);
+    let hosts = cluster.hosts();
+    cluster.hold("slow", Hold::Terminating);
+    for node in &workers {
+        cluster.apply(&json!({
+            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": node, "labels": {"app": "slow"}},
+            "spec": {"nodeName": node, "containers": [{"name": "main", "image": "app:1"}]},
+        }));
+    }
+    cluster.wait_for_pods("slow", workers.len());
+
+    let upgrade =
+        hosts.user(&cluster).args("upgrade --yes -e drain_force=true -e worker_serial=100%");
+    let mut run = upgrade.arg("--to").arg(number(new())).start();
+    run.wait_until("seven evictions", || cluster.terminating("slow") == workers.len());
+
+    cluster.release("slow");
+    run.exits_with(0);
+}

@@ -44,7 +44,7 @@ pub(crate) struct Common {
     #[arg(short = 'D', long)]
     pub diff: bool,
 
-    /// Maximum number of hosts to work on in parallel [default: 5]
+    /// Maximum number of hosts to work on in parallel [default: 5, or a whole batch of workers]
     #[arg(short, long, value_name = "N", value_parser = parse_positive)]
     pub forks: Option<usize>,
 

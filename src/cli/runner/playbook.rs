@@ -186,6 +186,10 @@ fn settings(
         lists_problems: options.common.syntax_check && !is_ansible(),
         lists_like_ansible: options.is_listing() && is_ansible(),
         is_ansible: options.is_ansible,
+        // Nodes that wait for a fork would be out of service for nothing.
+        fills_batches: copy.is_some()
+            && options.common.forks.is_none()
+            && !config.is_set("DEFAULT_FORKS"),
         used_settings: copy.map(Copy::used_settings),
         supervisor: (copy.and_then(Copy::current_files))
             .map(|files| Arc::new(RunSupervisor::new(files)) as _),

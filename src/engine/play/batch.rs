@@ -441,7 +441,9 @@ impl<'a> Batch<'a> {
         scope: &Arc<dyn Scope>,
         run_once: bool,
     ) -> Result<Vec<TaskOutcome>, Stop> {
-        let mut forks = self.run.services.settings.forks;
+        let settings = &self.run.services.settings;
+        let is_filled = settings.fills_batches && !self.play.serial.is_empty() && !self.independent;
+        let mut forks = if is_filled { super::CONNECTIONS } else { settings.forks };
         let mut limit = None;
         let mut wrong = RUN_ONCE.value(self.run.services.templar(), &task.keywords, scope).err();
         if let Some(node) = &task.keywords.throttle {
@@ -473,6 +475,7 @@ impl<'a> Batch<'a> {
                 directory: self.run.services.settings.local_directory(self.play),
                 independent: self.independent,
                 throttle: limit.clone(),
+                forks: (!is_filled).then_some(&self.run.services.slots),
                 keyword_error: wrong.clone(),
                 // A task with `run_once` is recorded for all hosts, because any of them may have
                 // run it.

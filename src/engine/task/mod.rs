@@ -58,6 +58,8 @@ pub(super) struct HostTask<'a> {
     pub independent: bool,
     /// Limit shared by all hosts of a task with `throttle`.
     pub throttle: Option<Arc<Semaphore>>,
+    /// Limit shared by all tasks of the run.
+    pub forks: Option<&'a Semaphore>,
     /// Error of a keyword that applies to all hosts at once.
     pub keyword_error: Option<Failure>,
     /// Key of the task in the journal.
@@ -158,7 +160,10 @@ impl HostTask<'_> {
             Some(throttle) => throttle.acquire().await.ok(),
             None => None,
         };
-        let _slot = self.services.slots.acquire().await;
+        let _slot = match self.forks {
+            Some(forks) => forks.acquire().await.ok(),
+            None => None,
+        };
         if self.services.interrupt.is_requested() {
             return None;
         }
