@@ -291,3 +291,26 @@ fn app_checks_run_between_the_batches_of_an_upgrade() {
 
     assert_eq!(nodes.cordons(), ["cp1", "w1"]);
 }
+
+/// A kubelet is silent for a while after a restart of its API server.
+#[test]
+fn measurement_waits_for_a_kubelet_that_reconnects() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    // Test pods belong to no app.
+    cluster.hold_on("w1", "", Hold::Unseen);
+    let is_there = || cluster.list(Kind::POD).iter().any(|pod| pod["spec"]["nodeName"] == "w1");
+
+    let tasks = "
+        - node_test: {state: measured}
+          become: true
+          register: measured
+          failed_when: \"'pod' not in measured.worked.checks\"";
+    let mut run = hosts.user(&cluster).tasks("w1", tasks).start();
+    run.wait_until("the test pod", is_there);
+    // This is longer than the time for a pod to start.
+    std::thread::sleep(std::time::Duration::from_secs(32));
+
+    cluster.release("");
+    run.exits_with(0);
+}

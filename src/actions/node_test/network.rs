@@ -13,6 +13,8 @@ use kup_host::node::node_probe::{self, Answers, NodeProbe};
 
 /// Interval between looks at a starting pod. Its node is out of service meanwhile.
 const PAUSE: Duration = Duration::from_millis(100);
+/// Additional time for a kubelet to notice a pod. After a restart of its API server, it backs off before it watches again.
+const RECONNECTION: Duration = Duration::from_secs(90);
 
 /// The test pod of one node, and the results with it so far.
 pub(super) struct Network<'a> {
@@ -53,14 +55,18 @@ impl<'a> Network<'a> {
     async fn await_pod(&mut self, pod: TestPod, time: Duration) -> Result<Verdict, ApiError> {
         let api = &self.tester.api;
         let pod = &*self.pod.insert(pod);
-        let poll = Poll::new(time, PAUSE);
+        let (mut poll, silence) = (Poll::new(time, PAUSE), Poll::new(RECONNECTION, PAUSE));
         let ended = loop {
             match pod.state(api).await? {
                 PodState::Running => return Ok(Verdict::Works),
-                PodState::Starting if poll.has_expired() => {
+                PodState::Unseen if !silence.has_expired() => {
+                    silence.pause().await;
+                    poll = Poll::new(time, PAUSE);
+                }
+                PodState::Starting | PodState::Unseen if poll.has_expired() => {
                     return Ok(Verdict::Fails(pod.obstacle(api).await));
                 }
-                PodState::Starting => poll.pause().await,
+                PodState::Starting | PodState::Unseen => poll.pause().await,
                 PodState::Rejected(reason) => break Verdict::NotChecked(reason),
                 PodState::Ended(reason) => break Verdict::Fails(reason),
             }

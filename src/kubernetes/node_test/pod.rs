@@ -27,6 +27,8 @@ pub enum PodState {
     /// It runs, and has an address.
     Running,
     Starting,
+    /// The kubelet has not reported on it.
+    Unseen,
     /// The kubelet has no room for it.
     Rejected(String),
     /// It will not run.
@@ -80,6 +82,7 @@ impl TestPod {
             _ if waiting.contains("Image") => {
                 PodState::Ended(ready::obstacle(&pod).unwrap_or_else(|| waiting.to_owned()))
             }
+            _ if text("/status/startTime").is_empty() => PodState::Unseen,
             _ => PodState::Starting,
         })
     }

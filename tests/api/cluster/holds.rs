@@ -5,6 +5,8 @@ use super::{Cluster, Pod};
 /// A state that a kubelet does not leave by itself.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Hold {
+    /// The kubelet has not noticed the pod.
+    Unseen,
     /// The pod runs, and is not ready.
     Unready,
     /// The pod waits for an image that cannot be pulled.

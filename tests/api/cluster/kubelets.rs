@@ -190,6 +190,10 @@ impl Change {
                 .then_some(Self::Remove);
         }
 
+        if holds.has(pod, Hold::Unseen) {
+            return None;
+        }
+
         let phase = &pod.object["status"]["phase"];
         let state = if phase == State::Finished.phase() || holds.has(pod, Hold::Finished) {
             State::Finished
