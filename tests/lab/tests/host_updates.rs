@@ -20,8 +20,13 @@ for version in 1 2; do
 done
 echo 'deb [trusted=yes] file:/srv/updates ./' >/etc/apt/sources.list.d/updates.list
 apt-mark unhold kubeadm kubelet kubectl"#;
-/// What the guide of kubeadm makes permanent.
+/// Makes the kernel's settings permanent, as the guide of kubeadm does.
 const KERNEL: &str = "mkdir -p /etc/modules-load.d /etc/sysctl.d && echo br_netfilter >/etc/modules-load.d/k8s.conf && echo net.ipv4.ip_forward=1 >/etc/sysctl.d/k8s.conf";
+/// The host's journal does not survive a boot.
+const COUNT_BOOTS: &str = r#"
+printf '[Service]\nType=oneshot\nExecStart=/bin/sh -c "echo boot >>/var/boots"\n[Install]\nWantedBy=multi-user.target\n' \
+    >/etc/systemd/system/count-boots.service
+systemctl enable count-boots"#;
 const REBOOT: &str = "Reboot the host";
 const SWAP: &str = "dd if=/dev/zero of=/swap.img bs=1M count=16 && mkswap /swap.img && echo '/swap.img none swap sw 0 0' >>/etc/fstab";
 
@@ -34,13 +39,7 @@ fn upgrade_updates_the_host_with_one_drain_and_one_reboot() {
     // Unlike kubeadm's default, the lab's kubelets accept swap.
     lab.edit_system("configmap/kubelet-config", "/failSwapOn/d");
     lab.ssh("cp1", "sed -i /failSwapOn/d /var/lib/kubelet/config.yaml");
-    let boots = || {
-        lab.ssh("cp1", "journalctl --list-boots -q | wc -l")
-            .trim()
-            .parse::<usize>()
-            .expect("a number")
-    };
-    let before = boots();
+    lab.ssh("cp1", COUNT_BOOTS);
     let user = Lab::user();
     // The kernel lacks the controller cpuset, which kubeadm demands.
     let settings = r#"{"maintenance_exclude": ["driv*"], "kubeadm_ignore_preflight_errors": ["SystemVerification"]}"#;
@@ -62,7 +61,7 @@ fn upgrade_updates_the_host_with_one_drain_and_one_reboot() {
     assert_has(&resumed, &["Waiting for cp1, which was rebooting"]);
 
     assert_eq!(lab.versions(), [new()]);
-    assert_eq!(boots(), before + 1);
+    assert_eq!(lab.ssh("cp1", "cat /var/boots"), "boot\n");
     assert_eq!(
         lab.ssh("cp1", "dpkg-query -W driver linux-image-lab tool"),
         "driver\t1\nlinux-image-lab\t2\ntool\t2\n"
