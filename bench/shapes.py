@@ -33,7 +33,7 @@ NO_HOSTS = {"D": "has no such listing", "E": "nothing to send", "C": "as B"}
 NO_CLUSTERS = dict.fromkeys("BCD", "has no such command")
 LARGE = {"hosts": 1000, "cluster": (1000, 50_000), "limit": "the limit: curl of the same lists", "without": NO_CLUSTERS}
 # The hosts have no kubelet.
-TO = ("--to", TARGET, "--ignore", "manifest-missing")
+TO = ("--to", TARGET, "--ignore", "manifest-missing,configuration-missing")
 TOO_LONG = {"B": "about an hour", "C": "many minutes", "D": "many minutes"}
 
 SHAPES = [
