@@ -97,6 +97,11 @@ impl Store {
         Ok(Self { directory: state_directory()?.join("runs") })
     }
 
+    /// Creates a store that other commands do not read.
+    pub(crate) fn in_directory(directory: &Path) -> Self {
+        Self { directory: directory.to_owned() }
+    }
+
     pub(crate) fn path(&self, id: &str) -> PathBuf {
         self.directory.join(id).join(FILE)
     }

@@ -17,6 +17,8 @@ pub(crate) struct Procedure {
     pub target: Option<(&'static str, &'static str)>,
     /// Whether the playbook takes the cluster lock, so that the command has `--break-lock`.
     pub locks: bool,
+    /// Part of `kup` that has the plan, if the procedure is a repair. Its command has the options of all repairs.
+    pub plan: Option<&'static str>,
 }
 
 /// The upgrade, whose command has more options.
@@ -30,13 +32,16 @@ pub(crate) const ROLLBACK: Procedure = Procedure::new("rollback", "rollback", ""
     .with_target("rollback_version", "");
 
 /// Repairs whose commands have files of their own.
-pub(crate) const RECONFIGURE: Procedure =
-    Procedure::new("reconfigure", "reconfiguration", "").with_prompt("reconfigure_confirm");
-pub(crate) const DEFRAGMENT: Procedure =
-    Procedure::new("etcd-defragment", "defragmentation", "").with_prompt("etcd_defragment_confirm");
+pub(crate) const RECONFIGURE: Procedure = Procedure::new("reconfigure", "reconfiguration", "")
+    .with_prompt("reconfigure_confirm")
+    .with_plan("reconfiguration");
+pub(crate) const DEFRAGMENT: Procedure = Procedure::new("etcd-defragment", "defragmentation", "")
+    .with_prompt("etcd_defragment_confirm")
+    .with_plan("etcd");
 pub(crate) const REPLACE_MEMBER: Procedure =
     Procedure::new("etcd-replace-member", "member replacement", "")
-        .with_prompt("etcd_replace_confirm");
+        .with_prompt("etcd_replace_confirm")
+        .with_plan("etcd");
 
 /// The other procedures, in the order of the help.
 pub(crate) const PROCEDURES: &[Procedure] = &[
@@ -57,12 +62,21 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
         "certificate renewal",
         "Renews the certificates of the control plane and the kubelets, also if they have expired",
     )
-    .with_prompt("renew_confirm"),
+    .with_prompt("renew_confirm").with_plan("renewal"),
 ];
 
 impl Procedure {
     pub(crate) const fn new(name: &'static str, noun: &'static str, about: &'static str) -> Self {
-        Self { name, noun, about, confirmation: None, prompts: false, target: None, locks: true }
+        Self {
+            name,
+            noun,
+            about,
+            confirmation: None,
+            prompts: false,
+            target: None,
+            locks: true,
+            plan: None,
+        }
     }
 
     /// Adds `--yes`, for a playbook that prompts unless this setting is true.
@@ -73,6 +87,11 @@ impl Procedure {
     /// Adds `--yes`, for a playbook that leaves time for Ctrl-C unless this setting is true.
     const fn with_countdown(self, setting: &'static str) -> Self {
         Self { confirmation: Some(setting), ..self }
+    }
+
+    /// Makes this a repair, whose plan is this part of `kup`.
+    pub(crate) const fn with_plan(self, part: &'static str) -> Self {
+        Self { plan: Some(part), ..self }
     }
 
     const fn with_target(self, setting: &'static str, help: &'static str) -> Self {

@@ -23,6 +23,7 @@ mod parts;
 mod pools;
 mod precheck;
 mod recreation;
+mod repairs;
 mod restore;
 mod services;
 #[path = "../support/mod.rs"]

@@ -21,6 +21,14 @@
         msg: "{{ kup.renewal.lines }}"
       run_once: true
 
+    - name: Check that the certificates are valid
+      assert:
+        that: kup.renewal.findings | length == 0
+        fail_msg: "{{ kup.renewal.findings | join('; ') }}"
+        quiet: true
+      run_once: true
+      when: ansible_check_mode
+
     - name: Ask before changing anything
       include_tasks: ../../tasks/confirm.yml
       vars:
@@ -65,7 +73,7 @@
         node_gate: components
         node_drain: false
         node_has_api: &has_api "{{ kup.renewal.api or kup.renewal.expired | length > 0 and not ansible_check_mode }}"
-      when: inventory_hostname not in kup.renewal.servers
+      when: inventory_hostname not in kup.renewal.servers + kup.renewal.empty
 
 - name: Renew the kubelets' certificates
   hosts: kube_control_plane:kube_node
@@ -77,7 +85,7 @@
       node_ready:
       when: inventory_hostname in kup.renewal.kubelets + kup.renewal.servers
 
-    - when: renew_kubelets and inventory_hostname not in kup.renewal.kubelets + kup.renewal.servers
+    - when: renew_kubelets and inventory_hostname not in kup.renewal.kubelets + kup.renewal.servers + kup.renewal.empty
       vars:
         node_has_api: *has_api
       block:

@@ -47,7 +47,7 @@ pub(super) fn run(options: Options) -> CommandResult {
     ];
     let options =
         playbook::Options::new("clean.yml".into(), options.common, LockOptions::default());
-    Invocation { options, assignments }.run()
+    Invocation::new(options, assignments).run()
 }
 
 fn clean_here(days: u32, check: bool) -> Result<()> {

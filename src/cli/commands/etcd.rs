@@ -1,15 +1,15 @@
 //! `kup-play etcd`: the state of etcd, and the playbooks that repair it.
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Parser, Subcommand};
 use serde_json::json;
 
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
 use crate::cli::options::common::Common;
-use crate::cli::options::playbook::LockOptions;
-use crate::cli::runner::procedure::{Assignment, Invocation};
+use crate::cli::options::repair::RepairOptions;
+use crate::cli::runner::procedure::Assignment;
 use crate::cli::runner::question::{self, Question};
-use crate::upgrade::procedures::{DEFRAGMENT, Procedure, REPLACE_MEMBER};
+use crate::upgrade::procedures::{DEFRAGMENT, REPLACE_MEMBER};
 use crate::upgrade::repair::etcd_cluster::Status;
 
 /// Play of `status`. The task asks all control plane nodes, whichever of them runs it.
@@ -41,7 +41,7 @@ enum Command {
         common: Common,
     },
     /// Take a snapshot, defragment one member after the other, and end the alarm NOSPACE
-    Defragment(Repair),
+    Defragment(RepairOptions),
     /// Give a control plane node a new member, or join one that was installed anew
     ReplaceMember {
         /// Name of the control plane node in the inventory
@@ -49,42 +49,20 @@ enum Command {
         host: String,
 
         #[command(flatten)]
-        repair: Repair,
+        repair: RepairOptions,
     },
-}
-
-#[derive(Debug, Args)]
-struct Repair {
-    /// Start without a prompt
-    #[arg(short, long)]
-    yes: bool,
-
-    #[command(flatten)]
-    common: Common,
-
-    #[command(flatten)]
-    lock: LockOptions,
-}
-
-impl Repair {
-    /// `words` are the command as it was typed.
-    fn invocation(self, procedure: &Procedure, words: String) -> Invocation {
-        let mut invocation =
-            Invocation::from_procedure(procedure, None, self.yes, self.common, self.lock);
-        invocation.options.words = Some(words);
-        invocation
-    }
 }
 
 pub(super) fn run(options: Options) -> CommandResult {
     match options.command {
         Command::Status { format, common } => status(format, &common),
         Command::Defragment(repair) => {
-            repair.invocation(&DEFRAGMENT, "etcd defragment".to_owned()).run()
+            repair.invocation(&DEFRAGMENT).with_words("etcd defragment").run()
         }
         Command::ReplaceMember { host, repair } => {
-            let mut invocation =
-                repair.invocation(&REPLACE_MEMBER, format!("etcd replace-member {host}"));
+            let mut invocation = repair
+                .invocation(&REPLACE_MEMBER)
+                .with_words(format!("etcd replace-member {host}"));
             invocation.assignments.push(Assignment::new("HOST", "etcd_replace_host", host));
             invocation.run()
         }

@@ -4,6 +4,7 @@ use clap::{Arg, ArgAction, ArgMatches, Args, FromArgMatches};
 
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::LockOptions;
+use crate::cli::options::repair::RepairOptions;
 use crate::cli::runner::procedure::Invocation;
 use crate::upgrade::procedures::Procedure;
 
@@ -12,16 +13,24 @@ const YES: &str = "yes";
 
 /// Returns the options of a procedure's command.
 pub(super) fn definition(procedure: &Procedure) -> clap::Command {
+    let command = clap::Command::new(format!("kup-play {}", procedure.name));
+    let command = match procedure.plan {
+        Some(_) => RepairOptions::augment_args(command),
+        None => with_options(command, procedure),
+    };
+    command.version(env!("CARGO_PKG_VERSION")).about(procedure.about).long_about(None)
+}
+
+/// Adds the options of a procedure that is not a repair.
+fn with_options(command: clap::Command, procedure: &Procedure) -> clap::Command {
     let to =
         procedure.target.map(|(_, help)| Arg::new(TO).long(TO).value_name("VERSION").help(help));
     let yes = procedure.confirmation.map(|_| {
         let help = if procedure.prompts { "Start without a prompt" } else { "Start at once" };
         Arg::new(YES).short('y').long(YES).action(ArgAction::SetTrue).help(help)
     });
-    let command = clap::Command::new(format!("kup-play {}", procedure.name));
     let command = Common::augment_args(command.args(to).args(yes));
-    let command = if procedure.locks { LockOptions::augment_args(command) } else { command };
-    command.version(env!("CARGO_PKG_VERSION")).about(procedure.about).long_about(None)
+    if procedure.locks { LockOptions::augment_args(command) } else { command }
 }
 
 /// Reads the options of a procedure's command.
@@ -29,6 +38,10 @@ pub(crate) fn parse(
     procedure: &Procedure,
     matches: &ArgMatches,
 ) -> Result<Invocation, clap::Error> {
+    if procedure.plan.is_some() {
+        return Ok(RepairOptions::from_arg_matches(matches)?.invocation(procedure));
+    }
+
     let to = procedure.target.and_then(|_| matches.get_one::<String>(TO));
     let yes = procedure.confirmation.is_some() && matches.get_flag(YES);
     let lock = match procedure.locks {

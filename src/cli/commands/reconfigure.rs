@@ -7,9 +7,8 @@ use anyhow::{Context, Result, anyhow};
 use clap::{Parser, ValueHint};
 
 use crate::cli::error::CommandResult;
-use crate::cli::options::common::Common;
-use crate::cli::options::playbook::LockOptions;
-use crate::cli::runner::procedure::{Assignment, Invocation};
+use crate::cli::options::repair::RepairOptions;
+use crate::cli::runner::procedure::Assignment;
 use crate::cli::runner::question::{self, Question};
 use crate::upgrade::procedures::RECONFIGURE;
 use kup_host::module_utils::files::write_private;
@@ -34,18 +33,11 @@ pub(super) struct Options {
     pub file: Option<PathBuf>,
 
     /// Change nothing: write the cluster's settings to FILE, or to standard output
-    #[arg(long, conflicts_with_all = ["yes", "check"])]
+    #[arg(long, conflicts_with_all = ["yes", "check", "format"])]
     pub export: bool,
 
-    /// Start without a prompt
-    #[arg(short, long)]
-    pub yes: bool,
-
     #[command(flatten)]
-    pub common: Common,
-
-    #[command(flatten)]
-    pub lock: LockOptions,
+    pub repair: RepairOptions,
 }
 
 #[derive(serde::Deserialize)]
@@ -53,9 +45,9 @@ struct Export {
     text: String,
 }
 
-pub(super) fn run(Options { file, export, yes, common, lock }: Options) -> CommandResult {
+pub(super) fn run(Options { file, export, repair }: Options) -> CommandResult {
     if !export {
-        let mut invocation = Invocation::from_procedure(&RECONFIGURE, None, yes, common, lock);
+        let mut invocation = repair.invocation(&RECONFIGURE);
         let file = file.map(|file| std::path::absolute(&file).unwrap_or(file));
         invocation
             .assignments
@@ -63,7 +55,7 @@ pub(super) fn run(Options { file, export, yes, common, lock }: Options) -> Comma
         return invocation.run();
     }
 
-    let Export { text } = question::ask(&QUESTION, &common, Vec::new())?;
+    let Export { text } = question::ask(&QUESTION, &repair.common, Vec::new())?;
     match file {
         Some(file) => write(&file, &text)?,
         None => print!("{text}"),

@@ -5,6 +5,7 @@ pub(crate) mod completers;
 pub(crate) mod extra_vars;
 pub(crate) mod passwords;
 pub(crate) mod playbook;
+pub(crate) mod repair;
 pub(crate) mod target;
 pub(crate) mod trimmed_parser;
 pub(crate) mod vault_options;

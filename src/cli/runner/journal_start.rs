@@ -15,10 +15,16 @@ pub(crate) fn begin(options: &Options, prepared: &Prepared) -> Result<Option<Rec
     if options.common.check {
         return Ok(None);
     }
-    let dependencies = prepared.dependencies();
-    if !options.journal && !dependencies.changes_clusters {
+    if !options.journal && !prepared.dependencies().changes_clusters {
         return Ok(None);
     }
+    let store = Store::find().context("cannot write the journal of the run")?;
+    create(&store, options, prepared).map(Some)
+}
+
+/// Starts a journal in a store.
+pub(super) fn create(store: &Store, options: &Options, prepared: &Prepared) -> Result<Recording> {
+    let dependencies = prepared.dependencies();
     let directory = std::env::current_dir()?;
     let inventory = journal::absolute_sources(&prepared.settings.inventory, &directory);
     let (extra_vars, withheld) = without_secrets(&options.common.extra_vars, prepared)?;
@@ -39,8 +45,7 @@ pub(crate) fn begin(options: &Options, prepared: &Prepared) -> Result<Option<Rec
         cluster: cluster_name(prepared),
         inventory,
     };
-    let recording = Store::find().and_then(|store| store.create(start));
-    recording.map(Some).context("cannot write the journal of the run")
+    store.create(start).context("cannot write the journal of the run")
 }
 
 /// Restores the options from the first record of a journal.

@@ -1,6 +1,7 @@
 //! Runs playbooks for the commands.
 
 mod cluster_name;
+mod document;
 pub(crate) mod fleet;
 pub(crate) mod hosts;
 pub(crate) mod journal_start;

@@ -44,8 +44,17 @@ fn check_each(options: &Options) -> CommandResult {
 
 /// Runs the playbooks.
 pub(crate) fn run(mut options: Options) -> CommandResult {
+    complete(&mut options)?;
+    if options.common.syntax_check && options.playbooks.len() > 1 && !is_ansible() {
+        return check_each(&options);
+    }
+    run_with_journal(&options, |prepared| journal_start::begin(&options, prepared))
+}
+
+/// Adds what the command line leaves open, such as the paths of built-in playbooks.
+pub(super) fn complete(options: &mut Options) -> CommandResult {
     options.is_ansible = is_ansible();
-    for text in find_built_in(&mut options).map_err(anyhow::Error::from)? {
+    for text in find_built_in(options).map_err(anyhow::Error::from)? {
         eprintln!("{text}");
     }
     if options.playbooks.first().is_some_and(|path| builtin::contains(path)) || options.of_command {
@@ -55,10 +64,7 @@ pub(crate) fn run(mut options: Options) -> CommandResult {
         // The journal is read by kup-play, for which this is an error.
         options.common.limit.clear();
     }
-    if options.common.syntax_check && options.playbooks.len() > 1 && !is_ansible() {
-        return check_each(&options);
-    }
-    run_with_journal(&options, |prepared| journal_start::begin(&options, prepared))
+    Ok(())
 }
 
 /// Replaces the names of built-in playbooks by their paths. Returns texts that name them. Ansible has no such
@@ -85,6 +91,36 @@ pub(crate) fn run_with_journal(
     options: &Options,
     record: impl FnOnce(&engine::Prepared) -> anyhow::Result<Option<Recording>>,
 ) -> CommandResult {
+    execute(options, record)?.summarize(options)
+}
+
+/// A run that has ended.
+#[derive(Default)]
+pub(super) struct Ended {
+    code: u8,
+    /// ID of its journal.
+    pub id: Option<String>,
+    pub supervisor: Option<Arc<RunSupervisor>>,
+}
+
+impl Ended {
+    /// Prints the last lines of the run, and returns its result.
+    pub(super) fn summarize(self, options: &Options) -> CommandResult {
+        match self.id {
+            _ if options.is_listing() => {}
+            _ if options.of_command && options.common.check => eprintln!("{NOTHING}"),
+            Some(id) => summary::print(&id, options.of_command),
+            None => {}
+        }
+        exit_with(self.code)
+    }
+}
+
+/// Loads the playbooks, and runs or lists them.
+pub(super) fn execute(
+    options: &Options,
+    record: impl FnOnce(&engine::Prepared) -> anyhow::Result<Option<Recording>>,
+) -> CommandResult<Ended> {
     let loaded = Config::load().map_err(engine::LoadError::from_settings).and_then(|config| {
         // Listings need no passwords.
         let passwords = match options.is_listing() {
@@ -93,7 +129,10 @@ pub(crate) fn run_with_journal(
         };
         options.common.vault.install(&config, options.is_listing())?;
         let copy = Copy::read(&options.playbooks);
-        let settings = settings(options, copy.as_ref(), &config, passwords)?;
+        let files = copy.as_ref().and_then(Copy::current_files);
+        let supervisor = files.map(|files| Arc::new(RunSupervisor::new(files)));
+        let mut settings = settings(options, copy.as_ref(), &config, passwords)?;
+        settings.supervisor = supervisor.clone().map(|supervisor| supervisor as _);
         let extra = extra_vars::parse(&options.common.extra_vars)?;
         let mut prepared = engine::Prepared::load(&options.playbooks, settings, extra)?;
         upgrade::settings::check(&mut prepared, copy.as_ref())?;
@@ -103,9 +142,9 @@ pub(crate) fn run_with_journal(
             files.retain(|path| !builtin::contains(path) && copies::is_unrelated(path));
             prepared.settings.unrelated_playbooks = files;
         }
-        Ok((config, prepared))
+        Ok((config, prepared, supervisor))
     });
-    let (config, mut prepared) = match loaded {
+    let (config, mut prepared, supervisor) = match loaded {
         Ok(loaded) => loaded,
         Err(error) => {
             let error = match suggestion(options).filter(|_| !is_ansible()) {
@@ -116,13 +155,13 @@ pub(crate) fn run_with_journal(
             if options.of_command && !options.is_listing() {
                 eprintln!("{NOTHING}");
             }
-            return exit_with(code);
+            return Err(CommandError::exit(code));
         }
     };
     let common = &options.common;
     common.print_config(&config);
     if options.is_listing() {
-        return list::print(&mut prepared, options);
+        return list::print(&mut prepared, options).map(|()| Ended::default());
     }
     hosts::check(&prepared, common.columns())?;
 
@@ -131,13 +170,7 @@ pub(crate) fn run_with_journal(
     let notifier = notifications::reporter(&prepared)?;
     let id = prepared.recording.as_ref().map(|recording| recording.journal.id().to_owned());
     let code = start::run(prepared, &config, common, output, notifier)?;
-
-    match id {
-        Some(id) => summary::print(&id, options.of_command),
-        None if options.of_command && common.check => eprintln!("{NOTHING}"),
-        None => {}
-    }
-    exit_with(code)
+    Ok(Ended { code, id, supervisor })
 }
 
 /// Returns the options of the output. A command for a whole cluster has an output of its own, unless the user asks for
@@ -191,8 +224,6 @@ fn settings(
             && options.common.forks.is_none()
             && !config.is_set("DEFAULT_FORKS"),
         used_settings: copy.map(Copy::used_settings),
-        supervisor: (copy.and_then(Copy::current_files))
-            .map(|files| Arc::new(RunSupervisor::new(files)) as _),
         playbook_is_built_in: options.playbooks.first().is_some_and(|path| builtin::contains(path)),
         tags,
         skip_tags: or(&options.skip_tags, "TAGS_SKIP"),

@@ -3,11 +3,12 @@
 use serde::Serialize;
 use serde_json::{Map, Value as Json, json};
 
-use super::playbook;
+use super::{document, playbook};
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::Common;
-use crate::cli::options::extra_vars;
 use crate::cli::options::playbook::{LockOptions, Options};
+use crate::cli::options::repair::RepairOptions;
+use crate::cli::options::{Format, extra_vars};
 use crate::source::Node;
 use crate::upgrade::procedures::Procedure;
 use crate::vars::{Declarations, node_of};
@@ -16,6 +17,9 @@ use crate::vars::{Declarations, node_of};
 pub(crate) struct Invocation {
     pub options: Options,
     pub assignments: Vec<Assignment>,
+    format: Format,
+    /// Part of `kup` that the JSON has as the plan.
+    plan: Option<&'static str>,
 }
 
 /// A setting that an option sets.
@@ -31,7 +35,20 @@ impl Assignment {
     }
 }
 
+impl RepairOptions {
+    /// Returns the run of a repair with these options.
+    pub(crate) fn invocation(self, procedure: &Procedure) -> Invocation {
+        let Self { yes, format, common, lock } = self;
+        let invocation = Invocation::from_procedure(procedure, None, yes, common, lock);
+        Invocation { format, plan: procedure.plan, ..invocation }
+    }
+}
+
 impl Invocation {
+    pub(crate) fn new(options: Options, assignments: Vec<Assignment>) -> Self {
+        Self { options, assignments, format: Format::Text, plan: None }
+    }
+
     pub(crate) fn from_procedure(
         procedure: &Procedure,
         to: Option<&str>,
@@ -49,13 +66,28 @@ impl Invocation {
             to: to.map(str::to_owned),
             ..Options::new(procedure.playbook().into(), common, lock)
         };
-        Self { options, assignments: target.into_iter().chain(yes).collect() }
+        Self::new(options, target.into_iter().chain(yes).collect())
     }
 
-    /// Runs the playbook. Options take precedence over variables in files (`-e @FILE`). A variable
-    /// on the command line must not contradict an option.
+    /// Sets the command for reports, such as `etcd defragment`, if it is not the name of the playbook.
+    pub(crate) fn with_words(mut self, words: impl Into<String>) -> Self {
+        self.options.words = Some(words.into());
+        self
+    }
+
+    /// Runs the playbook.
     pub(crate) fn run(self) -> CommandResult {
-        let Self { mut options, assignments } = self;
+        let (check, plan) = (self.options.common.check, self.plan);
+        match self.format {
+            Format::Text => playbook::run(self.into_options()?),
+            Format::Json => document::print(check, |output| output.run(self.into_options()?, plan)),
+        }
+    }
+
+    /// Returns the options with the assignments as variables. These take precedence over variables in files
+    /// (`-e @FILE`). A variable on the command line must not contradict an option.
+    fn into_options(self) -> CommandResult<Options> {
+        let Self { mut options, assignments, .. } = self;
         let variables = &mut options.common.extra_vars;
         let typed = variables.iter().filter(|text| !text.starts_with('@')).cloned();
         // An invalid argument is reported when the playbook is loaded.
@@ -77,7 +109,7 @@ impl Invocation {
         if !chosen.is_empty() {
             variables.push(Json::Object(chosen).to_string());
         }
-        playbook::run(options)
+        Ok(options)
     }
 }
 

@@ -266,6 +266,17 @@ impl RunReport {
         report
     }
 
+    /// Turns this into the report of a run that has changed nothing and left no journal, such as a check. The
+    /// status of a task still tells whether it would change something.
+    pub(crate) fn forget_changes(&mut self) {
+        self.id.clear();
+        self.has_changes = false;
+        self.progress = Some(RunProgress::NothingChanged);
+        self.next.clear();
+        self.nodes.clear();
+        self.backups.clear();
+    }
+
     fn progress(&self) -> Option<RunProgress> {
         Some(match self.result {
             State::Running => return None,

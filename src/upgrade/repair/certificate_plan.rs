@@ -1,5 +1,8 @@
 //! Module `certificate_plan`: the certificates of all nodes, and the order of their renewal.
 
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -11,6 +14,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::upgrade::edits::edit_plan;
+use crate::upgrade::precheck::few;
 use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::node_certificates::NodeCertificates;
@@ -54,6 +58,26 @@ struct Plan {
     kubelets: Vec<String>,
     /// Host that signs the certificates of the kubelets.
     signer: Option<String>,
+    /// Hosts without any certificate, as after a new installation. They are left out.
+    #[serde(default)]
+    empty: Vec<String>,
+    /// Reasons why a check fails: hosts with expired certificates, or without any.
+    #[serde(default)]
+    findings: Vec<String>,
+    /// The certificates of each host.
+    #[serde(default)]
+    certificates: BTreeMap<String, Vec<Certificate>>,
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+struct Certificate {
+    /// Its file.
+    path: PathBuf,
+    /// End of its validity in RFC 3339 format; none if it cannot be read.
+    #[schemars(with = "Option<String>")]
+    expires: Option<Timestamp>,
+    /// Whether it has expired, or cannot be read.
+    has_expired: bool,
 }
 
 impl Action for CertificatePlan {
@@ -115,6 +139,16 @@ fn has_expired(entry: &Entry, now: Timestamp) -> bool {
     entry.expires.is_none_or(|time| time <= now)
 }
 
+impl Certificate {
+    fn new(entry: &Entry, now: Timestamp) -> Self {
+        Self {
+            path: entry.path.clone(),
+            expires: entry.expires,
+            has_expired: has_expired(entry, now),
+        }
+    }
+}
+
 impl Plan {
     fn new(all: &[(&str, Vec<Entry>)], renews_kubelets: bool, now: Timestamp) -> Self {
         let with_expired = |is_meant: &dyn Fn(&Entry) -> bool| {
@@ -132,7 +166,22 @@ impl Plan {
                 .iter()
                 .find(|(_, entries)| can_sign(entries))
                 .map(|(host, _)| (*host).to_owned()),
+            empty: all
+                .iter()
+                .filter(|(_, entries)| entries.is_empty())
+                .map(|(host, _)| (*host).to_owned())
+                .collect(),
+            findings: Vec::new(),
+            certificates: all
+                .iter()
+                .map(|(host, entries)| {
+                    let certificates = entries.iter().map(|entry| Certificate::new(entry, now));
+                    ((*host).to_owned(), certificates.collect())
+                })
+                .collect(),
         };
+        plan.findings = plan.findings();
+
         let line = |host: &str, entry: &Entry| {
             let date = entry
                 .expires
@@ -161,7 +210,22 @@ impl Plan {
                 plan.servers.join(", ")
             ));
         }
+        if !plan.empty.is_empty() {
+            plan.lines.push(format!("Left out, without any certificate: {}", few(&plan.empty)));
+        }
         plan
+    }
+
+    fn findings(&self) -> Vec<String> {
+        let expired = self.certificates.iter().filter_map(|(host, certificates)| {
+            certificates.iter().any(|certificate| certificate.has_expired).then_some(host)
+        });
+        let findings = [
+            ("certificates have expired on", few(expired)),
+            ("there are no certificates on", few(&self.empty)),
+        ];
+        let findings = findings.into_iter().filter(|(_, hosts)| !hosts.is_empty());
+        findings.map(|(text, hosts)| format!("{text} {hosts}")).collect()
     }
 
     fn renews_kubelet(&self, host: &str, renews_all: bool) -> bool {

@@ -119,6 +119,11 @@ impl RunSupervisor {
         Self::with_state(files, RunState::new(true))
     }
 
+    /// Returns a part of `kup`, such as `renewal`; null until its task has run.
+    pub(crate) fn part(&self, name: &str) -> Json {
+        json!(self.state.lock().run)[name].take()
+    }
+
     fn with_state(files: CurrentFiles, run: RunState) -> Self {
         Self { files, state: SharedState(Arc::new(Mutex::new(State::new(run)))) }
     }

@@ -58,6 +58,8 @@ pub(crate) struct Host {
     /// Static pods of Kubernetes; only on the control plane node.
     pub(crate) components: BTreeMap<String, String>,
     pub(crate) is_saved: bool,
+    /// End of the validity of its only certificate; `None` if it has none.
+    pub(crate) certificate: Option<&'static str>,
     pub(crate) system: System,
 }
 
@@ -80,6 +82,7 @@ impl Host {
             kubelet: version.to_owned(),
             components: components.map(with_version).collect(),
             is_saved: false,
+            certificate: Some("2999-01-01T00:00:00Z"),
             system: System::default(),
         }
     }

@@ -143,6 +143,11 @@ impl Script {
                     "path": arguments["path"], "checksum": checksum,
                 }})
             }
+            "node_certificates" if arguments["state"] == "listed" => {
+                let entry = |expires| json!({"name": "apiserver", "path": "apiserver.crt", "expires": expires, "fate": "renewed"});
+                json!({"certificates": Vec::from_iter(host.certificate.map(entry))})
+            }
+            "node_certificates" | "kubelet_certificates" => json!({}),
             "preflight_host" => json!(Checked::default()),
             "image_probe" => json!(Unavailable::default()),
             "image_pull" => json!(Pulled::default()),

@@ -1,0 +1,58 @@
+//! The repairs: their JSON and exit statuses, and the parts that need only the API.
+
+use serde_json::{Value as Json, json};
+
+use crate::cluster::Cluster;
+
+const RENEW: &str = "renew-certificates -e renew_kubelets=false --format json";
+
+#[test]
+fn json_is_the_report_with_the_plan() {
+    let cluster = Cluster::start();
+    let user = cluster.hosts().user(&cluster);
+
+    let output = user.args(RENEW).args("--yes -v").run();
+
+    output.assert_message("The certificate renewal of cluster");
+    let mut document = output.json();
+    assert_eq!(document["plan"]["certificates"]["cp1"][0]["expires"], "2999-01-01T00:00:00Z");
+    let fields = document.as_object_mut().expect("a mapping");
+    assert_eq!(fields.remove("check"), Some(json!(false)));
+    fields.remove("plan");
+    assert_eq!(document, user.args("report --format json").run().json());
+}
+
+#[test]
+fn check_fails_when_certificates_are_expired_or_missing() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let user = hosts.user(&cluster);
+    let check = user.args(RENEW).arg("--check");
+    let state = |document: Json| {
+        json!([document["exit_code"], document["progress"], document["plan"]["findings"]])
+    };
+    assert_eq!(state(check.run().json()), json!([0, "nothing_changed", []]));
+
+    hosts.change("w1", |host| host.certificate = Some("2001-01-01T00:00:00Z"));
+    hosts.change("w2", |host| host.certificate = None);
+
+    let findings = ["certificates have expired on w1", "there are no certificates on w2"];
+    assert_eq!(state(check.code(2).run().json()), json!([2, "nothing_changed", findings]));
+    assert_eq!(user.args("runs --format json").run().json(), json!([]));
+}
+
+#[test]
+fn json_is_printed_when_the_run_does_not_begin() {
+    let cluster = Cluster::start();
+    let user = cluster.user();
+
+    for command in
+        ["reconfigure", "renew-certificates", "etcd defragment", "etcd replace-member cp1"]
+    {
+        let document =
+            user.args(command).args("--format json -e ready_timeout=soon").code(5).run().json();
+
+        let state = json!([document["result"], document["exit_code"], document["plan"]]);
+        assert_eq!(state, json!(["failed", 5, null]), "{command}");
+    }
+}
