@@ -53,6 +53,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<precheck::host_work::PlanHostWork>(),
     spec::<preflight::KubeadmPreflight>(),
     spec::<repair::certificate_plan::CertificatePlan>(),
+    spec::<repair::control_plane_ready::ControlPlaneReady>(),
     spec::<repair::etcd_cluster::EtcdCluster>(),
     spec::<repair::join::ControlPlaneJoin>(),
     spec::<repair::kubelet_certificates::KubeletCertificates>(),

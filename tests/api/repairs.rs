@@ -56,3 +56,25 @@ fn json_is_printed_when_the_run_does_not_begin() {
         assert_eq!(state, json!(["failed", 5, null]), "{command}");
     }
 }
+
+#[test]
+fn wait_for_the_control_plane_ends_when_a_pod_was_rejected() {
+    let cluster = Cluster::start();
+    let wait = |seconds: u32| {
+        cluster
+            .play("cp1", &format!("- control_plane_ready: {{node: cp1, timeout: {seconds}}}"))
+            .code(2)
+            .run()
+    };
+    wait(0).assert_message("-cp1 is not Ready after 0 s: the kubelet has not reported it");
+
+    for component in ["etcd", "kube-apiserver"] {
+        cluster.apply(&json!({
+            "apiVersion": "v1", "kind": "Event", "metadata": {"namespace": "kube-system", "name": component},
+            "involvedObject": {"kind": "Pod", "namespace": "kube-system", "name": format!("{component}-cp1")},
+            "type": "Warning", "reason": "UnexpectedAdmissionError", "message": "no room",
+        }));
+    }
+
+    wait(3600).assert_message("-cp1: UnexpectedAdmissionError: no room");
+}

@@ -53,9 +53,8 @@
     - import_tasks: ../../tasks/node-name.yml
 
     - name: Wait until the control plane pods are Ready
-      k8s_info: {kind: Pod, namespace: kube-system, name: "{{ item }}-{{ kup.node.name }}", wait: true, wait_timeout: "{{ ready_timeout }}"}
-      loop: [etcd, kube-apiserver, kube-controller-manager, kube-scheduler]
-      when: inventory_hostname == etcd_replace_host and not ansible_check_mode
+      control_plane_ready: {node: "{{ kup.node.name }}", timeout: "{{ ready_timeout }}"}
+      when: inventory_hostname == etcd_replace_host
 
     - name: Wait until the node is Ready
       node_ready:

@@ -10,6 +10,7 @@ use serde_json::{Value as Json, json};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
+use crate::kubernetes::node::Taint;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, Node, node};
 use crate::upgrade::edits::edit_plan;
@@ -19,9 +20,12 @@ use kup_host::node::join_host::{Description, JoinHost};
 
 /// Number of seconds within which the cluster notices that a node has lost its kubelet.
 const NOTICED: Duration = Duration::from_secs(120);
+/// Beginning of the keys of labels and taints for the role of a node.
+const ROLE: &str = "node-role.";
 
 /// Runs `kubeadm join` for a control plane node whose member of etcd was removed. It gets the authorities, patches and other
-/// files of `source`, which are in no result. An existing Node keeps its labels and taints.
+/// files of `source`, which are in no result. An existing Node keeps its labels and taints; a new one gets
+/// the taints for the role of `source`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ControlPlaneJoin {
@@ -81,15 +85,17 @@ impl Action for ControlPlaneJoin {
         if context.check {
             return Ok(Outcome::changed(true));
         }
-        let name = context.node_names().await.node(host).to_owned();
+        let names = context.node_names().await;
+        let name = names.node(host);
         let mut registration =
             json!({"name": name, "ignorePreflightErrors": self.ignore_preflight_errors});
-        if let Some(node) = former_node(context, &api, &name, own.is_node).await? {
-            // kubeadm adds its own taint unless it gets a list.
-            let mut taints = node.spec.taints;
-            taints.retain(|taint| taint.key.starts_with("node-role."));
+        let former = former_node(context, &api, name, own.is_node).await?;
+        let source = node::find(&api, names.node(&self.source.0)).await?;
+        if let Some(taints) = role_taints(former, source) {
             registration["taints"] = json!(taints);
         }
+
+        context.progress(format!("running kubeadm join on {host}"));
         let mut others = Vec::new();
         for other in cluster::control_plane_names(context).iter().filter(|other| *other != host) {
             let described = context.call(other, JoinHost::describe(patches())).await;
@@ -124,6 +130,18 @@ fn check(host: &Description, cluster: &Json) -> Result<String, String> {
     }
 }
 
+/// Returns the taints for the role of a node. Without a list, kubeadm adds its own taint.
+fn role_taints(former: Option<Node>, source: Option<Node>) -> Option<Vec<Taint>> {
+    // A Node that kubeadm has not marked yet says nothing about its role.
+    let is_marked = |node: &Node| {
+        let mut labels = node.metadata.labels.as_object().into_iter().flatten();
+        labels.any(|(key, _)| key.starts_with(ROLE))
+    };
+    let mut taints = former.into_iter().chain(source).find(is_marked)?.spec.taints;
+    taints.retain(|taint| taint.key.starts_with(ROLE));
+    Some(taints)
+}
+
 /// Returns the Node, if there is one, when it is not Ready: kubeadm would refuse its name.
 async fn former_node(
     context: &Context,
@@ -142,4 +160,31 @@ async fn former_node(
         poll.pause().await;
     }
     Err(Error::failed(format!("cannot join {name}: another host runs a node of this name")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KEY: &str = "node-role.kubernetes.io/control-plane";
+
+    fn control_plane(taints: &[&str]) -> Node {
+        let taints: Vec<_> = taints.iter().map(|key| json!({"key": key})).collect();
+        let node = json!({"metadata": {"labels": {KEY: ""}}, "spec": {"taints": taints}});
+        Node::read(&node).expect("a node")
+    }
+
+    #[test]
+    fn node_gets_its_former_taints_or_those_of_the_source() {
+        let keys = |former| {
+            let source = control_plane(&[KEY, "node.kubernetes.io/unschedulable"]);
+            let taints = role_taints(former, Some(source)).expect("a list");
+            taints.into_iter().map(|taint| taint.key).collect::<Vec<_>>()
+        };
+
+        assert_eq!(keys(Some(control_plane(&["node.kubernetes.io/unreachable"]))), [""; 0]);
+        assert_eq!(keys(None), [KEY]);
+        assert_eq!(keys(Some(Node::default())), [KEY]);
+        assert_eq!(role_taints(None, None), None);
+    }
 }

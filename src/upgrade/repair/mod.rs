@@ -1,6 +1,7 @@
 //! The actions of the repairs: certificates, settings, and members of etcd.
 
 pub(super) mod certificate_plan;
+pub(super) mod control_plane_ready;
 pub(crate) mod etcd_cluster;
 pub(super) mod join;
 pub(super) mod kubelet_certificates;

@@ -1,0 +1,151 @@
+//! Module `control_plane_ready`: waits for the static pods of a control plane node.
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value as Json;
+
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+};
+use crate::kubernetes::path::field_is;
+use crate::kubernetes::poll::Poll;
+use crate::kubernetes::{Api, ApiError, CollectionPath, Query, ready};
+use kup_host::module_utils::args::{Number, Text};
+use kup_host::node::layout::STATIC_PODS;
+
+static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
+static EVENTS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/events");
+const PAUSE: Duration = Duration::from_secs(1);
+/// Time in which a kubelet that has just started replaces the status of an earlier pod.
+const REPORTED: Duration = Duration::from_secs(15);
+
+/// Waits until the pods of etcd, the API server, the controller manager and the scheduler of a node are Ready. Fails early,
+/// with the reason, if the kubelet has rejected one. Does nothing in check mode.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ControlPlaneReady {
+    /// Name of the node.
+    node: Text,
+    /// Maximum time to wait for each pod, in seconds.
+    timeout: Number,
+}
+
+#[derive(Debug, PartialEq)]
+enum State {
+    Ready,
+    Waiting(String),
+    /// The kubelet does not try again before it restarts.
+    Failed(String),
+}
+
+impl Action for ControlPlaneReady {
+    const DECLARATION: Declaration =
+        Declaration::new("control_plane_ready", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .step();
+    const INTERRUPTIBLE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        if context.check {
+            return Ok(Outcome::default());
+        }
+        let api = cluster::api(context).await?;
+        for component in STATIC_PODS {
+            self.wait(context, &api, &format!("{component}-{}", self.node.0)).await?;
+        }
+        Ok(Outcome::default())
+    }
+}
+
+impl ControlPlaneReady {
+    async fn wait(&self, context: &Context, api: &Api, pod: &str) -> Result<(), Error> {
+        let poll = Poll::from_seconds(self.timeout.0, PAUSE);
+        loop {
+            // The API server that answers can be the one that is starting.
+            let state = State::read(api, pod).await;
+            let reason = match state.unwrap_or_else(|error| State::Waiting(error.to_string())) {
+                State::Ready => return Ok(()),
+                State::Failed(reason) if poll.elapsed() >= REPORTED || poll.has_expired() => {
+                    return Err(Error::failed(format!(
+                        "cannot start the pod {pod}: {reason}\n\
+                         hint: fix the cause, restart the kubelet on {}, and resume the run",
+                        context.host
+                    )));
+                }
+                State::Failed(reason) | State::Waiting(reason) => reason,
+            };
+            if poll.has_expired() {
+                let seconds = self.timeout.0;
+                return Err(Error::failed(format!(
+                    "the pod {pod} is not Ready after {seconds} s: {reason}"
+                )));
+            }
+
+            context.progress(format!("waiting for the pod {pod}: {reason}"));
+            poll.pause().await;
+        }
+    }
+}
+
+impl State {
+    async fn read(api: &Api, name: &str) -> Result<Self, ApiError> {
+        if let Some(pod) = api.get_opt(&*PODS.object(name)?).await? {
+            return Ok(Self::from_pod(&pod));
+        }
+
+        // A static pod that the kubelet has rejected gets no mirror pod, only an event.
+        let query = Query::default().with("fieldSelector", &field_is("involvedObject.name", name)?);
+        let events = api.list(&EVENTS, &query).await?;
+        Ok(match events.iter().rfind(|event| is_rejection(event)) {
+            Some(event) => Self::Failed(cause(event)),
+            None => Self::Waiting("the kubelet has not reported it".to_owned()),
+        })
+    }
+
+    fn from_pod(pod: &Json) -> Self {
+        if ready::is_ready(pod) {
+            Self::Ready
+        } else if pod["status"]["phase"] == "Failed" {
+            Self::Failed(cause(&pod["status"]))
+        } else {
+            Self::Waiting(
+                ready::obstacle(pod).unwrap_or_else(|| "it has not passed its probes".to_owned()),
+            )
+        }
+    }
+}
+
+fn is_rejection(event: &Json) -> bool {
+    let reason = event["reason"].as_str().unwrap_or_default();
+    reason == "UnexpectedAdmissionError" || reason.starts_with("OutOf")
+}
+
+/// Formats the reason and the message of an event or a status.
+fn cause(object: &Json) -> String {
+    let parts: Vec<_> =
+        ["reason", "message"].iter().filter_map(|key| object[key].as_str()).collect();
+    if parts.is_empty() { "it has failed".to_owned() } else { parts.join(": ") }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn state_of_a_pod_has_its_reason() {
+        let state = |status: Json| State::from_pod(&json!({"status": status}));
+        let failed = json!({"phase": "Failed", "reason": "OutOfcpu", "message": "no room"});
+        let crashing =
+            json!({"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]});
+
+        assert_eq!(state(failed), State::Failed("OutOfcpu: no room".to_owned()));
+        assert_eq!(state(crashing), State::Waiting("CrashLoopBackOff".to_owned()));
+        assert_eq!(
+            state(json!({"conditions": [{"type": "Ready", "status": "True"}]})),
+            State::Ready
+        );
+    }
+}
