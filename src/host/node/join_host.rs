@@ -5,6 +5,8 @@ use std::fs;
 use std::net::{IpAddr, UdpSocket};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -17,7 +19,7 @@ use super::edits::render::{self, Renderer, Texts};
 use super::etcd::LocalMember;
 use super::etcd::data::set_aside;
 use super::layout::{self, API_SERVER, Root};
-use super::static_pod::Component;
+use super::static_pod::{self, Component, downgrade};
 use super::wait::{self, Limit};
 use super::{pki, served};
 use crate::module_utils::files::{cannot, write_private};
@@ -40,6 +42,12 @@ const SHARED: [&str; 8] = [
 ];
 /// Checks of kubeadm that fail because of data that were moved aside.
 const KEPT_DATA: &str = "DirAvailable--";
+/// Directory with the patches that only the join uses. It outlives the agent, as kubeadm does.
+const JOIN_PATCHES: &str = "/run/kup-play-join";
+/// kubeadm applies patches in the order of their names, so this is the last one.
+const IMAGE_PATCH: &str = "etcd~~image+strategic.yaml";
+/// Interval between checks of etcd's manifest.
+const PAUSE: Duration = Duration::from_millis(100);
 
 /// Collects the files of a control plane node, or lets this host join with them.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -79,6 +87,8 @@ pub struct Bundle {
     files: BTreeMap<PathBuf, String>,
     /// The user's patches.
     patches: Patches,
+    /// During a soak, and after an upgrade of etcd alone, kubeadm would choose another image.
+    etcd_image: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -110,8 +120,10 @@ impl Module for JoinHost {
             State::Collected => Ok(Outcome::from_output(&self.collect(context, Root::HOST)?)),
             State::Joined => {
                 let api_version = render::api_version(kubeadm()?);
-                wait_for_kubeadm();
-                self.join(context, Root::HOST, &api_version)
+                with_matching_etcd_flags(Root::HOST, || {
+                    wait_for_kubeadm();
+                    self.join(context, Root::HOST, &api_version)
+                })
             }
         }
     }
@@ -179,6 +191,7 @@ impl JoinHost {
             data_dir: LocalMember::find(context, root, None, None).data_dir,
             files,
             patches: self.directory()?.of_user,
+            etcd_image: static_pod::images(root).remove(layout::ETCD),
         })
     }
 
@@ -187,7 +200,8 @@ impl JoinHost {
         {
             return Ok(Outcome::default());
         }
-        let Bundle { admin_conf, port, data_dir, files, patches: of_user } = &self.bundle;
+        let Bundle { admin_conf, port, data_dir, files, patches: of_user, etcd_image } =
+            &self.bundle;
         let mut files = files.clone();
         let kept =
             set_aside(root, &LocalMember { data_dir: data_dir.clone(), ..LocalMember::default() })?;
@@ -207,10 +221,26 @@ impl JoinHost {
         // The configuration lacks edits of the kubelets unless the workers have them too.
         let all: Vec<_> =
             of_user.clone().into_iter().chain(patches::common(&self.others)).collect();
+        let mut used = Patches::new();
         if let Some(directory) = self.patches.as_ref().filter(|_| !all.is_empty()) {
-            join["patches"] = json!({"directory": directory});
+            let present = self.directory()?;
+            used = present.with(&present.own);
+            used.extend(all.clone());
             files.extend(all.into_iter().map(|(name, text)| (directory.join(name), text)));
         }
+
+        // This patch must not stay: it would pin the image in upgrades. v1beta2 has no patches.
+        if let Some(image) = etcd_image.as_ref().filter(|_| !api_version.ends_with("v1beta2")) {
+            let patch = json!({"spec": {"containers": [{"name": layout::ETCD, "image": image}]}});
+            used.insert(IMAGE_PATCH.to_owned(), patch.to_string());
+        }
+        let temporary = root.path(JOIN_PATCHES);
+        let _ = fs::remove_dir_all(&temporary);
+        if !used.is_empty() {
+            join["patches"] = json!({"directory": temporary});
+            files.extend(used.into_iter().map(|(name, text)| (temporary.join(name), text)));
+        }
+
         let join = yaml::to_string(&join).map_err(|error| Failure::new(error.to_string()))?;
         for (path, text) in files.iter().chain([(&discovery, admin_conf), (&config, &join)]) {
             let directory = path.parent().unwrap_or(path);
@@ -227,6 +257,7 @@ impl JoinHost {
         }
         let output = process.uninterrupted().run();
         let _ = fs::remove_file(&discovery);
+        let _ = fs::remove_dir_all(&temporary);
         match output? {
             output if output.success() => Ok(Outcome::changed(true).with("kept", json!(kept))),
             output => Err(Failure::new(format!(
@@ -235,6 +266,26 @@ impl JoinHost {
             ))),
         }
     }
+}
+
+/// Runs a join, and gives the manifest of etcd the flags of its version as soon as kubeadm has written it. kubeadm 1.34 writes
+/// those of 3.6 whatever a patch makes of the image, and then waits for a member that 3.5 refuses to start.
+fn with_matching_etcd_flags<T>(root: Root, join: impl FnOnce() -> T) -> T {
+    let path = root.path(layout::ETCD_MANIFEST);
+    let (running, ended) = mpsc::channel::<()>();
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            while ended.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
+                let text = fs::read_to_string(&path).ok();
+                if let Some(text) = text.as_deref().and_then(downgrade::with_old_etcd_flags) {
+                    // The next attempt follows, and kubeadm reports a member that does not start.
+                    let _ = write_private(&path, &mut text.as_bytes());
+                }
+            }
+        });
+        let _running = running;
+        join()
+    })
 }
 
 /// Waits for the kubeadm of a run that was killed, which continues.
@@ -255,6 +306,7 @@ mod tests {
     const API_VERSION: &str = "kubeadm.k8s.io/v1beta4";
     /// Copies its input, which is deleted afterwards.
     const KUBEADM: &str = r#"cp "$3" "${3%/*}/discovery.conf" .
+        patches=$(sed -n 's/^ *directory: //p' "$3"); [ -z "$patches" ] || cp -r "$patches" used
         [ ! -e error ] || { cat error >&2; exit 1; }"#;
 
     fn module(arguments: Json) -> JoinHost {
@@ -285,7 +337,15 @@ mod tests {
     }
 
     /// Lets a node join, with a bundle for its root directory.
-    fn join(node: &FakeNode, mut arguments: Json) -> Result<Outcome, Failure> {
+    fn join(node: &FakeNode, arguments: Json) -> Result<Outcome, Failure> {
+        join_with_image(node, arguments, None)
+    }
+
+    fn join_with_image(
+        node: &FakeNode,
+        mut arguments: Json,
+        image: Option<&str>,
+    ) -> Result<Outcome, Failure> {
         arguments["state"] = json!("joined");
         arguments["bundle"] = json!(Bundle {
             admin_conf: "admin".to_owned(),
@@ -293,6 +353,7 @@ mod tests {
             data_dir: node.path("/data"),
             files: [(node.path("/pki/ca.key"), "key".to_owned())].into(),
             patches: [("etcd.yaml".to_owned(), "of the user".to_owned())].into(),
+            etcd_image: image.map(str::to_owned),
         });
         module(arguments).join(node.context(), node.root(), API_VERSION)
     }
@@ -317,6 +378,7 @@ mod tests {
         expected.insert(node.path("/keys.yaml"), "keys".to_owned());
         assert_eq!(bundle.files, expected);
         assert_eq!((bundle.admin_conf.as_str(), bundle.port), ("admin", 8443));
+        assert!(bundle.etcd_image.is_some_and(|image| image.ends_with(":3.5.16-0")));
         assert_eq!(bundle.data_dir, Path::new("/data"));
         assert_eq!(bundle.patches.into_keys().collect::<Vec<_>>(), ["etcd.yaml"]);
     }
@@ -351,7 +413,7 @@ mod tests {
             "discovery": {"file": {"kubeConfigPath": discovery}},
             "controlPlane": {"localAPIEndpoint": {"bindPort": 8443, "advertiseAddress": "127.0.0.1"}},
             "nodeRegistration": {"name": "cp3"},
-            "patches": {"directory": node.path("/patches")},
+            "patches": {"directory": node.path(JOIN_PATCHES)},
         });
         assert_eq!(configuration(&node), expected);
         assert_eq!((node.read("discovery.conf").as_str(), discovery.exists()), ("admin", false));
@@ -415,5 +477,34 @@ mod tests {
             failure.msg
         );
         assert!(!node.context().scratch.join("discovery.conf").exists());
+    }
+
+    #[test]
+    fn image_of_etcd_is_patched_only_for_the_join() {
+        let node = new_node();
+
+        join_with_image(&node, json!({"patches": node.path("/patches")}), Some("etcd:3.5.16-0"))
+            .expect("an outcome");
+
+        let patch = tree::read(&node.read(&format!("used/{IMAGE_PATCH}"))).expect("a patch");
+        assert_eq!(patch["spec"]["containers"], json!([{"name": ETCD, "image": "etcd:3.5.16-0"}]));
+        assert_eq!(node.read("used/etcd.yaml"), "of the user");
+        assert!(
+            !node.path("/patches").join(IMAGE_PATCH).exists() && !node.path(JOIN_PATCHES).exists()
+        );
+    }
+
+    #[test]
+    fn older_etcd_gets_its_flags_while_kubeadm_waits() {
+        let node = FakeNode::new();
+
+        let has_old_flag = with_matching_etcd_flags(node.root(), || {
+            node.write_manifest(ETCD, "3.5.21-0", &["--feature-gates=InitialCorruptCheck=true"]);
+            wait::until(Limit::new(Duration::from_secs(60), PAUSE), || {
+                node.read(layout::ETCD_MANIFEST).contains("--experimental-initial-corrupt-check")
+            })
+        });
+
+        assert!(has_old_flag);
     }
 }

@@ -217,6 +217,7 @@ impl RollbackPlan {
             now: listed.now,
             certificates: listed.certificates,
             saved: listed.saved,
+            joined: listed.joined,
             repository_switched: listed.repository_switched,
             has_no_member: etcd.as_ref().is_some_and(|status| status.local().is_none()),
             etcd: etcd.and_then(|status| status.etcd),

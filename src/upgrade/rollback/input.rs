@@ -73,6 +73,8 @@ pub(crate) struct Host {
     pub etcd: Option<Etcd>,
     /// The host has no member of etcd, neither a static pod nor a service.
     pub has_no_member: bool,
+    /// Time at which the host has joined the cluster. After a new installation, its Node can be older.
+    pub joined: Option<Timestamp>,
 }
 
 /// A backup that `backup.yml` stored on this machine.

@@ -12,14 +12,16 @@ pub(super) fn has_left(world: &World, name: &str) -> bool {
     world.prefer.is_some() && world.cluster.as_ref().is_ok_and(|now| !world.is_node_of(now, name))
 }
 
-/// Returns whether a node was created after the cluster had this description, also anew with its former name.
+/// Returns whether a host has joined after the cluster had this description, also anew with its former name.
 pub(super) fn has_joined(world: &World, before: Option<&Cluster>, name: &str) -> bool {
     let Some(before) = before.filter(|_| world.prefer.is_some()) else { return false };
     let created = world.nodes.get(name).and_then(|node| node.created);
+    let joined = world.hosts.get(name).and_then(|host| host.as_ref().ok()?.joined);
     !world.is_node_of(before, name)
         || created
+            .max(joined)
             .zip(before.at.parse::<Timestamp>().ok())
-            .is_some_and(|(created, then)| created > then)
+            .is_some_and(|(joined, then)| joined > then)
 }
 
 /// Returns whether a worker already had its present kubelet when the backup of the upgrade from a
@@ -131,6 +133,25 @@ mod tests {
         assert!(back.joined && back.kubelet && back.pods.is_empty());
         assert_eq!(back.packages["kubelet"], "1.20.2-00");
         assert!(plan.notes[0].starts_with("w1 has joined"), "{:?}", plan.notes);
+    }
+
+    #[test]
+    fn reinstalled_host_has_joined_although_its_node_is_older() {
+        let mut world = upgraded_world();
+        world.control_planes.push("cp2".to_owned());
+        world.backups[0].cluster.nodes.push("cp2".to_owned());
+        world.cluster.as_mut().expect("a cluster").nodes.push("cp2".to_owned());
+        let mut plan = |joined: &str| {
+            let host =
+                Host { saved: Vec::new(), joined: joined.parse().ok(), ..upgraded("3.4.13-0") };
+            world.hosts.insert("cp2".to_owned(), Ok(host));
+            Plan::from_world(&world)
+        };
+
+        assert_eq!(plan("2024-01-01T00:00:00Z").expect_err("refused"), ["cp2 has no saved state"]);
+
+        let back = &plan("2024-05-01T18:00:00Z").expect("a plan").hosts["cp2"];
+        assert!(back.joined && back.pods["kube-apiserver"].1 == "v1.20.2", "{back:?}");
     }
 
     #[test]

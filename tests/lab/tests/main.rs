@@ -31,6 +31,7 @@ mod parts;
 mod precheck;
 mod programs;
 mod random_edits;
+mod reinstalls;
 mod released;
 mod repairs;
 mod requests;

@@ -134,6 +134,9 @@ pub struct Listed {
     pub repository_switched: bool,
     #[schemars(skip)]
     pub versions: Versions,
+    #[schemars(skip)]
+    #[serde(default)]
+    pub joined: Option<jiff::Timestamp>,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -188,6 +191,7 @@ impl Module for HostState {
                 Ok(Outcome::from_output(&Listed {
                     repository_switched: previous::is_switched(&saved, &now, context)?,
                     versions: versions_of(now.clone(), &saved)?,
+                    joined: super::pki::joined(Root::HOST),
                     now,
                     saved,
                     certificates,

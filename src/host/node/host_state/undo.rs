@@ -11,10 +11,9 @@ use super::{Part, files};
 use crate::module_utils::Failure;
 use crate::module_utils::files::{cannot, write_private};
 use crate::node::changes::{self, Change, Side, State, Store, Undone};
-use crate::node::static_pod::{Manifest, image_tag};
-use crate::node::{etcd_flags, flags, layout, tree};
+use crate::node::static_pod::{Manifest, downgrade};
+use crate::node::{emulation, layout};
 use crate::version::Version;
-use crate::yaml;
 
 /// A rollback of this host's files.
 pub(super) struct Undo {
@@ -50,8 +49,11 @@ impl Undo {
         }
 
         let mut undone = change.undo(&now, side);
-        if let Some(etcd) = undone.state.get_mut(layout::ETCD_MANIFEST) {
-            *etcd = with_flags_of_its_version(etcd).unwrap_or_else(|| etcd.clone());
+        let saved = changes::files::read(saved);
+        for (name, file) in &mut undone.state {
+            if let Some(text) = with_flags_of_its_version(name, file, &saved) {
+                *file = changes::files::with_text(file, &text);
+            }
         }
         Ok(Self { undone, is_recorded })
     }
@@ -87,23 +89,20 @@ fn with_tag(name: &str, file: &Json, tags: &BTreeMap<String, String>) -> Option<
     Some(changes::files::with_text(file, &text))
 }
 
-/// Returns a manifest of etcd 3.5 without the flags of 3.6, if it has any: on a node that has joined since the upgrade, or
-/// after a later change.
-fn with_flags_of_its_version(file: &Json) -> Option<Json> {
-    let image = changes::files::image(layout::ETCD_MANIFEST, file)?;
-    Version::parse(image_tag(&image)?).filter(|version| *version < etcd_flags::RENAMED_IN)?;
+/// Returns a manifest without the flags of the newer version, if it has any: on a node that has joined since the upgrade, or
+/// after a later change. An emulation stays if the `saved` manifest has one.
+fn with_flags_of_its_version(name: &str, file: &Json, saved: &State) -> Option<String> {
+    let text = changes::files::text(file);
+    let component = changes::files::component(name)?;
+    let emulates = |file: &Json| {
+        Manifest::parse(component, changes::files::text(file)).flag(emulation::VERSION).is_some()
+    };
 
-    let original = tree::read(changes::files::text(file)).ok()?;
-    let mut pod = original.clone();
-    let index = Manifest::container_index(layout::ETCD, &pod);
-    for list in flags::COMMAND_LISTS {
-        if let Some(words) = pod.pointer_mut(&format!("/spec/containers/{index}/{list}")) {
-            *words = etcd_flags::with_old_names(&flags::words(words)).into();
-        }
+    match component {
+        layout::ETCD => downgrade::with_old_etcd_flags(text),
+        _ if saved.get(name).is_some_and(emulates) => None,
+        _ => downgrade::without_emulation(component, text),
     }
-
-    let text = yaml::to_string(&pod).ok().filter(|_| pod != original)?;
-    Some(changes::files::with_text(file, &text))
 }
 
 /// Replaces the files of an unpacked state by these, except for the package sources.
@@ -135,19 +134,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn etcd_gets_the_flags_of_its_version() {
-        let command = |tag: &str| {
-            let text = format!(
-                "spec: {{containers: [{{name: etcd, image: 'etcd:{tag}', \
-                 command: [etcd, --feature-gates=InitialCorruptCheck=true]}}]}}"
-            );
-            let file = with_flags_of_its_version(&json!({"text": text}))?;
-            Some(Manifest::parse(layout::ETCD, changes::files::text(&file)).command().join(" "))
-        };
+    fn emulation_stays_only_when_the_saved_state_has_it() {
+        let name = layout::manifest(layout::API_SERVER);
+        let text =
+            "spec: {containers: [{image: 'a:v1.32.3', command: [a, --emulated-version=1.32]}]}";
+        let file = json!({"text": text});
 
-        let previous = command("3.5.21-0");
+        let joined =
+            with_flags_of_its_version(&name, &file, &State::new()).expect("another manifest");
 
-        assert_eq!(previous.as_deref(), Some("etcd --experimental-initial-corrupt-check=true"));
-        assert_eq!(command("3.6.5-0"), None);
+        assert!(!joined.contains("emulated"), "{joined}");
+        assert_eq!(
+            with_flags_of_its_version(&name, &file, &[(name.clone(), file.clone())].into()),
+            None
+        );
     }
 }

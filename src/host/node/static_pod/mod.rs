@@ -10,6 +10,7 @@
 //! | wait until a new process is healthy | [`Component::wait`] |
 
 pub(crate) mod component;
+pub(crate) mod downgrade;
 pub(crate) mod logs;
 mod manifest;
 pub(crate) mod outage;
