@@ -279,6 +279,11 @@
         kup_left_out: "{{ kup_needed_bindings + kup_dns_objects }}"
       when: kup.rollback.case == 'B'
 
+    # A soak stores its flags before it replaces a component.
+    - name: Remove the flags of a soak from the configuration
+      unused_emulation:
+      when: kup.rollback.case == 'B' or kup.rollback.case == 'A' and kup.rollback.api
+
     - name: Restore the labels and annotations that kubeadm has removed from nodes
       cluster_changes: {state: relabelled, version: "{{ kup.rollback.version }}"}
       when: kup.rollback.case == 'B'

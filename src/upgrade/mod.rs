@@ -62,6 +62,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<repair::reconfigure::node_settings::NodeSettings>(),
     spec::<rollback::action::RollbackPlan>(),
     spec::<rollback::decision::RollbackDecision>(),
+    spec::<rollback::emulation::UnusedEmulation>(),
     spec::<rollback::left_out::LeftOutNodes>(),
     spec::<rollback::objects::ClusterChanges>(),
     spec::<rollback::trial::RollbackTrial>(),

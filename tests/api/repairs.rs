@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Kind};
 
 const RENEW: &str = "renew-certificates -e renew_kubelets=false --format json";
 
@@ -77,4 +77,19 @@ fn wait_for_the_control_plane_ends_when_a_pod_was_rejected() {
     }
 
     wait(3600).assert_message("-cp1: UnexpectedAdmissionError: no room");
+}
+
+#[test]
+fn flags_of_a_soak_are_removed_when_nothing_emulates() {
+    let cluster = Cluster::start();
+    let node = cluster.kubeadm_node("cp1");
+    cluster.configure(|configuration| {
+        configuration["scheduler"]["extraArgs"] =
+            json!([{"name": "emulated-version", "value": "1.33"}, {"name": "kube-api-burst", "value": "9"}]);
+    });
+
+    node.run("- unused_emulation:");
+
+    let stored = cluster.get(Kind::CONFIG_MAP, "kube-system/kubeadm-config")["data"].to_string();
+    assert!(stored.contains("kube-api-burst") && !stored.contains("emulated"), "{stored}");
 }

@@ -125,7 +125,7 @@ pub(super) fn add(configuration: &mut Configuration, edits: &[Edit]) {
 }
 
 /// Lets the components of the control plane emulate a version, or none.
-pub(super) fn emulate(cluster: &mut Json, version: Option<Version>) {
+pub(crate) fn emulate(cluster: &mut Json, version: Option<Version>) {
     let text = version.map(emulation::text);
     for section in layout::COMPONENTS.into_iter().filter_map(section) {
         for flag in emulation::FLAGS {

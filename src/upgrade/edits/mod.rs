@@ -7,5 +7,5 @@ pub(super) mod edit_plan;
 mod plan;
 
 pub(crate) use addons::{ADDONS, LeftAlone, OBJECTS};
-pub(crate) use configuration::{CLUSTER_MAP, Maps, kubelet_map};
+pub(crate) use configuration::{CLUSTER_MAP, Maps, emulate, kubelet_map};
 pub(crate) use plan::{Fate, HostPlan, Plan, Settings, is_vital};

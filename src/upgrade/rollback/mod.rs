@@ -6,6 +6,7 @@ mod backups;
 mod case;
 mod certificates;
 pub(super) mod decision;
+pub(super) mod emulation;
 mod host_plan;
 mod input;
 pub(super) mod left_out;

@@ -59,6 +59,16 @@ impl Merge {
                 }
                 words.map(Json::Array)
             }
+            // A missing list counts as empty, so that its entries merge.
+            _ if states.contains(&None) && is_changed_list(states) => {
+                let lists =
+                    states.map(|list| list.and_then(Json::as_array).map_or(&[][..], Vec::as_slice));
+                let entries = self.list(lists.map(by_key));
+                if entries.as_ref().is_some_and(Vec::is_empty) {
+                    return None;
+                }
+                entries.map(Json::Array)
+            }
             [Some(Json::Object(a)), Some(Json::Object(b)), Some(Json::Object(c))] => {
                 let entries =
                     [a, b, c].map(|map| map.iter().map(|(k, v)| (k.clone(), v)).collect());
@@ -306,6 +316,24 @@ mod tests {
 
         assert_eq!(merged, file(&format!("{runtime} --node-ip=::1")));
         assert_eq!((merge.kept, merge.conflicts), (vec!["--node-ip".to_owned()], Vec::new()));
+    }
+
+    #[test]
+    fn later_entry_stays_in_a_list_that_the_upgrade_has_added() {
+        let emulation = json!({"name": "emulated-version", "value": "1.32"});
+        let own = json!({"name": "kube-api-burst", "value": "9"});
+        let states =
+            [json!({}), json!({"extraArgs": [emulation]}), json!({"extraArgs": [emulation, own]})];
+
+        for side in [Side::Previous, Side::Current] {
+            let (merged, merge) = undo(side, states.clone());
+
+            assert_eq!(merged, json!({"extraArgs": [own]}));
+            assert_eq!(
+                (merge.kept, merge.conflicts),
+                (vec!["extraArgs.kube-api-burst".to_owned()], Vec::new())
+            );
+        }
     }
 
     #[test]
