@@ -93,3 +93,38 @@ fn flags_of_a_soak_are_removed_when_nothing_emulates() {
     let stored = cluster.get(Kind::CONFIG_MAP, "kube-system/kubeadm-config")["data"].to_string();
     assert!(stored.contains("kube-api-burst") && !stored.contains("emulated"), "{stored}");
 }
+
+#[test]
+fn missing_file_with_settings_is_an_error_before_the_run() {
+    let cluster = Cluster::start();
+
+    let output = cluster.user().args("reconfigure missing.yml --format json").code(1).run();
+
+    output.assert_message("missing.yml: No such file");
+    assert_eq!(output.json()["progress"], "nothing_changed");
+}
+
+#[test]
+fn plan_removes_no_name_that_kubeadm_always_adds() {
+    let cluster = Cluster::start();
+    let node = cluster.kubeadm_node("cp1");
+    cluster.configure(|configuration| {
+        configuration["apiServer"]["certSANs"] = json!(["cp1", "old.example"])
+    });
+    let settings =
+        "{apiVersion: kubeadm.k8s.io/v1beta4, kind: ClusterConfiguration, apiServer: {}}";
+    node.write("/etc/settings.yml", settings);
+
+    let output = node.run(
+        "- command: kubeadm init phase certs ca --config /etc/kubeadm.yaml
+- command: >-
+    kubeadm init phase certs apiserver --apiserver-cert-extra-sans old.example
+    --apiserver-advertise-address 192.0.2.1 --kubernetes-version 1.33.4
+- cluster_settings: {state: planned, file: '{{ inventory_dir }}/root/etc/settings.yml'}
+  register: plan
+- debug: {var: plan.lines}",
+    );
+
+    output.assert_message("remove the name old.example");
+    output.assert_no_message("remove the name cp1");
+}

@@ -33,8 +33,16 @@
     - when: kup.reconfiguration.has_changes
       block:
         - name: Try the settings on a copy of the cluster
-          cluster_settings: {state: tried, plan: "{{ kup.reconfiguration }}"}
+          # Without a prompt, nobody would read a warning that the trial cannot run.
+          cluster_settings: {state: tried, plan: "{{ kup.reconfiguration }}", required: "{{ reconfigure_confirm }}"}
+          register: kup_tried_settings
           when: trial
+
+        - name: Show the result of the trial
+          debug:
+            msg: "{{ kup_tried_settings.msg }}"
+          run_once: true
+          when: kup_tried_settings.msg is defined
 
         - name: Ask before changing anything
           include_tasks: ../../tasks/confirm.yml
@@ -51,6 +59,13 @@
         - name: Save the previous settings
           cluster_settings: {state: exported, file: "{{ backup_dir }}-{{ kup.backup_suffix }}-settings.yml"}
           register: kup_previous_settings
+
+        - when: kup.reconfiguration.etcd
+          block:
+            - name: Read the members of etcd
+              etcd_cluster:
+
+            - import_tasks: ../../tasks/etcd-snapshot.yml
 
         - name: Store the configuration of kube-proxy
           cluster_settings: {state: begun, plan: "{{ kup.reconfiguration }}"}
@@ -89,6 +104,8 @@
 
         - name: Show how to undo the change
           debug:
-            msg: "to restore the previous settings: kup-play reconfigure {{ kup_previous_settings.path | quote }} {{ kup_play_options }}"
+            msg: |-
+              to restore the previous settings:
+              kup-play reconfigure {{ kup_previous_settings.path | quote }} {{ kup_play_options }}
           run_once: true
           when: not ansible_check_mode

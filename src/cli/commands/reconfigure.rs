@@ -8,7 +8,6 @@ use clap::{Parser, ValueHint};
 
 use crate::cli::error::CommandResult;
 use crate::cli::options::repair::RepairOptions;
-use crate::cli::runner::procedure::Assignment;
 use crate::cli::runner::question::{self, Question};
 use crate::upgrade::procedures::RECONFIGURE;
 use kup_host::module_utils::files::write_private;
@@ -47,12 +46,11 @@ struct Export {
 
 pub(super) fn run(Options { file, export, repair }: Options) -> CommandResult {
     if !export {
-        let mut invocation = repair.invocation(&RECONFIGURE);
-        let file = file.map(|file| std::path::absolute(&file).unwrap_or(file));
-        invocation
-            .assignments
-            .extend(file.map(|file| Assignment::new("FILE", "reconfigure_file", file)));
-        return invocation.run();
+        let invocation = repair.invocation(&RECONFIGURE);
+        return match file {
+            Some(file) => invocation.with_input("FILE", "reconfigure_file", file).run(),
+            None => invocation.run(),
+        };
     }
 
     let Export { text } = question::ask(&QUESTION, &repair.common, Vec::new())?;

@@ -1,5 +1,7 @@
 //! Runs the playbook of a command, with the settings that the command's options stand for.
 
+use std::path::PathBuf;
+
 use serde::Serialize;
 use serde_json::{Map, Value as Json, json};
 
@@ -20,6 +22,8 @@ pub(crate) struct Invocation {
     format: Format,
     /// Part of `kup` that the JSON has as the plan.
     plan: Option<&'static str>,
+    /// A file that the run reads.
+    input: Option<PathBuf>,
 }
 
 /// A setting that an option sets.
@@ -46,7 +50,7 @@ impl RepairOptions {
 
 impl Invocation {
     pub(crate) fn new(options: Options, assignments: Vec<Assignment>) -> Self {
-        Self { options, assignments, format: Format::Text, plan: None }
+        Self { options, assignments, format: Format::Text, plan: None, input: None }
     }
 
     pub(crate) fn from_procedure(
@@ -75,6 +79,18 @@ impl Invocation {
         self
     }
 
+    /// Sets a setting to the absolute path of a file or directory. The run does not begin if that does not exist.
+    pub(crate) fn with_input(
+        mut self,
+        option: &'static str,
+        setting: &'static str,
+        path: PathBuf,
+    ) -> Self {
+        let path = std::path::absolute(&path).unwrap_or(path);
+        self.assignments.push(Assignment::new(option, setting, &path));
+        Self { input: Some(path), ..self }
+    }
+
     /// Runs the playbook.
     pub(crate) fn run(self) -> CommandResult {
         let (check, plan) = (self.options.common.check, self.plan);
@@ -87,7 +103,11 @@ impl Invocation {
     /// Returns the options with the assignments as variables. These take precedence over variables in files
     /// (`-e @FILE`). A variable on the command line must not contradict an option.
     fn into_options(self) -> CommandResult<Options> {
-        let Self { mut options, assignments, .. } = self;
+        let Self { mut options, assignments, input, .. } = self;
+        if let Some(path) = input.filter(|_| !options.is_listing()) {
+            path.metadata().map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+        }
+
         let variables = &mut options.common.extra_vars;
         let typed = variables.iter().filter(|text| !text.starts_with('@')).cloned();
         // An invalid argument is reported when the playbook is loaded.

@@ -36,6 +36,10 @@ pub enum Milestone {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_repository_switched: bool,
     },
+    /// This file on the controller has the cluster's settings from before the run.
+    SettingsSaved {
+        path: String,
+    },
     /// The host has its previous settings again, because it did not work with the new ones.
     SettingsRestored,
     /// The host uses the package repositories of another version.

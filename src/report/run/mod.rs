@@ -80,9 +80,12 @@ pub(crate) struct RunReport {
     /// Version that an upgrade has restored itself, or tried to, and whether it has.
     pub rolled_back: Option<String>,
     pub is_restored: bool,
-    /// Whether a node did not work with new settings, and has its previous ones again.
+    /// Host that did not work with new settings, and has its previous ones again.
     #[serde(skip)]
-    has_restored_settings: bool,
+    restored_settings: Option<String>,
+    /// File with the settings from before the run.
+    #[serde(skip)]
+    previous_settings: Option<String>,
     /// Whether the run has begun to upgrade a host.
     #[serde(skip)]
     pub has_begun: bool,

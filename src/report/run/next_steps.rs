@@ -15,8 +15,11 @@ impl RunReport {
             State::Finished if self.emulation().is_some() => {
                 vec![self.step("upgrade --finish", "ends the emulation, and upgrades the nodes")]
             }
-            State::Finished => Vec::new(),
+            State::Finished => Vec::from_iter(self.settings_step()),
             State::Running => return Vec::new(),
+            _ if self.has_taken_back() && self.has_reconfigured_others() => {
+                return Vec::from_iter(self.settings_step());
+            }
             // Nothing is to be continued or restored.
             _ if !self.has_changes || self.is_restored || self.has_taken_back() => {
                 return Vec::new();
@@ -28,6 +31,12 @@ impl RunReport {
             _ => self.continuations(),
         };
         forward.into_iter().chain(back).collect()
+    }
+
+    /// Returns the command that undoes a change of settings.
+    fn settings_step(&self) -> Option<NextStep> {
+        let words = format!("reconfigure {}", quoted(self.previous_settings.as_ref()?));
+        Some(self.step(&words, "restores the previous settings"))
     }
 
     /// Returns the command for the nodes that a part has left out.

@@ -132,7 +132,7 @@ impl Reader {
                     if let Milestone::ApiOutage { seconds } = milestone {
                         *self.report.api_outages.entry(key.host.clone()).or_default() += seconds;
                     }
-                    self.milestone(milestone);
+                    self.milestone(&key.host, milestone);
                 }
                 if let Some(variables) = variables {
                     self.rollback.variables(variables);
@@ -261,7 +261,7 @@ impl Reader {
     }
 
     /// Takes what a milestone says about the whole run.
-    fn milestone(&mut self, milestone: &Milestone) {
+    fn milestone(&mut self, host: &str, milestone: &Milestone) {
         let report = &mut self.report;
         match milestone {
             Milestone::Target { current, steps, emulates } => {
@@ -290,7 +290,8 @@ impl Reader {
             Milestone::Unprotected(unprotected) if !report.unprotected.contains(unprotected) => {
                 report.unprotected.push(unprotected.clone());
             }
-            Milestone::SettingsRestored => report.has_restored_settings = true,
+            Milestone::SettingsRestored => report.restored_settings = Some(host.to_owned()),
+            Milestone::SettingsSaved { path } => report.previous_settings = Some(path.clone()),
             Milestone::Begun => report.has_begun = true,
             Milestone::Repository => report.has_switched_repository = true,
             Milestone::FailedChecks { names } => {

@@ -409,3 +409,33 @@ fn task_begins_after_the_previous_one_also_if_one_runs_once() {
     let seconds = tasks.iter().rev().take(2).map(|task| task.span.to - task.span.from);
     assert_eq!(seconds.collect::<Vec<_>>(), [2.0, 1.0]);
 }
+
+/// Returns the records of a task that has reached a milestone.
+fn reached(second: u32, host: &str, milestone: &Json) -> Vec<Json> {
+    let mut record = ended(second, host, "Reach", "module", json!({"changed": true}));
+    record["milestones"] = json!([milestone]);
+    vec![record, task(second, host, "Reach", "changed")]
+}
+
+#[test]
+fn summary_tells_which_nodes_have_new_settings() {
+    let saved =
+        reached(1, "*", &json!({"milestone": "settings_saved", "path": "/my backups/a.yml"}));
+    let play =
+        json!({"record": "play", "at": "2026-01-01T00:00:02Z", "name": "Change", "hosts": ["cp1"]});
+    let begun = [upgrade()[..2].to_vec(), saved, vec![play]].concat();
+    let applied = vec![task(3, "cp1", "Apply", "changed")];
+    let restored = reached(4, "cp2", &json!({"milestone": "settings_restored"}));
+    let summary = |records: &[&[Json]], state| report(&records.concat(), state).summary();
+    let undo = "next      kup-play reconfigure '/my backups/a.yml' -i hosts  # restores the previous settings\n";
+
+    assert!(summary(&[&begun, &applied], State::Finished).ends_with(undo));
+
+    let first = summary(&[&begun, &restored], State::Failed);
+    assert!(
+        first.ends_with("all nodes have the previous settings\n") && !first.contains(undo),
+        "{first}"
+    );
+    let second = summary(&[&begun, &applied, &restored], State::Failed);
+    assert!(second.contains(&format!("{undo}Stopped: earlier nodes")), "{second}");
+}

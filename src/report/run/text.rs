@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use super::{Kind, NextStep, Node, RETURNED, RunProgress, RunReport, Task, moves};
+use crate::events::Status;
 use crate::journal::State;
 
 /// Number of nodes and failures that are listed.
@@ -187,6 +188,9 @@ impl RunReport {
                 "Nothing was upgraded: there are only backups and downloads".to_owned()
             }
             RunProgress::Restored => "The previous version is restored".to_owned(),
+            RunProgress::HalfDone if self.has_taken_back() && !self.has_reconfigured_others() => {
+                "Stopped: all nodes have the previous settings".to_owned()
+            }
             RunProgress::HalfDone if self.has_taken_back() => {
                 "Stopped: earlier nodes have the new settings, all others the previous ones"
                     .to_owned()
@@ -361,7 +365,15 @@ impl RunReport {
 
     /// Returns whether the run has ended because a node did not work with new settings. A resumed run would end there again.
     pub(super) fn has_taken_back(&self) -> bool {
-        self.result == State::Failed && self.has_restored_settings
+        self.result == State::Failed && self.restored_settings.is_some()
+    }
+
+    /// Returns whether other nodes have got the settings before the one that did not work with them.
+    pub(super) fn has_reconfigured_others(&self) -> bool {
+        let is_restored = |task: &&Task| self.restored_settings.as_ref() == Some(&task.host);
+        let Some(last) = self.tasks.iter().rfind(is_restored) else { return false };
+        let mut others = self.tasks.iter().filter(|task| !is_restored(task));
+        others.any(|task| task.play == last.play && task.status == Status::Changed)
     }
 
     /// Returns whether the run has begun to upgrade a host.

@@ -230,7 +230,7 @@ impl Request {
             [documents(&self.old)?, documents(&self.new)?, render::documents(&live)?];
         Ok(Plan {
             changes: change::all([&old, &new, &live], &self.places, unstored),
-            names: Names::new(&self.old.cluster, &self.new.cluster)?,
+            names: Names::new(context, &self.old.cluster, &self.new.cluster)?,
         })
     }
 }

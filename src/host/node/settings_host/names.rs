@@ -32,10 +32,11 @@ fn configured(cluster: &Json) -> Vec<String> {
 
 impl Names {
     /// Compares the certificate with the old and the new `ClusterConfiguration`.
-    pub(super) fn new(old: &Json, new: &Json) -> Result<Self, Failure> {
+    pub(super) fn new(context: &Context, old: &Json, new: &Json) -> Result<Self, Failure> {
         let Some(present) = Parsed::read(&certificate()).map(|it| it.names) else {
             return Ok(Self::default());
         };
+        let cluster = new;
         let (old, new) = (configured(old), configured(new));
         let names = Self {
             removed: old
@@ -50,7 +51,8 @@ impl Names {
         let can_sign =
             key.exists() && issuer == Parsed::read(&key.with_extension("crt")).map(|it| it.subject);
         match names {
-            names if can_sign || names.is_empty() => Ok(names),
+            names if names.is_empty() => Ok(names),
+            names if can_sign => names.without_defaults(context, cluster),
             // Whoever signs the certificate has not added these names.
             _ if old == new => Ok(Self::default()),
             _ => Err(Failure::new(format!(
@@ -58,6 +60,18 @@ impl Names {
                 certificate().display()
             ))),
         }
+    }
+
+    /// Removes none of the names that kubeadm always adds, such as those of the node and of the endpoint.
+    fn without_defaults(mut self, context: &Context, cluster: &Json) -> Result<Self, Failure> {
+        if !self.removed.is_empty() {
+            let files = Signer::new(context, cluster)?.api_server(&[])?;
+            let signed = files.iter().find(|(path, _)| *path == certificate());
+            let signed = signed.and_then(|(_, text)| Parsed::from_pem(text.as_bytes()).ok());
+            let defaults = signed.map(|signed| signed.names).unwrap_or_default();
+            self.removed.retain(|name| !defaults.contains(name));
+        }
+        Ok(self)
     }
 
     pub fn is_empty(&self) -> bool {

@@ -15,10 +15,11 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::upgrade::edits::edit_plan;
-use crate::upgrade::precheck::{Examination, Finding, few, read_all};
+use crate::upgrade::precheck::{Examination, Finding, Id, few, read_all};
 use crate::upgrade::repair::{by_line, outcome};
 use crate::upgrade::trial::copy::Copy;
-use kup_host::module_utils::args::{Text, TextList};
+use kup_host::module_utils::Milestone;
+use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::files::write_private;
 use kup_host::node::edits::Edit;
 use kup_host::node::settings_host::SettingsHost;
@@ -41,6 +42,9 @@ pub(crate) struct ClusterSettings {
     /// Registered result of `planned`, for the later states.
     #[serde(default)]
     plan: Json,
+    /// For `tried`: fail if the trial cannot run, instead of warning. Default: false.
+    #[serde(default)]
+    required: Flag,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -83,7 +87,7 @@ impl Action for ClusterSettings {
         let settings = Settings::read(context, &plan.input).await?;
         settings.check(&plan.digests)?;
         match self.state {
-            State::Tried => try_all(context, &plan, &settings).await,
+            State::Tried => try_all(context, &plan, &settings, self.required.0).await,
             _ if context.check => Ok(Outcome::changed(settings.new != settings.old)),
             State::Begun => Ok(Outcome::changed(proxy::store(&settings).await?)),
             _ => store(context, &plan, &settings).await,
@@ -105,10 +109,16 @@ async fn export(context: &Context, file: &str) -> Result<Outcome, Error> {
         })?;
         write_private(Path::new(file), &mut text.as_bytes())?;
     }
-    Ok(Outcome::default().with("path", file))
+    let saved = Milestone::SettingsSaved { path: file.to_owned() };
+    Ok(Outcome::default().with("path", file).with_milestones([saved]))
 }
 
-async fn try_all(context: &Context, plan: &Plan, settings: &Settings) -> Result<Outcome, Error> {
+async fn try_all(
+    context: &Context,
+    plan: &Plan,
+    settings: &Settings,
+    is_required: bool,
+) -> Result<Outcome, Error> {
     let mut changes = plan.changes(context, settings).await?;
     changes.retain(|(_, on_host)| !on_host.changes.is_empty());
     let tried = changes.iter().map(|(host, on_host)| {
@@ -119,13 +129,25 @@ async fn try_all(context: &Context, plan: &Plan, settings: &Settings) -> Result<
             on_host.changes.iter().map(|change| change.edit.clone()).collect(),
         )
     });
-    let (mut errors, mut warnings) = (Vec::new(), Vec::new());
+    let mut results = Vec::new();
     for ((host, _), tried) in changes.iter().zip(on_hosts(tried.collect()).await) {
-        let (findings, refusals) = tried?;
-        errors.extend(refusals.into_iter().map(|text| (host.as_str(), text)));
+        results.push((host.as_str(), tried?));
+    }
+    judge(&results, is_required && !context.check)
+}
+
+/// The findings of a trial on a host, and the messages of the components that refuse the changes.
+type Tried = (Vec<Finding>, Vec<String>);
+
+fn judge(results: &[(&str, Tried)], is_required: bool) -> Result<Outcome, Error> {
+    let (mut errors, mut warnings, mut skipped) = (Vec::new(), Vec::new(), Vec::new());
+    for (host, (findings, refusals)) in results {
+        errors.extend(refusals.iter().map(|text| (*host, text.clone())));
         for finding in findings {
-            if finding.stops() { &mut errors } else { &mut warnings }
-                .push((host.as_str(), finding.line()));
+            if finding.stops() { &mut errors } else { &mut warnings }.push((*host, finding.line()));
+            if finding.id == Id::TrialSkipped {
+                skipped.push((*host, finding.evidence.clone()));
+            }
         }
     }
     if !errors.is_empty() {
@@ -134,20 +156,31 @@ async fn try_all(context: &Context, plan: &Plan, settings: &Settings) -> Result<
             by_line(errors).join("\n")
         )));
     }
-    Ok(if warnings.is_empty() {
-        Outcome::default()
-    } else {
-        Outcome::default().with("warnings", by_line(warnings))
-    })
+    if is_required && !skipped.is_empty() {
+        return Err(Error::failed(format!(
+            "cannot try the settings, and nothing was changed:\n{}\nhint: to apply them without a trial, add -e trial=false",
+            by_line(skipped).join("\n")
+        )));
+    }
+
+    let hosts = results.iter().map(|(host, _)| *host);
+    let passed = few(hosts.filter(|host| skipped.iter().all(|(other, _)| other != host)));
+    let mut outcome = Outcome::default();
+    if !passed.is_empty() {
+        outcome = outcome.with("msg", format!("The settings have passed the trial on {passed}."));
+    }
+    if !warnings.is_empty() {
+        outcome = outcome.with("warnings", by_line(warnings));
+    }
+    Ok(outcome)
 }
 
-/// Returns the findings of a trial on a host, and the messages of the components that refuse the changes.
 async fn try_host(
     context: &Context,
     settings: &Settings,
     host: &str,
     changes: Vec<Edit>,
-) -> Result<(Vec<Finding>, Vec<String>), Error> {
+) -> Result<Tried, Error> {
     context.progress("starting the components with the settings, on a copy of the cluster");
     let version = settings.old.cluster["kubernetesVersion"]
         .as_str()
@@ -192,4 +225,25 @@ async fn store(context: &Context, plan: &Plan, settings: &Settings) -> Result<Ou
     let completed = plan.nodes.keys().map(|host| context.perform(host, SettingsHost::complete()));
     on_hosts(completed.collect()).await.into_iter().try_for_each(|done| done.map(drop))?;
     Ok(Outcome::changed(!patches.is_empty()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn trial_that_cannot_run_fails_only_when_required() {
+        let skipped = Finding::warning(Id::TrialSkipped, "cp2", "too little memory");
+        let results = [("cp1", Tried::default()), ("cp2", (vec![skipped], Vec::new()))];
+
+        let message = judge(&results, true).err().map(Error::message).expect("an error");
+        assert!(
+            message.contains("cp2:\n  too little memory") && message.contains("trial=false"),
+            "{message}"
+        );
+
+        let result = judge(&results, false).ok().expect("an outcome").result;
+        assert_eq!(result["msg"], "The settings have passed the trial on cp1.");
+        assert!(result["warnings"].to_string().contains("too little memory"));
+    }
 }

@@ -3,6 +3,7 @@
 
 use serde_json::{Value as Json, json};
 
+use super::emulation;
 use crate::source::{Error, Node, suggest};
 
 pub(super) const CLUSTER: &str = "ClusterConfiguration";
@@ -10,7 +11,7 @@ pub(super) const KUBELET: &str = "KubeletConfiguration";
 pub(super) const PROXY: &str = "KubeProxyConfiguration";
 /// Kinds of the file with which a cluster was created. They have no effect later.
 const IGNORED: [&str; 2] = ["InitConfiguration", "JoinConfiguration"];
-const SECTIONS: [&str; 3] = ["apiServer", "controllerManager", "scheduler"];
+pub(super) const SECTIONS: [&str; 3] = ["apiServer", "controllerManager", "scheduler"];
 /// Fields of `etcd.local` that can change.
 const OF_ETCD: [&str; 2] = ["extraArgs", "extraEnvs"];
 /// Fields that kubeadm fills in, and without which kube-proxy does not work.
@@ -29,8 +30,9 @@ impl Configurations {
     /// Formats the settings that can change.
     pub(super) fn export(&self) -> Result<String, serde_yaml::Error> {
         let mut cluster = json!({"apiVersion": self.cluster["apiVersion"], "kind": CLUSTER});
+        let plain = emulation::without_soak(&self.cluster);
         for section in SECTIONS {
-            cluster[section] = self.cluster.get(section).cloned().unwrap_or_else(|| json!({}));
+            cluster[section] = plain.get(section).cloned().unwrap_or_else(|| json!({}));
         }
         if let Some(mut local) = self.cluster["etcd"]["local"].as_object().cloned() {
             local.retain(|key, _| OF_ETCD.contains(&key.as_str()));
@@ -77,6 +79,7 @@ impl Configurations {
             }
             if name == CLUSTER {
                 change_cluster(own, document)?;
+                emulation::keep(&self.cluster, own);
                 continue;
             }
             for field in OF_PROXY.into_iter().filter(|field| own.get(field).is_some()) {
@@ -101,6 +104,7 @@ fn change_cluster(cluster: &mut Json, document: &Node) -> Result<(), Error> {
     for (name, key, value) in entries(document) {
         match name {
             _ if SECTIONS.contains(&name) => {
+                check_strings(value)?;
                 let section =
                     Some(value.to_json()).filter(|it| !it.is_null()).unwrap_or_else(|| json!({}));
                 if cluster.get(name).is_some() || section != json!({}) {
@@ -113,6 +117,7 @@ fn change_cluster(cluster: &mut Json, document: &Node) -> Result<(), Error> {
             {
                 let (own, given) =
                     (&mut cluster["etcd"]["local"], value.get("local").unwrap_or(value));
+                check_strings(given)?;
                 for (name, key, value) in
                     entries(given).filter(|(name, ..)| !OF_ETCD.contains(name))
                 {
@@ -129,6 +134,23 @@ fn change_cluster(cluster: &mut Json, document: &Node) -> Result<(), Error> {
                 value,
                 &["apiServer", "controllerManager", "etcd", "scheduler"],
             )?,
+        }
+    }
+    Ok(())
+}
+
+/// Checks that the values of a component's flags and variables are strings. kubeadm's error would have no location.
+fn check_strings(section: &Node) -> Result<(), Error> {
+    for list in ["extraArgs", "extraEnvs"].into_iter().filter_map(|name| section.get(name)) {
+        let listed =
+            list.as_seq().unwrap_or_default().iter().filter_map(|entry| entry.get("value"));
+        // Before v1beta4, flags are a mapping.
+        for value in listed.chain(entries(list).map(|(_, _, value)| value)) {
+            let given = value.to_json();
+            if given.is_number() || given.is_boolean() {
+                let error = value.span.error(format!("invalid value {given}: expected a string"));
+                return Err(error.with_help("put it in quotes"));
+            }
         }
     }
     Ok(())
@@ -219,11 +241,44 @@ mod tests {
                 ["file.yml:3", "cannot change etcd"],
             ),
             (format!("{HEAD}---\n{HEAD}"), ["file.yml:5", "the second ClusterConfiguration"]),
+            (
+                format!("{HEAD}scheduler:\n  extraArgs:\n  - {{name: v, value: 2}}"),
+                ["file.yml:5", "expected a string"],
+            ),
+            (
+                format!("{HEAD}etcd:\n  local: {{extraArgs: {{a: true}}}}"),
+                ["file.yml:4", "put it in quotes"],
+            ),
             (HEAD.replace("v4", "v3"), ["file.yml:1", "--export"]),
             ("kind: KubeletConfig".to_owned(), ["file.yml:1", "unknown kind"]),
         ] {
             let error = with(&text).expect_err("an error");
             assert!(parts.iter().all(|part| error.contains(part)), "{error}");
         }
+    }
+
+    #[test]
+    fn file_fits_during_and_after_a_soak() {
+        let flag = |name: &str, value: &str| json!({"name": name, "value": value});
+        let (emulated, own) = (flag("emulated-version", "1.32"), flag("v", "2"));
+        let with_flags = |server: Json, scheduler: Json| {
+            let mut all = cluster();
+            (all.cluster["apiServer"], all.cluster["scheduler"]) = (server, scheduler);
+            all
+        };
+        let plain = with_flags(json!({}), json!({"extraArgs": [own]}));
+        let soaking =
+            with_flags(json!({"extraArgs": [emulated]}), json!({"extraArgs": [emulated, own]}));
+        let apply = |to: &Configurations, text: &str| {
+            to.with(&load_all_str(text, Path::new("file.yml")).expect("YAML")).expect("settings").0
+        };
+
+        let export = plain.export().expect("YAML");
+        assert_eq!(soaking.export().expect("YAML"), export);
+        assert_eq!(apply(&soaking, &export), soaking);
+
+        let emptied = apply(&soaking, &format!("{HEAD}scheduler: {{}}"));
+        assert_eq!(emptied.cluster["scheduler"], json!({"extraArgs": [emulated]}));
+        assert_eq!(apply(&plain, &format!("{HEAD}apiServer: {{extraArgs: [{emulated}]}}")), plain);
     }
 }

@@ -1,6 +1,7 @@
 //! Changes of the cluster's settings, from a file with kubeadm's own kinds.
 
 pub(crate) mod cluster_settings;
+mod emulation;
 mod file;
 pub(crate) mod node_settings;
 pub(crate) mod plan;

@@ -15,7 +15,7 @@ use crate::upgrade::edits::{self, Fate, HostPlan, edit_plan, is_vital};
 use crate::upgrade::precheck::few;
 use crate::upgrade::repair::by_line;
 use kup_host::node::edits::patches::would_pin;
-use kup_host::node::edits::{Edit, KUBELET, is_file};
+use kup_host::node::edits::{ETCD, Edit, KUBELET, flags, is_file};
 use kup_host::node::emulation;
 use kup_host::node::settings_host::{self, Change};
 use kup_host::version::Version;
@@ -48,6 +48,17 @@ const OF_PODS: [&str; 15] = [
     "topologyManagerPolicy",
     "topologyManagerScope",
 ];
+/// Flags of etcd that decide which cluster a member belongs to.
+const OF_MEMBERSHIP: [&str; 8] = [
+    "discovery",
+    "discovery-srv",
+    "force-new-cluster",
+    "initial-advertise-peer-urls",
+    "initial-cluster",
+    "initial-cluster-state",
+    "initial-cluster-token",
+    "name",
+];
 const MAX_PODS: u64 = 110;
 
 /// The plan of a change of settings.
@@ -63,6 +74,9 @@ pub(crate) struct Plan {
     pub nodes: BTreeMap<String, Node>,
     /// Set if kube-proxy restarts.
     pub proxy: bool,
+    /// Set if etcd changes on a node, so that a snapshot is taken first.
+    #[serde(default)]
+    pub etcd: bool,
     /// Unset if hosts of the inventory are left out, so that the cluster does not store the settings.
     pub is_whole: bool,
     /// Set if any setting differs.
@@ -121,6 +135,7 @@ impl Plan {
         for ((name, node), (_, on_host)) in plan.nodes.iter_mut().zip(&changes) {
             on_host.changes.iter().try_for_each(|change| check(name, change))?;
             node.describe(on_host);
+            plan.etcd |= on_host.changes.iter().any(|change| change.edit.component == ETCD);
             node.drain |= changes_mode;
             let own = edits.hosts[name].edits.iter().filter(|edit| is_file(edit));
             let kept =
@@ -239,6 +254,7 @@ fn check(host: &str, change: &Change) -> Result<(), Error> {
         Some(flag) if emulation::FLAGS.contains(&flag) => {
             "an upgrade in two steps sets and removes this flag"
         }
+        _ if changes_membership(edit) => "it decides which cluster a member belongs to",
         _ if is_vital(edit) => "the cluster's data depend on it",
         _ => return Ok(()),
     };
@@ -246,6 +262,20 @@ fn check(host: &str, change: &Change) -> Result<(), Error> {
         "cannot use the settings on {host}: {change}: {reason}\n\
          hint: compare the file with the output of kup-play reconfigure --export"
     )))
+}
+
+/// Returns whether an edit gives etcd a flag for its membership, or the variable for such a flag. Removing one is safe.
+fn changes_membership(edit: &Edit) -> bool {
+    let Some(value) = edit.value.as_ref().filter(|_| edit.component == ETCD) else { return false };
+    let (flag, value) = match (edit.flag(), edit.keys().as_slice()) {
+        (Some(flag), _) => (flag.to_owned(), flags::values(value).last()),
+        (None, [.., "env", variable]) => {
+            let flag = variable.strip_prefix("ETCD_").unwrap_or_default();
+            (flag.to_lowercase().replace('_', "-"), value["value"].as_str())
+        }
+        _ => return false,
+    };
+    OF_MEMBERSHIP.contains(&flag.as_str()) && value != Some("false")
 }
 
 fn describe(plan: &settings_host::Plan) -> impl Iterator<Item = String> {
@@ -307,5 +337,21 @@ mod tests {
         );
         assert!(check("cp1", &change("kube-apiserver", path, None, value.clone())).is_ok());
         assert!(check("cp1", &change("kube-apiserver", path, value, None)).is_err());
+    }
+
+    #[test]
+    fn settings_for_the_membership_of_etcd_are_refused() {
+        for (path, value, is_refused) in [
+            ("flags.force-new-cluster", Some(json!(["true"])), true),
+            ("flags.initial-cluster", Some(json!(["cp1=https://a:2380"])), true),
+            ("env.ETCD_FORCE_NEW_CLUSTER", Some(json!({"value": "true"})), true),
+            ("flags.force-new-cluster", Some(json!(["false"])), false),
+            ("flags.force-new-cluster", None, false),
+            ("flags.quota-backend-bytes", Some(json!(["1"])), false),
+        ] {
+            let change =
+                change(ETCD, &format!("spec.containers.etcd.{path}"), Some(json!(["a"])), value);
+            assert_eq!(check("cp1", &change).is_err(), is_refused, "{change:?}");
+        }
     }
 }
