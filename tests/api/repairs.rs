@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{Cluster, Kind};
+use crate::cluster::{Call, Cluster, Kind};
 
 const RENEW: &str = "renew-certificates -e renew_kubelets=false --format json";
 
@@ -127,4 +127,22 @@ fn plan_removes_no_name_that_kubeadm_always_adds() {
 
     output.assert_message("remove the name old.example");
     output.assert_no_message("remove the name cp1");
+}
+
+#[test]
+fn renewal_suggests_a_new_run_for_a_host_that_it_has_missed() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    let user = hosts.user(&cluster);
+    hosts.fail(Call { host: "w2".to_owned(), module: "ping".to_owned(), turn: 0 });
+
+    let document = user.args(RENEW).arg("--yes").code(2).run().json();
+
+    let next = json!([{"command": "kup-play renew-certificates", "effect": "starts anew, once w2 can be reached"}]);
+    assert_eq!(document["next"], next);
+    user.args("resume --yes")
+        .code(2)
+        .run()
+        .assert_message("w2: it did not answer when this run was planned");
+    assert_eq!(user.args("report --format json").run().json()["next"], next);
 }

@@ -16,6 +16,15 @@
     - name: Read the certificates
       certificate_plan: {kubelets: "{{ renew_kubelets }}", user: "{{ ansible_user | default(omit) }}"}
 
+    # A resumed run keeps its plan.
+    - name: Check that the plan has this host
+      fail:
+        msg: |-
+          cannot renew the certificates of {{ inventory_hostname }}: it did not answer when this run was planned
+          hint: start a new run:
+          kup-play renew-certificates {{ kup_play_options }}
+      when: inventory_hostname not in kup.renewal.certificates
+
     - name: Show the plan
       debug:
         msg: "{{ kup.renewal.lines }}"

@@ -77,6 +77,10 @@ pub enum Milestone {
     },
     /// The task has failed because of what an earlier one has found, so a resumed run would fail again.
     NewRunNeeded,
+    /// The plan lacks these hosts, which did not answer. A resumed run keeps the plan, so they need a new run.
+    Missed {
+        hosts: Vec<String>,
+    },
     /// A step has run without one of its protections.
     Unprotected(Unprotected),
     /// The controller has a backup of the cluster.

@@ -95,6 +95,9 @@ pub(crate) struct RunReport {
     /// The next step that the last failure calls for.
     #[serde(skip)]
     remedy: Remedy,
+    /// Hosts that the plan lacks.
+    #[serde(skip)]
+    missed: Vec<String>,
     /// Command of a new run like this one, without `options`.
     #[serde(skip)]
     repetition: String,

@@ -61,6 +61,11 @@ impl RunReport {
 
     /// Returns the commands that continue a run that has not finished.
     fn continuations(&self) -> Vec<NextStep> {
+        if !self.missed.is_empty() {
+            let effect = format!("starts anew, once {} can be reached", self.missed.join(", "));
+            return vec![self.step(&self.repetition, &effect)];
+        }
+
         let resume = |options: &str, effect: &str| NextStep {
             command: format!("kup-play resume {}{options}", self.id),
             effect: effect.to_owned(),

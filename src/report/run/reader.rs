@@ -297,6 +297,7 @@ impl Reader {
             Milestone::FailedChecks { names } => {
                 report.remedy = Remedy::IgnoreChecks(names.clone());
             }
+            Milestone::Missed { hosts } => report.missed.clone_from(hosts),
             Milestone::NewRunNeeded => report.remedy = Remedy::NewRun,
             Milestone::Drained(drained) => self.moves.drained(drained),
             Milestone::Backup { directory, sha256, revision } => {

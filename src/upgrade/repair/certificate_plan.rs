@@ -16,7 +16,7 @@ use crate::actions::{
 use crate::upgrade::edits::edit_plan;
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::args::{Flag, Text};
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Milestone, SchemaOf, schema_of};
 use kup_host::node::node_certificates::NodeCertificates;
 use kup_host::node::node_certificates::{Entry, FIELDS, Fate, KUBELET_CLIENT, KUBELET_SERVER};
 
@@ -116,7 +116,11 @@ impl Action for CertificatePlan {
         }
         let has_api = cluster::is_up(context, &context.access).await.is_ok();
         let configuration = if has_api { configuration(context).await? } else { Json::Null };
-        outcome(&Renewal { plan, api: has_api, configuration })
+
+        let mut missed = cluster::hosts_in(context, "ansible_play_hosts_all");
+        missed.retain(|host| !hosts.contains(host));
+        let missed = (!missed.is_empty()).then_some(Milestone::Missed { hosts: missed });
+        Ok(outcome(&Renewal { plan, api: has_api, configuration })?.with_milestones(missed))
     }
 }
 
