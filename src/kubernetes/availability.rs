@@ -31,6 +31,8 @@ pub enum Observation {
     Down { service: String },
     /// It has one again.
     Up { service: String },
+    /// A Service had no ready pod when the watch began.
+    AlreadyDown { service: String },
 }
 
 /// An EndpointSlice.
@@ -167,6 +169,27 @@ pub async fn follow(api: Api, report: impl Fn(Observation)) -> Infallible {
         }
         sleep(PAUSE / 2).await;
     }
+}
+
+/// Returns the Services that have no ready pod now, unless they are scaled to zero.
+pub async fn down(api: &Api) -> Result<Vec<String>, ApiError> {
+    let slices: Vec<Slice> = api.list_as(&slices(api).await?, &Query::default()).await?;
+    let of_services = slices.iter().filter(|slice| !slice.metadata.labels.service.is_empty());
+    let mut candidates: BTreeSet<_> = of_services.map(Slice::service).collect();
+    candidates.remove(API_SERVICE);
+    for slice in &slices {
+        if slice.endpoints.iter().flatten().any(Endpoint::is_serving) {
+            candidates.remove(&slice.service());
+        }
+    }
+
+    let mut down = Vec::new();
+    for service in candidates {
+        if !health::wants_no_pods(api, &service).await? {
+            down.push(service);
+        }
+    }
+    Ok(down)
 }
 
 async fn until_away(api: &Api) {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{Call, Cluster, Kind};
+use crate::cluster::{App, Call, Cluster, Hold, Kind};
 
 const RENEW: &str = "renew-certificates -e renew_kubelets=false --format json";
 
@@ -145,4 +145,19 @@ fn renewal_suggests_a_new_run_for_a_host_that_it_has_missed() {
         .run()
         .assert_message("w2: it did not answer when this run was planned");
     assert_eq!(user.args("report --format json").run().json()["next"], next);
+}
+
+#[test]
+fn report_names_a_service_that_was_down_at_the_start() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("web").with_service());
+    cluster.deploy(App::new("dns").replicas(1).with_service());
+    cluster.hold("dns", Hold::Unready);
+    cluster.wait_for_endpoints("dns", 0);
+    let hosts = cluster.hosts();
+    hosts.change("w1", |host| host.certificate = None);
+
+    let output = hosts.user(&cluster).args(RENEW).arg("--yes").run();
+
+    assert_eq!(output.json()["services"]["already_down"], json!(["default/dns"]));
 }

@@ -177,6 +177,9 @@ fn line(out: &mut String, record: &Record) {
         Record::Services { at, observation: Observation::Down { service } } => {
             writeln!(out, "{at}    Service {service} has no ready pod")
         }
+        Record::Services { at, observation: Observation::AlreadyDown { service } } => {
+            writeln!(out, "{at}    Service {service} had no ready pod at the start")
+        }
         Record::Services { at, observation: Observation::Up { service } } => {
             writeln!(out, "{at}    Service {service} has a ready pod again")
         }

@@ -1,5 +1,7 @@
 //! Services in the report of a run: the times in which they had no ready pod.
 
+use std::collections::BTreeSet;
+
 use indexmap::IndexMap;
 use serde::Serialize;
 
@@ -14,6 +16,9 @@ const NAMED_HOSTS: usize = 3;
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Services {
     pub outages: Vec<Outage>,
+    /// Services that had no ready pod when the watch began.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub already_down: BTreeSet<String>,
     /// Times in which the API was unavailable, so that the state of the Services is unknown.
     pub unknown: Vec<Span>,
     /// True if etcd was restored. The EndpointSlices of a snapshot list pods as ready that have ended, so outages can be missing.
@@ -53,6 +58,12 @@ impl Services {
                 has_ended: false,
                 is_open: true,
             }),
+            // A resumed run finds the outages of its earlier sessions again.
+            Observation::AlreadyDown { service } => {
+                if self.outages.iter().all(|outage| outage.service != *service) {
+                    self.already_down.insert(service.clone());
+                }
+            }
             Observation::Up { service } => {
                 let mut outages = self.outages.iter_mut().rev();
                 if let Some(outage) = outages.find(|it| it.is_open && it.service == *service) {
@@ -103,9 +114,19 @@ impl Services {
         let services = self.by_service();
         let mut lines: Vec<_> =
             services.iter().take(shown).map(|(name, all)| describe(name, all)).collect();
-        match services.len().checked_sub(lines.len()) {
+        let more = services.len().checked_sub(lines.len());
+        if !self.already_down.is_empty() {
+            let named: Vec<_> = self.already_down.iter().take(shown).map(String::as_str).collect();
+            let others = match self.already_down.len() - named.len() {
+                0 => String::new(),
+                others => format!(" and {others} more"),
+            };
+            lines.push(format!("{}{others} had no ready pod at the start", named.join(", ")));
+        }
+        match more {
             _ if services.is_empty() && !self.is_etcd_restored => {
-                lines.push("no Service was without a ready pod".to_owned());
+                let other = if self.already_down.is_empty() { "" } else { " other" };
+                lines.push(format!("no{other} Service was without a ready pod"));
             }
             Some(more @ 1..) => {
                 lines.push(format!("{more} more Services had no ready pod for some time"));

@@ -439,3 +439,14 @@ fn summary_tells_which_nodes_have_new_settings() {
     let second = summary(&[&begun, &applied, &restored], State::Failed);
     assert!(second.contains(&format!("{undo}Stopped: earlier nodes")), "{second}");
 }
+
+#[test]
+fn summary_names_services_that_were_down_at_the_start() {
+    let seen = |observed: &str| json!({"record": "services", "at": "2026-01-01T00:00:10Z", "observed": observed, "service": "kube-system/kube-dns"});
+    let records = [upgrade(), vec![seen("watching"), seen("already_down")]].concat();
+
+    let summary = report(&records, State::Finished).summary();
+
+    let lines = "kube-system/kube-dns had no ready pod at the start\n            no other Service was without";
+    assert!(summary.contains(lines), "{summary}");
+}

@@ -7,6 +7,7 @@ use futures::FutureExt;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::sync::Notify;
+use tokio::time::timeout;
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
@@ -42,6 +43,7 @@ impl Action for WatchServices {
         let api = cluster::persistent_api(context).await;
         let observed = Arc::new(Notify::new());
         let first = observed.clone();
+        let initial = journal.clone();
         let record = move |observation| {
             journal.put(&Record::Services { at: journal::now(), observation });
             observed.notify_one();
@@ -51,12 +53,22 @@ impl Action for WatchServices {
             record(Observation::Interrupted);
             return Ok(Outcome::default());
         };
-        let watch = tokio::spawn(availability::follow(api, record));
+        let watch = tokio::spawn(availability::follow(api.clone(), record));
         undo.register_temporary(WATCH, move || {
             watch.abort();
             async { Ok(()) }.boxed()
         });
-        let _ = tokio::time::timeout(START, first.notified()).await;
+
+        // Without the API, the watch records that the state is unknown.
+        let api = api.with_patience(Duration::ZERO);
+        let (_, down) = tokio::join!(
+            timeout(START, first.notified()),
+            timeout(START, availability::down(&api))
+        );
+        for service in down.into_iter().flatten().flatten() {
+            let observation = Observation::AlreadyDown { service };
+            initial.put(&Record::Services { at: journal::now(), observation });
+        }
         Ok(Outcome::default())
     }
 }
