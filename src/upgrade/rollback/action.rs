@@ -76,7 +76,7 @@ pub(crate) struct Rollback {
     pub plan: Plan,
     /// The case and its reasons, or the problems.
     msg: String,
-    /// The notes, the changes that are kept, and the conflicts.
+    /// The notes, the conflicts, and the changes that are kept.
     lines: Vec<String>,
     /// Hosts of the inventory that are not nodes any more.
     left: Vec<String>,
@@ -122,6 +122,7 @@ impl Action for RollbackPlan {
             cluster,
             backups: Vec::new(),
             named: self.named().is_some(),
+            alternatives: Vec::new(),
             wanted: wanted.transpose()?,
             case: self.case,
             time: Timestamp::now(),
@@ -153,7 +154,8 @@ impl Action for RollbackPlan {
                 }
                 let version =
                     world.version().map(|version| version.to_string()).unwrap_or_default();
-                let plan = Plan { version, problems, ..Plan::default() };
+                let current = world.current();
+                let plan = Plan { current, version, problems, ..Plan::default() };
                 output::outcome(&Rollback { plan, msg: explanation, lines: Vec::new(), left })
             }
         }
@@ -172,6 +174,9 @@ impl RollbackPlan {
             Some(named) => vec![backups::named(named)?],
             None => backups::all(&self.backups, world, |text| context.urgent(text))?,
         };
+        if world.named {
+            world.alternatives = backups::all(&self.backups, world, drop).unwrap_or_default();
+        }
         if let Some(version) = world.version() {
             if self.prefer.is_some() {
                 world.recorded = Recorded::read(context, version).await?;
@@ -273,12 +278,12 @@ fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, 
     let msg = format!("{word}: {}", plan.reasons.join("; "));
 
     let winner = if world.prefer == Some(Side::Current) { "current" } else { "previous" };
-    let kept = plan.kept.iter().map(|change| format!("keep the later change of {change}"));
     let conflicts = plan
         .conflicts
         .iter()
         .map(|change| format!("conflict in {change}: the {winner} value wins"));
-    let lines = plan.notes.iter().cloned().chain(kept).chain(conflicts).collect();
+    let lines =
+        plan.notes.iter().cloned().chain(conflicts).chain(plan.kept_lines.clone()).collect();
 
     let version = plan.then.last().unwrap_or(&plan.version).clone();
     let milestone = Milestone::Rollback { version, steps: steps(&plan, world) };

@@ -60,21 +60,44 @@ fn is_absent(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
 }
 
-/// Tells where the backup of a version is, and how to name it.
+/// Tells why the backup that the user has chosen does not fit, where that of a version is, and how to name it.
 pub(super) fn whereabouts(world: &World, version: Version) -> String {
+    let Some(named) = world.backups.first().filter(|_| world.named) else {
+        let location = location(world, version);
+        return format!(
+            "{location}; copy it to this machine, and name it with -e rollback_backup=DIRECTORY"
+        );
+    };
+
+    let reason = mismatch(world, named, version).unwrap_or_else(|| "has no snapshot".to_owned());
+    let fitting = world
+        .alternatives
+        .iter()
+        .filter(|backup| backup.snapshot.is_some() && mismatch(world, backup, version).is_none());
+    let other = match fitting.max_by_key(|backup| &backup.cluster.at) {
+        Some(backup) => format!("use -e rollback_backup={}", backup.directory.display()),
+        None => location(world, version),
+    };
+    format!(
+        "{} {reason}; the rollback needs the backup from before the upgrade: {other}",
+        named.directory.display()
+    )
+}
+
+/// Tells where the backup of a version was written.
+fn location(world: &World, version: Version) -> String {
     let saved = world
         .reachable()
         .flat_map(|(_, host)| &host.saved)
         .filter(|it| it.version == version.to_string());
     let latest = saved.filter_map(|record| Some((&record.at, record.backups.last()?))).max();
-    let location = latest.map_or_else(
+    latest.map_or_else(
         || {
             "by default, it is in the directory backups next to the inventory of the upgrade"
                 .to_owned()
         },
         |(_, location)| format!("it was written to {location}"),
-    );
-    format!("{location}; copy it to this machine, and name it with -e rollback_backup=DIRECTORY")
+    )
 }
 
 /// Returns the directories in which version 0.1.0 stored the backups of a run without an inventory file: next to its
@@ -107,19 +130,27 @@ pub(super) fn latest(world: &World, version: Version) -> Option<&Backup> {
     matching_backups(world, version).max_by(|a, b| a.cluster.at.cmp(&b.cluster.at))
 }
 
-/// Returns the backups that match the cluster and the version. Backups from the middle of an
-/// upgrade are excluded: an API server of the newer version may have written their data.
+/// Returns the backups that match the cluster and the version.
 fn matching_backups(world: &World, version: Version) -> impl Iterator<Item = &Backup> {
-    let is_of_cluster = |backup: &Backup| match &world.cluster {
-        Ok(now) => backup.cluster.uid == now.uid,
+    world.backups.iter().filter(move |backup| mismatch(world, backup, version).is_none())
+}
+
+/// Returns the reason why a backup is not one of this cluster at a version. One from the middle of an upgrade is not: an
+/// API server of the newer version may have written its data.
+fn mismatch(world: &World, backup: &Backup, version: Version) -> Option<String> {
+    let cluster = &backup.cluster;
+    let is_of_cluster = match &world.cluster {
+        Ok(now) => cluster.uid == now.uid,
         // Without the API, compare the names of the control plane nodes.
-        Err(_) => world.control_planes.iter().all(|host| world.is_node_of(&backup.cluster, host)),
+        Err(_) => world.control_planes.iter().all(|host| world.is_node_of(cluster, host)),
     };
-    let is_version = move |text: &String| Version::parse(text) == Some(version);
-    world.backups.iter().filter(move |backup| {
-        let Cluster { version, apiservers, .. } = &backup.cluster;
-        is_version(version) && apiservers.iter().all(is_version) && is_of_cluster(backup)
-    })
+    if !is_of_cluster {
+        return Some("is a backup of another cluster".to_owned());
+    }
+
+    let mut versions = std::iter::once(&cluster.version).chain(&cluster.apiservers);
+    let other = versions.find(|text| Version::parse(text) != Some(version))?;
+    Some(format!("was taken when an API server ran {other}"))
 }
 
 /// Reports a backup that is older than the saved host states. Host states are saved just before the

@@ -31,6 +31,8 @@ pub(crate) struct World {
     pub backups: Vec<Backup>,
     /// True if the user has chosen the only backup in the list.
     pub named: bool,
+    /// The backups on this machine in that case, to suggest one that fits.
+    pub alternatives: Vec<Backup>,
     /// Version to roll back to, if the user has chosen one.
     pub wanted: Option<Version>,
     /// Rollback case, if the user has chosen one.

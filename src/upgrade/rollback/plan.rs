@@ -54,6 +54,9 @@ pub(crate) struct Plan {
     pub recorded: bool,
     /// Changes since the upgrade that are kept.
     pub kept: Vec<String>,
+    /// The same changes, as they are shown.
+    #[serde(skip)]
+    pub kept_lines: Vec<String>,
     /// Values that both the upgrade and somebody else have changed.
     pub conflicts: Vec<String>,
     /// Everything else that the user has to know.
@@ -360,6 +363,23 @@ mod tests {
         );
         world.recorded = Some(super::super::objects::Recorded::default());
         assert!(plan(&world).recorded);
+    }
+
+    #[test]
+    fn named_backup_is_refused_with_the_reason_and_a_better_one() {
+        let mut world = World { named: true, ..world(&[("cp1", upgraded("3.5.1-0"))]) };
+        world.alternatives = world.backups.clone();
+        world.backups[0].directory = "/backups/2".into();
+        world.backups[0].cluster.version = "v1.21.2".to_owned();
+
+        let problems = Plan::from_world(&world).expect_err("refused");
+
+        for part in [
+            "/backups/2 was taken when an API server ran v1.21.2",
+            "use -e rollback_backup=/backups/1;",
+        ] {
+            assert!(problems[0].contains(part), "{problems:?}");
+        }
     }
 
     #[test]

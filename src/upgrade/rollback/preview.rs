@@ -1,5 +1,6 @@
 //! The part of a rollback's plan that compares three states: later changes that are kept, and conflicts.
 
+use indexmap::{IndexMap, IndexSet};
 use serde_json::Value as Json;
 
 use super::World;
@@ -9,7 +10,8 @@ use super::plan::Plan;
 use crate::actions::call::on_hosts;
 use crate::actions::{Context, Error};
 use crate::kubernetes::Api;
-use kup_host::node::changes::Side;
+use crate::upgrade::precheck::few;
+use kup_host::node::changes::{Side, is_credential};
 use kup_host::node::host_state::{HostState, Undone};
 
 /// Adds the later changes of hosts and objects. Returns the problems of hosts whose state cannot be read.
@@ -40,6 +42,7 @@ pub(super) async fn add(
         (name, arguments, answer)
     });
     let (mut problems, mut unknown) = (Vec::new(), Vec::new());
+    let mut kept = Vec::new();
     for (name, arguments, answer) in on_hosts(asked.collect()).await {
         let (preview, back) = match (answer, plan.hosts.get_mut(&name)) {
             (Ok(preview), Some(back)) => (preview, back),
@@ -59,6 +62,7 @@ pub(super) async fn add(
         {
             unknown.push(name.clone());
         }
+        kept.extend(preview.kept.iter().map(|change| (name.clone(), change.clone())));
         for (all, own) in [(&mut plan.kept, preview.kept), (&mut plan.conflicts, preview.conflicts)]
         {
             let own: Vec<_> = own
@@ -69,6 +73,7 @@ pub(super) async fn add(
             all.extend(own);
         }
     }
+    plan.kept_lines = describe_kept(&kept);
     if !unknown.is_empty() {
         plan.notes.push(format!(
             "the files from after the upgrade are unknown on {}: manifests and the kubelet's configuration are restored as \
@@ -80,6 +85,21 @@ pub(super) async fn add(
         add_objects(api, world, side, plan).await;
     }
     problems
+}
+
+/// Describes the kept changes of files, which are pairs of a host and a change: a line for each change with its hosts, and one
+/// for all certificates.
+fn describe_kept(kept: &[(String, String)]) -> Vec<String> {
+    let mut hosts: IndexMap<&str, IndexSet<&str>> = IndexMap::new();
+    for (host, change) in kept {
+        let change =
+            if is_credential(change) { "certificates, keys or kubeconfigs" } else { change };
+        hosts.entry(change).or_default().insert(host);
+    }
+    hosts
+        .into_iter()
+        .map(|(change, hosts)| format!("keep the later change of {change} on {}", few(hosts)))
+        .collect()
 }
 
 async fn ask(
@@ -115,6 +135,8 @@ async fn add_objects(api: Option<&Api>, world: &World, side: Side, plan: &mut Pl
         .filter_map(|object| object["spec"]["template"]["spec"]["containers"].as_array());
     plan.addon_images =
         containers.flatten().filter_map(|it| it["image"].as_str().map(str::to_owned)).collect();
+    plan.kept_lines
+        .extend(undone.kept.iter().map(|change| format!("keep the later change of {change}")));
     plan.kept.extend(undone.kept);
     // The values follow the location, in parentheses.
     let without_secret = |conflict: String| match conflict.split_once(" (") {
@@ -122,4 +144,24 @@ async fn add_objects(api: Option<&Api>, world: &World, side: Side, plan: &mut Pl
         _ => conflict,
     };
     plan.conflicts.extend(undone.conflicts.into_iter().map(without_secret));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kept_files_are_listed_once_for_all_hosts() {
+        let files =
+            ["/etc/kubernetes/admin.conf", "/etc/kubernetes/pki/apiserver.key", "/etcd.yaml: --v"];
+        let kept = ["cp1", "cp2"].map(|host| files.map(|file| (host.to_owned(), file.to_owned())));
+
+        assert_eq!(
+            describe_kept(&kept.concat()),
+            [
+                "keep the later change of certificates, keys or kubeconfigs on cp1, cp2",
+                "keep the later change of /etcd.yaml: --v on cp1, cp2"
+            ]
+        );
+    }
 }

@@ -69,6 +69,7 @@ pub(crate) fn world(hosts: &[(&str, Host)]) -> World {
             snapshot: Some(PathBuf::from("/backups/1/etcd-snapshot.db")),
         }],
         named: false,
+        alternatives: Vec::new(),
         wanted: None,
         case: None,
         time: "2024-05-02T00:00:00Z".parse().expect("a time"),

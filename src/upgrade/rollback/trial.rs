@@ -80,7 +80,11 @@ impl Action for RollbackTrial {
         if self.complete.0 {
             examination.findings.extend(of_plan(&plan));
         }
-        let hosts = plan.hosts.keys().cloned().collect();
+        // A plan with problems has no hosts.
+        let hosts = match plan.hosts.is_empty() {
+            true => cluster::hosts_in(context, "ansible_play_hosts_all"),
+            false => plan.hosts.keys().cloned().collect(),
+        };
         let report = Report::new(
             plan.current.clone(),
             plan.version.clone(),

@@ -11,6 +11,17 @@ impl World {
     pub(super) fn version(&self) -> Option<Version> {
         self.wanted.or_else(|| previous_version(self))
     }
+
+    /// Returns the version of the API server that responds, or else that of the newest manifest.
+    pub(super) fn current(&self) -> Option<String> {
+        if let Ok(cluster) = &self.cluster {
+            return Some(cluster.version.clone());
+        }
+        let tags = self
+            .reachable_control_planes()
+            .filter_map(|(_, host)| host.now.components.get("kube-apiserver"));
+        tags.max_by_key(|tag| Version::parse(tag)).cloned()
+    }
 }
 
 /// Returns the version of the latest saved state that is older than the newest version in the
@@ -146,5 +157,13 @@ mod tests {
             ("1.34.3", &["1.33.4".to_owned()][..])
         );
         assert!(second.hosts.values().all(|host| !host.kubelet && host.changes.is_empty()));
+    }
+
+    #[test]
+    fn current_version_is_known_without_the_api() {
+        let mut world = world(&[("cp1", upgraded_in_steps(true))]);
+        world.cluster = Err("no answer".to_owned());
+
+        assert_eq!(world.current().as_deref(), Some("v1.36.3"));
     }
 }

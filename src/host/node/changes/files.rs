@@ -92,7 +92,7 @@ pub(super) fn is_authority(name: &str) -> bool {
 }
 
 /// Returns whether a file is a certificate, a key or a kubeconfig of kubeadm.
-pub(crate) fn is_credential(name: &str) -> bool {
+pub fn is_credential(name: &str) -> bool {
     let file = name.rsplit('/').next().and_then(|file| file.rsplit_once('.'));
     match file.filter(|_| is_file(name)) {
         Some((stem, "conf")) => KUBECONFIGS.contains(&stem),

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use crate::format::Format;
+pub use files::is_credential;
 use merge::Merge;
 pub use merge::Side;
 pub(crate) use store::{Store, is_record};
