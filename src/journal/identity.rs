@@ -30,11 +30,15 @@ impl History {
         !sources.is_empty() && sources.iter().all(|source| own.contains(source))
     }
 
+    /// Returns the UID of the run's cluster, if it has reached the API.
+    pub(crate) fn cluster_uid(&self) -> Option<&str> {
+        self.clusters.get(&Access::default()).map(String::as_str)
+    }
+
     /// Returns whether two runs belong to the same cluster: by its UID, or by the inventory if a run has ended before
     /// it has reached the API.
     pub(crate) fn is_of_same_cluster(&self, other: &Self) -> bool {
-        let uid = |history: &Self| history.clusters.get(&Access::default()).cloned();
-        match (uid(self), uid(other)) {
+        match (self.cluster_uid(), other.cluster_uid()) {
             (Some(own), Some(other)) => own == other,
             _ => {
                 let sources = |history: &Self| history.start.as_ref().map(Start::sources);

@@ -111,6 +111,11 @@ impl Procedure {
         PROCEDURES.iter().chain([&UPGRADE, &ROLLBACK, &RECONFIGURE, &DEFRAGMENT, &REPLACE_MEMBER])
     }
 
+    /// Returns whether a playbook is that of a procedure which does not change the cluster, such as `verify.yml`.
+    pub(crate) fn is_read_only(playbook: &str) -> bool {
+        Self::all().any(|procedure| !procedure.locks && procedure.playbook() == playbook)
+    }
+
     /// Returns whether `--yes` of a command sets a setting.
     pub(super) fn is_confirmation(setting: &str) -> bool {
         Self::all().any(|procedure| procedure.confirmation == Some(setting))

@@ -75,6 +75,9 @@ fn prepare(options: &Options) -> Result<(PlaybookOptions, Recording)> {
         Some(id) => journals::with_id(id)?,
         None => unfinished_run::find(&options.inventory, options.yes)?,
     };
+    if run.state != State::Finished {
+        unfinished_run::check_not_rolled_back(&run)?;
+    }
     let history = run.history?;
     if run.state == State::Finished {
         bail!("cannot resume run {}: it has finished", run.id);

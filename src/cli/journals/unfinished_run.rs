@@ -1,5 +1,6 @@
 //! Choice of the run that `kup-play resume` continues if the user names none.
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
 
 use anyhow::{Result, anyhow, bail};
@@ -12,6 +13,7 @@ use crate::journal::{History, State, Store, Summary};
 use crate::report::RunReport;
 use crate::settings::Config;
 use crate::terminal::{is_yes, on_one_line};
+use crate::upgrade::procedures::Procedure;
 
 /// Returns the latest unfinished run with this inventory. Without one, takes those with the default inventory, or else
 /// all, if they belong to one cluster. Asks on a terminal.
@@ -26,6 +28,7 @@ pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Summary> {
                 let old = all.extract_if(.., |old| replaces(&run, old)).last();
                 replaced = old.map(|old| (old, run.id)).or(replaced);
             }
+            _ if is_read_only(&run) => {}
             _ => all.push(run),
         }
     }
@@ -74,6 +77,36 @@ pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Summary> {
         println!("{described}");
     }
     Ok(latest)
+}
+
+/// Returns whether a run is that of a command which leaves nothing to continue, such as `verify`.
+fn is_read_only(run: &Summary) -> bool {
+    let start = run.history.as_ref().ok().and_then(|history| history.start.as_ref());
+    let playbook = start
+        .filter(|start| start.options["of_command"] == true)
+        .and_then(|start| start.playbooks.first());
+    playbook.and_then(|path| path.file_name()?.to_str()).is_some_and(Procedure::is_read_only)
+}
+
+/// Fails if a run is an upgrade that a later run has rolled back: the results of its tasks no longer hold.
+pub(crate) fn check_not_rolled_back(run: &Summary) -> Result<()> {
+    let Ok(history) = &run.history else { return Ok(()) };
+    let store = Store::find()?;
+    let is_rollback = |later: &Summary| {
+        later.history.as_ref().is_ok_and(|other| {
+            other.is_of_same_cluster(history) && RunReport::new(later, other).is_complete_rollback()
+        })
+    };
+
+    let later = store.ids()?.into_iter().skip_while(|id| *id != run.id).skip(1);
+    match later.filter_map(|id| store.run(id).ok()).find(is_rollback) {
+        Some(rollback) if RunReport::new(run, history).is_upgrade() => bail!(
+            "cannot resume run {}: run {} has rolled it back since\nhint: start a new upgrade",
+            run.id,
+            rollback.id
+        ),
+        _ => Ok(()),
+    }
 }
 
 /// Returns whether a finished run has done what an earlier one left undone: the same command, or an upgrade or rollback of
@@ -127,20 +160,24 @@ fn with_default_inventory(all: Vec<Summary>) -> Result<Vec<Summary>> {
     Ok(all.into_iter().filter(has).collect())
 }
 
-/// Asks which of the runs of several clusters to continue.
+/// Asks which of the runs of several clusters or inventories to continue.
 fn choose(found: Vec<Summary>, asks: bool) -> Result<Summary> {
     let list: String = found
         .iter()
         .filter_map(|run| Some(format!("  {}\n", describe(run, run.history.as_ref().ok()?))))
         .collect();
+    // The cluster of a run that has not reached the API is unknown.
+    let uids: BTreeSet<_> =
+        found.iter().filter_map(|run| run.history.as_ref().ok()?.cluster_uid()).collect();
+    let owners = if uids.len() > 1 { "clusters" } else { "inventories" };
     if !asks {
         bail!(
-            "cannot choose a run: several clusters have unfinished ones:\n{list}hint: name the run, or its \
+            "cannot choose a run: several {owners} have unfinished ones:\n{list}hint: name the run, or its \
              inventory with -i"
         );
     }
     let answer = prompt(&format!(
-        "{list}Several clusters have unfinished runs. ID of the run to continue: "
+        "{list}Several {owners} have unfinished runs. ID of the run to continue: "
     ))?;
     match answer.trim() {
         "" => bail!("nothing was changed: no run was chosen"),

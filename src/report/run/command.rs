@@ -35,6 +35,7 @@ fn is_of_command(start: &Start) -> bool {
 /// Returns the command of a run, without the name of the program.
 pub(super) fn command(start: &Start) -> String {
     with_options(start, &[&[("-i", "/common/inventory")], &SELECTIONS[..]].concat())
+        + &step_option(start)
 }
 
 /// Returns the command that starts a run anew, without the options that each command for its cluster needs.
@@ -143,5 +144,18 @@ mod tests {
             command(&start("/srv/playbooks/my-site/a.yml", &json!({}), &json!({}))),
             "/srv/playbooks/my-site/a.yml"
         );
+    }
+
+    #[test]
+    fn command_has_the_step_of_an_upgrade() {
+        let options = json!({"of_command": true});
+        for (step, expected) in
+            [("soak", "upgrade --soak"), ("finish", "upgrade --finish"), ("whole", "upgrade")]
+        {
+            assert_eq!(
+                command(&start("upgrade.yml", &options, &json!({"upgrade_step": step}))),
+                expected
+            );
+        }
     }
 }

@@ -311,6 +311,11 @@ impl RunReport {
         self.kind == Kind::Upgrade
     }
 
+    /// Whether the run is a rollback that has restored a version.
+    pub(crate) fn is_complete_rollback(&self) -> bool {
+        self.kind == Kind::Rollback && self.result == State::Finished && self.has_changes
+    }
+
     pub(crate) fn failures(&self) -> impl Iterator<Item = &Task> {
         self.tasks.iter().filter(|task| task.has_failed())
     }
