@@ -1,17 +1,27 @@
 # kup-play: backup.yml
-# Saves everything that a rollback needs on this machine, before the first change. If precheck.yml
-# found nothing to upgrade, nothing is saved.
+# Saves everything that a rollback or a recovery needs on this machine. In an upgrade, that is before the first change, and
+# nothing is saved if precheck.yml found nothing to upgrade.
 - name: Back up the hosts
   hosts: kube_control_plane:kube_node
   become: true
   gather_facts: false
-  # A cluster without a complete backup is not upgraded.
-  any_errors_fatal: true
+  # A cluster without a complete backup is not upgraded. A backup on its own saves what it can, and fails at its end.
+  any_errors_fatal: "{{ kup.plan is not none }}"
   tasks:
     - name: Check that the backup can be encrypted
       backup_encryption:
         state: checked
       when: backup_encrypt
+
+    # The precheck of an upgrade has done that.
+    - when: kup.plan is none
+      block:
+        - import_tasks: tasks/node-name.yml
+
+        - name: Check that the host is a node
+          fail:
+            msg: cannot back up this host, because it has not joined a cluster
+          when: kup_kubelet.node is none
 
     # Sets backup_dir for all hosts and tasks. Another cluster's backup that began in the same second has a
     # directory of its own.
@@ -46,9 +56,20 @@
             dest: "{{ backup_dir }}/{{ inventory_hostname }}/state.tar.gz"
             flat: true
 
+        # With the state that was just saved, so that a recovered cluster can be rolled back.
+        - name: Fetch the present files
+          backup_host:
+            dest: "{{ backup_dir }}/{{ inventory_hostname }}"
+            paths: ["{{ host_backup_dir }}", "{{ kubeadm_patches }}"]
+
+    # The precheck of an upgrade has seen all members.
+    - name: Find a healthy member of etcd
+      etcd_cluster: {purpose: backup}
+      when: kup.plan is none
+
 - name: Back up the cluster
-  hosts: kube_control_plane[0]
-  stand_ins: "{{ kup.stand_ins }}"
+  hosts: "{{ kup.etcd.source | default('kube_control_plane[0]') }}"
+  stand_ins: "{{ [kup.etcd.source] if kup.etcd else kup.stand_ins }}"
   become: true
   gather_facts: false
   tasks:
@@ -75,6 +96,7 @@
         - name: Check that the backup is readable
           backup_check:
             path: "{{ backup_dir }}"
+            all_hosts: "{{ kup.plan is not none }}"
           register: kup_backup_checked
           when: not ansible_check_mode
 
@@ -102,13 +124,14 @@
           register: kup_kept_versions
           when: backups_keep > 0
 
-        # Not in the middle of an upgrade: a rollback needs a backup from before it.
+        # Not in the middle of an upgrade: a rollback needs a backup from before it. Nor for a backup that lacks a host.
         - name: Delete the oldest backups
           old_backups:
             path: "{{ backup_root }}"
             keep: "{{ backups_keep | int }}"
           when:
             - backups_keep > 0
+            - kup_backup_checked.missing | default([]) | length == 0
             - kup_kept_versions.components | selectattr('name', 'in', ['kube-apiserver', 'kubelet']) | map(attribute='version') | unique | length == 1
 
         - name: Show where the backup is
@@ -116,3 +139,7 @@
             msg: >-
               backup in {{ backup_dir }}: {{ 'no snapshot, because etcd is external and this host has no etcdctl' if kup_snapshot is skipped else
               'etcd revision ' ~ kup_snapshot.revision | default('unknown') ~ ', sha256 ' ~ kup_snapshot.sha256 | default('unknown') }}
+
+        - name: Check that no host is missing
+          missing_hosts: {path: "{{ backup_dir }}"}
+          when: kup.plan is none

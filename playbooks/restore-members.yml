@@ -1,9 +1,9 @@
 # kup-play: restore-members.yml
-# Restores an etcd snapshot on one or more members. restore-etcd.yml and rollback.yml ask for
+# Restores an etcd snapshot on one or more members. A restore, a rollback and a recovery ask for
 # confirmation first. Every member gets the same snapshot, and no apiserver runs until all members
 # agree.
 - name: Copy the snapshot to every control plane node
-  hosts: kube_control_plane
+  hosts: "{{ kup.restored_hosts }}"
   become: true
   gather_facts: false
   any_errors_fatal: true
@@ -11,21 +11,12 @@
     - import_tasks: tasks/restore-check.yml
 
 - name: Stop the control plane
-  hosts: kube_control_plane
+  hosts: "{{ kup.restored_hosts }}"
   become: true
   gather_facts: false
   any_errors_fatal: true
   tasks:
-    - name: Stop the apiservers and controllers
-      static_pods:
-        names: [kube-apiserver, kube-controller-manager, kube-scheduler]
-        state: stopped
-
-    - name: Stop etcd
-      static_pods:
-        names: [etcd]
-        state: stopped
-      when: inventory_hostname not in kup.restore.services
+    - import_tasks: tasks/stop-control-plane.yml
 
     - name: Stop the service of etcd
       systemd:
@@ -34,7 +25,7 @@
       when: inventory_hostname in kup.restore.services
 
 - name: Restore the members
-  hosts: kube_control_plane
+  hosts: "{{ kup.restored_hosts }}"
   become: true
   gather_facts: false
   any_errors_fatal: true
@@ -52,6 +43,7 @@
         sha256: "{{ kup.snapshot_sha256 }}"
         initial_cluster: "{{ kup.restore.peers }}"
         initial_cluster_token: "{{ kup.restore.token }}"
+        revision: "{{ kup.restore.lowest_revision }}"
       register: kup_restored
       when: not ansible_check_mode
 
@@ -73,7 +65,7 @@
       register: kup_etcd_after
       until:
         - kup_etcd_after is succeeded
-        - kup_members | length == groups['kube_control_plane'] | length
+        - kup_members | length == ansible_play_hosts_all | length
         - kup_members | selectattr('healthy') | list | length == kup_members | length
         - kup_members | map(attribute='revision') | unique | list | length == 1
       vars:
@@ -91,7 +83,7 @@
       when: not ansible_check_mode and not kup_restored.bumped
 
 - name: Start the control plane
-  hosts: kube_control_plane
+  hosts: "{{ kup.restored_hosts }}"
   become: true
   gather_facts: false
   any_errors_fatal: true
@@ -102,23 +94,18 @@
         state: started
 
     - name: Wait until the API answers
-      k8s_info:
-        kind: Namespace
-        name: kube-system
-      register: kup_api_answers
-      until: kup_api_answers is succeeded
-      retries: 10
-      delay: 5
-      when: not ansible_check_mode
+      api_ready:
 
     - name: Take over the lock in the snapshot
       lock_cluster: {restored: true}
 
-    # Its holder is stopped. Until it expired, Services would keep the addresses that their pods had in the snapshot.
-    - name: Delete the controller manager's Lease from the snapshot
-      k8s: &lease {api_version: coordination.k8s.io/v1, kind: Lease, namespace: kube-system, name: kube-controller-manager}
+    # Their holders are stopped. Until they expired, no pod would be scheduled, and Services would keep the addresses that their
+    # pods had in the snapshot.
+    - name: Delete the Leases of the controllers from the snapshot
+      k8s: &lease {api_version: coordination.k8s.io/v1, kind: Lease, namespace: kube-system, name: "{{ item }}"}
       args: {state: absent}
-      register: kup_restored_lease
+      loop: [kube-controller-manager, kube-scheduler]
+      register: kup_restored_leases
       run_once: true
       when: not ansible_check_mode
 
@@ -127,13 +114,13 @@
         names: [kube-controller-manager, kube-scheduler]
         state: started
 
-    # Not an error, because leader election can have been switched off. Its pod is verified below.
-    - name: Wait until a controller manager leads
+    # Not an error, because leader election can have been switched off. Their pods are verified below.
+    - name: Wait until the controllers lead
       k8s_info: *lease
       args: {wait: true, wait_timeout: 60}
+      loop: "{{ kup_restored_leases.results | default([]) | select('changed') | map(attribute='item') | list }}"
       failed_when: false
       run_once: true
-      when: kup_restored_lease is changed
 
 - name: Restart the kubelets
   hosts: kube_control_plane:kube_node
@@ -142,6 +129,10 @@
   tasks:
     - meta: end_host
       when: inventory_hostname in kup.rollback.left | default([])
+
+    # A recovery has its own steps for the workers.
+    - meta: end_host
+      when: kup.recovery is not none and inventory_hostname not in kup.restored_hosts
 
     - name: Restart the kubelet
       systemd:
@@ -153,7 +144,7 @@
       node_ready:
 
 - name: Verify the restore
-  hosts: kube_control_plane
+  hosts: "{{ kup.restored_hosts }}"
   become: true
   gather_facts: false
   tasks:
@@ -204,7 +195,7 @@
       when: not ansible_check_mode
 
     - import_tasks: tasks/dns.yml
-      when: not ansible_check_mode
+      when: not ansible_check_mode and kup.recovery is none
 
     - name: Remove the copied snapshot
       file:
@@ -215,9 +206,11 @@
       debug:
         msg: >-
           {{ inventory_hostname }}: etcd is at the snapshot's revision {{ kup_restored.revision }} (sha256
-          {{ kup_restored.sha256 }}), restored with {{ kup_restored.tool }}; it was at revision {{ kup_before }}, so
-          {{ [kup_before - kup_restored.revision, 0] | max }} writes since the snapshot are lost. The previous data directory:
-          {{ kup_restored.kept | default('none', true) }}.
+          {{ kup_restored.sha256 }}), restored with {{ kup_restored.tool }}; {{ kup_lost if kup_is_known else 'an unknown number of' }}
+          writes since the snapshot are lost. The previous data directory: {{ kup_restored.kept | default('none', true) }}.
       vars:
         kup_before: "{{ [kup_restored.revision_before | default(0, true) | int, kup.restore.revision] | max }}"
-      when: not ansible_check_mode
+        kup_lost: "{{ kup_before - kup_restored.revision }}"
+        # Without the previous data, or after another restore, the revisions tell nothing.
+        kup_is_known: "{{ 0 <= kup_lost < 1000000000 }}"
+      when: not ansible_check_mode and (kup.recovery is none or kup_restored.kept)

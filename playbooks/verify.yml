@@ -2,10 +2,15 @@
 # Checks the cluster: after an upgrade, after a rollback, or on its own.
 - name: Verify the cluster
   hosts: kube_control_plane[0]
-  stand_ins: "{{ kup.stand_ins }}"
+  stand_ins: kube_control_plane
   become: true
   gather_facts: false
   tasks:
+    # The API shows a lost host only later, and a second cluster of etcd not at all. Other runs have their gates.
+    - name: Check the members of etcd
+      etcd_cluster: {purpose: verify}
+      when: kup.plan is none and kup.rollback is none
+
     # An upgrade that has reached every node is not rolled back for its duration.
     - name: Decide whether to roll back
       rollback_decision: {began: null}

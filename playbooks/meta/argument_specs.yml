@@ -472,7 +472,7 @@ argument_specs:
       ready_timeout:
         type: int
         default: 300
-        feeds: [kubeadm.ready_timeout, node_ready.timeout, verify_versions.timeout, node_test.timeout, cluster_test.timeout, proxy_rollout.timeout]
+        feeds: [api_ready.timeout, kubeadm.ready_timeout, node_ready.timeout, verify_versions.timeout, node_test.timeout, cluster_test.timeout, proxy_rollout.timeout]
         feeds_when_set: [upgrade_guard.health_timeout]
         enables_when_unset: [k8s_health.extend_timeout]
         description: >-
@@ -645,7 +645,7 @@ argument_specs:
       backup_keep:
         type: int
         default: 5
-        description: Number of etcd snapshots to keep on the first control plane node.
+        description: Number of etcd snapshots to keep on the control plane node that takes them.
       host_backup_dir:
         type: path
         default: /var/lib/kup-play/backup
@@ -752,7 +752,7 @@ argument_specs:
       restore_snapshot:
         type: path
         default: ""
-        description: "`restore-etcd.yml`: the snapshot on this machine."
+        description: "`kup-play etcd restore`: the snapshot on this machine, or the directory of its backup."
       restore_resources:
         type: path
         default: ""

@@ -269,3 +269,7 @@ Test the node:
   - Start and delete a pod
   - Start a pod on this node
   - Delete the pod
+Delete the Leases of the controllers from the snapshot:
+  - Delete the controller manager's Lease from the snapshot
+Wait until the controllers lead:
+  - Wait until a controller manager leads

@@ -1,5 +1,5 @@
 # kup-play: tasks/etcd-snapshot.yml
-# restore-etcd.yml can restore it. With backup_encrypt, it stays on the host.
+# `kup-play etcd restore` can restore it. With backup_encrypt, it stays on the host.
 - name: Take a snapshot of etcd
   etcd_snapshot:
     state: "{{ 'saved' if backup_encrypt else 'copied' }}"

@@ -1,15 +1,15 @@
 # kup-play: tasks/restore-check.yml
-# Copies the snapshot of the rollback, or else `restore_snapshot`, to the control plane nodes,
+# Copies the snapshot of the rollback, of the recovery, or else `restore_snapshot`, to the control plane nodes,
 # and checks that each of them can restore it.
 - name: Read the etcd members
-  restore_plan:
+  restore_plan: {gone: "{{ kup.recovery.gone | default([]) }}"}
 
 # A path is relative to the current directory, not to the playbook. An encrypted backup was decrypted in another one.
 - name: Find the snapshot
   set_fact:
     kup_snapshot_file: "{{ (kup.opened_backup ~ '/' ~ kup_named | basename if kup.opened_backup else kup_named) | realpath }}"
   vars:
-    kup_named: "{{ kup.rollback.snapshot | default(restore_snapshot) }}"
+    kup_named: "{{ kup.rollback.snapshot | default('etcd-snapshot.db' if kup.recovery or restore_snapshot is directory else restore_snapshot) }}"
 
 - name: Compute the snapshot's checksum
   stat:
@@ -55,6 +55,8 @@
     path: "{{ restore_folder }}/restore.db"
     image_tag: "{{ kup.node.rollback.components.etcd | default('') }}"
     sha256: "{{ kup_restore_file.stat.checksum }}"
+    # A rollback restores the keys of its snapshot.
+    keys: "{{ kup.rollback is none }}"
   register: kup_restore_checked
   when: not ansible_check_mode
 

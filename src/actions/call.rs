@@ -1,11 +1,14 @@
 //! Typed calls of host modules.
 
+use std::path::PathBuf;
+
 use futures::stream::{self, StreamExt};
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
 use super::{Context, Error, Outcome, cluster, output};
 use crate::events::Event;
+use crate::transport::FileSource;
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::Call;
 
@@ -19,15 +22,38 @@ impl Context {
         host: &str,
         call: Call<T>,
     ) -> Result<T, Error> {
-        let outcome = self.perform(host, call).await?;
+        self.call_with_files(host, call, []).await
+    }
+
+    /// Calls a module like [`Self::call`]. These arguments get the paths of copies of files on this machine.
+    pub(crate) async fn call_with_files<T: DeserializeOwned>(
+        &self,
+        host: &str,
+        call: Call<T>,
+        files: impl IntoIterator<Item = (&str, PathBuf)>,
+    ) -> Result<T, Error> {
+        let outcome = self.perform_with_files(host, call, files).await?;
         self.warn_about(host, &outcome);
         parse_response(host, &outcome)
     }
 
     /// Calls a module on a host, and returns its whole outcome, for a task that passes it on.
     pub(crate) async fn perform<T>(&self, host: &str, call: Call<T>) -> Result<Outcome, Error> {
+        self.perform_with_files(host, call, []).await
+    }
+
+    pub(crate) async fn perform_with_files<T>(
+        &self,
+        host: &str,
+        call: Call<T>,
+        files: impl IntoIterator<Item = (&str, PathBuf)>,
+    ) -> Result<Outcome, Error> {
+        let files: Vec<_> = files
+            .into_iter()
+            .map(|(name, path)| (name.to_owned(), FileSource::Path(path)))
+            .collect();
         let request = self.request_for(call);
-        Ok(cluster::remote(self, host)?.call(request, Vec::new()).await??)
+        Ok(cluster::remote(self, host)?.call(request, files).await??)
     }
 
     /// Calls modules on hosts concurrently. The results have the order of the calls.

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value as Json, json};
 
 use super::tunnels::Tunnels;
-use super::{Context, Error, Failure, Remote};
+use super::{Context, Error, Failure, Remote, control_planes};
 use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::journal::Access;
 use crate::kubernetes::{Api, ApiError, Source, connect, server_url};
@@ -80,7 +80,7 @@ pub(crate) async fn persistent_api(context: &Context) -> Result<Api, Error> {
 }
 
 /// Connects with the kubeconfig in `access`, the one in K8S_AUTH_KUBECONFIG, or else admin.conf of
-/// the first reachable control plane node, through an SSH tunnel.
+/// the first control plane node that works, through an SSH tunnel.
 pub(super) async fn persistent_api_for(context: &Context, access: &Access) -> Result<Api, Error> {
     let named = named_kubeconfig(access.kubeconfig.as_deref());
     let kube_context = access.context.as_deref();
@@ -92,12 +92,12 @@ pub(super) async fn persistent_api_for(context: &Context, access: &Access) -> Re
     }
     let group = named.as_deref().and_then(|named| named.strip_prefix(GROUP));
     let api = match (group, &named) {
-        (Some(group), _) => Tunnels::open(members(context, &[group])?).await?,
+        (Some(group), _) => Tunnels::open(context, members(context, &[group])?).await?,
         (None, Some(path)) => {
             let context = kube_context.map(str::to_owned);
             connect(&Source::File { path: paths::expand_home(path), context }).await?
         }
-        (None, None) => Tunnels::open(control_planes(context)?).await?,
+        (None, None) => Tunnels::open(context, members(context, &CONTROL_PLANE_GROUPS)?).await?,
     };
     clusters.insert(key, api.clone());
     Ok(api)
@@ -140,19 +140,14 @@ pub(crate) async fn is_up(context: &Context, access: &Access) -> Result<(), Erro
     Ok(api.ready().await?)
 }
 
-/// Returns the first control plane node, with the privileges of the task.
-pub(crate) fn control_plane(context: &Context) -> Result<Remote, Error> {
-    Ok(control_planes(context)?.swap_remove(0))
-}
-
-/// Returns the first control plane node of the cluster that a task names with `kubeconfig`.
-pub(crate) fn control_plane_of(
+/// Returns the control plane nodes of the cluster that a task names with `kubeconfig`, with the privileges of the task.
+pub(super) fn control_planes_of(
     context: &Context,
     kubeconfig: Option<&str>,
-) -> Result<Remote, Error> {
+) -> Result<Vec<Remote>, Error> {
     match kubeconfig.and_then(|named| named.strip_prefix(GROUP)) {
-        Some(group) => Ok(members(context, &[group])?.swap_remove(0)),
-        None => control_plane(context),
+        Some(group) => members(context, &[group]),
+        None => members(context, &CONTROL_PLANE_GROUPS),
     }
 }
 
@@ -167,22 +162,19 @@ pub(super) fn control_plane_group_name(context: &Context) -> Option<&'static str
     CONTROL_PLANE_GROUPS.into_iter().find(|group| !context.session.hosts.group(group).is_empty())
 }
 
-/// Returns all control plane nodes in the order of the inventory.
-pub(super) fn control_planes(context: &Context) -> Result<Vec<Remote>, Error> {
-    members(context, &CONTROL_PLANE_GROUPS)
-}
-
-/// Returns the hosts of the first of these groups that has any.
+/// Returns the hosts of the first of these groups that has any, in the order of the inventory. Those that have not answered
+/// before come last.
 pub(super) fn members(context: &Context, groups: &[&str]) -> Result<Vec<Remote>, Error> {
     let hosts = &context.session.hosts;
     let names = groups.iter().map(|group| hosts.group(group));
-    let names = names.into_iter().find(|names| !names.is_empty()).ok_or_else(|| {
+    let mut names = names.into_iter().find(|names| !names.is_empty()).ok_or_else(|| {
         Error::failed(format!(
             "cannot find the cluster: no kubeconfig is set, and the inventory has none of the groups \
              {}\nhint: set the argument kubeconfig or K8S_AUTH_KUBECONFIG",
             groups.join(", ")
         ))
     })?;
+    names.sort_by_key(|name| context.session.silent_hosts.contains(name));
     names.iter().map(|name| remote(context, name)).collect()
 }
 
@@ -193,7 +185,7 @@ pub(crate) async fn apiserver(
     address: &str,
     port: u16,
 ) -> Result<Api, Error> {
-    let kubeconfig = admin_conf(&control_plane(context)?).await?;
+    let (_, kubeconfig) = control_planes::first_working(context).await?;
     let remote = remote(context, host)?;
     let address = remote.forward(address, port).await?;
     Ok(connect(&Source::Tunnel { kubeconfig, address }).await?)

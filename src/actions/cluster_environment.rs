@@ -167,7 +167,7 @@ async fn read_on_hosts(context: &Context, path: &str) -> Result<Option<(String, 
         }
         Err(_) => {}
     }
-    Ok(read_first(&cluster::control_planes(context).unwrap_or_default(), path).await)
+    Ok(read_first(&cluster::control_planes_of(context, None).unwrap_or_default(), path).await)
 }
 
 /// Reads a file on the first of these hosts that is reachable.
@@ -235,7 +235,7 @@ async fn server(context: &Context, choice: &Access) -> Option<Server> {
             return Server::from_kubeconfig(&kubeconfig, choice.context.as_deref());
         }
         Some((_, Some(group))) => cluster::members(context, &[group]),
-        None => cluster::control_planes(context),
+        None => cluster::control_planes_of(context, None),
     };
     let (_, text) = read_first(&control_planes.ok()?, ADMIN_CONF).await?;
     Server::from_kubeconfig(&Kubeconfig::from_yaml(&text).ok()?, None)

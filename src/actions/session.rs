@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::Mutex;
 
+use super::control_planes::SilentHosts;
 use super::decrypted_copy;
 use super::lock::{self, Guard};
 use super::node_names::KnownNames;
@@ -28,6 +29,7 @@ pub(crate) struct Session {
     /// API clients of connected clusters, by the source of their kubeconfig.
     pub clusters: Mutex<HashMap<String, Api>>,
     pub node_names: KnownNames,
+    pub silent_hosts: SilentHosts,
     /// Coordination of concurrent drains.
     pub turns: Arc<Turns>,
     /// Coordination of concurrent tests of nodes.
@@ -94,6 +96,7 @@ impl Session {
             guard,
             clusters,
             node_names: KnownNames::default(),
+            silent_hosts: SilentHosts::default(),
             turns: Arc::default(),
             surroundings: SurroundingsReader::default(),
             diff_limit,

@@ -8,12 +8,16 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use super::cluster::admin_conf;
-use super::{Error, Remote};
+use super::diagnosis::Diagnosis;
+use super::{Context, Error, Remote, control_planes};
 use crate::kubernetes::{Api, ApiError, Reconnect, Source, client, server_of};
 use crate::secret::Secret;
+use kup_host::node::layout::ADMIN_CONF;
 
 /// Time limit for establishing and testing a tunnel.
 const PATIENCE: Duration = Duration::from_secs(20);
+/// Time for the API to answer before the hosts are examined.
+const PROBE: Duration = Duration::from_secs(3);
 
 /// Tunnels to a cluster, one through each control plane node.
 pub(super) struct Tunnels {
@@ -29,24 +33,49 @@ struct CurrentTunnel {
 }
 
 impl Tunnels {
-    /// Opens a tunnel through the first reachable control plane node.
-    pub(super) async fn open(planes: Vec<Remote>) -> Result<Api, Error> {
-        let mut first_error = None;
-        for plane in 0..planes.len() {
-            match Self::through(&planes, plane).await {
-                Ok((tunnels, client)) => return Ok(Api::with_reconnect(client, Box::new(tunnels))),
-                Err(Error::Unreachable(error)) => {
-                    first_error.get_or_insert(Error::Unreachable(error));
+    /// Opens a tunnel through the first control plane node whose admin.conf the API does not reject.
+    pub(super) async fn open(context: &Context, planes: Vec<Remote>) -> Result<Api, Error> {
+        let mut errors = Vec::new();
+        for (plane, remote) in planes.iter().enumerate() {
+            let (tunnels, client) = match Self::through(context, &planes, plane).await {
+                Ok(opened) => opened,
+                Err(error) => {
+                    errors.push(error);
+                    continue;
                 }
-                Err(error) => return Err(error),
+            };
+
+            let probe = timeout(PROBE, Api::new(client.clone()).ready()).await;
+            match probe {
+                Ok(Ok(())) => {}
+                Ok(Err(error)) if error.code() == Some(401) => {
+                    errors.push(Error::failed(format!(
+                        "cannot use {ADMIN_CONF} on {}: {error}",
+                        remote.host
+                    )));
+                    continue;
+                }
+                // Requests wait for an API that may come back by itself.
+                _ => {
+                    let hosts = planes.iter().map(|remote| remote.host.clone()).collect();
+                    let diagnosis = Diagnosis::new(context, hosts).await;
+                    if let Some(cause) = Box::pin(diagnosis.lasting_cause(context)).await {
+                        return Err(ApiError::Unreachable(cause).into());
+                    }
+                }
             }
+            return Ok(Api::with_reconnect(client, Box::new(tunnels)));
         }
-        Err(first_error.unwrap_or_else(|| Error::failed("there is no control plane node")))
+        Err(control_planes::combine(errors))
     }
 
-    async fn through(planes: &[Remote], plane: usize) -> Result<(Self, kube::Client), Error> {
+    async fn through(
+        context: &Context,
+        planes: &[Remote],
+        plane: usize,
+    ) -> Result<(Self, kube::Client), Error> {
         let remote = &planes[plane];
-        let kubeconfig = admin_conf(remote).await?;
+        let kubeconfig = control_planes::valid_admin_conf(context, remote).await?;
         let server = server_of(&kubeconfig)?;
         let address = remote.forward(&server.0, server.1).await?;
         let source = Source::Tunnel { kubeconfig: kubeconfig.clone(), address: address.clone() };

@@ -13,6 +13,8 @@ use crate::version::Version;
 
 /// Marks a backup that is not complete yet, or no longer.
 pub const BACKUP_BEGUN: &str = "backup-begun";
+/// Lists the hosts whose files a backup lacks.
+pub const MISSING_HOSTS: &str = "missing-hosts";
 /// Marks an export that is not complete yet, or no longer.
 pub const EXPORT_BEGUN: &str = "export-begun";
 /// Describes the cluster of a complete export or an encrypted backup.
@@ -62,11 +64,14 @@ impl Stored {
             (Self::Backup, ["resources", below @ ..], _) => {
                 Self::Export.contains(below, is_directory)
             }
-            (Self::Backup, [_, name], false) => *name == "state.tar.gz" || is_temporary(name),
+            (Self::Backup, [_, name], false) => {
+                ["files.tar.gz", "host.json", "state.tar.gz"].contains(name) || is_temporary(name)
+            }
             (Self::Backup, [name], false) => {
                 let known = [
                     BACKUP_BEGUN,
                     CLUSTER,
+                    MISSING_HOSTS,
                     "backup.tar.gz.vault",
                     "etcd-snapshot.db",
                     "etcd-snapshot.db.sha256",

@@ -13,6 +13,7 @@ pub(crate) mod playbooks;
 pub(crate) mod precheck;
 mod preflight;
 pub(crate) mod procedures;
+pub(crate) mod recover;
 pub(crate) mod repair;
 mod rollback;
 pub(crate) mod settings;
@@ -34,7 +35,9 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<backup::encryption::BackupEncryption>(),
     spec::<backup::etcd_snapshot::EtcdSnapshot>(),
     spec::<backup::export::K8sExport>(),
+    spec::<backup::host::BackupHost>(),
     spec::<backup::identity::BackupCluster>(),
+    spec::<backup::missing_hosts::MissingHosts>(),
     spec::<backup::restore::K8sRestore>(),
     spec::<backup::retention::OldBackups>(),
     spec::<keep_edits::KeepEdits>(),
@@ -52,6 +55,11 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<precheck::drain_plan::DrainPlan>(),
     spec::<precheck::host_work::PlanHostWork>(),
     spec::<preflight::KubeadmPreflight>(),
+    spec::<recover::action::RecoveryPlan>(),
+    spec::<recover::certificates::ExpiredCertificates>(),
+    spec::<recover::files::RecoveryFiles>(),
+    spec::<recover::snapshot::RecoverySnapshot>(),
+    spec::<recover::trial::RecoveryTrial>(),
     spec::<repair::certificate_plan::CertificatePlan>(),
     spec::<repair::control_plane_ready::ControlPlaneReady>(),
     spec::<repair::etcd_cluster::EtcdCluster>(),
@@ -69,6 +77,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<rollback::restore_plan::RestoreCheck>(),
     spec::<rollback::restore_plan::RestorePlan>(),
     spec::<trial::Trial>(),
+    spec::<verify::api_ready::ApiReady>(),
     spec::<verify::cluster_test::ClusterTest>(),
     spec::<verify::health::K8sHealth>(),
     spec::<verify::node_ready::NodeReady>(),

@@ -42,10 +42,19 @@ pub(crate) const REPLACE_MEMBER: Procedure =
     Procedure::new("etcd-replace-member", "member replacement", "")
         .with_prompt("etcd_replace_confirm")
         .with_plan("etcd");
+pub(crate) const REMOVE_MEMBER: Procedure =
+    Procedure::new("etcd-remove-member", "member removal", "")
+        .with_prompt("etcd_remove_confirm")
+        .with_plan("etcd");
+pub(crate) const RESTORE_ETCD: Procedure = Procedure::new("restore-etcd", "restore", "")
+    .with_prompt("restore_confirm")
+    .with_plan("restore");
+pub(crate) const RECOVER: Procedure =
+    Procedure::new("recover", "recovery", "").with_prompt("recover_confirm").with_plan("recovery");
 
 /// The other procedures, in the order of the help.
 pub(crate) const PROCEDURES: &[Procedure] = &[
-    Procedure::new("backup", "backup", "Backs up a cluster: etcd, all objects, and the state of every host"),
+    Procedure::new("backup", "backup", "Backs up a cluster: etcd, all objects, and the files of every host"),
     Procedure::new("verify", "verification", "Checks that a cluster is healthy and all nodes run the same version")
         .with_target("verify_version", "Kubernetes version to expect [default: that of the first control plane]")
         .without_lock(),
@@ -108,7 +117,9 @@ impl Procedure {
     }
 
     fn all() -> impl Iterator<Item = &'static Self> {
-        PROCEDURES.iter().chain([&UPGRADE, &ROLLBACK, &RECONFIGURE, &DEFRAGMENT, &REPLACE_MEMBER])
+        let repairs =
+            [&RECONFIGURE, &DEFRAGMENT, &REPLACE_MEMBER, &REMOVE_MEMBER, &RESTORE_ETCD, &RECOVER];
+        PROCEDURES.iter().chain([&UPGRADE, &ROLLBACK]).chain(repairs)
     }
 
     /// Returns whether a playbook is that of a procedure which does not change the cluster, such as `verify.yml`.

@@ -8,6 +8,7 @@ mod cordons;
 mod databases;
 mod docs;
 mod drains;
+mod first_host;
 mod gates;
 mod health;
 mod host_updates;

@@ -1,6 +1,7 @@
-//! Copies of the playbooks of released versions.
+//! Released versions, and copies of their playbooks.
 
 use std::fs::File;
+use std::process::Command;
 
 use flate2::read::GzDecoder;
 
@@ -9,6 +10,14 @@ use super::test::Test;
 /// Commits of the releases whose playbooks are in `tests/data/released-playbooks`.
 pub(crate) const WITH_SHARED_VARIABLES: &str = "93e528ce";
 pub(crate) const WITHOUT_MARKS: &str = "991a57b5";
+
+/// Returns the path of a released program, which `tests/released` builds.
+pub(crate) fn program(commit: &str) -> String {
+    let output = Command::new("tests/released").arg(commit).output();
+    let output = output.expect("cannot run tests/released");
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8_lossy(&output.stdout).trim().to_owned()
+}
 
 impl Test {
     /// Writes the playbooks of a release to the test's directory.

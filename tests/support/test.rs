@@ -141,6 +141,10 @@ impl Test {
         self.with(|test| test.environment.push((name.to_owned(), value.into())))
     }
 
+    pub(crate) fn without_env(&self, name: &str) -> Self {
+        self.with(|test| test.environment.retain(|(own, _)| own != name))
+    }
+
     pub(crate) fn stdin(&self, text: impl Into<Vec<u8>>) -> Self {
         self.with(|test| test.stdin = text.into())
     }

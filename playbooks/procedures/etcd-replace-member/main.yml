@@ -45,6 +45,15 @@
         node_steps: ../procedures/etcd-replace-member/steps.yml
         node_has_api: false
 
+# They can have objects of the cluster that was given up, whose revisions are higher.
+- name: Restart the kubelets
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tasks:
+    - import_tasks: ../../tasks/restart-kubelet.yml
+      when: kup.etcd.ends_split
+
 - name: Verify the replacement
   hosts: kube_control_plane
   become: true

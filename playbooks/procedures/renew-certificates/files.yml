@@ -4,4 +4,7 @@
   node_certificates: {state: saved}
 
 - name: Renew the certificates and the copies of admin.conf
-  node_certificates: {state: renewed, configuration: "{{ kup.renewal.configuration }}", user: "{{ ansible_user | default(omit) }}"}
+  node_certificates:
+    state: renewed
+    configuration: "{{ (kup.recovery or kup.renewal).configuration }}"
+    user: "{{ ansible_user | default(omit) }}"

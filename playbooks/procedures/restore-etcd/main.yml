@@ -1,8 +1,8 @@
 # kup-play: procedures/restore-etcd/main.yml
 # Restores an etcd snapshot on every member. Everything written to the cluster since the snapshot is
 # lost; the replaced data directories stay on the hosts.
-#   kup-play restore-etcd.yml -i inventory.yml -e restore_snapshot=FILE
-# FILE is a snapshot on this machine, as saved by backup.yml. See docs/guides/rollback.md.
+#   kup-play etcd restore FILE -i inventory.yml
+# FILE is a snapshot on this machine, or the directory of its backup. See docs/guides/rollback.md.
 - name: Prepare the restore of etcd
   hosts: kube_control_plane
   become: true
@@ -23,8 +23,11 @@
     - name: Decrypt the backup until the run ends
       backup_encryption:
         state: opened
-        path: "{{ restore_snapshot | realpath | dirname }}"
+        path: "{{ restore_snapshot | realpath if restore_snapshot is directory else restore_snapshot | realpath | dirname }}"
       check_mode: false
+
+    - name: Check that all members can be restored
+      restore_plan:
 
     - name: Compare the cluster with that of the snapshot
       backup_cluster:
@@ -39,6 +42,14 @@
           cannot restore {{ restore_snapshot }}: it is of another cluster: {{ kup_saved_cluster.description }}
           hint: choose a backup of this cluster, or set restore_other_cluster to true
         quiet: true
+      run_once: true
+
+    - name: Warn about the members that are left out
+      debug:
+        msg: >-
+          warning: the restored etcd leaves out {{ kup.restore.left_out | join(', ') }}. Those hosts must not start again with
+          their data, or they form a second cluster.
+      when: kup.restore.left_out | length > 0
       run_once: true
 
     - name: Ask before changing anything

@@ -6,6 +6,7 @@
 # --check --diff shows what would change; -e '{"restore_include": ["shop/*"]}' selects objects.
 - name: Restore resources
   hosts: kube_control_plane[0]
+  stand_ins: kube_control_plane
   become: true
   gather_facts: false
   tasks:

@@ -1,5 +1,5 @@
-//! Lock file on the first control plane node, which protects the cluster while its API is
-//! unavailable.
+//! Lock file on the first control plane node that answers, which protects the cluster while its
+//! API is unavailable.
 
 use crate::actions::call::parse_response;
 use crate::actions::{Error, Outcome, Remote};

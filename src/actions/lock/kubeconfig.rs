@@ -1,14 +1,12 @@
 //! Comparison of a kubeconfig with the inventory. With the kubeconfig of another cluster, whose nodes
 //! may have the same names, a run would drain the nodes of one cluster and restart those of the other.
 
-use std::collections::HashSet;
-
 use serde_json::Value as Json;
 
 use crate::actions::{Context, Error, Remote, cluster};
 use crate::journal::Access;
 use crate::kubernetes::{Api, ObjectPath};
-use kup_host::node::layout;
+use kup_host::node::{certificate, layout};
 
 /// Certificate authorities of the cluster, as every pod gets them. Other than those in a kubeconfig, they
 /// do not depend on a load balancer with a certificate of its own.
@@ -44,14 +42,14 @@ fn is_for_controller(context: &Context) -> bool {
         && !cluster::control_plane_names(context).contains(host)
 }
 
-/// Compares the certificate authorities of the API with those of the first control plane node, or of
-/// the task's host if that one cannot be asked.
+/// Compares the certificate authorities of the API with those of the first control plane node that has
+/// them, or else of the task's host.
 pub(super) async fn relation(api: &Api, access: &Access, context: &Context) -> Relation {
     // Otherwise the kubeconfig comes from the hosts themselves.
     let Some(path) = cluster::kubeconfig_file(access.kubeconfig.as_deref()) else {
         return Relation::Same;
     };
-    let mut hosts: Vec<_> = cluster::control_plane_of(context, None).into_iter().collect();
+    let mut hosts: Vec<_> = cluster::control_planes_of(context, None).unwrap_or_default();
     if !is_for_controller(context) {
         hosts.extend(cluster::remote(context, &context.host));
     }
@@ -65,12 +63,11 @@ pub(super) async fn relation(api: &Api, access: &Access, context: &Context) -> R
     let Some((host, on_host)) = found else { return Relation::Unknown };
     let Ok(Some(object)) = api.get_opt(&ROOT_CA).await else { return Relation::Unknown };
     let in_cluster = object.pointer("/data/ca.crt").and_then(Json::as_str).unwrap_or_default();
-    let in_cluster = certificates(in_cluster);
-    if in_cluster.is_empty() {
+    if !in_cluster.contains("BEGIN CERTIFICATE") {
         return Relation::Unknown;
     }
     // While an authority is replaced, both sides may have the old and the new one.
-    if !in_cluster.is_disjoint(&certificates(&on_host)) {
+    if !certificate::are_disjoint(in_cluster, &on_host) {
         return Relation::Same;
     }
     let server = cluster::server_in(&path, access.context.clone()).await;
@@ -95,27 +92,4 @@ pub(super) async fn relation(api: &Api, access: &Access, context: &Context) -> R
 /// belong to one.
 pub(super) async fn authority_of(host: &Remote) -> Result<Option<String>, Error> {
     Ok(cluster::read_file(host, layout::CA_CERTIFICATE).await?.ok())
-}
-
-/// Returns the certificates in a PEM file.
-fn certificates(pem: &str) -> HashSet<String> {
-    let (begin, end) = ("-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----");
-    let blocks = pem.split(begin).skip(1).filter_map(|block| block.split_once(end));
-    blocks.map(|(body, _)| body.split_whitespace().collect()).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn certificates_are_compared_without_their_layout() {
-        let block =
-            |body: &str| format!("-----BEGIN CERTIFICATE-----{body}-----END CERTIFICATE-----\n");
-        let old = certificates(&format!("# the cluster\n{}", block("\r\nMIIC\r\nAAAA\r\n")));
-        let both = certificates(&(block("\nMIIC\nBBBB\n") + &block("\nMIICAA\nAA\n")));
-        assert_eq!((old.len(), both.len()), (1, 2));
-        assert!(!old.is_disjoint(&both));
-        assert!(certificates("").is_empty());
-    }
 }

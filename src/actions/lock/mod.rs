@@ -21,7 +21,7 @@ use tokio::sync::watch;
 
 use super::node_test::Tester;
 use super::node_test::release::{self, Release};
-use super::{Context, Error, Failure, Remote, cluster};
+use super::{Context, Error, Failure, Remote, cluster, control_planes};
 use crate::events::Event;
 use crate::events::Events;
 use crate::journal::{self, Access, Journal, Record};
@@ -300,7 +300,7 @@ async fn enter_for(context: &Context, access: &Access) -> Result<String, Error> 
     if !entered.values().any(|known| known.uid == uid) {
         let file = match relation {
             Relation::Other(_) => None,
-            Relation::Same | Relation::Unknown => lock_file(context, access),
+            Relation::Same | Relation::Unknown => lock_file(context, access).await,
         };
         // A cluster that was locked only with the lock file now gets its Lease too.
         let taken = holding::acquire(guard, Ok(&api), file, context).await?;
@@ -390,7 +390,7 @@ async fn enter_or_lock_file(context: &Context, access: &Access) -> Result<bool, 
     if let Some(text) = guard.refused() {
         return Err(Failure::new(text));
     }
-    let file = lock_file(context, access);
+    let file = lock_file(context, access).await;
     let held = holding::acquire(guard, Err(why.clone()), file, context).await;
     if let Some(held) = held.map_err(|error| Failure::new(error.message()))? {
         // Before a cluster is created, nobody expects its API.
@@ -405,17 +405,20 @@ async fn enter_or_lock_file(context: &Context, access: &Access) -> Result<bool, 
     Ok(false)
 }
 
-fn lock_file(context: &Context, access: &Access) -> Option<LockFile> {
-    first_control_plane(context, access).map(LockFile::new)
+async fn lock_file(context: &Context, access: &Access) -> Option<LockFile> {
+    first_control_plane(context, access).await.map(LockFile::new)
 }
 
-fn first_control_plane(context: &Context, access: &Access) -> Option<Remote> {
-    cluster::control_plane_of(context, access.kubeconfig.as_deref()).ok()
+/// Returns the first control plane node that answers, or else the first.
+async fn first_control_plane(context: &Context, access: &Access) -> Option<Remote> {
+    let planes = cluster::control_planes_of(context, access.kubeconfig.as_deref()).ok()?;
+    let first = planes.first().cloned();
+    control_planes::first_reachable(context, planes).await.ok().or(first)
 }
 
 /// Returns true unless the first control plane node does not belong to a cluster yet.
 async fn has_certificates(context: &Context, access: &Access) -> bool {
-    match first_control_plane(context, access) {
+    match first_control_plane(context, access).await {
         Some(remote) => !matches!(kubeconfig::authority_of(&remote).await, Ok(None)),
         None => true,
     }

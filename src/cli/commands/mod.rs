@@ -15,6 +15,7 @@ mod plan;
 mod precheck;
 pub(super) mod procedure;
 mod reconfigure;
+mod recover;
 mod replay;
 mod report;
 mod resume;
@@ -105,6 +106,7 @@ const COMMANDS: &[Command] = commands![
         "rollback" rollback::Options => rollback::run;
         "reconfigure" reconfigure::Options => reconfigure::run;
         "etcd" etcd::Options => etcd::run;
+        "recover" recover::Options => recover::run;
         "init" init::Options => init::run;
         "operator" operator::Options => operator::run;
     }

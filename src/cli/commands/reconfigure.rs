@@ -14,7 +14,7 @@ use kup_host::module_utils::files::write_private;
 
 /// Play of `--export`.
 const QUESTION: Question = Question {
-    hosts: "kube_control_plane[0]",
+    hosts: "kube_control_plane",
     groups: &["kube_control_plane"],
     tasks: &["- cluster_settings: {state: exported}"],
     module: "cluster_settings",

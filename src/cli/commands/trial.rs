@@ -15,7 +15,7 @@ use crate::upgrade::precheck::{Id, Report};
 
 /// Play that the command runs.
 const QUESTION: Question = Question {
-    hosts: "kube_control_plane[0]",
+    hosts: "kube_control_plane",
     groups: &["kube_control_plane", "kube_node"],
     tasks: &[question::VERSION, include_str!("../../../playbooks/tasks/trial.yml")],
     module: "trial",

@@ -1,5 +1,6 @@
 //! The properties of an X.509 certificate that checks and renewals depend on.
 
+use std::collections::HashSet;
 use std::fs;
 use std::net::IpAddr;
 use std::path::Path;
@@ -65,6 +66,17 @@ fn name(name: &GeneralName) -> Option<String> {
     }
 }
 
+/// Returns whether two PEM files have no certificate in common.
+pub fn are_disjoint(one: &str, other: &str) -> bool {
+    bodies(one).is_disjoint(&bodies(other))
+}
+
+fn bodies(pem: &str) -> HashSet<String> {
+    let (begin, end) = ("-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----");
+    let blocks = pem.split(begin).skip(1).filter_map(|block| block.split_once(end));
+    blocks.map(|(body, _)| body.split_whitespace().collect()).collect()
+}
+
 /// Formats a time as `2026-11-28 05:33 UTC`.
 pub fn minute(time: Timestamp) -> String {
     time.strftime("%Y-%m-%d %H:%M UTC").to_string()
@@ -85,5 +97,16 @@ mod tests {
         for text in ["", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"] {
             assert!(Parsed::from_pem(text.as_bytes()).is_err());
         }
+    }
+
+    #[test]
+    fn certificates_are_compared_without_their_layout() {
+        let block =
+            |body: &str| format!("-----BEGIN CERTIFICATE-----{body}-----END CERTIFICATE-----\n");
+        let old = format!("# the cluster\n{}", block("\r\nMIIC\r\nAAAA\r\n"));
+        let new = block("\nMIIC\nBBBB\n");
+
+        assert!(are_disjoint(&old, &new) && are_disjoint(&old, ""));
+        assert!(!are_disjoint(&old, &(new + &block("\nMIICAA\nAA\n"))));
     }
 }

@@ -1,11 +1,13 @@
 //! `etcd_status`: members, health and alarms of etcd, and the status of this host's member.
 
+use std::collections::BTreeSet;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
 use super::etcd;
-pub use super::etcd::{Alarm, Credentials, Etcd, LocalMember, Member};
+pub use super::etcd::{Alarm, Contents, Credentials, Etcd, LocalMember, Member};
 use super::layout::Root;
 use crate::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
@@ -30,6 +32,9 @@ pub struct Status {
     /// The settings of a member that is a service of the host.
     #[schemars(with = "Option<Map<String, Json>>")]
     pub service: Option<LocalMember>,
+    /// Names of the members that the database of the static pod lists, while etcd does not answer.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub stored_members: BTreeSet<String>,
 }
 
 impl Status {
@@ -53,10 +58,12 @@ impl Module for EtcdStatus {
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let service =
             LocalMember::external(context, Root::HOST).filter(|member| member.service.is_some());
-        Ok(Outcome::from_output(&Status {
-            etcd: etcd::status(context, Root::HOST),
-            member: LocalMember::from_manifest(Root::HOST),
-            service,
-        }))
+        let etcd = etcd::status(context, Root::HOST);
+        let member = LocalMember::from_manifest(Root::HOST);
+
+        let is_silent = etcd.as_ref().is_none_or(|etcd| etcd.error.is_some());
+        let database = member.as_ref().filter(|_| is_silent).map(LocalMember::database);
+        let stored_members = database.map(|path| etcd::stored_members(&path)).unwrap_or_default();
+        Ok(Outcome::from_output(&Status { etcd, member, service, stored_members }))
     }
 }

@@ -13,6 +13,11 @@ use super::tree;
 const CERTIFICATE: &str = "client-certificate-data";
 const KEY: &str = "client-key-data";
 
+/// Returns the end of the first client certificate in a kubeconfig.
+pub fn client_expiry(kubeconfig: &str) -> Option<jiff::Timestamp> {
+    Some(Kubeconfig::parse(kubeconfig)?.users().next()?.certificate()?.expires)
+}
+
 pub(super) struct Kubeconfig {
     pub text: String,
     pub document: Json,

@@ -30,6 +30,11 @@ pub const KUBEADM_BACKUPS: &str = below!("/tmp");
 /// The file with the `KubeletConfiguration`.
 pub const KUBELET_CONFIGURATION: &str = "/var/lib/kubelet/config.yaml";
 
+/// Directory with the kubelet's certificates.
+pub const KUBELET_PKI: &str = "/var/lib/kubelet/pki";
+/// Link to the kubelet's client certificate and its key.
+pub const KUBELET_CERTIFICATE: &str = "/var/lib/kubelet/pki/kubelet-client-current.pem";
+
 pub const ETCD: &str = "etcd";
 pub const API_SERVER: &str = "kube-apiserver";
 pub const KUBELET: &str = "kubelet";

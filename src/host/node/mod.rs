@@ -1,6 +1,7 @@
 //! Host modules that work on a node of a kubeadm cluster. `layout` has the paths of its files.
 
 mod apt_hold;
+pub mod archive;
 pub mod boot_host;
 pub mod certificate;
 pub mod changes;
@@ -28,7 +29,7 @@ mod kube_repository;
 mod kube_repository_key;
 pub mod kube_versions;
 pub mod kubeadm;
-mod kubeconfig;
+pub mod kubeconfig;
 pub mod kubectl;
 mod kubelet;
 pub mod kubelet_status;
@@ -39,7 +40,9 @@ mod node_files;
 pub mod node_probe;
 mod pki;
 pub mod precheck_host;
+pub mod profile;
 mod proxy;
+pub mod recovery_host;
 mod rpm_hold;
 mod served;
 pub mod settings_host;
@@ -87,6 +90,7 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<node_certificates::NodeCertificates>(),
     spec::<node_probe::NodeProbe>(),
     spec::<precheck_host::PrecheckHost>(),
+    spec::<recovery_host::RecoveryHost>(),
     spec::<rpm_hold::RpmHold>(),
     spec::<settings_host::SettingsHost>(),
     spec::<static_pods::StaticPods>(),

@@ -14,6 +14,26 @@ pub(super) const KUBELET: [&str; 3] = [
     "var/lib/kubelet/kubeadm-flags.env",
 ];
 
+/// Directories with the definitions of package repositories.
+const SOURCES: [&str; 3] = ["etc/apt", "etc/yum.repos.d", "etc/zypp"];
+/// Directories outside of those that can have the keys of repositories.
+const KEYRINGS: [&str; 2] = ["usr/share/keyrings", "etc/pki/rpm-gpg"];
+
+/// Returns whether a path, with or without its leading slash, belongs to the definition of a package repository.
+pub(super) fn is_source(path: &Path) -> bool {
+    is_below(path, &SOURCES)
+}
+
+/// Returns whether a package manager needs a file to use a repository.
+pub(super) fn is_source_or_key(path: &Path) -> bool {
+    is_source(path) || is_below(path, &KEYRINGS)
+}
+
+fn is_below(path: &Path, directories: &[&str]) -> bool {
+    let path = path.strip_prefix("/").unwrap_or(path);
+    directories.iter().any(|directory| path.starts_with(directory))
+}
+
 /// Returns these files and the package `sources`, sorted, as paths relative to `root`.
 pub(super) fn all(root: &Path, sources: &[PathBuf]) -> Vec<PathBuf> {
     let mut found = Vec::new();

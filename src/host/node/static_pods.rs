@@ -6,15 +6,16 @@ use std::time::{Duration, SystemTime};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::signal;
 use super::static_pod::{self, Component};
 use super::wait::{self, Limit};
 use crate::module_utils::args::{Number, TextList};
 use crate::module_utils::process::Process;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
-    schema_of,
+    processes, schema_of,
 };
-use crate::node::layout::Root;
+use crate::node::layout::{KUBELET, Root};
 
 const PAUSE: Duration = Duration::from_millis(250);
 
@@ -111,7 +112,17 @@ impl StaticPods {
         let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
         let limit = Limit::new(Duration::from_secs(seconds), PAUSE);
         let wanted = self.state == State::Started;
-        match wait::until(limit, || static_pod::is_running(name) == wanted) {
+        let has_arrived = || {
+            // A kubelet that has lost its files or its certificate does not start, and its pods continue.
+            if !wanted && processes::outside_of_containers(KUBELET).next().is_none() {
+                let of_host: Vec<_> = processes::outside_of_containers(name).collect();
+                let of_pod =
+                    static_pod::running(name).into_iter().filter(|id| !of_host.contains(id));
+                of_pod.for_each(signal::terminate);
+            }
+            static_pod::is_running(name) == wanted
+        };
+        match wait::until(limit, has_arrived) {
             true => Ok(()),
             false => Err(timeout_failure(name, self.state, seconds, context)),
         }

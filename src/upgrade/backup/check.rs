@@ -14,24 +14,26 @@ use sha2::Sha256;
 use tar::Archive;
 
 use super::directory::Backup;
-use super::{SNAPSHOT, SNAPSHOT_SUM};
+use super::{HOST_FILES, SNAPSHOT, SNAPSHOT_SUM, STATE, missing_hosts};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, Roles,
 };
+use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::restore;
+use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::{SchemaOf, schema_of};
-
-/// Saved state of a host, in a directory with its name.
-const STATE: &str = "state.tar.gz";
 
 /// Reads everything in a backup: the states of the hosts, the exported objects, and the snapshot of etcd,
 /// whose checksum is compared. Fails if anything is damaged. A backup that `backup_directory` has begun counts as
-/// complete afterwards, and needs the states of all its hosts.
+/// complete afterwards. It records the nodes of the inventory that it lacks.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct BackupCheck {
     /// Directory of the backup on this machine.
     path: String,
+    /// Fail unless the backup has the state of each host with which it has begun. Default: true.
+    #[serde(default = "Flag::yes")]
+    all_hosts: Flag,
 }
 
 /// Content of a backup.
@@ -48,6 +50,8 @@ struct Readable {
     objects: usize,
     /// Hosts whose state is in the backup.
     hosts: Vec<String>,
+    /// Nodes of the inventory that the backup lacks.
+    missing: Vec<String>,
     /// SHA-256 of the snapshot of etcd, if there is one.
     snapshot_sha256: Option<String>,
 }
@@ -62,41 +66,53 @@ impl Action for BackupCheck {
         let path = paths::expand_home(&self.path);
         let shown = path.display().to_string();
         let check = context.check;
+        let Roles { control_planes, workers } = context.session.roles(CONTROL_PLANES, WORKERS);
         let read = tokio::task::spawn_blocking(move || {
             let content = read(&path)?;
+            let mut missing = [control_planes, workers].concat();
+            missing.retain(|host| !content.hosts.contains(host));
             if !check {
-                complete(&path, &content.hosts)?;
+                complete(
+                    &path,
+                    Some(content.hosts.as_slice()).filter(|_| self.all_hosts.0),
+                    &missing,
+                )?;
             }
-            Ok(content)
+            Ok((content, missing))
         });
         let read = read.await;
         let content = read.map_err(|error| error.to_string()).flatten();
-        let Content { objects, hosts, snapshot } = content
+        let (Content { objects, hosts, snapshot }, missing) = content
             .map_err(|why| Error::failed(format!("cannot read the backup {shown}: {why}")))?;
         let msg = format!(
             "{objects} objects, the states of {} hosts and {} are readable",
             hosts.len(),
             if snapshot.is_some() { "the snapshot of etcd" } else { "no snapshot" }
         );
-        Ok(Outcome::from_output(&Readable { objects, hosts, snapshot_sha256: snapshot })
+        Ok(Outcome::from_output(&Readable { objects, hosts, missing, snapshot_sha256: snapshot })
             .with("msg", msg))
     }
 }
 
-/// Removes the mark of an incomplete backup.
-fn complete(directory: &Path, hosts: &[String]) -> Result<(), String> {
+/// Removes the mark of an incomplete backup. With `hosts`, it fails unless they are all with which the backup has begun.
+fn complete(directory: &Path, hosts: Option<&[String]>, lacking: &[String]) -> Result<(), String> {
     let Backup::Incomplete(begun) = Backup::read(directory).map_err(|newer| newer.to_string())?
     else {
         return Ok(());
     };
-    let missing: Vec<_> =
-        begun.hosts.iter().filter(|host| !hosts.contains(host)).cloned().collect();
+    let missing: Vec<_> = begun
+        .hosts
+        .iter()
+        .filter(|host| hosts.is_some_and(|hosts| !hosts.contains(host)))
+        .cloned()
+        .collect();
     if !missing.is_empty() {
         return Err(format!(
             "it has no state of {}\nhint: make another backup",
             missing.join(", ")
         ));
     }
+    missing_hosts::write(directory, lacking).map_err(|error| error.to_string())?;
     let mark = directory.join(BACKUP_BEGUN);
     fs::remove_file(&mark).map_err(|error| format!("{}: {error}", mark.display()))
 }
@@ -112,6 +128,10 @@ fn read(directory: &Path) -> Result<Content, String> {
         if state.exists() {
             read_archive(&state).map_err(|error| failed(&state, &error))?;
             hosts.extend(path.file_name().map(|name| name.to_string_lossy().into_owned()));
+        }
+        let files = path.join(HOST_FILES);
+        if files.exists() {
+            read_archive(&files).map_err(|error| failed(&files, &error))?;
         }
     }
     hosts.sort();
@@ -173,7 +193,8 @@ mod tests {
         let mark = directory.path().join(BACKUP_BEGUN);
         fs::write(&mark, r#"{"at": "", "uid": "a", "name": "", "hosts": ["cp1", "w1"]}"#)
             .expect("written");
-        let complete = |hosts: [&str; 2]| complete(directory.path(), &hosts.map(str::to_owned));
+        let complete =
+            |hosts: [&str; 2]| complete(directory.path(), Some(&hosts.map(str::to_owned)), &[]);
         let error = complete(["cp1", "w2"]).expect_err("an incomplete backup");
         assert!(error.starts_with("it has no state of w1\n") && mark.exists(), "{error}");
         assert_eq!((complete(["cp1", "w1"]), mark.exists()), (Ok(()), false));

@@ -16,9 +16,10 @@ use serde_json::{Map, json};
 use tempfile::NamedTempFile;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat, cluster,
-    lock,
+    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat, Roles,
+    cluster, lock,
 };
+use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
 use kup_host::module_utils::{SchemaOf, schema_of};
 
@@ -31,7 +32,8 @@ const NAMES: usize = 1000;
 
 /// Creates the directory of a backup, and sets `backup_dir` to it for the rest of the run, or until the playbook is
 /// repeated, even if the command line sets it. A directory that has another backup is left to it, and the next free
-/// name is used; the result `location` also names the user and this machine. Only a backup of the same cluster and version in a directory that a user has named is replaced.
+/// name is used; the result `location` also names the user and this machine. Only a backup of the same cluster and version in a directory
+/// that a user has named is replaced, and only if the play has all hosts.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct BackupDirectory {
@@ -78,7 +80,11 @@ impl Action for BackupDirectory {
                     name: now.name.clone(),
                     hosts,
                 };
-                let path = create(&wanted, &begun, &now).map_err(|error| {
+                let Roles { control_planes, workers } =
+                    context.session.roles(CONTROL_PLANES, WORKERS);
+                let is_whole =
+                    control_planes.iter().chain(&workers).all(|host| begun.hosts.contains(host));
+                let path = create(&wanted, &begun, &now, is_whole).map_err(|error| {
                     Error::failed(format!(
                         "cannot create the backup directory {}: {error}",
                         wanted.display()
@@ -151,8 +157,8 @@ impl Backup {
     }
 }
 
-/// Creates the directory or the first free one after it, and returns its path.
-fn create(wanted: &Path, begun: &Begun, now: &Cluster) -> io::Result<PathBuf> {
+/// Creates the directory or the first free one after it, and returns its path. Only a backup of all hosts replaces another.
+fn create(wanted: &Path, begun: &Begun, now: &Cluster, is_whole: bool) -> io::Result<PathBuf> {
     for path in names(wanted).take(NAMES) {
         let found = Backup::read(&path).map_err(io::Error::other)?;
         let is_own = found.uid() == Some(&begun.uid);
@@ -162,7 +168,10 @@ fn create(wanted: &Path, begun: &Begun, now: &Cluster) -> io::Result<PathBuf> {
             Backup::Incomplete(_) if is_own => drop(Stored::Backup.delete(&path)?),
             // An earlier version is needed for a rollback, and its directory has a name of its own.
             Backup::Complete(cluster)
-                if is_own && cluster.has_versions_of(now) && time_of(&path).is_none() =>
+                if is_own
+                    && is_whole
+                    && cluster.has_versions_of(now)
+                    && time_of(&path).is_none() =>
             {
                 delete(&path, begun)?;
             }
@@ -237,7 +246,7 @@ mod tests {
         fn create(&self, name: &str, uid: &str, version: &str) -> String {
             let begun = Begun { uid: uid.to_owned(), ..Begun::default() };
             let now = Cluster { version: version.to_owned(), ..Cluster::default() };
-            let path = create(&self.0.path().join(name), &begun, &now).expect("created");
+            let path = create(&self.0.path().join(name), &begun, &now, true).expect("created");
             path.file_name().expect("a name").to_string_lossy().into_owned()
         }
 

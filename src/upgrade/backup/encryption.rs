@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use kup_host::deletion::Stored;
+use kup_host::deletion::{MISSING_HOSTS, Stored};
 use kup_host::paths;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -27,7 +27,7 @@ use kup_host::module_utils::{SchemaOf, schema_of};
 /// File that contains all others of an encrypted backup.
 const ARCHIVE: &str = "backup.tar.gz.vault";
 /// Files without secrets, which remain readable.
-const PLAIN: [&str; 3] = [CLUSTER, SNAPSHOT_SUM, "rollback-plan.md"];
+const PLAIN: [&str; 4] = [CLUSTER, MISSING_HOSTS, SNAPSHOT_SUM, "rollback-plan.md"];
 
 /// Encrypts a backup with the vault password of the run, as one file that `ansible-vault` can decrypt
 /// too, or decrypts it. Only the rollback plan, the versions of the cluster and the checksum

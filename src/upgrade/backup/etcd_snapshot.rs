@@ -13,6 +13,7 @@ use sha2::Sha256;
 use crate::actions::{
     Action, Context, Declaration, Error, Failure, Milestone, Outcome, fetch, output,
 };
+use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::files::digest_of;
 use kup_host::module_utils::{Module, SchemaOf};
 use kup_host::node::etcd_snapshot::Snapshot;
@@ -45,8 +46,10 @@ pub(crate) struct EtcdSnapshot {
     initial_cluster: Option<Json>,
     /// Token that no previous cluster has used, for the state restored.
     initial_cluster_token: Option<String>,
-    /// Minimum revision of the store, for the state advanced.
+    /// Minimum revision of the store, for the states restored and advanced.
     revision: Option<Json>,
+    /// For the state checked: fail unless the host's API server has each key with which objects are encrypted. Default: false.
+    keys: Option<Flag>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize, JsonSchema)]
@@ -124,6 +127,7 @@ impl EtcdSnapshot {
             ("initial_cluster", self.initial_cluster.clone()),
             ("initial_cluster_token", self.initial_cluster_token.clone().map(Json::from)),
             ("revision", self.revision.clone()),
+            ("keys", self.keys.map(|keys| keys.0.into())),
         ];
         let given = given.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)));
         given.chain([("state".to_owned(), json!(state))]).collect()

@@ -13,10 +13,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use tar::Archive;
 
+use super::STATE;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
-use crate::kubernetes::cluster::{CLUSTER, FORMAT, KUBE_SYSTEM};
+use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT, KUBE_SYSTEM};
+use crate::upgrade::precheck::few;
 use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Time for the API to answer: it may be the reason for the restore.
@@ -24,8 +26,6 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// Files that kubeadm creates once for each cluster.
 const KEYS: [&str; 2] =
     [layout::relative(layout::CA_CERTIFICATE), layout::relative(layout::SERVICE_ACCOUNT_KEY)];
-/// Saved state of a host, in a directory with its name.
-const STATE: &str = "state.tar.gz";
 
 /// Compares the cluster of a backup with the one on the hosts: the UID of its namespace kube-system or, if the API does
 /// not answer, the certificate authority on the control plane. `is_same` is `null` if that is unknown, for example
@@ -71,7 +71,7 @@ impl Action for BackupCluster {
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let path = paths::expand_home(&self.path);
         let saved = Description::read(&path)?;
-        let uid = self.uid(context).await;
+        let uid = live_uid(context).await;
         let is_same = match (&saved, uid) {
             (Some(saved), Ok(uid)) if !saved.uid.is_empty() => Some(saved.uid == uid),
             _ => {
@@ -91,18 +91,22 @@ impl Action for BackupCluster {
     }
 }
 
-impl BackupCluster {
-    /// Reads the UID of the cluster.
-    async fn uid(&self, context: &Context) -> Result<String, Error> {
-        let read = async {
-            let api = cluster::api(context).await?;
-            let namespace = api.with_patience(PATIENCE).get(&KUBE_SYSTEM).await?;
-            let uid = namespace.pointer("/metadata/uid").and_then(Json::as_str);
-            uid.map(str::to_owned).ok_or_else(|| Error::failed("the namespace has no UID"))
-        };
-        let late = |_| Error::failed("the API does not answer");
-        tokio::time::timeout(PATIENCE * 2, read).await.map_err(late)?
-    }
+/// Reads the UID of the cluster whose API answers.
+pub(crate) async fn live_uid(context: &Context) -> Result<String, Error> {
+    let read = async {
+        let api = cluster::api(context).await?;
+        let namespace = api.with_patience(PATIENCE).get(&KUBE_SYSTEM).await?;
+        let uid = namespace.pointer("/metadata/uid").and_then(Json::as_str);
+        uid.map(str::to_owned).ok_or_else(|| Error::failed("the namespace has no UID"))
+    };
+    let late = |_| Error::failed("the API does not answer");
+    tokio::time::timeout(PATIENCE * 4, read).await.map_err(late)?
+}
+
+/// Returns the name, the nodes and the version of a cluster, and the time of its backup.
+pub(crate) fn describe(cluster: &Cluster) -> String {
+    let Cluster { at, uid, name, version, nodes, .. } = cluster.clone();
+    Description { at, uid, name, version, nodes }.to_string()
 }
 
 impl Description {
@@ -121,7 +125,7 @@ impl Description {
 impl std::fmt::Display for Description {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { at, name, version, nodes, .. } = self;
-        let nodes = nodes.join(", ");
+        let nodes = few(nodes);
         match name.as_str() {
             "" => write!(formatter, "the cluster of {nodes}")?,
             name => write!(formatter, "{name} ({nodes})")?,

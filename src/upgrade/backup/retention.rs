@@ -11,12 +11,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::directory::{Backup, Begun, delete, time_of};
+use super::missing_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, lock,
 };
 
-/// Deletes the oldest backups of the cluster in a directory, and incomplete ones that are older than those that are
-/// kept. Backups of other clusters, and those that do not tell their cluster, neither count nor are deleted.
+/// Deletes the oldest backups of the cluster in a directory, and those that are incomplete or lack a host if they are older
+/// than those that are kept. Backups of other clusters, and those that do not tell their cluster, neither count nor are deleted.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct OldBackups {
@@ -74,7 +75,9 @@ fn old(directory: &Path, uid: &str, keep: usize) -> io::Result<Vec<PathBuf>> {
         // A backup in a later format is left to the version that wrote it.
         let Ok(backup) = Backup::read(&path) else { continue };
         if backup.uid() == Some(uid) {
-            own.push((time, path, matches!(backup, Backup::Complete(_))));
+            let is_whole =
+                matches!(backup, Backup::Complete(_)) && missing_hosts::read(&path).is_empty();
+            own.push((time, path, is_whole));
         }
     }
     own.sort();

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value as Json, json};
 
-use crate::actions::{Context, Error, cluster};
+use crate::actions::{Context, Error, control_planes};
 use kup_host::agent::protocol::Request;
 
 /// Number of alerts that are named.
@@ -27,7 +27,7 @@ async fn firing(context: &Context, url: &str, query: &str) -> Result<Json, Error
     ]);
     // The query changes nothing, and is necessary in check mode too.
     let request = Request { check: false, ..context.request("uri", arguments) };
-    let remote = cluster::control_plane(context)?;
+    let remote = control_planes::choose(context).await?;
     let mut result = remote.call(request, Vec::new()).await??.result;
     result.shift_remove("json").ok_or_else(|| Error::failed("the response is not JSON"))
 }

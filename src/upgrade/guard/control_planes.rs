@@ -20,6 +20,30 @@ pub(super) async fn etcd(context: &Context, plane: &str) -> Result<Option<Etcd>,
     }
 }
 
+/// Fails if the control plane nodes have different clusters of etcd. The others are asked only if a member is missing.
+pub(super) async fn refuse_split(
+    context: &Context,
+    planes: &[String],
+    etcd: &Etcd,
+) -> Result<(), Error> {
+    if etcd.external || etcd.members.iter().filter(|member| member.responds).count() >= planes.len()
+    {
+        return Ok(());
+    }
+
+    let asked = planes.iter().filter(|plane| !context.session.silent_hosts.contains(plane));
+    let answers =
+        context.call_all(asked.map(|plane| (plane.clone(), EtcdStatus::call())).collect()).await;
+    answers.iter().for_each(|(host, answer)| context.session.silent_hosts.record(host, answer));
+    let views = answers
+        .iter()
+        .filter_map(|(host, answer)| Some((host.as_str(), answer.as_ref().ok()?.etcd.as_ref()?)));
+    precheck::Split::find(views).map_or(Ok(()), |split| {
+        let fix = split.fix(&context.repeated_options());
+        Err(Error::failed(format!("cannot take down a control plane node: {split}\nhint: {fix}")))
+    })
+}
+
 /// Returns a warning if the member writes so slowly that kubeadm may give up on it.
 pub(super) fn slow_etcd(plane: &str, etcd: &Etcd) -> Option<String> {
     let writes = precheck::slow_writes(etcd)?;

@@ -6,7 +6,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::control_planes::{apiservers, etcd, etcd_problems, outdated_apiservers, slow_etcd};
+use super::control_planes::{
+    apiservers, etcd, etcd_problems, outdated_apiservers, refuse_split, slow_etcd,
+};
 use super::data::Data;
 use super::new_kubelets::NewKubelets;
 use super::reason::{Kind, Limits, Reason};
@@ -184,8 +186,13 @@ impl Action for UpgradeGuard {
                 });
             }
             let text = describe(&reasons);
-            if let Some(limit) = limits.expired(&reasons) {
+            let expired = limits.expired(&reasons);
+            if expired.is_some() || context.check {
+                let limit = expired.unwrap_or_default();
                 let mut msg = match gate.conditions {
+                    _ if context.check => format!(
+                        "cannot take down {batch} now: a run without --check would wait: {text}"
+                    ),
                     Conditions::Data => format!(
                         "cannot continue with {batch}: data still lack copies after {limit}: {text}"
                     ),
@@ -320,6 +327,7 @@ impl Gate<'_> {
         if let Some(plane) = batch.iter().find(|host| planes.contains(host)) {
             match etcd(context, plane).await {
                 Ok(Some(etcd)) => {
+                    refuse_split(context, planes, &etcd).await?;
                     reasons.extend(etcd_problems(&etcd));
                     // kubeadm waits for etcd, but not when only the kubelet is upgraded, or in other procedures.
                     let is_for_kubeadm = kubelet.is_none() && settings.conditions.is_none();

@@ -14,7 +14,7 @@ use self::parts::{NodeVersions, Parts};
 use super::plan::{self, component_versions, system_pods, usual_roles};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Effect, Error, Failure, Locking, Milestone,
-    Outcome, Part, Repeat, Roles, cluster, output,
+    Outcome, Part, Repeat, Roles, cluster, control_planes, output,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::{self, Api, ApiPath, Node, node};
@@ -224,7 +224,7 @@ impl UpgradePath {
             .ok_or_else(|| Error::failed("cannot find the version of the cluster"))
     }
 
-    /// Asks the first control plane for the versions in its package repositories. Also returns why some could not be read.
+    /// Asks a control plane node for the versions in its package repositories. Also returns why some could not be read.
     async fn offered(
         &self,
         context: &Context,
@@ -232,7 +232,7 @@ impl UpgradePath {
     ) -> Result<(Offered, Vec<String>), Error> {
         context.progress("reading the package repositories");
         let call = KubeVersions::call(minors, self.repository.clone(), self.programs.clone());
-        let found = context.call(&cluster::control_plane(context)?.host, call).await?;
+        let found = context.call(&control_planes::choose(context).await?.host, call).await?;
 
         let mut reasons = Vec::new();
         for (minor, error) in found.errors {

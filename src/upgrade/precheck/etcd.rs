@@ -3,6 +3,7 @@
 use super::finding::{Finding, Id, few};
 use super::input::World;
 use super::releases::etcd::{OLDEST_EXTERNAL, V3_6, V3_7};
+use super::split::Split;
 use kup_host::node::etcd_status::{Etcd, Member};
 use kup_host::node::precheck_host::Facts;
 use kup_host::version::Version;
@@ -12,6 +13,14 @@ const MAX_LOG_LATENCY: f64 = 0.010;
 const MAX_DATABASE_LATENCY: f64 = 0.025;
 
 pub(super) fn check(world: &World) -> Vec<Finding> {
+    // Each cluster would blame the members of the other.
+    if let Some(split) =
+        Split::find(world.facts().filter_map(|(host, facts)| Some((host, facts.etcd.as_ref()?))))
+    {
+        let fix = split.fix(&world.plan.options);
+        return vec![Finding::error(Id::EtcdSplit, "etcd", split.to_string()).fix(fix)];
+    }
+
     let mut found = Vec::new();
     for (host, facts) in world.facts() {
         if let Some(error) = facts.etcd.as_ref().and_then(|etcd| etcd.error.as_ref()) {
@@ -49,10 +58,20 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
     found
 }
 
-/// Returns the fix that replaces the member of a host under a condition.
+/// Returns the fix that replaces the member of a host under a condition, or that removes it if the host is not there.
 fn replacement(world: &World, host: &str, condition: &str) -> String {
-    let host = if world.plan.is_control_plane(host) { host } else { "HOST" };
-    format!("{condition}:\n{}", world.plan.command(&format!("etcd replace-member {host}")))
+    let is_there = world.facts().any(|(name, _)| name == host);
+    match host {
+        "" => format!("{condition}:\n{}", world.plan.command("etcd replace-member HOST")),
+        _ if is_there => {
+            format!("{condition}:\n{}", world.plan.command(&format!("etcd replace-member {host}")))
+        }
+        _ => format!("start its host again; if that is gone for good:\n{}", removal(world, host)),
+    }
+}
+
+fn removal(world: &World, member: &str) -> String {
+    world.plan.command(&format!("etcd remove-member {member}"))
 }
 
 /// Compares the latency of the disk with the limits in etcd's documentation. kubeadm waits only a few
@@ -164,8 +183,10 @@ fn members(world: &World, etcd: &Etcd) -> Vec<Finding> {
         if !member.name.is_empty() && !is_known {
             let evidence = "no control plane node in the inventory has the name of this member";
             found.push(
-                Finding::warning(Id::EtcdMemberUnknown, &name, evidence)
-                    .fix("if its host no longer exists, run etcdctl member remove"),
+                Finding::warning(Id::EtcdMemberUnknown, &name, evidence).fix(format!(
+                    "if its host is gone for good:\n{}",
+                    removal(world, &member.name)
+                )),
             );
         }
         if etcd.quota > 0 && member.database > etcd.quota / 5 * 4 {

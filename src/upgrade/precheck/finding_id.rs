@@ -268,6 +268,10 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: start it, or `kup-play etcd replace-member`.
     EtcdUnreachable,
+    /// Control plane nodes whose members belong to different clusters of etcd, as after a restore that has left some out.
+    /// Severity: error.
+    /// Fix: [choose the data to keep](../guides/repair.md#there-are-two-clusters-of-etcd).
+    EtcdSplit,
     /// `endpoint health` of each member.
     /// Severity: error.
     /// Fix: start the member, or `kup-play etcd replace-member`.
@@ -286,7 +290,7 @@ pub(crate) enum Id {
     EtcdLearner,
     /// Members that are not a control plane node of the inventory.
     /// Severity: warning.
-    /// Fix: remove old members.
+    /// Fix: `kup-play etcd remove-member`.
     EtcdMemberUnknown,
     /// Control plane nodes without etcd's manifest, while others have one.
     /// Severity: error.

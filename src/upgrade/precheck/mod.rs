@@ -39,6 +39,7 @@ mod report;
 mod room;
 mod runtime;
 mod scheduling;
+mod split;
 mod standby;
 mod stateful;
 mod steps;
@@ -64,6 +65,7 @@ pub(crate) use removed_apis::{
 };
 pub(crate) use report::{FINDINGS_WIDTH, Report};
 pub(crate) use room::sort as sort_by_room;
+pub(crate) use split::Split;
 pub(crate) use trial::{Examination, examine, read_all, refused};
 
 /// Runs the checks whose result depends on the version, for the last one of an upgrade in steps. `has_packages` if the hosts

@@ -18,10 +18,9 @@ use crate::upgrade::precheck::few;
 use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::{Milestone, SchemaOf, schema_of};
 use kup_host::node::node_certificates::NodeCertificates;
-use kup_host::node::node_certificates::{Entry, FIELDS, Fate, KUBELET_CLIENT, KUBELET_SERVER};
-
-/// Certificates without which etcd or the API server do not work.
-const OF_SERVERS: [&str; 4] = ["apiserver", "apiserver-etcd-client", "etcd-peer", "etcd-server"];
+use kup_host::node::node_certificates::{
+    Entry, FIELDS, Fate, KUBELET_CLIENT, KUBELET_SERVER, OF_SERVERS,
+};
 
 /// Lists the certificates of the play's hosts as `lines`, and fails if one of them cannot be renewed. It needs no API. The result
 /// has the hosts with `expired` certificates of kubeadm, and those whose `servers` or `kubelets` are down because of that.

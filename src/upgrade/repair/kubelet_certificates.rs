@@ -5,7 +5,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, control_planes,
 };
 use kup_host::module_utils::args::Text;
 use kup_host::node::node_certificates::KubeletHost;
@@ -16,8 +16,11 @@ use kup_host::node::node_certificates::KubeletHost;
 pub(crate) struct KubeletCertificates {
     /// Action to perform.
     state: State,
-    /// Host with the key of the cluster's authority. Default: the first control plane node.
+    /// Host with the key of the cluster's authority. Default: the first control plane node that works.
     signer: Option<Text>,
+    /// Name of the node, if the kubelet has lost its certificate. Default, also if it is empty: the name of the host.
+    #[serde(default)]
+    node: Text,
     /// The cluster's `ClusterConfiguration`, as in `node_certificates`.
     #[serde(default)]
     configuration: Json,
@@ -54,9 +57,10 @@ impl Action for KubeletCertificates {
         if own.is_renewed {
             let signer = match self.signer {
                 Some(Text(host)) => host,
-                None => cluster::control_plane(context)?.host,
+                None => control_planes::choose(context).await?.host,
             };
-            let node = own.node.unwrap_or_else(|| context.host.clone());
+            let named = Some(self.node.0).filter(|node| !node.is_empty());
+            let node = own.node.or(named).unwrap_or_else(|| context.host.clone());
             signed =
                 Some(context.call(&signer, KubeletHost::sign(node, self.configuration)).await?);
         }

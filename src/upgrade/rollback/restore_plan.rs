@@ -1,26 +1,33 @@
 //! Modules `restore_plan` and `restore_check`: whether a snapshot can be restored on all members of etcd.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::actions::diagnosis::{Diagnosis, Fault};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, output,
 };
 use crate::inventory::CONTROL_PLANES;
-use kup_host::module_utils::args::{Flag, Number};
+use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::node::etcd_status::{EtcdStatus, Status};
 
 /// Largest number of revisions that are written one by one, without `--bump-revision`.
 const WRITABLE: i64 = 1_000_000;
+/// Revisions for each second since 1970: more than etcd can write, and few enough for the numbers of JSON.
+const REVISIONS_PER_SECOND: i64 = 100_000;
 
 /// Reads the members of etcd on the control plane nodes, and fails unless the play has all of them.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct RestorePlan {}
+pub(crate) struct RestorePlan {
+    /// Control plane nodes that are left out, because they never return. Default: none.
+    #[serde(default)]
+    gone: TextList,
+}
 
 /// The members of etcd, for a restore.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -33,6 +40,12 @@ pub(crate) struct Members {
     revision: i64,
     /// Token for the restored cluster.
     token: String,
+    /// Lowest revision of the restored cluster. It follows from the time, so that it is above that of any earlier restore.
+    #[serde(default)]
+    lowest_revision: i64,
+    /// Members of the present cluster that are on none of the hosts. They must not start again with their data.
+    #[serde(default)]
+    left_out: BTreeSet<String>,
 }
 
 impl Action for RestorePlan {
@@ -42,7 +55,8 @@ impl Action for RestorePlan {
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let planes = context.session.hosts.group(CONTROL_PLANES);
+        let mut planes = context.session.hosts.group(CONTROL_PLANES);
+        planes.retain(|host| !self.gone.0.contains(host));
         let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
         if planes.iter().any(|host| !of_play.contains(host)) {
             return Err(Error::failed(
@@ -51,20 +65,43 @@ impl Action for RestorePlan {
         }
 
         let calls = planes.into_iter().map(|host| (host, EtcdStatus::call())).collect();
+        let options = context.repeated_options();
         let mut statuses = Vec::new();
         for (host, status) in context.call_all(calls).await {
-            statuses.push((host, status?));
+            let status = status.map_err(|error| match error {
+                Error::Unreachable(why) => Error::Unreachable(format!(
+                    "cannot restore etcd: {host} does not answer, and would return as a second cluster: {why}\n\
+                     hint: start it; if it is gone for good, run kup-play etcd remove-member {host}{options} and take it out of \
+                     the inventory, or without a quorum kup-play recover DIR --gone {host}{options}"
+                )),
+                error @ Error::Failed(_) => error,
+            })?;
+            statuses.push((host, status));
         }
-        output::outcome(&plan(&statuses).map_err(Error::failed)?)
+
+        let members = plan(&statuses, &options).map_err(Error::failed)?;
+        let diagnosis =
+            Diagnosis::new(context, statuses.into_iter().map(|(host, _)| host).collect()).await;
+        if let Some((host, Some(fault))) =
+            diagnosis.0.iter().find(|(_, fault)| matches!(fault, Some(Fault::Expired(_))))
+        {
+            return Err(Error::failed(format!(
+                "cannot restore etcd: {host} {fault}\n{}",
+                diagnosis.hint(&options)
+            )));
+        }
+        output::outcome(&members)
     }
 }
 
-fn plan(statuses: &[(String, Status)]) -> Result<Members, String> {
+fn plan(statuses: &[(String, Status)], options: &str) -> Result<Members, String> {
     let (mut names, mut peers, mut services) = (Vec::new(), Vec::new(), BTreeMap::new());
     for (host, status) in statuses {
         let member = status.local().ok_or_else(|| {
             format!(
-                "{host} has neither a static pod nor a service of etcd: an etcd on other hosts has to be restored with its own tools"
+                "{host} has neither a static pod nor a service of etcd\n\
+                 hint: if it has lost its files, run kup-play etcd replace-member {host}{options}, or without a quorum kup-play \
+                 recover DIR{options}; an etcd on other hosts has to be restored with its own tools"
             )
         })?;
         names.push(&member.name);
@@ -82,13 +119,21 @@ fn plan(statuses: &[(String, Status)]) -> Result<Members, String> {
     if !left_out.is_empty() {
         return Err(format!(
             "etcd has members that are not in the inventory: {}; add their hosts to kube_control_plane, or first remove \
-             members that no longer exist (etcdctl member remove)",
+             members that no longer exist: kup-play etcd remove-member HOST{options}",
             left_out.join(", ")
         ));
     }
     let revision = members().map(|member| member.revision).max().unwrap_or(0);
-    let token = Timestamp::now().strftime("restored-%Y%m%dT%H%M%SZ").to_string();
-    Ok(Members { peers, services, revision, token })
+    let now = Timestamp::now();
+    let stored = statuses.iter().flat_map(|(_, status)| &status.stored_members);
+    Ok(Members {
+        peers,
+        services,
+        revision,
+        token: now.strftime("restored-%Y%m%dT%H%M%SZ").to_string(),
+        lowest_revision: (now.as_second() * REVISIONS_PER_SECOND).max(revision + WRITABLE),
+        left_out: stored.filter(|member| !names.contains(member)).cloned().collect(),
+    })
 }
 
 /// Fails unless all members can raise the revision of a restored snapshot above the current one, in the same way. Clients
@@ -165,24 +210,35 @@ mod tests {
             service: service.map(str::to_owned),
             ..LocalMember::default()
         };
-        (name.to_owned(), Status { etcd: Some(etcd), member: None, service: Some(local) })
+        (name.to_owned(), Status { etcd: Some(etcd), service: Some(local), ..Status::default() })
     }
 
     #[test]
     fn plan_has_all_members_and_the_highest_revision() {
         let hosts = [host("a", None, &[("a", 7), ("b", 9)]), host("b", Some("etcd"), &[])];
-        let members = plan(&hosts).expect("a plan");
+        let members = plan(&hosts, "").expect("a plan");
         assert_eq!(members.peers, ["a=https://a:2380", "b=https://b:2380"]);
         assert_eq!((json!(members.services), members.revision), (json!({"b": "etcd"}), 9));
-        assert_eq!(plan(&[host("a", None, &[])]).expect("a plan").revision, 0);
+        assert_eq!(plan(&[host("a", None, &[])], "").expect("a plan").revision, 0);
     }
 
     #[test]
     fn plan_is_refused_when_a_member_is_left_out() {
-        let refused = plan(&[host("a", None, &[("a", 7), ("c", 7)])]).expect_err("refused");
+        let refused = plan(&[host("a", None, &[("a", 7), ("c", 7)])], "").expect_err("refused");
         assert!(refused.contains("not in the inventory: c;"), "{refused}");
-        let external = ("a".to_owned(), Status { etcd: None, member: None, service: None });
-        assert!(plan(&[external]).expect_err("refused").starts_with("a has neither"));
+        let external = ("a".to_owned(), Status::default());
+        assert!(plan(&[external], "").expect_err("refused").starts_with("a has neither"));
+    }
+
+    #[test]
+    fn plan_without_a_quorum_names_other_members_and_a_new_revision() {
+        let (name, mut status) = host("a", None, &[]);
+        status.stored_members = ["a", "b"].map(str::to_owned).into();
+
+        let members = plan(&[(name, status)], "").expect("a plan");
+
+        assert_eq!(Vec::from_iter(members.left_out), ["b"]);
+        assert!((1 << 47..1 << 53).contains(&members.lowest_revision));
     }
 
     #[test]

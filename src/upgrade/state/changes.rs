@@ -33,7 +33,7 @@ fn of_state(call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Change>, 
     let host = || call.scope.host().to_owned();
     let change = match (call.module, text(call, "state")) {
         ("backup_directory", _) => Change::BackupBegan(Timestamp::now().as_second()),
-        ("backup_encryption", Some("opened")) => {
+        ("backup_encryption", Some("opened")) | ("recovery_snapshot", _) => {
             Change::BackupOpened(parse::<Opened>(result)?.path)
         }
         ("certificate_plan", _) => Change::Renewal(parse(result)?),
@@ -60,6 +60,7 @@ fn of_state(call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Change>, 
             return Ok(Vec::from_iter(node.map(|node| Change::NodeName { host: host(), node })));
         }
         ("precheck", _) => return Ok(checked(parse(result)?)),
+        ("recovery_plan", _) => Change::Recovery(parse(result)?),
         ("restore_plan", _) => Change::Restore(parse(result)?),
         ("rollback_decision", _) => Change::Decided(parse::<Decided>(result)?.reasons),
         ("rollback_plan", _) => Change::Rollback(parse(result)?),

@@ -22,6 +22,7 @@ use super::path::Path;
 use super::plan::Plan;
 use super::precheck::drain_plan::Drains;
 use super::precheck::host_work::{HostWork, HostsWork};
+use super::recover::plan::Recovery;
 use super::repair::certificate_plan::Renewal;
 use super::repair::etcd_cluster::Status as Etcd;
 use super::repair::reconfigure::plan::Plan as Reconfiguration;
@@ -79,8 +80,10 @@ struct RunState {
     restore: Option<Members>,
     /// SHA-256 of that snapshot, once the hosts have verified their copies.
     snapshot_sha256: Option<String>,
-    /// The plan of a repair of etcd.
+    /// The state of etcd, with the plan of its repair or its backup.
     etcd: Option<Etcd>,
+    /// The plan of a recovery.
+    recovery: Option<Recovery>,
     /// The plan of a renewal of certificates.
     renewal: Option<Renewal>,
     /// The plan of a change of settings.
@@ -111,6 +114,7 @@ enum Change {
     Restore(Members),
     SnapshotChecked(String),
     Etcd(Box<Etcd>),
+    Recovery(Box<Recovery>),
     Renewal(Box<Renewal>),
     Reconfiguration(Box<Reconfiguration>),
     Protection(Evidence),
@@ -141,6 +145,7 @@ impl RunState {
             restore: None,
             snapshot_sha256: None,
             etcd: None,
+            recovery: None,
             renewal: None,
             reconfiguration: None,
         }
@@ -181,6 +186,7 @@ impl RunState {
             // The repairs call these modules again to check and to report; their plan stays.
             Change::Etcd(etcd) => self.etcd = self.etcd.take().or(Some(*etcd)),
             Change::Renewal(renewal) => self.renewal = self.renewal.take().or(Some(*renewal)),
+            Change::Recovery(recovery) => self.recovery = Some(*recovery),
             Change::Reconfiguration(plan) => self.reconfiguration = Some(*plan),
             Change::Protection(_) => {}
         }

@@ -40,6 +40,8 @@ struct Conclusions {
     upgrades_kubelets: bool,
     /// For the keyword `stand_ins`: the control plane nodes once an upgrade or a rollback is planned, and none before.
     stand_ins: Vec<&'static str>,
+    /// Patterns of the hosts on which etcd is restored: the control plane nodes, except those that are gone.
+    restored_hosts: Vec<String>,
 }
 
 impl Conclusions {
@@ -54,6 +56,10 @@ impl Conclusions {
             stand_ins: Vec::from_iter(
                 (plan.is_some() || state.rollback.is_some()).then_some(CONTROL_PLANES),
             ),
+            restored_hosts: match &state.recovery {
+                Some(recovery) => recovery.control_planes.clone(),
+                None => vec![CONTROL_PLANES.to_owned()],
+            },
         }
     }
 }

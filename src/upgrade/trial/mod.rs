@@ -18,7 +18,7 @@ use super::precheck::{Examination, Finding, Ignore, Report, edit_findings, exami
 use super::preflight::Preflight;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Remote, Repeat, Roles,
-    cluster,
+    cluster, control_planes,
 };
 use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::{Api, ApiPath};
@@ -99,7 +99,7 @@ impl Action for Trial {
             return Ok(copy::skipped_in_check_mode());
         }
         let api = cluster::api(context).await?;
-        let remote = cluster::control_plane_of(context, context.access.kubeconfig.as_deref())?;
+        let remote = control_planes::choose(context).await?;
         let version = api.get(&ApiPath::fixed("/version")).await?;
         let version = version.get("gitVersion").and_then(Json::as_str).map(str::to_owned);
         let mut planes = cluster::control_plane_names(context);

@@ -1,5 +1,6 @@
 //! Health and versions of a cluster.
 
+pub(crate) mod api_ready;
 pub(crate) mod cluster_test;
 pub(crate) mod health;
 pub(crate) mod node_ready;

@@ -80,6 +80,11 @@ impl Action for VerifyVersions {
         let names = context.node_names().await;
         let all = [inventory.group(CONTROL_PLANES), inventory.group(WORKERS)].concat();
         let selected: BTreeSet<_> = names.nodes(&inventory.within_limit(all.clone()));
+        if selected.is_empty() && !all.is_empty() {
+            return Err(Error::failed(
+                "cannot verify the cluster: --limit selects none of its nodes",
+            ));
+        }
         let left_out: BTreeSet<_> = &names.nodes::<BTreeSet<_>>(&all) - &selected;
         let exempt: Vec<_> = names.nodes(&self.any_kubelet.0);
         let query =

@@ -29,7 +29,7 @@ use client::Client;
 use control_plane::ControlPlane;
 pub(crate) use holds::Hold;
 use holds::Holds;
-pub(crate) use hosts::{Call, Hosts, number};
+pub(crate) use hosts::{Call, Fault, Hosts, number};
 pub(crate) use kind::Kind;
 pub(crate) use nodes::{CORDONED_BEFORE, LOCK};
 pub(crate) use pods::Pod;
@@ -38,7 +38,7 @@ pub(crate) use proxy::Mode;
 /// A cluster with the control plane node cp1 and the workers w1 and w2. It has no pods at first.
 pub(crate) struct Cluster {
     client: Client,
-    /// The control plane node, and the workers.
+    /// The control plane nodes, and the workers.
     nodes: Vec<String>,
     holds: watch::Sender<Holds>,
     /// Runs the kubelets and the servers of the test. It is dropped before the control plane.
@@ -52,7 +52,12 @@ impl Cluster {
     }
 
     pub(crate) fn with_workers(workers: &[String]) -> Self {
-        let nodes = [&[nodes::CONTROL_PLANE_NODE.to_owned()], workers].concat();
+        Self::with_nodes(&[&["cp1".to_owned()], workers].concat())
+    }
+
+    /// Starts a cluster in which the names of control plane nodes begin with `cp`.
+    pub(crate) fn with_nodes(nodes: &[String]) -> Self {
+        let nodes = nodes.to_vec();
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime = runtime.expect("cannot start a runtime");
         let mut control_plane = ControlPlane::start();

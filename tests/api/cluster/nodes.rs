@@ -5,7 +5,6 @@ use serde_json::{Value as Json, json};
 use super::{Cluster, Hold, Kind};
 use crate::support::versions::old;
 
-pub(super) const CONTROL_PLANE_NODE: &str = "cp1";
 /// Annotation in which a run records the previous state of a node that it has cordoned.
 pub(crate) const CORDONED_BEFORE: &str = "kup-play.dev/cordoned-before";
 /// Name of the Lease that is the cluster lock.
@@ -82,6 +81,10 @@ impl Cluster {
     }
 }
 
+pub(super) fn is_control_plane(name: &str) -> bool {
+    name.starts_with("cp")
+}
+
 /// Returns the current time in the format of Leases.
 pub(super) fn now() -> String {
     jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S.%6fZ").to_string()
@@ -102,7 +105,7 @@ fn node(name: &str, address: &str) -> Json {
             },
         },
     });
-    if name == CONTROL_PLANE_NODE {
+    if is_control_plane(name) {
         node["metadata"]["labels"][CONTROL_PLANE] = json!("");
         node["spec"] = json!({"taints": [{"key": CONTROL_PLANE, "effect": "NoSchedule"}]});
     }

@@ -116,7 +116,7 @@ fn gate_and_repair_refuse_while_other_members_are_down() {
     stop("cp3", "etcd");
     lab.wait_until("etcd has no quorum", |lab| etcd_status(lab)["members"] == json!([]));
     let refused = lab.kup("etcd replace-member cp2 --yes").code(2).run();
-    assert_has(&refused, &["no quorum", "kup-play restore-etcd.yml"]);
+    assert_has(&refused, &["no quorum", "kup-play recover DIR"]);
 }
 
 #[test]

@@ -1,19 +1,9 @@
 //! Runs and playbooks of earlier releases, which `tests/released` builds.
 
-use std::process::Command;
-
 use crate::harness::{Lab, assert_has};
-use crate::support::released::{WITH_SHARED_VARIABLES, WITHOUT_MARKS};
+use crate::support::released::{self, WITH_SHARED_VARIABLES, WITHOUT_MARKS};
 use crate::support::test::Test;
 use crate::support::versions::{new, old};
-
-/// Returns the path of a released program.
-fn release(commit: &str) -> String {
-    let output = Command::new("tests/released").arg(commit).output();
-    let output = output.expect("cannot run tests/released");
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8_lossy(&output.stdout).trim().to_owned()
-}
 
 /// Runs a command with the copy of the playbooks in the user's directory.
 fn run_copy(lab: &Lab, user: &Test, words: &str, playbook: &str) {
@@ -22,7 +12,7 @@ fn run_copy(lab: &Lab, user: &Test, words: &str, playbook: &str) {
 }
 
 fn resume_and_use_playbooks(commit: &str) {
-    let program = release(commit);
+    let program = released::program(commit);
     let lab = Lab::new(1, 1);
     let user = Lab::user();
     let user = user.current_dir(user.directory());
@@ -54,7 +44,7 @@ fn run_and_playbooks_without_marks_work() {
 
 #[test]
 fn its_soak_is_finished() {
-    let program = release(WITH_SHARED_VARIABLES);
+    let program = released::program(WITH_SHARED_VARIABLES);
     let lab = Lab::new(1, 1);
     let user = Lab::user();
     lab.upgrade(&user.program(program)).arg("--soak").run();
@@ -68,7 +58,7 @@ fn its_soak_is_finished() {
 
 #[test]
 fn its_upgrade_is_rolled_back() {
-    let program = release(WITHOUT_MARKS);
+    let program = released::program(WITHOUT_MARKS);
     let lab = Lab::new(1, 1);
     let before = lab.objects();
     let user = Lab::user();

@@ -18,7 +18,7 @@ fn full_database_accepts_writes_again() {
 fn only_member_is_not_replaced() {
     let lab = Lab::new(1, 1);
     let refused = lab.kup("etcd replace-member cp1 --yes").code(2).run();
-    assert_has(&refused, &["it is the only member", "restore-etcd.yml"]);
+    assert_has(&refused, &["it is the only member", "kup-play recover DIR"]);
     lab.release();
 }
 

@@ -22,6 +22,8 @@ pub struct Etcd {
     pub external: bool,
     /// Reason why etcd did not respond.
     pub error: Option<String>,
+    /// ID of the cluster in hexadecimal. A restore creates a new one.
+    pub id: String,
     pub members: Vec<Member>,
     pub alarms: Vec<Alarm>,
     /// Maximum size of the database in bytes.
@@ -96,7 +98,7 @@ fn ask(context: &Context, member: &LocalMember, client: &Client) -> Result<Etcd,
     let health = client.json(context, &["endpoint", "health", "--cluster"])?;
     let status = client.json(context, &["endpoint", "status", "--cluster"])?;
     let alarms = client.json(context, &["alarm", "list"])?;
-    let stale_members = stale_members(&members, &member.data_dir.join("member/snap/db"));
+    let stale_members = stale_members(&members, &member.database());
     Ok(Etcd { stale_members, ..read(&members, &health, &status, &alarms) })
 }
 
@@ -137,7 +139,8 @@ fn read(members: &Json, health: &Json, status: &Json, alarms: &Json) -> Etcd {
         .map(|member| member_status(member, cluster, &health, &status))
         .collect();
     let alarms = list(alarms, "alarms").iter().map(alarm).collect();
-    Etcd { members, alarms, ..Etcd::default() }
+    let id = cluster.as_u64().map(|id| format!("{id:x}")).unwrap_or_default();
+    Etcd { id, members, alarms, ..Etcd::default() }
 }
 
 fn member_status(member: &Json, cluster: &Json, health: &[Json], status: &[Json]) -> Member {

@@ -74,7 +74,7 @@ impl LocalMember {
         static_pod::manifest(root, ETCD).as_ref().map(Self::new)
     }
 
-    fn new(manifest: &Manifest) -> Self {
+    pub(crate) fn new(manifest: &Manifest) -> Self {
         let flag = |name: &str| manifest.flag(name).map(str::to_owned);
         let urls = flag("listen-client-urls").unwrap_or_default();
         let local = urls.split(',').find(|url| url.contains("127.0.0.1") || url.contains("[::1]"));
@@ -94,6 +94,11 @@ impl LocalMember {
             quota: flag("quota-backend-bytes").and_then(|bytes| bytes.parse().ok()),
             ..Self::default()
         }
+    }
+
+    /// Returns the path of its database on the host.
+    pub(crate) fn database(&self) -> PathBuf {
+        self.data_dir.join("member/snap/db")
     }
 
     /// Returns the credentials for clients.

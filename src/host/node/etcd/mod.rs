@@ -2,10 +2,12 @@
 //!
 //! [`LocalMember`] has the settings of this host's member, [`Client`] runs etcdctl with them, and [`status`] lists all
 //! members. While etcd is stopped, [`tool`] restores a snapshot, and [`data`] moves the previous data aside.
+//! [`Contents`] reads a database without etcd.
 
 mod alarm;
 mod client;
 mod cluster;
+mod contents;
 pub(crate) mod data;
 mod external;
 mod member;
@@ -16,4 +18,6 @@ pub use alarm::Alarm;
 pub(crate) use client::Client;
 pub(crate) use cluster::status;
 pub use cluster::{Etcd, Member};
+pub use contents::Contents;
+pub(crate) use contents::stored_members;
 pub use member::{Credentials, LocalMember};

@@ -14,9 +14,9 @@ const CONTAINER: &str = "kup-play-etcd";
 /// Time limit of requests. A restore has none, because its duration depends on the size of the
 /// database.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// Amount by which the revision is raised if the tool supports it: more than a cluster writes
+/// Smallest amount by which the revision is raised if the tool supports it: more than a cluster writes
 /// between a snapshot and its restore (see etcd's documentation on disaster recovery).
-const BUMP: &str = "1000000000";
+const BUMP: i64 = 1_000_000_000;
 
 /// A program that can restore snapshots.
 #[derive(Debug)]
@@ -45,6 +45,8 @@ pub(crate) struct NewMember<'a> {
     pub cluster: &'a str,
     pub token: &'a str,
     pub data_dir: &'a Path,
+    /// Smallest amount by which the revision is raised.
+    pub distance: i64,
 }
 
 impl Tool {
@@ -113,6 +115,7 @@ impl Tool {
     ) -> Result<(), Failure> {
         let (snapshot, data_dir) = (snapshot.display().to_string(), wanted.data_dir.display());
         let data_dir = data_dir.to_string();
+        let bump = wanted.distance.max(BUMP).to_string();
         let mut words = vec![
             "snapshot",
             "restore",
@@ -129,7 +132,7 @@ impl Tool {
             &data_dir,
         ];
         if self.bumps {
-            words.extend(["--bump-revision", BUMP, "--mark-compacted"]);
+            words.extend(["--bump-revision", &bump, "--mark-compacted"]);
         }
         let dirs: Vec<&Path> = [Path::new(&snapshot), wanted.data_dir]
             .iter()

@@ -16,19 +16,21 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::deletion::is_snapshot;
-use crate::module_utils::args::Number;
+use crate::module_utils::args::{Flag, Number};
 use crate::module_utils::files::cannot;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
 };
 use crate::node::etcd::data::free_space;
 use crate::node::etcd::tool::Tool;
-use crate::node::etcd::{Client, LocalMember};
+use crate::node::etcd::{Client, Contents, LocalMember};
 use crate::node::layout::Root;
+use crate::node::profile::Profile;
 use restore::{Restore, cluster_text};
 pub use results::Snapshot;
 use results::{Checked, Preview, Saved};
 use status::Status;
+pub use verify::verify;
 
 /// Prefix of snapshot names.
 const PREFIX: &str = "etcd-snapshot-";
@@ -64,8 +66,13 @@ pub struct EtcdSnapshot {
     /// Token of the restored cluster, which must be new so that its members cannot join those of
     /// the previous cluster. A member that was already restored with this token is left unchanged.
     initial_cluster_token: Option<String>,
-    /// Revision of the store before the restore, for state `advanced`.
+    /// Revision of the store before the restore, for state `advanced`. For state `restored`, the lowest revision that the
+    /// restored store gets, if the tool can raise it.
     revision: Option<Number>,
+    /// For state `checked`: fail unless the API server of this host has each key with which objects are encrypted.
+    /// Default: false.
+    #[serde(default)]
+    keys: Flag,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -147,6 +154,9 @@ impl EtcdSnapshot {
                 "checksum mismatch of {path}: its SHA-256 is {sha256}, not {wanted}"
             )));
         }
+        if self.keys.0 {
+            check_keys(path)?;
+        }
         Ok(Outcome::from_output(&snapshot).with_output(&Checked { bumps }))
     }
 
@@ -164,6 +174,7 @@ impl EtcdSnapshot {
             member: &self.member(context),
             cluster: &cluster_text(cluster)?,
             token,
+            lowest: self.revision.map_or(0, |revision| revision.0),
         };
         restore.run(context)
     }
@@ -231,6 +242,19 @@ impl EtcdSnapshot {
         }
         Ok(removed)
     }
+}
+
+fn check_keys(snapshot: &Path) -> Result<(), Failure> {
+    let own = Profile::from_host();
+    let missing: Vec<_> = Contents::read(snapshot)?.keys.difference(&own.keys).cloned().collect();
+    if missing.is_empty() || !own.is_control_plane() {
+        return Ok(());
+    }
+    Err(Failure::new(format!(
+        "cannot restore the snapshot: it has objects that are encrypted with {}, which the API server of this host lacks\n\
+         hint: add that key to the file in --encryption-provider-config on each control plane node",
+        missing.join(", ")
+    )))
 }
 
 /// Verifies a snapshot, and returns its checksum and status.

@@ -33,6 +33,8 @@ pub(super) struct Restore<'a> {
     /// All members as `name=url`, separated by commas.
     pub cluster: &'a str,
     pub token: &'a str,
+    /// Lowest revision of the restored store.
+    pub lowest: i64,
 }
 
 /// Record of a completed restore.
@@ -199,6 +201,7 @@ impl Restore<'_> {
             cluster: self.cluster,
             token: self.token,
             data_dir: staging,
+            distance: self.lowest.saturating_sub(done.revision),
         };
         tool.restore(context, self.snapshot, &wanted)?;
         let member = staging.join("member");
@@ -337,6 +340,7 @@ mod tests {
             member: &member,
             cluster,
             token: "t",
+            lowest: 0,
         };
         assert!(
             restore("cp1=https://10.0.0.1:2380,cp2=https://10.0.0.2:2380")

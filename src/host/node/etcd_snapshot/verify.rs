@@ -14,7 +14,7 @@ const SUM: u64 = 32;
 const PAGE: u64 = 512;
 
 /// Verifies the checksum; returns the SHA-256 of the whole file.
-pub(super) fn verify(path: &Path) -> Result<String, Failure> {
+pub fn verify(path: &Path) -> Result<String, Failure> {
     let error = |error| cannot("read", path, &error);
     let mut file = File::open(path).map_err(error)?;
     let size = file.metadata().map_err(error)?.len();

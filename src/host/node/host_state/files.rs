@@ -14,13 +14,12 @@ use super::Part;
 use crate::module_utils::Failure;
 use crate::module_utils::files::{cannot, digest_of, hex};
 use crate::node::layout;
-use crate::node::node_files::KUBELET;
+use crate::node::node_files::{KUBELET, is_source};
 pub(super) use crate::node::node_files::{all, below as unpacked};
 use crate::node::pki::{self, Certificate};
 
 const KUBERNETES: &str = layout::relative(layout::CONFIGURATION);
 const MANIFESTS: &str = layout::relative(layout::MANIFESTS);
-const SOURCES: [&str; 3] = ["etc/apt", "etc/yum.repos.d", "etc/zypp"];
 
 /// Returns the part of the state to which a path without a leading slash belongs.
 pub(super) fn classify(path: &Path) -> Option<Part> {
@@ -30,7 +29,7 @@ pub(super) fn classify(path: &Path) -> Option<Part> {
         _ if below(layout::relative(layout::PKI)) => Part::Pki,
         _ if below(KUBERNETES) => Part::Config,
         _ if KUBELET.iter().any(|file| path == Path::new(file)) => Part::Kubelet,
-        _ if SOURCES.iter().any(|dir| below(dir)) => Part::Sources,
+        _ if is_source(path) => Part::Sources,
         _ => return None,
     })
 }

@@ -15,7 +15,6 @@ use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, processes};
 use crate::version::Version;
 
-const CLIENT_CERTIFICATE: &str = "/var/lib/kubelet/pki/kubelet-client-current.pem";
 /// From this minor version on, a kubelet looks only every 10 to 15 seconds whether a static pod's predecessor has ended.
 const DELAYS_PODS: u32 = 22;
 
@@ -71,11 +70,11 @@ pub(crate) fn registered_name() -> Option<String> {
 }
 
 fn certified_name() -> Option<String> {
-    let certificate = Parsed::read(Path::new(CLIENT_CERTIFICATE))?;
+    let certificate = Parsed::read(Path::new(layout::KUBELET_CERTIFICATE))?;
     certificate.common_name.strip_prefix("system:node:").map(str::to_owned)
 }
 
-fn host_name() -> String {
+pub(crate) fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().to_lowercase()
 }
 

@@ -18,7 +18,6 @@ use crate::node::pki::Signer;
 use crate::node::{kubelet, layout, served};
 use crate::yaml;
 
-const DIRECTORY: &str = "/var/lib/kubelet/pki";
 /// Link to the file with the client's certificate and key, which the kubelet moves when it rotates them.
 const CURRENT: &str = "kubelet-client-current.pem";
 
@@ -155,7 +154,7 @@ fn client() -> Option<(Entry, Option<Parsed>)> {
 }
 
 fn server() -> Option<Entry> {
-    let (settings, directory) = (kubelet::configuration(), Path::new(DIRECTORY));
+    let (settings, directory) = (kubelet::configuration(), Path::new(layout::KUBELET_PKI));
     let kept = |reason: &str| Fate::Kept(reason.to_owned());
     let (path, fate) = match settings["tlsCertFile"].as_str() {
         Some(path) => (path.into(), kept("the kubelet's configuration names it")),
@@ -182,7 +181,7 @@ fn install(pem: &str) -> Result<(), Failure> {
     let mut kubeconfig = Kubeconfig::read(own)
         .ok_or_else(|| Failure::new(format!("cannot read {}", own.display())))?;
     let named = client_file(&kubeconfig);
-    let link = named.clone().unwrap_or_else(|| Path::new(DIRECTORY).join(CURRENT));
+    let link = named.clone().unwrap_or_else(|| Path::new(layout::KUBELET_PKI).join(CURRENT));
     let name = jiff::Timestamp::now().strftime("kubelet-client-%Y-%m-%d-%H-%M-%S.pem").to_string();
     let (path, new_link) =
         (link.with_file_name(name), link.with_file_name("kubelet-client-updated.pem"));

@@ -14,6 +14,9 @@ use crate::node::static_pod;
 
 pub const KUBELET_CLIENT: &str = "kubelet-client";
 pub const KUBELET_SERVER: &str = "kubelet-server";
+/// Certificates without which etcd or the API server do not work.
+pub const OF_SERVERS: [&str; 4] =
+    ["apiserver", "apiserver-etcd-client", "etcd-peer", "etcd-server"];
 const ETCD_CA: &str = "etcd/ca";
 const AUTHORITIES: [&str; 3] = ["ca", ETCD_CA, "front-proxy-ca"];
 /// Names in `kubeadm certs renew`, with their authorities.

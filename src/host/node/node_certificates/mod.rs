@@ -26,7 +26,7 @@ use crate::module_utils::{
 use crate::node::layout::Root;
 use crate::node::pki::Signer;
 pub use kubelet::{Identity, KubeletHost, Signed};
-pub use list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER};
+pub use list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER, OF_SERVERS};
 
 /// Lists or renews the certificates of a control plane node that kubeadm signs, and the copies of `admin.conf` in home
 /// directories. It needs no API.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::node::kubeconfig::Kubeconfig;
 use crate::node::layout;
 
-const DIRS: [&str; 3] = [layout::PKI, layout::ETCD_PKI, "/var/lib/kubelet/pki"];
+const DIRS: [&str; 3] = [layout::PKI, layout::ETCD_PKI, layout::KUBELET_PKI];
 const KUBECONFIGS: [&str; 5] =
     ["admin.conf", "super-admin.conf", "controller-manager.conf", "scheduler.conf", "kubelet.conf"];
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";

@@ -147,9 +147,15 @@ pub(crate) fn set_image(root: Root, name: &str, image: &str, check: bool) -> Res
 /// network; a process of that name in another network namespace is unrelated (a virtual cluster, an
 /// application's etcd).
 pub(crate) fn is_running(name: &str) -> bool {
+    !running(name).is_empty()
+}
+
+/// Returns the processes of a component, as [`is_running`] finds them.
+pub(crate) fn running(name: &str) -> Vec<u32> {
     let network = |process: &str| fs::read_link(format!("/proc/{process}/ns/net")).ok();
     let own = network("self");
-    processes::by_program(name).iter().any(|process| network(&process.to_string()) == own)
+    let found = processes::by_program(name).into_iter();
+    found.filter(|process| network(&process.to_string()) == own).collect()
 }
 
 /// Moves a file, and syncs the directories so that later steps can rely on it.

@@ -88,7 +88,10 @@ fn check_settings(
     for root in servers.iter().chain(&roots(context, others)?) {
         refusals.extend(root.parse_flags()?.map(|message| refusal(&root.component.name, message)));
     }
-    refusals.extend(kubelet::check(&preparation.kubelet, &preparation.setup.kubelet)?);
+    // The host's kubelet has no part in a backup.
+    if preparation.setup.archive.is_none() {
+        refusals.extend(kubelet::check(&preparation.kubelet, &preparation.setup.kubelet)?);
+    }
     Ok(refusals)
 }
 

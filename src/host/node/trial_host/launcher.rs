@@ -15,6 +15,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::{FdFlags, fcntl_setfd};
 use serde_json::Value as Json;
 
+use super::backup::Backup;
 use super::memory::{Group, Usage};
 use super::{Setup, Started, control_plane, images, isolation, preparation};
 use crate::module_utils::process::stop_requested;
@@ -153,10 +154,15 @@ fn prepare() -> Result<Started, Failure> {
     let mut line = String::new();
     io::stdin().read_line(&mut line).map_err(|error| failed("start", &error))?;
     let setup = serde_json::from_str(&line).map_err(|error| failed("start", &error))?;
+    let backup = Backup::open(&setup)?;
     isolation::enter()?;
     // The kubelet runs without privileges, and has to reach its files.
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o022));
-    let preparation = match preparation::prepare(setup)? {
+    let prepared = match backup {
+        Some(backup) => backup.prepare(&preparation::context(&setup)?, setup)?,
+        None => preparation::prepare(setup)?,
+    };
+    let preparation = match prepared {
         Ok(preparation) => preparation,
         Err(started) => return Ok(started),
     };

@@ -5,6 +5,7 @@
 //! pipe, and everything disappears with it, also if the agent is killed.
 
 mod access;
+mod backup;
 mod control_plane;
 mod images;
 mod isolation;
@@ -20,6 +21,7 @@ mod restore;
 mod root;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -71,6 +73,10 @@ pub struct TrialHost {
     /// Only download the kubeadm of the version, for later tasks of this run.
     #[serde(default)]
     pub only_kubeadm: bool,
+    /// With `archive`: start etcd and the API server of a backup instead, on this snapshot.
+    pub snapshot: Option<PathBuf>,
+    /// The files of a control plane node in that backup.
+    pub archive: Option<PathBuf>,
 }
 
 /// Settings of a trial, which its process reads from its standard input.
@@ -80,13 +86,15 @@ struct Setup {
     package_version: String,
     repository: String,
     programs: Option<Source>,
-    folder: Option<std::path::PathBuf>,
+    folder: Option<PathBuf>,
     configuration: Configuration,
     patches: Patches,
     is_current: bool,
     previous: Vec<Json>,
     changes: Vec<Edit>,
     only_kubeadm: bool,
+    snapshot: Option<PathBuf>,
+    archive: Option<PathBuf>,
     group: memory::Group,
     environment: BTreeMap<String, String>,
     /// Arguments of the running kubelet.
@@ -130,7 +138,7 @@ pub struct Started {
     /// Reason why the trial did not take place.
     pub skipped: Option<String>,
     /// Path of the downloaded kubeadm for other processes of the host, with `only_kubeadm`.
-    pub kubeadm: Option<std::path::PathBuf>,
+    pub kubeadm: Option<PathBuf>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -172,6 +180,8 @@ impl Module for TrialHost {
                 previous: self.previous,
                 changes: self.changes,
                 only_kubeadm: self.only_kubeadm,
+                snapshot: self.snapshot,
+                archive: self.archive,
                 group: memory::Group::new(),
                 environment: context.environment.clone(),
                 kubelet: super::kubelet::arguments(),

@@ -2,6 +2,7 @@
 //! files, and report them to the API as kubelets and static pods would.
 
 mod agent;
+mod faults;
 mod modules;
 mod objects;
 mod system;
@@ -14,11 +15,12 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::{Failure, Reply};
 
+pub(crate) use self::faults::Fault;
 use self::modules::Files;
 use self::objects::Objects;
 use self::system::System;
 use super::Cluster;
-use super::nodes::CONTROL_PLANE_NODE;
+use super::nodes::is_control_plane;
 use crate::support::test::Test;
 use crate::support::versions::{new, old};
 
@@ -60,6 +62,9 @@ pub(crate) struct Host {
     pub(crate) is_saved: bool,
     /// End of the validity of its only certificate; `None` if it has none.
     pub(crate) certificate: Option<&'static str>,
+    pub(crate) fault: Option<Fault>,
+    /// ID of the cluster of etcd that its member belongs to.
+    pub(crate) etcd_id: &'static str,
     pub(crate) system: System,
 }
 
@@ -76,13 +81,15 @@ impl Host {
     fn new(name: &str, version: &str) -> Self {
         let with_version = |name: &&str| ((*name).to_owned(), version.to_owned());
         let components =
-            kup_host::node::layout::COMPONENTS.iter().filter(|_| name == CONTROL_PLANE_NODE);
+            kup_host::node::layout::COMPONENTS.iter().filter(|_| is_control_plane(name));
         Self {
             packages: ["kubeadm", "kubelet", "kubectl"].iter().map(with_version).collect(),
             kubelet: version.to_owned(),
             components: components.map(with_version).collect(),
             is_saved: false,
             certificate: Some("2999-01-01T00:00:00Z"),
+            fault: None,
+            etcd_id: "first",
             system: System::default(),
         }
     }
@@ -128,14 +135,18 @@ impl Hosts {
         fs::set_permissions(&sudo, fs::Permissions::from_mode(0o755))
             .expect("cannot change a mode");
 
-        let lines = self
-            .names
-            .iter()
-            .map(|name| format!("{name} ansible_become_flags='{name} {}'", self.port));
-        let lines: Vec<_> = lines.collect();
-        let (cp1, workers) = (&lines[0], lines[1..].join("\n"));
+        let line = |name: &String| match self.host(name).fault {
+            Some(Fault::Off) => format!(
+                "{name} ansible_connection=ssh ansible_ssh_common_args='-o ProxyCommand=false'\n"
+            ),
+            _ => format!("{name} ansible_become_flags='{name} {}'\n", self.port),
+        };
+        let group = |of_planes: bool| -> String {
+            self.names.iter().filter(|name| is_control_plane(name) == of_planes).map(line).collect()
+        };
+        let (planes, workers) = (group(true), group(false));
         let inventory = format!(
-            "[kube_control_plane]\n{cp1}\n[kube_node]\n{workers}\n\
+            "[kube_control_plane]\n{planes}[kube_node]\n{workers}\
              [all:vars]\nansible_connection=local\nansible_become_exe={}\n",
             sudo.display()
         );

@@ -13,20 +13,22 @@ use sha1::Sha1;
 use sha2::Sha256;
 use tempfile::TempDir;
 
-use super::{Host, Script, System, number};
+use super::faults::etcd_status;
+use super::{Fault, Host, Script, System, number};
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::files::digest_of;
 use kup_host::module_utils::{Failure, Milestone, Outcome, Reply};
 use kup_host::node::edits::survey::Survey;
 use kup_host::node::etcd_snapshot::Snapshot;
-use kup_host::node::etcd_status::{Etcd, Member};
 use kup_host::node::host_state::{Listed, Now, Versions};
 use kup_host::node::image_probe::Unavailable;
 use kup_host::node::image_pull::Pulled;
+use kup_host::node::join_host::Bundle;
 use kup_host::node::kubeadm::Checked;
 use kup_host::node::layout::ADMIN_CONF;
 use kup_host::node::node_probe::{Answers, Errors, Kernel, PauseImage, Targets};
 use kup_host::node::precheck_host::{Facts, Manifest};
+use kup_host::node::recovery_host::{Description, Packed};
 use kup_host::node::trial_host::Started;
 
 /// The files that a backup fetches.
@@ -107,15 +109,28 @@ impl Script {
         module: &str,
         arguments: &Json,
     ) -> Result<Json, Failure> {
+        let is_wiped = host.fault == Some(Fault::Wiped);
         Ok(match module {
-            "precheck_host" => json!(Facts { node: Some(name.to_owned()), ..facts(host) }),
+            "precheck_host" => json!(Facts {
+                node: Some(name.to_owned()),
+                etcd: etcd_status(name, &self.hosts).etcd,
+                ..facts(host)
+            }),
             "boot_host" => json!({"obstacles": host.system.obstacles}),
             "containerd_change" => System::containerd(),
             "host_state" => json!(Listed { versions: versions(host), ..Listed::default() }),
             "kube_versions" => json!({"versions": self.offered, "errors": {}}),
             "kube_images" => json!({"images": ["pause:3.10"]}),
-            "kubelet_status" => json!({"seconds": 3600, "node": name}),
-            "etcd_status" => json!({"etcd": etcd(host), "member": etcd(host).map(|_| json!({}))}),
+            "kubelet_status" => json!({"seconds": 3600, "node": (!is_wiped).then_some(name)}),
+            "etcd_status" => json!(etcd_status(name, &self.hosts)),
+            "recovery_host" => json!(Packed {
+                description: Description::default(),
+                archive: STANDARD.encode(fs::read(self.files.archive()).expect("the archive")),
+            }),
+            "join_host" if arguments["state"] == "described" => {
+                json!({"kubeadm": host.packages["kubeadm"], "patches": {}, "is_node": !is_wiped})
+            }
+            "join_host" => json!(Bundle::default()),
             "edits_host" if arguments["state"] == "compared" => {
                 json!({"answer": Survey::default()})
             }
@@ -145,17 +160,22 @@ impl Script {
             }
             "node_certificates" if arguments["state"] == "listed" => {
                 let entry = |expires| json!({"name": "apiserver", "path": "apiserver.crt", "expires": expires, "fate": "renewed"});
-                json!({"certificates": Vec::from_iter(host.certificate.map(entry))})
+                json!({"certificates": Vec::from_iter(host.expires().map(entry))})
             }
             "node_certificates" | "kubelet_certificates" => json!({}),
             "preflight_host" => json!(Checked::default()),
             "image_probe" => json!(Unavailable::default()),
             "image_pull" => json!(Pulled::default()),
-            "slurp" if arguments["src"] == ADMIN_CONF => {
-                json!({"content": STANDARD.encode(&self.admin_conf)})
+            "slurp" if arguments["src"] == ADMIN_CONF && !is_wiped => {
+                let mut kubeconfig: Json = serde_json::from_str(&self.admin_conf).expect("JSON");
+                if host.fault == Some(Fault::Expired) {
+                    kubeconfig["users"][0]["user"]["token"] = json!("expired");
+                }
+                json!({"content": STANDARD.encode(kubeconfig.to_string())})
             }
             "cluster_lock" => json!({"held": true}),
             "changes_host"
+            | "etcd_member"
             | "kube_packages"
             | "kube_repository"
             | "kube_repository_key"
@@ -229,7 +249,7 @@ fn facts(host: &Host) -> Facts {
     let manifest =
         |name: &String| Manifest { file: format!("{name}.yaml"), pod: Some(name.clone()) };
     let manifests = host.components.keys().map(manifest).collect();
-    Facts { clock, manifests, versions: Some(versions(host)), etcd: etcd(host), ..Facts::default() }
+    Facts { clock, manifests, versions: Some(versions(host)), ..Facts::default() }
 }
 
 fn versions(host: &Host) -> Versions {
@@ -242,17 +262,4 @@ fn versions(host: &Host) -> Versions {
     };
     let saved = host.is_saved.then(|| number(crate::support::versions::old()).to_owned());
     Versions { now, saved: saved.into_iter().collect(), interrupted: None }
-}
-
-fn etcd(host: &Host) -> Option<Etcd> {
-    let member = Member {
-        name: "cp1".to_owned(),
-        version: "3.5.21".to_owned(),
-        healthy: true,
-        responds: true,
-        leader: true,
-        ..Member::default()
-    };
-    let etcd = Etcd { members: vec![member], quota: 1 << 31, ..Etcd::default() };
-    (!host.components.is_empty()).then_some(etcd)
 }

@@ -4,7 +4,7 @@ use http::Method;
 use serde_json::{Value as Json, json};
 
 use super::super::client::{Client, MERGE};
-use super::super::nodes::CONTROL_PLANE_NODE;
+use super::super::nodes::is_control_plane;
 use super::super::{Cluster, Kind};
 use super::Host;
 use kup_host::node::layout::COMPONENTS;
@@ -28,18 +28,21 @@ impl Objects {
         let kubeconfig: Json =
             serde_json::from_str(&cluster.control_plane.kubeconfig).expect("JSON");
         let server = kubeconfig["clusters"][0]["cluster"]["server"].as_str().expect("a server");
-        for component in COMPONENTS {
+        let nodes = cluster.nodes.iter().filter(|node| is_control_plane(node));
+        for (node, component) in
+            nodes.flat_map(|node| COMPONENTS.map(|component| (node, component)))
+        {
             cluster.apply(&json!({
                 "apiVersion": "v1", "kind": "Pod",
                 "metadata": {
-                    "namespace": "kube-system", "name": format!("{component}-{CONTROL_PLANE_NODE}"),
+                    "namespace": "kube-system", "name": format!("{component}-{node}"),
                     "labels": {"component": component, "tier": "control-plane"},
                     "annotations": {
                         "kubernetes.io/config.mirror": "scripted",
                         ENDPOINT: server.trim_start_matches("https://"),
                     },
                 },
-                "spec": {"nodeName": CONTROL_PLANE_NODE, "containers": [{"name": component, "image": component}]},
+                "spec": {"nodeName": node, "containers": [{"name": component, "image": component}]},
             }));
         }
         Self(cluster.client.clone())
@@ -47,7 +50,7 @@ impl Objects {
 
     pub(super) fn set_configured_version(&self, version: &str) {
         let text = format!(
-            "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\nkubernetesVersion: v{version}\n"
+            "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\nkubernetesVersion: v{version}\ncontrolPlaneEndpoint: api:6443\n"
         );
         self.patch(CONFIGURATION, &json!({"data": {"ClusterConfiguration": text}}));
     }

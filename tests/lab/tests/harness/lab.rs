@@ -186,9 +186,13 @@ impl Lab {
         self.run("start", &[host]);
     }
 
-    /// Switches a host off without a shutdown, and on again.
-    pub(crate) fn power_cycle(&self, host: &str) {
+    /// Switches a host off without a shutdown.
+    pub(crate) fn switch_off(&self, host: &str) {
         self.run("kill", &[host]);
+    }
+
+    pub(crate) fn power_cycle(&self, host: &str) {
+        self.switch_off(host);
         self.start(host);
     }
 

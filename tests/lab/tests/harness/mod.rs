@@ -6,6 +6,7 @@ mod cluster;
 pub(crate) mod furniture;
 pub(crate) mod kills;
 mod lab;
+pub(crate) mod losses;
 mod operator;
 mod output;
 pub(crate) mod repairs;

@@ -1,0 +1,39 @@
+# kup-play: procedures/etcd-remove-member/main.yml
+# Removes the member of etcd and the Node of a control plane host that is gone for good. No task connects to that host.
+#   kup-play etcd remove-member HOST -i inventory.yml
+- name: Remove the member
+  hosts: kube_control_plane
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - import_tasks: ../../tasks/etcd-plan.yml
+      vars: {kup_etcd_work: {purpose: remove, host: "{{ etcd_remove_host }}"}}
+
+    - name: Ask before changing anything
+      include_tasks: ../../tasks/confirm.yml
+      vars:
+        kup_confirmed: "{{ etcd_remove_confirm }}"
+        kup_answer_with: etcd_remove_confirm
+        kup_question: "{{ etcd_remove_host }} will be removed from the cluster."
+
+    - import_tasks: ../../tasks/etcd-snapshot.yml
+      when: kup.etcd.removed | length > 0
+
+    - name: Remove the member
+      etcd_member: {state: removed, ids: "{{ kup.etcd.removed }}"}
+      delegate_to: "{{ kup.etcd.source }}"
+      run_once: true
+      when: kup.etcd.removed | length > 0
+
+    # kubeadm gives a member the name of its node. A learner that never started has none.
+    - name: Delete the Node
+      k8s: {state: absent, kind: Node, name: "{{ kup.etcd.name }}"}
+      run_once: true
+      when: kup.etcd.name | length > 0
+
+    - name: Show what is left to do
+      debug:
+        msg: "Take {{ etcd_remove_host }} out of the inventory and the load balancer."
+      run_once: true
+      when: not ansible_check_mode

@@ -1,0 +1,58 @@
+# kup-play: procedures/recover/host.yml
+# Gives a host the versions and the files that the plan has for it, and certificates that are valid.
+- when: inventory_hostname in kup.recovery.hosts
+  vars:
+    kup_own: "{{ kup.recovery.hosts[inventory_hostname] }}"
+  block:
+    - name: Restore the package repositories
+      recovery_files: &files
+        src: "{{ hostvars[kup.restored_hosts[0]].kup_backup_files }}/{{ kup_own.archive }}"
+        aside: "{{ restore_folder }}/replaced-{{ kup.recovery.stamp }}"
+      args: {only_sources: true}
+      when: kup_own.packages | length > 0
+
+    # The saved key can have expired since.
+    - name: Renew the key of the package repository
+      kube_repository_key:
+      failed_when: false
+      when: renew_repository_key and kup_own.packages | length > 0
+
+    - name: Install the packages of each version
+      include_tasks: packages.yml
+      loop: "{{ kup_own.packages }}"
+      loop_control: {loop_var: kup_packages, label: "{{ kup_packages.version }}"}
+
+    - name: Restore the files
+      recovery_files: *files
+
+    - name: Pull the images of the static pods
+      image_pull: {images: "{{ kup_own.images }}"}
+      when: kup_own.images | length > 0
+
+- name: Look for certificates that have expired
+  expired_certificates:
+  register: kup_expired
+
+- import_tasks: ../renew-certificates/files.yml
+  when: kup_expired.control_plane
+
+- name: Renew the kubelet's certificates
+  kubelet_certificates:
+    state: renewed
+    node: "{{ kup.recovery.hosts[inventory_hostname].node | default('') }}"
+    signer: "{{ kup.restored_hosts[0] }}"
+    configuration: "{{ kup.recovery.configuration }}"
+  when: kup_expired.kubelet
+
+# Before 1.35, a restarted kubelet reports its pods as not ready for a moment, so one that works is left alone. It notices the
+# restore by the revision, unless etcd's tool was too old to raise that.
+- name: Start the kubelet
+  systemd:
+    name: kubelet
+    enabled: true
+    daemon_reload: true
+    state: "{{ 'restarted' if kup_is_changed else 'started' }}"
+  vars:
+    kup_is_changed: >-
+      {{ inventory_hostname in kup.recovery.hosts or kup_expired.kubelet
+         or not hostvars[kup.restored_hosts[0]].kup_restored.bumped | default(true) }}

@@ -1,0 +1,61 @@
+//! Module `backup_host`: stores the present files of a host in a backup.
+
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::PathBuf;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::{HOST_DESCRIPTION, HOST_FILES};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Part, Repeat,
+};
+use kup_host::module_utils::args::TextList;
+use kup_host::module_utils::files::{cannot, write_private};
+use kup_host::node::recovery_host::{Packed, RecoveryHost};
+use kup_host::paths;
+
+/// Copies the files with which a new installation becomes this node again to this machine, as `files.tar.gz`, and describes the
+/// host's versions in `host.json`. Fails on a host that is not a node.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct BackupHost {
+    /// Directory on this machine.
+    dest: String,
+    /// Further files and directories of the host. Default: none.
+    #[serde(default)]
+    paths: TextList,
+}
+
+impl Action for BackupHost {
+    const DECLARATION: Declaration =
+        Declaration::new("backup_host", Repeat::Converges, Locking::None, ClusterEffect::None)
+            .with_part(Part::Backup)
+            .step();
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let pack = RecoveryHost::pack(self.paths.0.iter().map(PathBuf::from).collect());
+        let Packed { description, archive } = context.call(&context.host, pack).await?;
+        if context.check {
+            return Ok(Outcome::changed(true));
+        }
+
+        let invalid = |error: &dyn std::error::Error| {
+            Error::failed(format!("cannot store the files: {error}"))
+        };
+        let archive = STANDARD.decode(archive).map_err(|error| invalid(&error))?;
+        let description =
+            serde_json::to_vec_pretty(&description).map_err(|error| invalid(&error))?;
+        let directory = paths::expand_home(&self.dest);
+        let created = DirBuilder::new().recursive(true).mode(0o700).create(&directory);
+        created.map_err(|error| cannot("create", &directory, &error))?;
+
+        // The archive comes last, so that it is never there without its description.
+        write_private(&directory.join(HOST_DESCRIPTION), &mut description.as_slice())?;
+        write_private(&directory.join(HOST_FILES), &mut archive.as_slice())?;
+        Ok(Outcome::changed(true))
+    }
+}

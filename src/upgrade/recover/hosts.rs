@@ -1,0 +1,191 @@
+//! The work of a recovery on one host, and the reasons against it.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::backup::{self, SavedHost};
+use super::data::Data;
+use super::plan::{Refusal, World};
+use kup_host::node::layout::{API_SERVER, KUBELET};
+use kup_host::node::profile::Profile;
+use kup_host::node::recovery_host::Survey;
+use kup_host::version::Version;
+
+/// The work on a host that gets its files from the backup.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub(super) struct HostPlan {
+    /// Path of the files, relative to the backup.
+    archive: PathBuf,
+    /// Name of the node; empty if it is unknown.
+    node: String,
+    /// The packages to install, the oldest first.
+    packages: Vec<Packages>,
+    /// Whether they are held afterwards.
+    hold: bool,
+    /// Images of the static pods.
+    images: Vec<String>,
+}
+
+/// Packages of one version.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+struct Packages {
+    /// Names of the packages.
+    names: Vec<String>,
+    /// Version of Kubernetes.
+    version: String,
+    /// Version for the package manager.
+    package_version: String,
+}
+
+/// A host that answers.
+pub(super) struct Host<'a> {
+    pub name: &'a str,
+    pub survey: &'a Survey,
+    pub saved: Option<&'a SavedHost>,
+    pub is_control_plane: bool,
+}
+
+impl<'a> Host<'a> {
+    /// Returns whether the host has all its own files.
+    pub(super) fn is_intact(&self) -> bool {
+        let own = &self.survey.own;
+        own.is_node && (!self.is_control_plane || own.is_control_plane() && own.missing.is_empty())
+    }
+
+    /// Returns the host in the backup, if its files are restored. Newer data stay with the files that belong to them.
+    pub(super) fn restored(&self, data: &Data) -> Option<&'a SavedHost> {
+        let saved = self.saved?;
+        let kubelet = self.survey.now.kubelet.as_deref().and_then(Version::parse);
+        let goes_back =
+            data.source.is_none() && (self.is_control_plane || kubelet != saved.kubelet());
+        (!self.is_intact() || goes_back).then_some(saved)
+    }
+
+    /// Returns the node as it is after the recovery.
+    pub(super) fn profile(&self, data: &Data) -> &'a Profile {
+        let restored = self.restored(data).and(self.survey.restored.as_ref());
+        restored.unwrap_or(&self.survey.own)
+    }
+
+    /// Returns the reasons against the recovery. `version` is that of the API servers which have written the data.
+    pub(super) fn refusals(
+        &self,
+        world: &World,
+        data: &Data,
+        version: Option<Version>,
+    ) -> Vec<Refusal> {
+        let (name, survey) = (self.name, self.survey);
+        let refusal = |reason: String, hint: &str| Refusal::new([reason]).with_hint(hint);
+        let join_later = format!(
+            "leave it out with --gone {name}, and join it afterwards: kup-play etcd replace-member {name}{}",
+            world.options
+        );
+        if survey.own.has_other_authority(world.backup.authority().unwrap_or_default()) {
+            let hint = "check the inventory and the backup; if the host belongs to this cluster, run kubeadm reset on it";
+            return vec![refusal(
+                format!("{name} belongs to another cluster: it has another CA"),
+                hint,
+            )];
+        }
+
+        let mut found = Vec::new();
+        if let Some(saved) = self.restored(data) {
+            if !survey.has_runtime {
+                found.push(refusal(
+                    format!("no container runtime runs on {name}"),
+                    "install and start containerd or CRI-O",
+                ));
+            }
+            if let Some(former) =
+                saved.hostname.as_ref().filter(|former| **former != survey.hostname)
+            {
+                let reason =
+                    format!("the hostname of {name} is {}, but was {former}", survey.hostname);
+                found.push(refusal(reason, "give the host its former name"));
+            }
+            found.extend(survey.lost_addresses.iter().map(|address| {
+                let reason = format!("{name} does not have its former address {address}");
+                refusal(
+                    reason,
+                    "give the host its former address: certificates and etcd depend on it",
+                )
+            }));
+        }
+        if !self.is_control_plane {
+            return found;
+        }
+
+        let profile = self.profile(data);
+        if !profile.is_control_plane() {
+            found.push(refusal(
+                format!("neither {name} nor the backup has the files of its control plane"),
+                &join_later,
+            ));
+        } else if profile.member.is_none() {
+            let hint = "restore etcd with its own tools, and unpack the hosts' archives in the backup by hand";
+            found.push(refusal(format!("the etcd of {name} is external"), hint));
+        } else if let Some(version) =
+            version.filter(|version| !self.is_intact() && profile.version() != Some(*version))
+        {
+            let reason = format!(
+                "the cluster has run {version}, but the backup has another version for {name}"
+            );
+            found.push(refusal(reason, &join_later));
+        } else {
+            let hint = "use a later backup, or copy the missing file or key to the host";
+            let reasons = backup::lacks(name, profile, data.contents);
+            found.extend(reasons.into_iter().map(|reason| refusal(reason, hint)));
+        }
+        found
+    }
+
+    /// Returns the work on the host, and a sentence about it.
+    pub(super) fn plan(&self, saved: &SavedHost) -> (HostPlan, String) {
+        let mut by_version: BTreeMap<_, Vec<String>> = BTreeMap::new();
+        for (name, wanted) in &saved.packages {
+            let installed =
+                self.survey.now.packages.get(name).and_then(|text| Version::parse(text));
+            if let Some(version) =
+                Version::parse(wanted).filter(|version| installed != Some(*version))
+            {
+                by_version.entry((version, wanted)).or_default().push(name.clone());
+            }
+        }
+        let packages = by_version.into_iter().map(|((version, wanted), names)| Packages {
+            names,
+            version: version.to_string(),
+            package_version: wanted.clone(),
+        });
+        let packages: Vec<_> = packages.collect();
+
+        let installs =
+            packages.iter().map(|group| format!("{} {}", group.names.join(", "), group.version));
+        let files = match self.survey.own.is_node {
+            true => "its files from the backup; those that differ are kept aside",
+            false => "its files from the backup",
+        };
+        let parts: Vec<_> = installs.chain([files.to_owned()]).collect();
+        let plan = HostPlan {
+            archive: saved.archive.clone(),
+            node: saved.node.clone(),
+            packages,
+            hold: saved.is_held,
+            images: saved.profile.images.values().cloned().collect(),
+        };
+        (plan, format!("gets {}", parts.join(", and ")))
+    }
+}
+
+/// Refuses the files of a backup that an earlier release has made during an upgrade, if they are too old for its kubelets.
+pub(super) fn outdated_files(world: &World) -> Option<Refusal> {
+    let backup = &world.backup;
+    let files = backup.control_planes().filter_map(|(_, saved)| saved.profile.version()).min()?;
+    let kubelet = backup.hosts.values().filter_map(SavedHost::kubelet).max()?;
+    (kubelet.minor > files.minor).then(|| {
+        let reason = format!("the backup has the files of {API_SERVER} {files}, which is too old for its {KUBELET} {kubelet}");
+        Refusal::new([reason]).with_hint("use a backup from before that upgrade, or from after it")
+    })
+}

@@ -1,0 +1,13 @@
+//! The recovery of a cluster from a backup, and the trial that proves a backup.
+
+pub(crate) mod action;
+mod backup;
+pub(crate) mod certificates;
+mod data;
+pub(crate) mod files;
+mod hosts;
+pub(crate) mod plan;
+pub(crate) mod snapshot;
+#[cfg(test)]
+mod tests;
+pub(crate) mod trial;

@@ -1,0 +1,274 @@
+//! The plan of a recovery: a function of the backup, the hosts and the user's choices.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Display};
+
+use indexmap::IndexSet;
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use super::backup::Backup;
+use super::data::Data;
+use super::hosts::{self, Host, HostPlan};
+use crate::actions::Roles;
+use crate::upgrade::precheck::few;
+use kup_host::node::recovery_host::Survey;
+
+/// Everything that the plan depends on.
+#[derive(Debug, Default)]
+pub(super) struct World {
+    pub backup: Backup,
+    pub roles: Roles,
+    /// The hosts that were asked, each with the reason if it has not answered.
+    pub surveys: BTreeMap<String, Result<Survey, String>>,
+    /// UID of the cluster whose API answers, if one does.
+    pub live_uid: Option<String>,
+    /// Hosts and members that the user has named as gone.
+    pub gone: Vec<String>,
+    /// Source of the data that the user has chosen; empty for the newest.
+    pub from: String,
+    pub now: Timestamp,
+    /// Options for suggested commands.
+    pub options: String,
+}
+
+/// The plan of a recovery.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Recovery {
+    /// The plan as it is shown.
+    pub(super) lines: Vec<String>,
+    /// Seconds since the backup.
+    age: Option<i64>,
+    /// Host whose data are restored; none for the snapshot in the backup.
+    pub(super) source: Option<String>,
+    /// Revision of these data.
+    revision: i64,
+    /// The control plane nodes of the recovered cluster.
+    pub control_planes: Vec<String>,
+    /// Hosts and members that are gone.
+    pub(super) gone: Vec<String>,
+    /// Their Nodes, which are deleted.
+    pub(super) gone_nodes: Vec<String>,
+    /// The hosts that get their files from the backup, each with its `packages` and `images`.
+    #[schemars(with = "serde_json::Map<String, Json>")]
+    pub(super) hosts: BTreeMap<String, HostPlan>,
+    /// Workers that have lost their files, which the backup does not have either.
+    pub(super) lost_workers: Vec<String>,
+    /// The part of kubeadm's `ClusterConfiguration` that certificates depend on.
+    configuration: Json,
+    /// Time of the plan, for the names of the files that are kept aside.
+    stamp: String,
+}
+
+/// Reasons why a cluster cannot be recovered.
+#[derive(Debug, Default)]
+pub(super) struct Refusal {
+    reasons: Vec<String>,
+    hints: IndexSet<String>,
+}
+
+impl Refusal {
+    pub(super) fn new(reasons: impl IntoIterator<Item = String>) -> Self {
+        Self { reasons: reasons.into_iter().collect(), hints: IndexSet::new() }
+    }
+
+    pub(super) fn with_hint(mut self, hint: impl Into<String>) -> Self {
+        self.hints.insert(hint.into());
+        self
+    }
+
+    /// Fails with all of these refusals, if they have any reason.
+    fn unless_empty(refusals: impl IntoIterator<Item = Self>) -> Result<(), Self> {
+        let mut all = Self::default();
+        for refusal in refusals {
+            all.reasons.extend(refusal.reasons);
+            all.hints.extend(refusal.hints);
+        }
+        if all.reasons.is_empty() { Ok(()) } else { Err(all) }
+    }
+}
+
+impl Display for Refusal {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}", self.reasons.join("\n"))?;
+        self.hints.iter().try_for_each(|hint| write!(formatter, "\nhint: {hint}"))
+    }
+}
+
+impl World {
+    fn is_gone(&self, host: &str) -> bool {
+        self.gone.iter().any(|gone| gone == host)
+    }
+
+    /// Returns the hosts that have answered and are not gone, control plane nodes first.
+    fn hosts(&self) -> impl Iterator<Item = Host<'_>> {
+        let Roles { control_planes, workers } = &self.roles;
+        let names = control_planes.iter().chain(workers).filter(|name| !self.is_gone(name));
+        names.filter_map(|name| {
+            Some(Host {
+                name,
+                survey: self.surveys.get(name)?.as_ref().ok()?,
+                saved: self.backup.hosts.get(name),
+                is_control_plane: control_planes.contains(name),
+            })
+        })
+    }
+
+    pub(super) fn control_plane_surveys(&self) -> impl Iterator<Item = (&str, &Survey)> {
+        self.hosts().filter(|host| host.is_control_plane).map(|host| (host.name, host.survey))
+    }
+
+    /// Returns the name of the Node and of the member that a name in `gone` stands for.
+    fn node_of<'a>(&'a self, name: &'a str) -> &'a str {
+        let node = self.backup.hosts.get(name).map(|saved| saved.node.as_str());
+        node.filter(|node| !node.is_empty()).unwrap_or(name)
+    }
+
+    /// Checks that the hosts in `gone` are gone.
+    fn check_gone(&self, data: &Data) -> Vec<Refusal> {
+        let refusal = |name: &String| {
+            let is_known = self.surveys.contains_key(name)
+                || self.backup.hosts.contains_key(name)
+                || self.backup.cluster.nodes.contains(name)
+                || data.newest.members.contains(name);
+            let answer = self.surveys.get(name).and_then(|survey| survey.as_ref().ok());
+
+            let reason = match answer {
+                _ if !is_known => {
+                    "is neither a host of the inventory, nor a node or a member in the backup"
+                }
+                Some(survey) if survey.own.is_node || survey.own.member.is_some() => {
+                    "answers, and is still a node"
+                }
+                _ => return None,
+            };
+            Some(
+                Refusal::new([format!("{name} {reason}")])
+                    .with_hint(format!("remove --gone {name}")),
+            )
+        };
+        self.gone.iter().filter_map(refusal).collect()
+    }
+
+    /// Checks that no former member can return as a second cluster.
+    fn check_members(&self, data: &Data) -> Vec<Refusal> {
+        let silent = self.roles.control_planes.iter().filter(|host| !self.is_gone(host));
+        let silent =
+            silent.filter_map(|host| Some((host, self.surveys.get(host)?.as_ref().err()?)));
+        let silent: Vec<_> = silent.collect();
+
+        let mut known: BTreeSet<&str> = BTreeSet::new();
+        for name in self.gone.iter().chain(&self.roles.control_planes) {
+            let own = self
+                .surveys
+                .get(name)
+                .and_then(|survey| survey.as_ref().ok())
+                .map(|survey| &survey.own);
+            let profiles =
+                own.into_iter().chain(self.backup.hosts.get(name).map(|saved| &saved.profile));
+            known.extend(
+                profiles.filter_map(|profile| Some(profile.member.as_ref()?.name.as_str())),
+            );
+            known.extend([name.as_str(), self.node_of(name)]);
+        }
+        let unknown = data.newest.members.iter().filter(|member| !known.contains(member.as_str()));
+
+        let silent =
+            silent.into_iter().map(|(host, why)| (host, format!("{host} does not answer: {why}")));
+        let unknown = unknown
+            .map(|member| (member, format!("the member {member} is on no host of the inventory")));
+        let (names, reasons): (Vec<_>, Vec<_>) = silent.chain(unknown).unzip();
+        let options: Vec<_> = names.iter().map(|name| format!("--gone {name}")).collect();
+        let hint = format!(
+            "a member that starts again with its data forms a second cluster; make its host reachable, or make sure that it \
+             never starts again and add {}",
+            options.join(" ")
+        );
+        Vec::from_iter((!reasons.is_empty()).then(|| Refusal::new(reasons).with_hint(hint)))
+    }
+}
+
+impl Recovery {
+    pub(super) fn new(world: &World) -> Result<Self, Refusal> {
+        let backup = &world.backup;
+        let mismatches = backup.mismatches(world.now).into_iter();
+        Refusal::unless_empty([Refusal::new(
+            mismatches.map(|reason| format!("the backup cannot be used: {reason}")),
+        )])?;
+
+        let data = Data::choose(world)?;
+        let source = world.hosts().find(|host| Some(host.name) == data.source);
+        let version = source.and_then(|host| host.survey.own.version());
+        let of_hosts = world.hosts().flat_map(|host| host.refusals(world, &data, version));
+        let outdated = hosts::outdated_files(world).filter(|_| data.source.is_none());
+        let of_members = world.check_gone(&data).into_iter().chain(world.check_members(&data));
+        Refusal::unless_empty(of_members.chain(of_hosts).chain(outdated))?;
+
+        let mut plan = Self {
+            lines: [
+                vec![format!("The backup is of {}.", backup.describe(world.now))],
+                data.lines.clone(),
+            ]
+            .concat(),
+            age: backup.age(world.now),
+            source: data.source.map(str::to_owned),
+            revision: data.contents.revision,
+            control_planes: world
+                .control_plane_surveys()
+                .map(|(host, _)| host.to_owned())
+                .collect(),
+            gone: world.gone.clone(),
+            gone_nodes: world.gone.iter().map(|name| world.node_of(name).to_owned()).collect(),
+            configuration: backup.configuration.clone(),
+            stamp: world.now.strftime("%Y%m%dT%H%M%S").to_string(),
+            ..Self::default()
+        };
+        if plan.control_planes.is_empty() {
+            let reason = "all control plane nodes are gone".to_owned();
+            return Err(Refusal::new([reason])
+                .with_hint("install one of them again, with its former name and address"));
+        }
+        plan.add_hosts(world, &data);
+        Ok(plan)
+    }
+
+    fn add_hosts(&mut self, world: &World, data: &Data) {
+        let mut by_work: indexmap::IndexMap<String, Vec<&str>> = indexmap::IndexMap::new();
+        for host in world.hosts() {
+            let work = match host.restored(data) {
+                Some(saved) => {
+                    let (plan, work) = host.plan(saved);
+                    self.hosts.insert(host.name.to_owned(), plan);
+                    work
+                }
+                None if host.is_control_plane => "keeps its files".to_owned(),
+                None if host.is_intact() => "keeps its files and its running pods".to_owned(),
+                None => {
+                    self.lost_workers.push(host.name.to_owned());
+                    "is not in the backup, and has to join the cluster again".to_owned()
+                }
+            };
+            by_work.entry(work).or_default().push(host.name);
+        }
+        let is_silent = |host: &&String| {
+            !world.is_gone(host) && matches!(world.surveys.get(*host), Some(Err(_)))
+        };
+        for host in world.roles.workers.iter().filter(is_silent) {
+            by_work.entry("does not answer".to_owned()).or_default().push(host);
+        }
+        for name in &world.gone {
+            let work = "is gone: its Node is deleted, and it must never start again with its data";
+            by_work.entry(work.to_owned()).or_default().push(name);
+        }
+
+        self.lines
+            .extend(by_work.into_iter().map(|(work, hosts)| format!("{}: {work}.", few(hosts))));
+        self.lines.push(format!(
+            "The control plane is stopped and restored on {}. Data that are replaced are kept aside, and certificates that have \
+             expired are renewed.",
+            self.control_planes.join(", ")
+        ));
+    }
+}

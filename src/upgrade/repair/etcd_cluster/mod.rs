@@ -1,0 +1,127 @@
+//! Module `etcd_cluster`: etcd as all control plane nodes see it, and whether some work on it is safe.
+
+mod defragmentation;
+mod hosts;
+mod removal;
+mod replacement;
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use self::hosts::Hosts;
+use super::outcome;
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+};
+use crate::kubernetes::poll::Poll;
+use kup_host::module_utils::args::Text;
+use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::node::etcd_status::{Alarm, Member};
+
+/// Time for members to become healthy in a verification.
+const SETTLING: Duration = Duration::from_secs(15);
+const PAUSE: Duration = Duration::from_secs(2);
+
+/// Returns the `members` and `alarms` of etcd, `lines` that describe them, and a healthy host as `source`. It needs no API.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct EtcdCluster {
+    /// Fail unless this work is safe, and plan it. Default: `status`.
+    #[serde(default)]
+    purpose: Purpose,
+    /// Host whose member is replaced or removed.
+    #[serde(default)]
+    host: Text,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Purpose {
+    #[default]
+    Status,
+    /// Returns a host of the play with a healthy member as `source`, or else another one.
+    Backup,
+    /// Fails unless etcd is healthy.
+    Verify,
+    /// Returns the hosts in their `order`.
+    Defragment,
+    /// Returns the members that are `removed`, and the `name` and `peer_url` of the new one, unless the host `joins`.
+    Replace,
+    /// Returns the member that is `removed`, and its `name`.
+    Remove,
+}
+
+/// The state of etcd, and the plan.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Status {
+    /// Whether all members are healthy, and vote.
+    pub is_healthy: bool,
+    #[schemars(skip)]
+    pub members: Vec<Member>,
+    /// Active alarms.
+    #[schemars(with = "Vec<String>")]
+    pub alarms: Vec<Alarm>,
+    /// Maximum size of the database in bytes.
+    pub quota: u64,
+    /// The members and their problems, as they are shown.
+    pub lines: Vec<String>,
+    /// Commands that repair these problems.
+    pub hints: Vec<String>,
+    /// Host with a healthy member.
+    source: String,
+    /// Hosts in the order of their defragmentation.
+    order: Vec<String>,
+    /// Ids of the members that are removed.
+    removed: Vec<String>,
+    /// Name of the new member, or of the removed one.
+    name: String,
+    /// Its URL for the other members.
+    peer_url: String,
+    /// Whether the host has to join the cluster again with kubeadm.
+    joins: bool,
+    /// Whether the data of another cluster are discarded, which the kubelets may have read.
+    ends_split: bool,
+}
+
+impl Action for EtcdCluster {
+    const DECLARATION: Declaration =
+        Declaration::new("etcd_cluster", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Status>];
+    const ONCE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let (hosts, host) = (Hosts::ask(context).await, &self.host.0);
+        let (work, status) = match self.purpose {
+            Purpose::Status => return outcome(&hosts.status(None)),
+            Purpose::Backup => {
+                let working = cluster::hosts_in(context, "ansible_play_hosts");
+                ("take a snapshot of etcd".to_owned(), hosts.back_up(&working))
+            }
+            Purpose::Verify => ("verify etcd".to_owned(), verify(context, hosts).await),
+            Purpose::Defragment => ("defragment etcd".to_owned(), hosts.defragment()),
+            Purpose::Replace => (format!("replace the member of {host}"), hosts.replace(host)),
+            Purpose::Remove => (format!("remove the member of {host}"), hosts.remove(host)),
+        };
+        outcome(&status.map_err(|reason| Error::failed(format!("cannot {work}: {reason}")))?)
+    }
+}
+
+/// Gives members without a known fault a moment: a busy one can miss a check of its health.
+async fn verify(context: &Context, mut hosts: Hosts) -> Result<Status, String> {
+    let selected = context.session.hosts.within_limit(cluster::control_plane_names(context));
+    let poll = Poll::new(SETTLING, PAUSE);
+    loop {
+        let verified = hosts.verify(&selected);
+        if verified.is_ok() || hosts.has_lasting_fault() || poll.has_expired() || context.check {
+            return verified;
+        }
+        poll.pause().await;
+        hosts = Hosts::ask(context).await;
+    }
+}

@@ -1,0 +1,177 @@
+use serde_json::json;
+
+use super::*;
+use crate::actions::diagnosis::{Diagnosis, Fault};
+use kup_host::node::etcd_status::{Etcd, LocalMember, Status as Answer};
+
+/// Returns the members of a list: `!` marks one that is down, `*` the leader, and `?` is a learner that never started.
+fn members(list: &str) -> Vec<Member> {
+    let member = |word: &str| {
+        let (name, responds) =
+            (word.trim_matches(['!', '*', '?']).to_owned(), !word.contains(['!', '?']));
+        let (id, peer_urls, version) =
+            (format!("id-{name}"), vec![format!("url-{name}")], "3.5.21".to_owned());
+        let (leader, learner) = (word.contains('*'), word == "?");
+        Member {
+            name,
+            healthy: responds,
+            learner,
+            version,
+            id,
+            peer_urls,
+            responds,
+            leader,
+            ..Member::default()
+        }
+    };
+    list.split_whitespace().map(member).collect()
+}
+
+/// Creates cp1, cp2 and so on with the members that each sees. `blank` has no member of its own.
+fn hosts(views: &[&str]) -> Hosts {
+    let host = |(index, view): (usize, &&str)| {
+        let name = format!("cp{}", index + 1);
+        let etcd = Etcd {
+            members: members(view),
+            error: view.is_empty().then(String::new),
+            ..Etcd::default()
+        };
+        let member = Some(LocalMember {
+            name: name.clone(),
+            peer_url: format!("url-{name}"),
+            ..LocalMember::default()
+        });
+        (
+            name,
+            Ok(if *view == "blank" {
+                Answer::default()
+            } else {
+                Answer { etcd: Some(etcd), member, ..Answer::default() }
+            }),
+        )
+    };
+    Hosts {
+        all: views.iter().enumerate().map(host).collect(),
+        options: " -i x".to_owned(),
+        ..Hosts::default()
+    }
+}
+
+#[test]
+fn leader_is_defragmented_last() {
+    assert_eq!(
+        hosts(&["cp1 *cp2 cp3"; 3]).defragment().expect("a plan").order,
+        ["cp1", "cp3", "cp2"]
+    );
+    let refused = hosts(&["cp1 *cp2 !cp3"; 3]).defragment().expect_err("a refusal");
+    assert!(refused.ends_with("kup-play etcd replace-member cp3 -i x"), "{refused}");
+}
+
+#[test]
+fn member_goes_with_learners_that_never_started() {
+    let plan =
+        hosts(&["*cp1", "!cp1 cp2 *cp3 ?", "!cp1 cp2 *cp3 ?"]).replace("cp1").expect("a plan");
+    assert_eq!(
+        json!([plan.source, plan.removed, plan.joins]),
+        json!(["cp2", ["id-cp1", "id-"], false])
+    );
+    let plan = hosts(&["*cp1 cp2 !cp3", "*cp1 cp2 !cp3", "blank"]).replace("cp3").expect("a plan");
+    assert_eq!(
+        json!([plan.removed, plan.peer_url, plan.joins]),
+        json!([["id-cp3"], "url-cp3", true])
+    );
+}
+
+#[test]
+fn replacement_needs_a_quorum_of_the_others() {
+    let degraded = "cp1 !cp2 *cp3";
+    for views in [
+        &["*cp1"][..],
+        &["", "", ""],
+        &[degraded, "", degraded],
+        &["", "*cp2", ""],
+        &["blank", "*cp2", ""],
+    ] {
+        let refused = hosts(views).replace("cp1").expect_err("a refusal");
+        assert!(refused.contains("kup-play recover DIR -i x"), "{views:?}: {refused}");
+    }
+}
+
+/// Returns hosts of which cp1 was restored alone, while the others have formed their quorum again.
+fn two_clusters() -> Hosts {
+    let mut hosts = hosts(&["*cp1", "!cp1 *cp2 cp3", "!cp1 *cp2 cp3"]);
+    for ((_, answer), id) in hosts.all.iter_mut().zip(["new", "old", "old"]) {
+        id.clone_into(&mut answer.as_mut().unwrap().etcd.as_mut().unwrap().id);
+    }
+    hosts
+}
+
+/// Returns hosts of which cp1 has a fault.
+fn with_fault(fault: Fault) -> Hosts {
+    let first = if fault == Fault::Empty { "blank" } else { "" };
+    let mut hosts = hosts(&[first, "!cp1 *cp2 cp3", "!cp1 *cp2 cp3"]);
+    if fault == Fault::Unreachable {
+        hosts.all[0].1 = Err("no route".to_owned());
+    }
+    Hosts { diagnosis: Diagnosis(vec![("cp1".to_owned(), Some(fault))]), ..hosts }
+}
+
+#[test]
+fn two_clusters_are_refused_unless_the_user_names_one() {
+    let hosts = two_clusters();
+    for result in [
+        hosts.back_up(&[]),
+        hosts.verify(&[]),
+        hosts.defragment(),
+        hosts.replace("cp2"),
+        hosts.remove("cp1"),
+    ] {
+        let refused = result.expect_err("a refusal");
+        assert!(
+            refused.contains("cluster new on cp1 at revision 0; cluster old on cp2, cp3"),
+            "{refused}"
+        );
+    }
+    let status = hosts.status(None);
+    assert!(!status.is_healthy && status.members.iter().all(|member| member.healthy));
+
+    let plan = hosts.replace("cp1").expect("a plan");
+    assert!(plan.ends_split && plan.source == "cp2");
+}
+
+#[test]
+fn each_fault_of_the_first_host_has_its_repair() {
+    let expired = Fault::Expired(jiff::Timestamp::UNIX_EPOCH);
+    for (fault, repair) in [
+        (Fault::Unreachable, "etcd remove-member cp1"),
+        (Fault::Empty, "etcd replace-member cp1"),
+        (expired, "renew-certificates"),
+    ] {
+        let hosts = with_fault(fault);
+        let all = ["cp1", "cp2", "cp3"].map(str::to_owned);
+        assert_eq!(hosts.back_up(&all).expect("a source").source, "cp2");
+        assert_eq!(hosts.back_up(&all[2..]).expect("a source").source, "cp3");
+        assert!(hosts.verify(&all[1..]).is_ok());
+
+        let status = hosts.status(None).hints.concat();
+        for text in [
+            status,
+            hosts.verify(&all).expect_err("refused"),
+            hosts.defragment().expect_err("refused"),
+        ] {
+            assert!(text.ends_with(&format!("kup-play {repair} -i x")), "{text}");
+        }
+    }
+}
+
+#[test]
+fn only_a_member_without_a_host_is_removed() {
+    let mut hosts = with_fault(Fault::Unreachable);
+    assert_eq!(hosts.remove("cp1").expect("a plan").removed, ["id-cp1"]);
+    assert!(hosts.remove("cp2").expect_err("refused").starts_with("its host is not gone"));
+    assert!(hosts.remove("cp4").expect_err("refused").ends_with("members without a host: cp1"));
+
+    drop(hosts.all.remove(0));
+    assert_eq!(hosts.remove("cp1").expect("a plan").name, "cp1");
+    assert!(hosts.replace("cp1").expect_err("refused").ends_with("remove-member cp1 -i x"));
+}
