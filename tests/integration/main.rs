@@ -49,6 +49,7 @@ mod operator;
 mod overview;
 mod playbook;
 mod python_plugins;
+mod resume_choice;
 mod retries;
 mod retry_files;
 mod run_command;

@@ -242,7 +242,7 @@ mod tests {
             "{message}"
         );
 
-        let result = judge(&results, false).ok().expect("an outcome").result;
+        let result = judge(&results, false).expect("an outcome").result;
         assert_eq!(result["msg"], "The settings have passed the trial on cp1.");
         assert!(result["warnings"].to_string().contains("too little memory"));
     }
