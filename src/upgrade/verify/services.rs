@@ -60,11 +60,11 @@ impl Action for WatchServices {
         });
 
         // Without the API, the watch records that the state is unknown.
-        let api = api.with_patience(Duration::ZERO);
-        let (_, down) = tokio::join!(
-            timeout(START, first.notified()),
-            timeout(START, availability::down(&api))
-        );
+        let down = async {
+            api.ready().await?;
+            availability::down(&api).await
+        };
+        let (_, down) = tokio::join!(timeout(START, first.notified()), timeout(START, down));
         for service in down.into_iter().flatten().flatten() {
             let observation = Observation::AlreadyDown { service };
             initial.put(&Record::Services { at: journal::now(), observation });
