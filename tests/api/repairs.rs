@@ -161,3 +161,22 @@ fn report_names_a_service_that_was_down_at_the_start() {
 
     assert_eq!(output.json()["services"]["already_down"], json!(["default/dns"]));
 }
+
+#[test]
+fn change_of_etcd_has_a_trial_a_snapshot_and_a_last_check() {
+    let cluster = Cluster::start();
+    let hosts = cluster.hosts();
+    hosts.change("cp1", |host| host.reconfigured = Some("etcd"));
+    let user = hosts.user(&cluster);
+    user.args("reconfigure --export settings.yml").run();
+    let apply = user.args("reconfigure settings.yml --yes");
+
+    apply.code(2).run().assert_message("cannot try the settings");
+    assert_eq!(hosts.callers("etcd_snapshot"), [""; 0]);
+
+    let output = apply.args("-e trial=false -e reconfigure_timeout=3").code(2).run();
+
+    assert_eq!(hosts.callers("etcd_snapshot"), ["cp1"]);
+    output.assert_message("The cluster has not recovered: ");
+    output.assert_message("Stopped: all nodes have the previous settings");
+}

@@ -60,6 +60,10 @@ pub(crate) struct Host {
     pub(crate) is_saved: bool,
     /// End of the validity of its only certificate; `None` if it has none.
     pub(crate) certificate: Option<&'static str>,
+    /// A component to which each change of settings adds a flag.
+    pub(crate) reconfigured: Option<&'static str>,
+    /// Set for good by a change of etcd's settings.
+    has_broken_etcd: bool,
     pub(crate) system: System,
 }
 
@@ -83,6 +87,8 @@ impl Host {
             components: components.map(with_version).collect(),
             is_saved: false,
             certificate: Some("2999-01-01T00:00:00Z"),
+            reconfigured: None,
+            has_broken_etcd: false,
             system: System::default(),
         }
     }

@@ -77,6 +77,14 @@ impl Script {
                 host.is_saved = true;
                 json!({"archive": self.files.archive(), "version": host.kubelet, "packages": host.packages})
             }
+            ("node_certificates", Some("renewed")) => {
+                host.certificate = Some("3000-01-01T00:00:00Z");
+                json!({})
+            }
+            ("settings_host", Some("applied")) => {
+                host.has_broken_etcd = host.reconfigured == Some("etcd");
+                json!({})
+            }
             ("node_probe", _) => self.probe(name, &arguments["question"]),
             ("host_updates", Some(state)) => {
                 host.system.update(state, self.objects.is_cordoned(name))
@@ -117,7 +125,15 @@ impl Script {
             "kubelet_status" => json!({"seconds": 3600, "node": name}),
             "etcd_status" => json!({"etcd": etcd(host), "member": etcd(host).map(|_| json!({}))}),
             "edits_host" if arguments["state"] == "compared" => {
-                json!({"answer": Survey::default()})
+                let kubeadm = host.reconfigured.map(|_| host.packages["kubeadm"].clone());
+                json!({"answer": Survey { kubeadm: kubeadm.unwrap_or_default(), ..Survey::default() }})
+            }
+            "settings_host" => {
+                let change = |component| {
+                    let path = ["spec", "containers", component, "flags", "a"];
+                    json!({"edit": {"component": component, "path": path, "value": ["1"]}})
+                };
+                json!({"changes": Vec::from_iter(host.reconfigured.map(change)), "names": {"added": [], "removed": []}})
             }
             "trial_host" => {
                 json!(Started {
@@ -248,7 +264,7 @@ fn etcd(host: &Host) -> Option<Etcd> {
     let member = Member {
         name: "cp1".to_owned(),
         version: "3.5.21".to_owned(),
-        healthy: true,
+        healthy: !host.has_broken_etcd,
         responds: true,
         leader: true,
         ..Member::default()
