@@ -127,6 +127,10 @@
   become: true
   gather_facts: false
   tasks:
+    # A control plane node that has become unreachable ends only the plays that it is in.
+    - meta: end_play
+      when: not kup.is_restored
+
     - meta: end_host
       when: inventory_hostname in kup.rollback.left | default([])
 

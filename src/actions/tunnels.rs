@@ -97,8 +97,9 @@ impl Tunnels {
         }
         let source = Source::Tunnel { kubeconfig: kubeconfig.clone(), address: address.clone() };
         let client = client(&source).await.ok()?;
-        // Any response proves that the API server is reachable.
+        // Any response proves that the API server is reachable, but this host's admin.conf can have expired.
         match Api::new(client.clone()).ready().await {
+            Err(error) if error.code() == Some(401) => return None,
             Ok(()) | Err(ApiError::Status { .. }) => {}
             Err(_) => return None,
         }

@@ -30,7 +30,7 @@ const TABLE: [(&str, [Expected; 3]); 15] = [
     ("reconfigure --export", [(0, "ClusterConfiguration"); 3]),
     (
         "renew-certificates --check",
-        [(2, "would wait"), (2, "no certificates on cp1"), (2, "expired on cp1")],
+        [(4, "would wait"), (2, "no certificates on cp1"), (2, "expired on cp1")],
     ),
     (
         "maintenance --check -e maintenance_reboot=always -e maintenance_packages=false",
@@ -43,7 +43,7 @@ const TABLE: [(&str, [Expected; 3]); 15] = [
         "etcd remove-member cp1 --check",
         [(0, "The member cp1 is removed"), (0, "The member cp1 is removed"), (2, "not gone")],
     ),
-    ("etcd restore inventory --check", [(2, REMOVE), (2, REPLACE), (2, RENEW)]),
+    ("etcd restore inventory --check", [(4, REMOVE), (2, REPLACE), (2, RENEW)]),
 ];
 
 fn start() -> (Cluster, Hosts) {

@@ -52,7 +52,7 @@
   gather_facts: false
   tasks:
     - import_tasks: ../../tasks/restart-kubelet.yml
-      when: kup.etcd.ends_split
+      when: kup.etcd.ends_split | default(false)
 
 - name: Verify the replacement
   hosts: kube_control_plane

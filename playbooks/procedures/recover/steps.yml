@@ -23,7 +23,7 @@
   gather_facts: false
   tasks:
     - meta: end_host
-      when: inventory_hostname in kup.recovery.gone + kup.recovery.lost_workers
+      when: not kup.is_restored or inventory_hostname in kup.recovery.gone + kup.recovery.lost_workers
 
     - import_tasks: host.yml
 
@@ -36,7 +36,7 @@
   gather_facts: false
   tasks:
     - meta: end_host
-      when: inventory_hostname in kup.recovery.gone + kup.recovery.lost_workers
+      when: not kup.is_restored or inventory_hostname in kup.recovery.gone + kup.recovery.lost_workers
 
     # Their pods then start on other nodes.
     - name: Delete the Nodes that are gone

@@ -61,7 +61,11 @@ fn forgotten(target: Version, cluster: &Cluster) -> Option<Finding> {
         "later upgrades would keep that".to_owned()
     };
     let finding = Finding::error(Id::EmulationActive, "cluster", format!("{text}: {result}"));
-    Some(finding.error_if(is_newer).fix("end the emulation first: kup-play upgrade --finish"))
+    Some(
+        finding
+            .error_if(is_newer)
+            .fix(format!("end the emulation first: {}", world.plan.command("upgrade --finish"))),
+    )
 }
 
 /// Returns the reason why the target cannot emulate the version of the cluster.

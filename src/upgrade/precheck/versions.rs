@@ -127,7 +127,7 @@ fn different_components(cluster: &Cluster) -> Vec<Finding> {
 fn without_rollback(host: &str, target: Version) -> Finding {
     let evidence = format!(
         "a component already has v{target}, and the host has no saved state of the previous \
-         version: the backup has the present state, and a rollback will not be possible"
+         version: the backup has the present state, and a rollback will not be possible unless the host has joined since"
     );
     Finding::warning(Id::RollbackStateMissing, host, evidence)
 }

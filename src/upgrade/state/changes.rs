@@ -32,6 +32,7 @@ pub(super) fn from_result(
 fn of_state(call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Change>, Error> {
     let host = || call.scope.host().to_owned();
     let change = match (call.module, text(call, "state")) {
+        ("api_ready", _) => Change::Restored,
         ("backup_directory", _) => Change::BackupBegan(Timestamp::now().as_second()),
         ("backup_encryption", Some("opened")) | ("recovery_snapshot", _) => {
             Change::BackupOpened(parse::<Opened>(result)?.path)

@@ -80,6 +80,8 @@ struct RunState {
     restore: Option<Members>,
     /// SHA-256 of that snapshot, once the hosts have verified their copies.
     snapshot_sha256: Option<String>,
+    /// Whether the API is ready again after that restore.
+    is_restored: bool,
     /// The state of etcd, with the plan of its repair or its backup.
     etcd: Option<Etcd>,
     /// The plan of a recovery.
@@ -113,6 +115,7 @@ enum Change {
     Rollback(Box<Rollback>),
     Restore(Members),
     SnapshotChecked(String),
+    Restored,
     Etcd(Box<Etcd>),
     Recovery(Box<Recovery>),
     Renewal(Box<Renewal>),
@@ -144,6 +147,7 @@ impl RunState {
             rollback: None,
             restore: None,
             snapshot_sha256: None,
+            is_restored: false,
             etcd: None,
             recovery: None,
             renewal: None,
@@ -183,6 +187,7 @@ impl RunState {
             }
             Change::Restore(members) => self.restore = Some(members),
             Change::SnapshotChecked(sha256) => self.snapshot_sha256 = Some(sha256),
+            Change::Restored => self.is_restored = true,
             // The repairs call these modules again to check and to report; their plan stays.
             Change::Etcd(etcd) => self.etcd = self.etcd.take().or(Some(*etcd)),
             Change::Renewal(renewal) => self.renewal = self.renewal.take().or(Some(*renewal)),

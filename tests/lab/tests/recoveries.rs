@@ -107,7 +107,8 @@ fn trial_proves_a_backup_or_gives_the_reason() {
     let (user, backup) = lab.user_with_backup();
     let before = lab.ssh("cp1", repairs::PROCESSES);
 
-    let proof = lab.recover(&user, &backup, "--trial --format json").run().json();
+    let output = lab.recover(&user, &backup, "--trial --format json").run();
+    let proof: serde_json::Value = serde_json::from_str(&output.stdout).expect("JSON");
     assert_eq!(
         (&proof["is_proved"], &proof["keys"][0]),
         (&true.into(), &"aescbc:first".into()),

@@ -37,13 +37,16 @@ pub(super) fn etcd_status(name: &str, hosts: &BTreeMap<String, Host>) -> Status 
         return Status::default();
     }
 
-    let member = |(name, host): (&String, &Host)| Member {
-        name: name.clone(),
-        id: format!("id-{name}"),
-        version: "3.5.21".to_owned(),
-        healthy: host.fault.is_none(),
-        responds: host.fault.is_none(),
-        ..Member::default()
+    let member = |(name, other): (&String, &Host)| {
+        let responds = other.fault.is_none() && other.etcd_id == host.etcd_id;
+        Member {
+            name: name.clone(),
+            id: format!("id-{name}"),
+            version: "3.5.21".to_owned(),
+            healthy: responds && !other.has_broken_etcd,
+            responds,
+            ..Member::default()
+        }
     };
     let members = hosts.iter().filter(|(_, host)| host.is_control_plane()).map(member);
     let etcd = match host.fault {

@@ -65,6 +65,10 @@ pub(crate) struct Host {
     pub(crate) fault: Option<Fault>,
     /// ID of the cluster of etcd that its member belongs to.
     pub(crate) etcd_id: &'static str,
+    /// A component to which each change of settings adds a flag.
+    pub(crate) reconfigured: Option<&'static str>,
+    /// Set for good by a change of etcd's settings.
+    has_broken_etcd: bool,
     pub(crate) system: System,
 }
 
@@ -90,6 +94,8 @@ impl Host {
             certificate: Some("2999-01-01T00:00:00Z"),
             fault: None,
             etcd_id: "first",
+            reconfigured: None,
+            has_broken_etcd: false,
             system: System::default(),
         }
     }

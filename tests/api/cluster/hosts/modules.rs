@@ -79,6 +79,14 @@ impl Script {
                 host.is_saved = true;
                 json!({"archive": self.files.archive(), "version": host.kubelet, "packages": host.packages})
             }
+            ("node_certificates", Some("renewed")) => {
+                host.certificate = Some("3000-01-01T00:00:00Z");
+                json!({})
+            }
+            ("settings_host", Some("applied")) => {
+                host.has_broken_etcd = host.reconfigured == Some("etcd");
+                json!({})
+            }
             ("node_probe", _) => self.probe(name, &arguments["question"]),
             ("host_updates", Some(state)) => {
                 host.system.update(state, self.objects.is_cordoned(name))
@@ -132,7 +140,15 @@ impl Script {
             }
             "join_host" => json!(Bundle::default()),
             "edits_host" if arguments["state"] == "compared" => {
-                json!({"answer": Survey::default()})
+                let kubeadm = host.reconfigured.map(|_| host.packages["kubeadm"].clone());
+                json!({"answer": Survey { kubeadm: kubeadm.unwrap_or_default(), ..Survey::default() }})
+            }
+            "settings_host" => {
+                let change = |component| {
+                    let path = ["spec", "containers", component, "flags", "a"];
+                    json!({"edit": {"component": component, "path": path, "value": ["1"]}})
+                };
+                json!({"changes": Vec::from_iter(host.reconfigured.map(change)), "names": {"added": [], "removed": []}})
             }
             "trial_host" => {
                 json!(Started {
