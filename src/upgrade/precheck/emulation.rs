@@ -10,7 +10,7 @@ use kup_host::version::Version;
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let step = world.plan.step;
     let mut found = Vec::from_iter(match step {
-        Step::Whole => forgotten(world.target, cluster),
+        Step::Whole => forgotten(world, cluster),
         Step::Soak => obstacle(world, cluster).map(|reason| {
             Finding::error(Id::EmulationUnsupported, "cluster", format!("cannot upgrade to v{} in two steps: {reason}", world.target))
                 .fix("upgrade without --soak; kup-play rollback --trial tells later whether a rollback still loses nothing")
@@ -52,7 +52,8 @@ fn emulated(cluster: &Cluster) -> Option<(Version, String)> {
 }
 
 /// Reports an emulation that the upgrade would keep.
-fn forgotten(target: Version, cluster: &Cluster) -> Option<Finding> {
+fn forgotten(world: &World, cluster: &Cluster) -> Option<Finding> {
+    let target = world.target;
     let (version, text) = emulated(cluster)?;
     let is_newer = target.minor > version.minor;
     let result = if is_newer {
