@@ -1,5 +1,5 @@
 # kup-play: tasks/dns.yml
-# Waits for a restored CoreDNS. One that does not become ready does not stop the run; a rollback verifies it at its end.
+# Waits for CoreDNS after a restore or a repair. One that does not become ready does not stop the run; a rollback verifies it at its end.
 - name: Check whether the cluster runs CoreDNS
   k8s_info: &dns {api_version: apps/v1, kind: Deployment, namespace: kube-system, name: coredns}
   register: kup_dns

@@ -32,6 +32,10 @@
       run_once: true
       when: kup.etcd.name | length > 0
 
+    # Its pods can have been on that node.
+    - import_tasks: ../../tasks/dns.yml
+      when: not ansible_check_mode
+
     - name: Show what is left to do
       debug:
         msg: "Take {{ etcd_remove_host }} out of the inventory and the load balancer."

@@ -45,14 +45,32 @@
         node_steps: ../procedures/etcd-replace-member/steps.yml
         node_has_api: false
 
-# They can have objects of the cluster that was given up, whose revisions are higher.
-- name: Restart the kubelets
+# They can have objects of the cluster that was given up, and wait for changes after its revision.
+- name: Restart what watches the API
   hosts: kube_control_plane:kube_node
   become: true
   gather_facts: false
   tasks:
-    - import_tasks: ../../tasks/restart-kubelet.yml
-      when: kup.etcd.ends_split | default(false)
+    - when: kup.etcd.ends_split | default(false)
+      block:
+        - import_tasks: ../../tasks/restart-kubelet.yml
+
+        - name: Find the pods of kube-proxy and CoreDNS
+          k8s_info: {kind: Pod, namespace: kube-system, label_selectors: ["k8s-app in (kube-proxy, kube-dns)"]}
+          register: kup_watchers
+          run_once: true
+
+        - name: Replace these pods
+          k8s: {state: absent, kind: Pod, namespace: kube-system, name: "{{ item }}"}
+          loop: "{{ kup_watchers.resources | default([]) | map(attribute='metadata.name') | list }}"
+          run_once: true
+
+        - import_tasks: ../../tasks/dns.yml
+
+        - name: Show what is left to do
+          debug:
+            msg: "warning: restart your other workloads that watch the API, such as operators and the network plugin"
+          run_once: true
 
 - name: Verify the replacement
   hosts: kube_control_plane

@@ -47,7 +47,7 @@
     - name: Warn about the members that are left out
       debug:
         msg: >-
-          warning: the restored etcd leaves out {{ kup.restore.left_out | join(', ') }}. Those hosts must not start again with
+          warning: the restored etcd leaves out the members at {{ kup.restore.left_out | join(', ') }}. Those hosts must not start again with
           their data, or they form a second cluster.
       when: kup.restore.left_out | length > 0
       run_once: true

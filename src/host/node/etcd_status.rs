@@ -32,7 +32,7 @@ pub struct Status {
     /// The settings of a member that is a service of the host.
     #[schemars(with = "Option<Map<String, Json>>")]
     pub service: Option<LocalMember>,
-    /// Names of the members that the database of the static pod lists, while etcd does not answer.
+    /// Peer URLs of the members that the database of the static pod lists, while etcd does not answer.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub stored_members: BTreeSet<String>,
 }

@@ -125,7 +125,8 @@ pub(crate) fn needed_files(manifest: &Manifest) -> impl Iterator<Item = PathBuf>
     paths.filter(|path| path.is_absolute())
 }
 
-fn host_of(url: &str) -> Option<&str> {
+/// Returns the name or the address in a URL with a port.
+pub fn host_of(url: &str) -> Option<&str> {
     let (host, _) = url.split_once("://")?.1.rsplit_once(':')?;
     Some(host.trim_matches(['[', ']']))
 }

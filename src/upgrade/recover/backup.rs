@@ -149,6 +149,15 @@ impl Backup {
         serde_yaml::from_str(&fs::read_to_string(file).ok()?).ok()
     }
 
+    /// Returns the node that has had an address.
+    pub(super) fn node_at(&self, address: &str) -> Option<&str> {
+        let has_address = |name: &&String| {
+            self.object::<Node>(&format!("_cluster/nodes/{name}"))
+                .is_some_and(|node| node.has_address(address))
+        };
+        self.cluster.nodes.iter().find(has_address).map(String::as_str)
+    }
+
     pub(super) fn control_planes(&self) -> impl Iterator<Item = (&str, &SavedHost)> {
         let hosts = self.hosts.iter().map(|(host, saved)| (host.as_str(), saved));
         hosts.filter(|(_, saved)| saved.profile.is_control_plane())

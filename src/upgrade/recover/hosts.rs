@@ -161,11 +161,12 @@ impl<'a> Host<'a> {
         });
         let packages: Vec<_> = packages.collect();
 
-        let installs =
-            packages.iter().map(|group| format!("{} {}", group.names.join(", "), group.version));
+        let installs = packages
+            .iter()
+            .map(|group| format!("install {} {}", group.names.join(", "), group.version));
         let files = match self.survey.own.is_node {
-            true => "its files from the backup; those that differ are kept aside",
-            false => "its files from the backup",
+            true => "restore the files, keeping those that differ",
+            false => "restore the files",
         };
         let parts: Vec<_> = installs.chain([files.to_owned()]).collect();
         let plan = HostPlan {
@@ -175,7 +176,7 @@ impl<'a> Host<'a> {
             hold: saved.is_held,
             images: saved.profile.images.values().cloned().collect(),
         };
-        (plan, format!("gets {}", parts.join(", and ")))
+        (plan, parts.join("; "))
     }
 }
 

@@ -14,6 +14,7 @@ use super::data::Data;
 use super::hosts::{self, Host, HostPlan};
 use crate::actions::Roles;
 use crate::upgrade::precheck::few;
+use kup_host::node::profile;
 use kup_host::node::recovery_host::Survey;
 
 /// Everything that the plan depends on.
@@ -126,13 +127,32 @@ impl World {
         node.filter(|node| !node.is_empty()).unwrap_or(name)
     }
 
+    /// Returns the host of the member with a peer URL, or else its node, or else its address.
+    fn host_of_member<'a>(&'a self, url: &'a str) -> &'a str {
+        let own = self
+            .surveys
+            .iter()
+            .filter_map(|(host, survey)| Some((host, &survey.as_ref().ok()?.own)));
+        let saved = self.backup.hosts.iter().map(|(host, saved)| (host, &saved.profile));
+        let mut profiles = own.chain(saved);
+        let found = profiles.find(|(_, profile)| {
+            profile.member.as_ref().is_some_and(|member| member.peer_url == url)
+        });
+
+        let address = profile::host_of(url).unwrap_or(url);
+        found
+            .map(|(host, _)| host.as_str())
+            .or_else(|| self.backup.node_at(address))
+            .unwrap_or(address)
+    }
+
     /// Checks that the hosts in `gone` are gone.
     fn check_gone(&self, data: &Data) -> Vec<Refusal> {
         let refusal = |name: &String| {
             let is_known = self.surveys.contains_key(name)
                 || self.backup.hosts.contains_key(name)
                 || self.backup.cluster.nodes.contains(name)
-                || data.newest.members.contains(name);
+                || data.newest.members.iter().any(|url| self.host_of_member(url) == name);
             let answer = self.surveys.get(name).and_then(|survey| survey.as_ref().ok());
 
             let reason = match answer {
@@ -159,24 +179,15 @@ impl World {
             silent.filter_map(|host| Some((host, self.surveys.get(host)?.as_ref().err()?)));
         let silent: Vec<_> = silent.collect();
 
-        let mut known: BTreeSet<&str> = BTreeSet::new();
-        for name in self.gone.iter().chain(&self.roles.control_planes) {
-            let own = self
-                .surveys
-                .get(name)
-                .and_then(|survey| survey.as_ref().ok())
-                .map(|survey| &survey.own);
-            let profiles =
-                own.into_iter().chain(self.backup.hosts.get(name).map(|saved| &saved.profile));
-            known.extend(
-                profiles.filter_map(|profile| Some(profile.member.as_ref()?.name.as_str())),
-            );
-            known.extend([name.as_str(), self.node_of(name)]);
-        }
-        let unknown = data.newest.members.iter().filter(|member| !known.contains(member.as_str()));
+        let names = self.gone.iter().chain(&self.roles.control_planes);
+        let known: BTreeSet<_> =
+            names.flat_map(|name| [name.as_str(), self.node_of(name)]).collect();
+        let members = data.newest.members.iter().map(|url| self.host_of_member(url));
+        let unknown = members.filter(|member| !known.contains(member));
 
-        let silent =
-            silent.into_iter().map(|(host, why)| (host, format!("{host} does not answer: {why}")));
+        let silent = silent
+            .into_iter()
+            .map(|(host, why)| (host.as_str(), format!("{host} does not answer: {why}")));
         let unknown = unknown
             .map(|member| (member, format!("the member {member} is on no host of the inventory")));
         let (names, reasons): (Vec<_>, Vec<_>) = silent.chain(unknown).unzip();
@@ -243,11 +254,11 @@ impl Recovery {
                     self.hosts.insert(host.name.to_owned(), plan);
                     work
                 }
-                None if host.is_control_plane => "keeps its files".to_owned(),
-                None if host.is_intact() => "keeps its files and its running pods".to_owned(),
+                None if host.is_control_plane => "the files stay".to_owned(),
+                None if host.is_intact() => "the files and the running pods stay".to_owned(),
                 None => {
                     self.lost_workers.push(host.name.to_owned());
-                    "is not in the backup, and has to join the cluster again".to_owned()
+                    "not in the backup, so a new join is necessary".to_owned()
                 }
             };
             by_work.entry(work).or_default().push(host.name);
@@ -256,15 +267,15 @@ impl Recovery {
             !world.is_gone(host) && matches!(world.surveys.get(*host), Some(Err(_)))
         };
         for host in world.roles.workers.iter().filter(is_silent) {
-            by_work.entry("does not answer".to_owned()).or_default().push(host);
+            by_work.entry("no answer".to_owned()).or_default().push(host);
         }
         for name in &world.gone {
-            let work = "is gone: its Node is deleted, and it must never start again with its data";
+            let work = "gone, and must never start again; the Node is deleted";
             by_work.entry(work.to_owned()).or_default().push(name);
         }
 
         self.lines
-            .extend(by_work.into_iter().map(|(work, hosts)| format!("{}: {work}.", few(hosts))));
+            .extend(by_work.into_iter().map(|(work, hosts)| format!("On {}: {work}.", few(hosts))));
         self.lines.push(format!(
             "The control plane is stopped and restored on {}. Data that are replaced are kept aside, and certificates that have \
              expired are renewed.",

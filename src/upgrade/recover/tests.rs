@@ -29,7 +29,10 @@ fn profile(host: &str, version: &str) -> Profile {
     }
     Profile {
         images: [("kube-apiserver".to_owned(), format!("kube-apiserver:v{version}"))].into(),
-        member: Some(LocalMember { name: host.to_owned(), ..LocalMember::default() }),
+        member: Some(LocalMember {
+            peer_url: format!("https://{host}.lab:2380"),
+            ..LocalMember::default()
+        }),
         keys: [KEY.to_owned()].into(),
         ..worker
     }
@@ -38,7 +41,7 @@ fn profile(host: &str, version: &str) -> Profile {
 fn data(revision: i64) -> Contents {
     Contents {
         revision,
-        members: HOSTS[..3].iter().map(|host| (*host).to_owned()).collect(),
+        members: HOSTS[..3].iter().map(|host| format!("https://{host}.lab:2380")).collect(),
         keys: [KEY.to_owned()].into(),
         uid: Some("uid".to_owned()),
         authority: authority("own"),
@@ -121,7 +124,7 @@ fn lost_hosts_get_their_versions_and_a_working_worker_is_left_alone() {
 
     assert_eq!((restored(&plan), plan.source.as_deref()), (vec!["cp1", "cp2", "cp3"], None));
     assert!(plan.lines[0].ends_with("3 hours ago."), "{:?}", plan.lines);
-    let line = "cp1: gets kubelet 1.32.3, and kubeadm 1.33.4, and its files from the backup.";
+    let line = "On cp1: install kubelet 1.32.3; install kubeadm 1.33.4; restore the files.";
     assert!(plan.lines.iter().any(|own| own == line), "{:?}", plan.lines);
 }
 

@@ -43,7 +43,7 @@ pub(crate) struct Members {
     /// Lowest revision of the restored cluster. It follows from the time, so that it is above that of any earlier restore.
     #[serde(default)]
     lowest_revision: i64,
-    /// Members of the present cluster that are on none of the hosts. They must not start again with their data.
+    /// Peer URLs of the present members that are on none of the hosts. They must not start again with their data.
     #[serde(default)]
     left_out: BTreeSet<String>,
 }
@@ -125,6 +125,9 @@ fn plan(statuses: &[(String, Status)], options: &str) -> Result<Members, String>
     }
     let revision = members().map(|member| member.revision).max().unwrap_or(0);
     let now = Timestamp::now();
+    let is_restored = |url: &&String| {
+        statuses.iter().filter_map(|(_, status)| status.local()).any(|own| own.peer_url == **url)
+    };
     let stored = statuses.iter().flat_map(|(_, status)| &status.stored_members);
     Ok(Members {
         peers,
@@ -132,7 +135,7 @@ fn plan(statuses: &[(String, Status)], options: &str) -> Result<Members, String>
         revision,
         token: now.strftime("restored-%Y%m%dT%H%M%SZ").to_string(),
         lowest_revision: (now.as_second() * REVISIONS_PER_SECOND).max(revision + WRITABLE),
-        left_out: stored.filter(|member| !names.contains(member)).cloned().collect(),
+        left_out: stored.filter(|url| !is_restored(url)).cloned().collect(),
     })
 }
 
@@ -233,11 +236,11 @@ mod tests {
     #[test]
     fn plan_without_a_quorum_names_other_members_and_a_new_revision() {
         let (name, mut status) = host("a", None, &[]);
-        status.stored_members = ["a", "b"].map(str::to_owned).into();
+        status.stored_members = ["https://a:2380", "https://b:2380"].map(str::to_owned).into();
 
         let members = plan(&[(name, status)], "").expect("a plan");
 
-        assert_eq!(Vec::from_iter(members.left_out), ["b"]);
+        assert_eq!(Vec::from_iter(members.left_out), ["https://b:2380"]);
         assert!((1 << 47..1 << 53).contains(&members.lowest_revision));
     }
 

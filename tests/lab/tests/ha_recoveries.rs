@@ -1,7 +1,7 @@
 //! Control plane hosts of a cluster with three are lost.
 
 use crate::harness::repairs::etcd_status;
-use crate::harness::{KUBECTL, Lab, assert_has};
+use crate::harness::{KUBECTL, Lab, SERVE, assert_has, deployment};
 use crate::support::versions::old;
 
 fn assert_members(lab: &Lab, count: usize) {
@@ -20,7 +20,7 @@ fn config_maps(lab: &Lab) -> usize {
 #[test]
 fn quorum_and_then_all_members_are_recovered() {
     let lab = Lab::new(3, 1);
-    lab.start_app();
+    lab.start_service(deployment("app", 2, SERVE));
     lab.kup("backup").run();
     let (user, backup) = lab.user_with_backup();
     let recover = lab.recover(&user, &backup, "--yes");
@@ -69,6 +69,10 @@ fn members_that_return_after_a_recovery_are_found() {
     println!("{}", lab.kup("etcd replace-member cp1 --yes").run());
     assert_members(&lab, 3);
     assert_eq!(config_maps(&lab), 0);
+    lab.start_service(deployment("app", 1, SERVE));
+    lab.wait_until("the rules of a new Service", |lab| {
+        lab.service_rules("w1").contains("default/app")
+    });
     lab.kup("verify").run();
 }
 

@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::Instant;
 
 use crate::harness::furniture::{self, TRAITS};
-use crate::harness::{KUBECTL, Lab, assert_has, losses, repairs};
+use crate::harness::{KUBECTL, Lab, SERVE, assert_has, deployment, losses, repairs};
 use crate::support::released::{self, WITH_SHARED_VARIABLES};
 use crate::support::versions::{minor, new, old};
 
@@ -30,7 +30,7 @@ fn lose_and_recover(lab: &Lab) {
 #[test]
 fn furnished_cluster_comes_back_also_during_a_soak() {
     let lab = furniture::furnished(1, TRAITS);
-    lab.start_app();
+    lab.start_service(deployment("app", 2, SERVE));
     lab.kup("backup").run();
     let (user, backup) = lab.user_with_backup();
     assert_has(&lab.recover(&user, &backup, "--yes").code(2).run(), &["the cluster works"]);
@@ -58,16 +58,19 @@ fn furnished_cluster_comes_back_also_during_a_soak() {
 #[test]
 fn backup_of_a_release_is_restored_twice() {
     let lab = furniture::furnished(1, "edits");
-    lab.start_app();
+    lab.start_service(deployment("app", 2, SERVE));
     lab.play(&Lab::user().program(released::program(WITH_SHARED_VARIABLES)).arg("backup")).run();
-    let service_rules = || lab.ssh("w1", "iptables-save; iptables-legacy-save; true");
 
     lose_and_recover(&lab);
     lab.kubectl(&["expose", "deployment", "app", "--name", "lost", "--port", "81"]);
-    lab.wait_until("the rules of a new Service", |_| service_rules().contains("default/lost"));
+    lab.wait_until("the rules of a new Service", |lab| {
+        lab.service_rules("w1").contains("default/lost")
+    });
     lose_and_recover(&lab);
 
-    lab.wait_until("the end of those rules", |_| !service_rules().contains("default/lost"));
+    lab.wait_until("the end of those rules", |lab| {
+        !lab.service_rules("w1").contains("default/lost")
+    });
     assert_has(&lab.kubectl(&["get", "secret", "orders", "-o", "yaml"]), &["word: ZXhhbXBsZQ=="]);
     lab.upgrade(&Lab::user()).run();
     lab.assert_version(new());
@@ -95,7 +98,7 @@ fn expired_and_encrypted_backup_is_restored_in_spite_of_kills() {
 
     assert!(kills.len() > 3, "{kills:?}");
     assert!(!lab.kup("renew-certificates --check").run().contains("EXPIRED"));
-    lab.start_app();
+    lab.start_service(deployment("app", 2, SERVE));
     lab.assert_version(old());
     lab.kup("verify").run();
 }

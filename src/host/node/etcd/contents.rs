@@ -30,7 +30,7 @@ const CORRUPT: u64 = 2;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Contents {
     pub revision: i64,
-    /// Names of the members that have started.
+    /// Peer URLs of the members. etcd 3.5 does not store the names of those that have joined.
     pub members: BTreeSet<String>,
     /// Keys with which objects are encrypted, each as `PROVIDER:NAME`.
     pub keys: BTreeSet<String>,
@@ -62,20 +62,20 @@ impl Contents {
     }
 }
 
-/// Returns the names of the members in a database that etcd may be writing to.
+/// Returns the peer URLs of the members in a database that etcd may be writing to.
 pub(crate) fn stored_members(path: &Path) -> BTreeSet<String> {
     let entries = bolt::live_bucket(path, "members").unwrap_or_default();
-    entries.iter().filter_map(|(_, member)| member_name(member)).collect()
+    entries.iter().filter_map(|(_, member)| peer_url(member)).collect()
 }
 
-fn member_name(member: &[u8]) -> Option<String> {
+fn peer_url(member: &[u8]) -> Option<String> {
     #[derive(Deserialize)]
     struct Member {
-        name: String,
+        #[serde(rename = "peerURLs")]
+        urls: Vec<String>,
     }
 
-    let name = serde_json::from_slice::<Member>(member).ok()?.name;
-    (!name.is_empty()).then_some(name)
+    serde_json::from_slice::<Member>(member).ok()?.urls.into_iter().next()
 }
 
 #[derive(Default)]
@@ -90,7 +90,7 @@ impl Reader {
     fn add(&mut self, bucket: &[u8], key: &[u8], value: &[u8]) {
         match bucket {
             b"key" => self.is_damaged |= self.add_revision(key, value).is_none(),
-            b"members" => self.contents.members.extend(member_name(value)),
+            b"members" => self.contents.members.extend(peer_url(value)),
             b"alarm" => {
                 let fields = fields(key).unwrap_or_default();
                 self.contents.is_corrupt |= fields.contains(&(ALARM, Field::Number(CORRUPT)));
@@ -214,6 +214,13 @@ mod tests {
 
         assert_eq!(reader.contents.uid.as_deref(), Some(uid));
         assert_eq!(reader.contents.authority.as_deref(), Some(pem));
+    }
+
+    #[test]
+    fn member_without_a_name_is_listed() {
+        let mut reader = Reader::default();
+        reader.add(b"members", b"7", br#"{"id":7,"peerURLs":["https://b:2380"],"isLearner":true}"#);
+        assert_eq!(Vec::from_iter(reader.contents.members), ["https://b:2380"]);
     }
 
     #[test]

@@ -35,6 +35,11 @@ impl Lab {
         self.play(&user.arg("recover").arg(backup).args(options))
     }
 
+    /// Returns the rules that kube-proxy has written on a host.
+    pub(crate) fn service_rules(&self, host: &str) -> String {
+        self.ssh(host, "iptables-save; iptables-legacy-save; true")
+    }
+
     /// Calls a function while a worker requests the Service `app`, and checks that each request is answered.
     pub(crate) fn while_worker_requests_app(&self, worker: &str, function: impl FnOnce()) {
         let address = self.kubectl(&["get", "service", "app", "-o", "jsonpath={.spec.clusterIP}"]);
