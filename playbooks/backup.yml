@@ -16,7 +16,9 @@
     # The precheck of an upgrade has done that.
     - when: kup.plan is none
       block:
-        - import_tasks: tasks/node-name.yml
+        - name: Read the name of the node
+          kubelet_status:
+          register: kup_kubelet
 
         - name: Check that the host is a node
           fail:

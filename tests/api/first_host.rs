@@ -16,7 +16,7 @@ const LACKS: &str = "lacks the files of cp1";
 type Expected = (i32, &'static str);
 
 /// The commands, with their results for a host that is off, wiped, and expired.
-const TABLE: [(&str, [Expected; 3]); 15] = [
+const TABLE: [(&str, [Expected; 3]); 17] = [
     ("versions", [(0, "kube-apiserver"); 3]),
     ("precheck --to NEW", [(2, REMOVE), (2, REPLACE), (2, "cannot query the etcd member")]),
     (
@@ -25,6 +25,8 @@ const TABLE: [(&str, [Expected; 3]); 15] = [
     ),
     ("backup", [(4, LACKS), (2, LACKS), (0, "finished")]),
     ("backup --limit !cp1", [(0, LACKS); 3]),
+    ("rollback --check", [(4, "cp1"), (2, "cp1"), (0, "nothing")]),
+    ("plan --to NEW", [(2, "cp1"); 3]),
     ("verify", [(2, REMOVE), (2, REPLACE), (2, RENEW)]),
     ("verify --limit !cp1", [(0, "finished"); 3]),
     ("reconfigure --export", [(0, "ClusterConfiguration"); 3]),

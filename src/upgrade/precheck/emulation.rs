@@ -10,7 +10,7 @@ use kup_host::version::Version;
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let step = world.plan.step;
     let mut found = Vec::from_iter(match step {
-        Step::Whole => forgotten(world, cluster),
+        Step::Whole => forgotten(world.target, cluster, &world.plan.options),
         Step::Soak => obstacle(world, cluster).map(|reason| {
             Finding::error(Id::EmulationUnsupported, "cluster", format!("cannot upgrade to v{} in two steps: {reason}", world.target))
                 .fix("upgrade without --soak; kup-play rollback --trial tells later whether a rollback still loses nothing")
@@ -52,8 +52,7 @@ fn emulated(cluster: &Cluster) -> Option<(Version, String)> {
 }
 
 /// Reports an emulation that the upgrade would keep.
-fn forgotten(world: &World, cluster: &Cluster) -> Option<Finding> {
-    let target = world.target;
+fn forgotten(target: Version, cluster: &Cluster, options: &str) -> Option<Finding> {
     let (version, text) = emulated(cluster)?;
     let is_newer = target.minor > version.minor;
     let result = if is_newer {
@@ -65,7 +64,7 @@ fn forgotten(world: &World, cluster: &Cluster) -> Option<Finding> {
     Some(
         finding
             .error_if(is_newer)
-            .fix(format!("end the emulation first: {}", world.plan.command("upgrade --finish"))),
+            .fix(format!("end the emulation first: kup-play upgrade --finish{options}")),
     )
 }
 
@@ -162,6 +161,7 @@ mod tests {
         let finding = forgotten(
             Version::parse("1.34.1").expect("a version"),
             &Cluster { configuration, ..cluster() },
+            "",
         );
         assert!(
             finding
