@@ -6,7 +6,7 @@
   block:
     - name: Restore the package repositories
       recovery_files: &files
-        src: "{{ hostvars[kup.restored_hosts[0]].kup_backup_files }}/{{ kup_own.archive }}"
+        src: "{{ kup.opened_backup }}/{{ kup_own.archive }}"
         aside: "{{ restore_folder }}/replaced-{{ kup.recovery.stamp }}"
       args: {only_sources: true}
       when: kup_own.packages | length > 0

@@ -28,11 +28,5 @@
         kup_answer_with: recover_confirm
         kup_question: The cluster will be recovered as shown above.
 
-    # `kup.opened_backup` can later be the directory with the data of a member.
-    - name: Remember where the files of the hosts are
-      set_fact:
-        kup_backup_files: "{{ kup.opened_backup }}"
-      run_once: true
-
 - import_playbook: steps.yml
   when: not ansible_check_mode

@@ -34,7 +34,7 @@ fn of_state(call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Change>, 
     let change = match (call.module, text(call, "state")) {
         ("api_ready", _) => Change::Restored,
         ("backup_directory", _) => Change::BackupBegan(Timestamp::now().as_second()),
-        ("backup_encryption", Some("opened")) | ("recovery_snapshot", _) => {
+        ("backup_encryption", Some("opened")) => {
             Change::BackupOpened(parse::<Opened>(result)?.path)
         }
         ("certificate_plan", _) => Change::Renewal(parse(result)?),
@@ -62,6 +62,7 @@ fn of_state(call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Change>, 
         }
         ("precheck", _) => return Ok(checked(parse(result)?)),
         ("recovery_plan", _) => Change::Recovery(parse(result)?),
+        ("recovery_snapshot", _) => Change::MemberSnapshot(parse::<Opened>(result)?.path),
         ("restore_plan", _) => Change::Restore(parse(result)?),
         ("rollback_decision", _) => Change::Decided(parse::<Decided>(result)?.reasons),
         ("rollback_plan", _) => Change::Rollback(parse(result)?),

@@ -70,6 +70,8 @@ struct RunState {
     backup_suffix: String,
     /// Directory of the backup that a restore reads, which has been decrypted if necessary.
     opened_backup: Option<String>,
+    /// Directory with the snapshot that a recovery has made from the data of a member.
+    member_snapshot: Option<String>,
     /// Findings of the trial, one line each, or their number if there are none.
     trial: Option<Vec<String>>,
     /// The failures of an upgrade with `rollback_automatically`, and their consequence.
@@ -109,6 +111,7 @@ enum Change {
     Lost(BTreeSet<String>),
     BackupBegan(i64),
     BackupOpened(String),
+    MemberSnapshot(String),
     Tried(Vec<String>),
     Failed(Failure),
     Decided(Vec<String>),
@@ -142,6 +145,7 @@ impl RunState {
             backup_began: None,
             backup_suffix: format!("{:06x}", rand::random::<u32>() >> 8),
             opened_backup: None,
+            member_snapshot: None,
             trial: None,
             decision: Decision::default(),
             rollback: None,
@@ -178,6 +182,7 @@ impl RunState {
             Change::Lost(workloads) => self.lost.extend(workloads),
             Change::BackupBegan(seconds) => self.backup_began = Some(seconds),
             Change::BackupOpened(path) => self.opened_backup = Some(path),
+            Change::MemberSnapshot(path) => self.member_snapshot = Some(path),
             Change::Tried(lines) => self.trial = Some(lines),
             Change::Failed(failure) => self.decision.failures.push(failure),
             Change::Decided(reasons) => self.decision.reasons = reasons,
