@@ -27,7 +27,7 @@ impl<'a> Data<'a> {
             match survey.data.as_ref().map(|data| check(world, data)) {
                 Some(Ok(contents)) => usable.push((host, contents)),
                 Some(Err(reason)) => {
-                    lines.push(format!("The data on {host} cannot be used: {reason}."))
+                    lines.push(format!("The data on {host} cannot be used: {reason}."));
                 }
                 None => {}
             }

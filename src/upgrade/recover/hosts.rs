@@ -180,6 +180,17 @@ impl<'a> Host<'a> {
     }
 }
 
+/// Returns a sentence about a backup that an earlier release has made during a soak: it has the files from before that.
+pub(super) fn earlier_files(world: &World) -> Option<String> {
+    let backup = &world.backup;
+    let files = backup.control_planes().filter_map(|(_, saved)| saved.profile.version()).max()?;
+    let cluster = Version::parse(&backup.cluster.version).filter(|cluster| *cluster > files)?;
+    Some(format!(
+        "The backup has the files from before the upgrade to {cluster}: the control plane returns to {files}, and loses later \
+         changes of its settings."
+    ))
+}
+
 /// Refuses the files of a backup that an earlier release has made during an upgrade, if they are too old for its kubelets.
 pub(super) fn outdated_files(world: &World) -> Option<Refusal> {
     let backup = &world.backup;

@@ -241,6 +241,7 @@ impl Recovery {
             return Err(Refusal::new([reason])
                 .with_hint("install one of them again, with its former name and address"));
         }
+        plan.lines.extend(hosts::earlier_files(world).filter(|_| data.source.is_none()));
         plan.add_hosts(world, &data);
         Ok(plan)
     }

@@ -135,6 +135,16 @@ fn worker_that_was_upgraded_since_gets_the_recorded_version() {
 }
 
 #[test]
+fn files_from_before_an_upgrade_are_named_or_refused() {
+    let mut world = World::lost();
+    world.backup.cluster.version = "v1.33.4".to_owned();
+    assert!(world.plan().lines.concat().contains("the control plane returns to 1.32.3"));
+
+    world.saved("w1").packages = packages("1.33.4");
+    assert!(world.refusal().contains("too old for its kubelet 1.33.4"));
+}
+
+#[test]
 fn newer_data_are_preferred_unless_the_user_chooses_the_backup() {
     let mut world = World::lost().with_survivor("cp3", "1.32.3");
     let plan = world.plan();
@@ -182,23 +192,23 @@ fn each_obstacle_is_refused_with_its_reason() {
         ("the cluster works", |world| world.live_uid = Some("uid".to_owned())),
         ("etcd works on cp3", |world| world.survey("cp3").etcd = Some(Etcd::default())),
         ("w1 belongs to another cluster", |world| {
-            world.survey("w1").own.authority = authority("other")
+            world.survey("w1").own.authority = authority("other");
         }),
         ("the certificates of cp2 in it are of another", |world| {
-            world.saved("cp2").profile.authority = authority("other")
+            world.saved("cp2").profile.authority = authority("other");
         }),
         ("its snapshot is of another cluster", |world| {
-            world.backup.cluster.uid = "other".to_owned()
+            world.backup.cluster.uid = "other".to_owned();
         }),
         ("cp1 does not have its former address 10.0.0.1", |world| {
             world.survey("cp1").lost_addresses = ["10.0.0.1".parse().unwrap()].into();
         }),
         ("the hostname of cp1 is localhost", |world| {
-            world.survey("cp1").hostname = "localhost".to_owned()
+            world.survey("cp1").hostname = "localhost".to_owned();
         }),
         ("no container runtime runs on cp2", |world| world.survey("cp2").has_runtime = false),
         ("the etcd of cp1 is external", |world| {
-            world.survey("cp1").restored.as_mut().unwrap().member = None
+            world.survey("cp1").restored.as_mut().unwrap().member = None;
         }),
         ("the key aescbc:first, which the files of cp1 lack", |world| {
             world.survey("cp1").restored.as_mut().unwrap().keys.clear();

@@ -196,7 +196,7 @@ mod tests {
         write(&mut reader, "/registry/secrets/c", Some("k8s:enc:secretbox:v1:box:data"));
         write(&mut reader, "/registry/secrets/c", Some("k8s plain"));
 
-        assert_eq!(Vec::from_iter(reader.encrypted.into_values()), ["aescbc:new"]);
+        assert_eq!(reader.encrypted.into_values().collect::<Vec<_>>(), ["aescbc:new"]);
         assert_eq!((reader.contents.revision, reader.is_damaged), (6, false));
     }
 

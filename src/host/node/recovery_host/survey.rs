@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::module_utils::{Context, Failure, processes};
 use crate::node::archive::Archive;
-use crate::node::etcd::{self, Contents, Etcd};
+use crate::node::etcd::{self, Contents, Etcd, LocalMember};
 use crate::node::host_state::Now;
 use crate::node::kubelet;
 use crate::node::layout::Root;
@@ -49,7 +49,7 @@ impl Survey {
         let addresses = restored.iter().flat_map(|restored| &restored.addresses);
         let member =
             own.member.as_ref().or(restored.as_ref().and_then(|node| node.member.as_ref()));
-        let database = member.map(|member| member.database()).filter(|path| path.exists());
+        let database = member.map(LocalMember::database).filter(|path| path.exists());
 
         Ok(Self {
             hostname: kubelet::host_name(),

@@ -7,7 +7,7 @@ use super::table::table;
 use crate::actions::diagnosis::{Diagnosis, Fault};
 use crate::actions::{Context, Error, cluster};
 use crate::upgrade::precheck::Split;
-use kup_host::node::etcd_status::{Etcd, EtcdStatus, LocalMember, Member, Status as Answer};
+use kup_host::node::etcd_status::{Alarm, Etcd, EtcdStatus, LocalMember, Member, Status as Answer};
 
 /// The control plane nodes, each with its answer or the reason why it has none.
 #[derive(Default)]
@@ -186,7 +186,7 @@ impl Hosts {
         };
         let broken = etcd.members.iter().filter(|member| !member.name.is_empty()).filter(is_broken);
         let mut hints: Vec<_> = broken.map(|member| self.repair_of(member)).collect();
-        if etcd.alarms.iter().any(|alarm| alarm.is_no_space()) {
+        if etcd.alarms.iter().any(Alarm::is_no_space) {
             hints.push(format!("hint: free some space: kup-play etcd defragment{options}"));
         }
         hints
