@@ -109,7 +109,7 @@ fn opened_backup_is_deleted_at_any_end_of_the_run() {
         .run();
     assert!(is_clean());
 
-    let wait = "touch opened; until test -e go; do sleep 0.1; done";
+    let wait = "touch opened; until test -e go; do sleep 0.1; done; test -d {{ opened.path }}";
     let mut run = open_and(&test, wait).args("--journal").start();
     run.wait_until("the opened backup", || test.path("opened").exists());
     // Another run at the same time leaves it alone.

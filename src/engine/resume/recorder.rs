@@ -164,6 +164,10 @@ impl Recorder {
         }
         // A task that was skipped, or failed before it did anything, can be run again.
         let begun = self.running().remove(key);
+        // With these arguments, its result is valid only in this process, such as a temporary directory.
+        if begun.is_some_and(|begun| begun.completed == Repeat::InRun) && status != Status::Failed {
+            return;
+        }
         journal.put(&Record::Ended {
             at: journal::now(),
             key: key.clone(),
