@@ -1,4 +1,4 @@
-//! Formats values as Python does.
+//! Formats values and splits texts as Python does.
 
 use serde_json::Value as Json;
 
@@ -77,11 +77,33 @@ pub fn float(number: f64) -> String {
     format!("{digits}e{sign}{:02}", exponent.abs())
 }
 
+/// Splits a text like Python's `str.splitlines()`.
+pub fn lines(mut text: &str) -> impl Iterator<Item = &str> {
+    const ENDS: [char; 10] =
+        ['\n', '\r', '\x0b', '\x0c', '\x1c', '\x1d', '\x1e', '\u{85}', '\u{2028}', '\u{2029}'];
+    std::iter::from_fn(move || {
+        if text.is_empty() {
+            return None;
+        }
+        let (line, rest) = text.split_at(text.find(ENDS).unwrap_or(text.len()));
+        text = rest.strip_prefix("\r\n").or_else(|| rest.strip_prefix(ENDS)).unwrap_or(rest);
+        Some(line)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
-    use super::text;
+    use super::{lines, text};
+
+    #[test]
+    fn lines_end_where_python_ends_them() {
+        let split = |text| lines(text).collect::<Vec<_>>();
+        assert_eq!(split("a\rb\r\n\nc\x0cd\u{2028}e\r"), ["a", "b", "", "c", "d", "e"]);
+        assert_eq!(split("a\r\r\nb"), ["a", "", "b"]);
+        assert!(split("").is_empty());
+    }
 
     #[test]
     fn text_formats_lists_like_python() {

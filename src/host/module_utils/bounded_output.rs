@@ -3,6 +3,8 @@
 
 use serde_json::{Value as Json, json};
 
+use crate::python_text;
+
 /// Bytes kept from the start and from the end of an output stream.
 const KEPT: usize = 4 * 1024 * 1024;
 /// Lines listed from the start and from the end of an output. Each takes memory of its own, many
@@ -55,16 +57,16 @@ impl Bounded {
 /// Splits an output into lines, for `stdout_lines` and the like. If there are too many, returns the
 /// first and the last ones with a note about the omitted lines.
 pub fn lines(text: &str) -> Json {
-    let count = text.lines().count();
+    let count = python_text::lines(text).count();
     let Some(left_out) = count.checked_sub(2 * LISTED).filter(|count| *count > 0) else {
-        return text.lines().collect();
+        return python_text::lines(text).collect();
     };
     let note = format!(
         "[... {left_out} lines omitted: only the first and last {LISTED} of an output are listed \
          ...]"
     );
-    let head = text.lines().take(LISTED).map(Json::from);
-    let tail = text.lines().skip(LISTED + left_out).map(Json::from);
+    let head = python_text::lines(text).take(LISTED).map(Json::from);
+    let tail = python_text::lines(text).skip(LISTED + left_out).map(Json::from);
     head.chain([json!(note)]).chain(tail).collect()
 }
 
