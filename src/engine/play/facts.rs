@@ -25,18 +25,14 @@ async fn run_module(batch: &mut Batch<'_>) -> Result<(), Stop> {
     let (services, play) = (&batch.run.services, batch.play);
     let hosts = batch.hosts.active();
     let task = gather_task(play, services.settings.is_lenient());
-    let gathering = match &play.gather_facts {
-        Some(_) => None,
-        None => Some(services.settings.gathering),
-    };
-    let hosts = match gathering {
-        Some(Gathering::Explicit) => return Ok(()),
-        // Known facts are not gathered again.
-        Some(Gathering::Smart) => {
+    let hosts = match services.settings.gathering {
+        Gathering::Explicit if play.gather_facts.is_none() => return Ok(()),
+        // Known facts are not gathered again, even if the play has the keyword.
+        Gathering::Smart => {
             let unknown = |host: &String| !services.manager.facts(host).contains_key(GATHERED);
             hosts.into_iter().filter(unknown).collect()
         }
-        Some(Gathering::Implicit) | None => hosts,
+        Gathering::Explicit | Gathering::Implicit => hosts,
     };
     let Some(first) = hosts.first() else {
         return Ok(());
