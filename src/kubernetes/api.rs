@@ -303,10 +303,19 @@ impl Api {
 
     /// Deletes an object; returns false if it does not exist.
     pub async fn delete(&self, path: &ObjectPath, options: &Json) -> Result<bool, ApiError> {
+        Ok(self.delete_with_answer(path, options).await?.is_some())
+    }
+
+    /// Deletes an object, and returns the answer, which is the object or a Status; None if it did not exist.
+    pub async fn delete_with_answer(
+        &self,
+        path: &ObjectPath,
+        options: &Json,
+    ) -> Result<Option<Json>, ApiError> {
         let options = Some(("application/json", options));
         match self.patiently(Method::DELETE, path.as_str(), options).await {
-            Ok(_) => Ok(true),
-            Err(error) if error.is_not_found() => Ok(false),
+            Ok(answer) => Ok(Some(answer)),
+            Err(error) if error.is_not_found() => Ok(None),
             Err(error) => Err(error),
         }
     }

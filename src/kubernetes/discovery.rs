@@ -43,9 +43,7 @@ impl Resource {
 
     /// Finds the resource of an API version and kind.
     pub async fn find(api: &Api, api_version: &str, kind: &str) -> Result<Self, ApiError> {
-        Self::find_opt(api, api_version, kind).await?.ok_or_else(|| {
-            ApiError::Other(format!("the cluster does not serve {kind} in {api_version}"))
-        })
+        Self::find_opt(api, api_version, kind).await?.ok_or_else(|| not_served(api_version, kind))
     }
 
     /// Finds a resource; returns None if the cluster does not serve the kind in this version.
@@ -58,6 +56,31 @@ impl Resource {
             return Ok(None);
         };
         Ok(resources_in(&list, api_version).into_iter().find(|one| one.is_called(kind)))
+    }
+
+    /// Finds a resource as kubernetes.core does: also by a short name, and for a version without a
+    /// group, such as `v1`, in the only group that has it in this version.
+    pub async fn search(
+        api: &Api,
+        api_version: &str,
+        kind: &str,
+    ) -> Result<Option<Self>, ApiError> {
+        let list = api.get_opt(&ApiPath::from_version(api_version)?).await?;
+        let exact = list.and_then(|list| called(&list, api_version, kind));
+        if exact.is_some() || api_version.contains('/') {
+            return Ok(exact);
+        }
+
+        let mut names = group_versions(&api.get(&ApiPath::fixed("/apis")).await?);
+        names.retain(|name| name.split_once('/').is_some_and(|(_, own)| own == api_version));
+        let lists = read_versions(api, names).await?;
+        let mut found = lists.iter().filter_map(|(version, list)| called(list, version, kind));
+        Ok(found.next().filter(|_| found.next().is_none()))
+    }
+
+    /// Finds a resource like [`Self::search`], and fails without one.
+    pub async fn require(api: &Api, api_version: &str, kind: &str) -> Result<Self, ApiError> {
+        Self::search(api, api_version, kind).await?.ok_or_else(|| not_served(api_version, kind))
     }
 
     /// Returns whether this is its kind or its plural name, in any case.
@@ -117,6 +140,10 @@ impl Resource {
     }
 }
 
+fn not_served(api_version: &str, kind: &str) -> ApiError {
+    ApiError::Other(format!("the cluster does not serve {kind} in {api_version}"))
+}
+
 /// Returns every resource of every group, in the group's preferred version or else in the first
 /// version that serves it.
 pub async fn all(api: &Api) -> Result<Vec<Resource>, ApiError> {
@@ -135,6 +162,10 @@ pub async fn versions(api: &Api) -> Result<Vec<(String, Json)>, ApiError> {
     let groups = api.get(&ApiPath::fixed("/apis")).await?;
     let mut names = vec!["v1".to_owned()];
     names.extend(group_versions(&groups));
+    read_versions(api, names).await
+}
+
+async fn read_versions(api: &Api, names: Vec<String>) -> Result<Vec<(String, Json)>, ApiError> {
     let found: Vec<Option<(String, Json)>> = stream::iter(names)
         .map(|name| async move { Ok(read_version(api, &name).await?.map(|list| (name, list))) })
         .buffered(CONCURRENCY)
@@ -265,6 +296,16 @@ pub async fn has_version(api: &Api, api_version: &str) -> Result<bool, ApiError>
 pub(super) fn resources_in(list: &Json, api_version: &str) -> Vec<Resource> {
     let resources = list.get("resources").and_then(Json::as_array).into_iter().flatten();
     resources.filter_map(|resource| read(resource, api_version)).collect()
+}
+
+/// Returns the resource of a list that has this kind or plural name, or else this short name.
+fn called(list: &Json, api_version: &str, name: &str) -> Option<Resource> {
+    resources_in(list, api_version).into_iter().find(|one| one.is_called(name)).or_else(|| {
+        let has_name = |resource: &&Json| {
+            resource["shortNames"].as_array().is_some_and(|names| names.iter().any(|it| it == name))
+        };
+        read(list["resources"].as_array()?.iter().find(has_name)?, api_version)
+    })
 }
 
 fn read(resource: &Json, api_version: &str) -> Option<Resource> {

@@ -52,6 +52,14 @@ fn info_modules_read_apis_and_wait_for_objects() {
 }
 
 #[test]
+fn kinds_are_found_without_api_version_and_deletions_return_the_answer() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("web").with_service());
+
+    cluster.play("cp1", include_str!("modules/kinds.yml")).run();
+}
+
+#[test]
 fn rollout_waits_undoes_pauses_and_resumes() {
     let cluster = Cluster::start();
     cluster.deploy(App::new("web").replicas(3).with_service().min_available(2));

@@ -71,14 +71,14 @@ impl Action for K8sInfo {
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
         // The object may be the API server's own pod.
-        let resource = match Resource::find_opt(&api, &self.api_version, &self.kind).await? {
+        let resource = match Resource::search(&api, &self.api_version, &self.kind).await? {
             Some(resource) => resource,
             // Playbooks use this to find out whether the cluster has a kind.
             None if !self.wait.0 => {
                 let nothing = Outcome::default().with("api_found", false);
                 return Ok(nothing.with("resources", json!([])));
             }
-            None => Resource::find(&api, &self.api_version, &self.kind).await?,
+            None => Resource::require(&api, &self.api_version, &self.kind).await?,
         };
         let objects = if self.wait.0 {
             let waiting = Waiting::new(self.wait_timeout, self.wait_sleep)

@@ -213,6 +213,7 @@ impl K8s {
         let namespace = object.pointer("/metadata/namespace").and_then(Json::as_str);
         let (version, kind, name) = (text("/apiVersion"), text("/kind"), text("/metadata/name"));
         let target = Target::find(api, version, kind, namespace, name).await?;
+        let object = &target.resource.with_kind(object.clone());
         let before = api.get_opt(&target.path).await?;
         let mut done = match (self.state, &before) {
             (State::Absent, _) => self.delete(&target, before.is_some(), context.check).await?,
@@ -239,14 +240,16 @@ impl K8s {
     }
 
     async fn delete(&self, target: &Target<'_>, is_there: bool, dry: bool) -> Result<Done, Error> {
+        let mut answer = None;
         if is_there && !dry {
             let mut options = json!({"propagationPolicy": "Background"});
             for (key, value) in self.delete_options.iter().flatten() {
                 options[key] = value.clone();
             }
-            target.api.delete(&target.path, &options).await?;
+            answer = target.api.delete_with_answer(&target.path, &options).await?;
         }
-        Ok(Done { changed: is_there, method: DELETE, result: json!({}), ..Done::default() })
+        let result = answer.unwrap_or_else(|| json!({}));
+        Ok(Done { changed: is_there, method: DELETE, result, ..Done::default() })
     }
 
     /// Creates or changes the object.
@@ -311,7 +314,7 @@ async fn wait_for_object(
     let waited = match done.method {
         DELETE => {
             let gone = waiting.absent(target.api, &selection, &target.what()).await;
-            gone.map(|()| json!({}))
+            gone.map(|()| done.result.clone())
         }
         _ => {
             let found = waiting.present(target.api, &selection, &target.what()).await;
@@ -352,7 +355,7 @@ impl<'a> Target<'a> {
         namespace: Option<&'a str>,
         name: &'a str,
     ) -> Result<Self, ApiError> {
-        let resource = Resource::find(api, api_version, kind).await?;
+        let resource = Resource::require(api, api_version, kind).await?;
         let namespace = namespace.unwrap_or("default");
         let path = resource.object(Some(namespace), name)?;
         Ok(Self { api, resource, namespace, name, path })

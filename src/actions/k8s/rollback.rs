@@ -51,7 +51,7 @@ impl Action for K8sRollback {
             return Err(Error::failed(msg));
         }
         let api = cluster::api(context).await?;
-        let resource = Resource::find(&api, &self.api_version, &self.kind).await?;
+        let resource = Resource::require(&api, &self.api_version, &self.kind).await?;
         let namespace = self.namespace.as_deref().unwrap_or("default");
         let (labels, fields) = (self.label_selectors.all(), self.field_selectors.all());
         let mut selection = Selection::new(resource.clone(), Some(namespace), labels, fields)?;
