@@ -4,6 +4,7 @@
 
 mod budgets;
 mod cluster;
+mod conditions;
 mod cordons;
 mod databases;
 mod docs;

@@ -34,6 +34,16 @@ impl Templar {
         }
     }
 
+    /// Returns the variables that a bare expression reads, sorted; none if it is invalid.
+    pub fn variables_of(&self, expression: &str) -> Vec<String> {
+        let rewritten = self.rewrite(expression.trim(), Mode::Expression, false);
+        let compiled = self.environment().compile_expression(&rewritten.text);
+        let names = compiled.iter().flat_map(|it| it.undeclared_variables(false));
+        let mut names: Vec<_> = names.filter(|name| !self.is_global(name)).collect();
+        names.sort();
+        names
+    }
+
     fn check_text(&self, text: &str, span: &Span, mode: Mode) -> Result<(), source::Error> {
         let rewritten = self.rewrite(text, mode, mode == Mode::Template);
         if let Some(offset) = rewritten.too_deep {

@@ -53,7 +53,7 @@ impl Data {
         for condition in conditions {
             match self.evaluator.judge(condition).await {
                 Ok(verdicts) => {
-                    let verdicts = verdicts.iter().filter(|it| !self.tolerated.has(&it.object));
+                    let verdicts = verdicts.iter().filter(|it| !self.tolerated.names(&it.object));
                     reasons.extend(
                         verdicts.filter_map(|it| self.statuses.reason(it, "wait_for_objects", 0)),
                     );

@@ -13,7 +13,7 @@ use super::host_work::HostsWork;
 use super::{
     Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, Ignore, LeftOut, Plan, Report, World,
 };
-use super::{PoolSetting, batches, evictions, kubeadm, pools, recreation, stateful};
+use super::{PoolSetting, batches, conditions, evictions, kubeadm, pools, recreation, stateful};
 use crate::actions::call::{on_hosts, parse_response};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
@@ -226,10 +226,7 @@ impl Action for Precheck {
         )?;
         let names = names(context, &plan);
         plan.select(&names);
-        if !self.wait_for_objects.is_empty() {
-            let api = cluster::api(context).await?;
-            stateful::check_conditions(context, &api, &self.wait_for_objects).await?;
-        }
+        let reviewed = conditions::review(context, &self.wait_for_objects).await?;
         let (hosts, (cluster, edits)) = join(
             self.hosts(context, &names, self.package(target)),
             self.cluster_for(context, &plan, target, Some((&names, &settings))),
@@ -251,8 +248,9 @@ impl Action for Precheck {
                 findings.iter().any(|known| key(known) == key(later))
             };
             let later: Vec<_> = later.iter().filter(|later| !is_known(later)).cloned().collect();
-            findings.extend(later);
-            Report::from_world(world, findings, &ignore)
+            findings.extend(later.into_iter().chain(reviewed.findings.clone()));
+            let conditions = reviewed.lines.clone();
+            Report { conditions, ..Report::from_world(world, findings, &ignore) }
         };
         let mut report = loop {
             let report = examine(&world);

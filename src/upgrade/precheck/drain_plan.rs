@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::host_work::{self, HostsWork};
 use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, batches, collect};
-use super::{PoolSetting, jobs, node_managers, pools, recreation, stateful};
+use super::{PoolSetting, conditions, jobs, node_managers, pools, recreation, stateful};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, Roles, cluster,
@@ -93,12 +93,12 @@ impl Action for DrainPlan {
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let api = cluster::api(context).await?;
         let of_play = context.nodes_in("ansible_play_hosts_all").await;
-        if !self.repair.0 {
-            stateful::check_conditions(context, &api, &self.wait_for_objects).await?;
-        }
+        let waited_for = if self.repair.0 { &[] } else { self.wait_for_objects.as_slice() };
+        let reviewed = conditions::review(context, waited_for).await?;
         let poll = Poll::from_seconds(self.settle.0, PAUSE);
         let (world, report) = loop {
-            let (world, findings) = self.examine(context, &api, &of_play).await?;
+            let (world, mut findings) = self.examine(context, &api, &of_play).await?;
+            findings.extend(reviewed.findings.clone());
             let report = Report::from_world(&world, findings, &ignore);
             if self.repair.0 || !report.may_heal() || poll.has_expired() {
                 break (world, report);
@@ -118,8 +118,8 @@ impl Action for DrainPlan {
             let line = finding.clone().error_if(false).line();
             if finding.fix.is_empty() { line } else { format!("{line}; {}", finding.fix) }
         };
-        let lines: Vec<_> =
-            report.findings.iter().map(line).chain(report.forecast.lines()).collect();
+        let lines = report.findings.iter().map(line).chain(report.forecast.lines());
+        let lines: Vec<_> = lines.chain(reviewed.lines).collect();
         let serial = world.plan.serial();
         let lost = Lost { lost: report.lost(&world) };
         let workers = world.plan.names.hosts(&world.plan.workers);

@@ -70,7 +70,13 @@ pub(crate) struct Tolerated {
 
 impl Tolerated {
     pub(crate) fn has(&self, object: &str) -> bool {
-        self.findings.iter().any(|ignore| ignore.covers(Id::DataDegraded, object))
+        self.findings.contains(&Id::DataDegraded.into()) || self.names(object)
+    }
+
+    /// Returns whether a name or a pattern selects the object; the id of the finding alone does not.
+    pub(crate) fn names(&self, object: &str) -> bool {
+        let mut with_object = self.findings.iter().filter(|ignore| ignore.object.is_some());
+        with_object.any(|ignore| ignore.covers(Id::DataDegraded, object))
             || self.objects.iter().any(|pattern| glob::matches(pattern, object))
     }
 }

@@ -8,6 +8,7 @@ pub(crate) mod boot;
 mod budgets;
 mod certificates;
 mod collect;
+mod conditions;
 pub(super) mod convert;
 mod disk;
 pub(super) mod drain_plan;

@@ -58,6 +58,9 @@ pub(crate) struct Report {
     /// Sentences about the updates of the hosts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub updates: Vec<String>,
+    /// Sentences about the conditions in `wait_for_objects`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub conditions: Vec<String>,
     /// Hosts that lack the version, and that `--limit` leaves for a later part.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub left: BTreeSet<String>,
@@ -122,6 +125,7 @@ impl Report {
             renewed_keys: Vec::new(),
             forecast: Forecast::default(),
             updates: Vec::new(),
+            conditions: Vec::new(),
             left: BTreeSet::new(),
         }
     }
@@ -204,7 +208,7 @@ impl Report {
         [self.forecast.lines(), self.remarks()].concat()
     }
 
-    /// Returns the sentences about hosts, add-ons, later parts, and a rollback that will not be possible.
+    /// Returns the sentences about hosts, conditions, add-ons, later parts, and a rollback that will not be possible.
     pub(crate) fn remarks(&self) -> Vec<String> {
         let addons = self
             .findings
@@ -213,7 +217,8 @@ impl Report {
         let addons = addons.map(|finding| format!("{}: {}.", finding.object, finding.fix));
         let left =
             (!self.left.is_empty()).then(|| format!("Left for a later part: {}.", few(&self.left)));
-        self.updates.iter().cloned().chain(addons).chain(left).chain(self.no_rollback()).collect()
+        let given = self.updates.iter().chain(&self.conditions).cloned();
+        given.chain(addons).chain(left).chain(self.no_rollback()).collect()
     }
 
     /// Returns the sentence about a rollback that will not be possible.

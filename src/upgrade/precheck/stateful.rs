@@ -6,10 +6,10 @@ use super::budgets::drained;
 use super::finding::{Finding, Id};
 use super::input::{Cluster, World};
 use super::standby;
-use crate::actions::{Context, Error};
+use crate::actions::Context;
 use crate::kubernetes::Api;
 use crate::kubernetes::catalog::Catalog;
-use crate::kubernetes::conditions::{Condition, ConditionError, Evaluator};
+use crate::kubernetes::conditions::Evaluator;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::{Answer, Operators, Question};
 use kup_host::module_utils::glob;
@@ -44,24 +44,6 @@ pub(super) async fn collect(
             cluster.found.push(finding.fix(verdict.fix));
         }
     }
-}
-
-/// Checks that the user's conditions can be evaluated, before the first node needs them.
-pub(super) async fn check_conditions(
-    context: &Context,
-    api: &Api,
-    conditions: &[Condition],
-) -> Result<(), Error> {
-    let mut evaluator = Evaluator::new(Catalog::new(api), &context.templar);
-    for condition in conditions {
-        match evaluator.judge(condition).await {
-            Ok(_) | Err(ConditionError::Api(_)) => {}
-            Err(error) => {
-                return Err(Error::failed(format!("cannot use wait_for_objects: {error}")));
-            }
-        }
-    }
-    Ok(())
 }
 
 /// Returns the collected findings, which matter only if a node is drained.

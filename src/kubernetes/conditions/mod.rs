@@ -1,5 +1,7 @@
 //! Conditions on objects of any kind, written as expressions of Jinja.
 
+mod review;
+
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, LazyLock};
 
@@ -9,6 +11,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+pub use self::review::Review;
 use super::catalog::Catalog;
 use super::path::field_is;
 use super::selector::Labels;
@@ -87,10 +90,35 @@ pub struct Verdict {
 pub enum ConditionError {
     #[error("the cluster has no kind '{0}'")]
     UnknownKind(String),
+    #[error(
+        "'{0}' is not the name of a namespace; omit it for all namespaces, or write a condition for each"
+    )]
+    Namespace(String),
     #[error("cannot evaluate '{0}': {1}")]
     Expression(String, String),
     #[error(transparent)]
     Api(#[from] ApiError),
+}
+
+/// The result of an expression.
+enum Truth {
+    True,
+    False,
+    Unknown,
+    /// It uses something that the object does not have.
+    Undefined(String),
+}
+
+impl Truth {
+    /// Conditions, labels and annotations of Kubernetes have their truth as a text, such as "False".
+    fn from_value(value: &Value) -> Self {
+        match value.as_str() {
+            Some("Unknown") => Self::Unknown,
+            Some("False" | "false") => Self::False,
+            _ if value.is_true() => Self::True,
+            _ => Self::False,
+        }
+    }
 }
 
 /// The variables of an expression.
@@ -131,6 +159,16 @@ impl Evaluator {
 
     /// Returns the results for the objects that the condition selects.
     pub async fn judge(&mut self, condition: &Condition) -> Result<Vec<Verdict>, ConditionError> {
+        let (resource, objects) = self.objects(condition).await?;
+        self.verdicts(condition, &resource, &objects).await
+    }
+
+    /// Returns the objects of a condition, before `when` has selected some.
+    async fn objects(
+        &mut self,
+        condition: &Condition,
+    ) -> Result<(Resource, Vec<Json>), ConditionError> {
+        condition.check_namespace()?;
         let Condition { kind, api_version, namespace, name, labels, .. } = condition;
         let resource = match api_version {
             Some(version) => Resource::find_opt(self.catalog.api(), version, kind).await?,
@@ -138,6 +176,16 @@ impl Evaluator {
         };
         let resource = resource.ok_or_else(|| ConditionError::UnknownKind(kind.clone()))?;
         let objects = self.list(&resource, namespace.as_deref(), name.as_deref(), labels).await?;
+        Ok((resource, objects))
+    }
+
+    async fn verdicts(
+        &mut self,
+        condition: &Condition,
+        resource: &Resource,
+        objects: &[Json],
+    ) -> Result<Vec<Verdict>, ConditionError> {
+        let Condition { namespace, name, .. } = condition;
         if objects.is_empty() {
             let missing = name.iter().filter(|_| !condition.optional).map(|name| Verdict {
                 object: resource
@@ -153,13 +201,17 @@ impl Evaluator {
         for related in condition.with.values() {
             groups.push(self.groups(related).await?);
         }
+        let unknown =
+            condition.when.as_ref().and_then(|when| self.unknown_name(condition, when, objects));
         let mut verdicts = Vec::new();
-        for object in &objects {
+        for object in objects {
             let lists = condition.with.iter().zip(&groups).map(|((variable, related), groups)| {
                 (variable.clone(), self.related_to(object, related, groups))
             });
             let scope = scope(object, lists.collect());
-            verdicts.extend(self.verdict(condition, resource.name_of(object), &scope)?);
+            if self.selects(condition, unknown.as_deref(), &scope)? {
+                verdicts.push(self.verdict(condition, resource.name_of(object), &scope)?);
+            }
         }
         Ok(verdicts)
     }
@@ -211,19 +263,37 @@ impl Evaluator {
         found.cloned().unwrap_or_default().into()
     }
 
+    /// Evaluates `when`. A missing field leaves the object out, but a name that no object has is a mistake.
+    fn selects(
+        &self,
+        condition: &Condition,
+        unknown_name: Option<&str>,
+        scope: &Arc<dyn Scope>,
+    ) -> Result<bool, ConditionError> {
+        let Some(when) = &condition.when else { return Ok(true) };
+        match (self.test(when, scope)?, unknown_name) {
+            (Truth::True | Truth::Unknown, _) => Ok(true),
+            (Truth::Undefined(_), Some(name)) => {
+                let cause = format!("{}, and a text needs quotes", review::no_field(name));
+                Err(ConditionError::Expression(when.trim().to_owned(), cause))
+            }
+            (Truth::False | Truth::Undefined(_), _) => Ok(false),
+        }
+    }
+
     fn verdict(
         &self,
         condition: &Condition,
         object: String,
         scope: &Arc<dyn Scope>,
-    ) -> Result<Option<Verdict>, ConditionError> {
-        if let Some(when) = &condition.when
-            && self.test(when, scope)?.is_err()
-        {
-            return Ok(None);
-        }
-        let unmet = match &condition.until {
-            Some(until) => self.test(until, scope)?.err(),
+    ) -> Result<Verdict, ConditionError> {
+        let unmet = match condition.until.as_deref().map(str::trim) {
+            Some(until) => match self.test(until, scope)? {
+                Truth::True => None,
+                Truth::False => Some(format!("{until} is false")),
+                Truth::Unknown => Some(format!("{until} is unknown")),
+                Truth::Undefined(cause) => Some(format!("{until} is false: {cause}")),
+            },
             None => Some(String::new()),
         };
         let fill = |text: &String| {
@@ -234,28 +304,21 @@ impl Evaluator {
         let value = |expression: &String| self.text(expression, scope);
         let reason = unmet.map(|unmet| condition.reason.as_ref().map_or(unmet, fill));
         let is_unmet = |_: &&String| reason.is_some();
-        Ok(Some(Verdict {
+        Ok(Verdict {
             object,
             fix: condition.fix.as_ref().filter(is_unmet).map(fill).unwrap_or_default(),
             progress: condition.progress.as_ref().filter(is_unmet).map(value).unwrap_or_default(),
             checked_at: condition.checked_at.as_ref().map(value),
             reason,
-        }))
+        })
     }
 
-    /// Evaluates an expression. The inner error describes why it is not true.
-    fn test(
-        &self,
-        expression: &str,
-        scope: &Arc<dyn Scope>,
-    ) -> Result<Result<(), String>, ConditionError> {
+    fn test(&self, expression: &str, scope: &Arc<dyn Scope>) -> Result<Truth, ConditionError> {
         let expression = expression.trim();
-        match self.templar.evaluate(&format!("true if ({expression}) else false"), None, scope) {
-            Ok(value) if value.is_true() => Ok(Ok(())),
-            Ok(_) => Ok(Err(format!("{expression} is false"))),
-            Err(TemplateError { undefined: true, message, .. }) => {
-                Ok(Err(format!("{expression} is false: {message}")))
-            }
+        let value_if_true = format!("({expression}) or false");
+        match self.templar.evaluate(&value_if_true, None, scope) {
+            Ok(value) => Ok(Truth::from_value(&value)),
+            Err(TemplateError { undefined: true, message, .. }) => Ok(Truth::Undefined(message)),
             Err(error) => Err(ConditionError::Expression(expression.to_owned(), error.message)),
         }
     }
