@@ -17,7 +17,7 @@ static NAMESPACES: CollectionPath = CollectionPath::fixed("/api/v1/namespaces");
 static NAMESPACE_NAME: LazyLock<Regex> =
     LazyLock::new(|| Regex::new("^[a-z0-9-]+$").expect("a valid pattern"));
 
-/// What a condition does on the cluster as it is now.
+/// The effect of a condition on the cluster as it is now.
 #[derive(Debug)]
 pub struct Review {
     /// Number of objects that it selects.

@@ -5,7 +5,7 @@ use crate::actions::{Context, Error, cluster};
 use crate::kubernetes::catalog::Catalog;
 use crate::kubernetes::conditions::{Condition, ConditionError, Evaluator, Review};
 
-/// What the plan says about the conditions.
+/// The lines and findings about the conditions, for the plan.
 #[derive(Default)]
 pub(super) struct Reviewed {
     /// A sentence for each condition.
