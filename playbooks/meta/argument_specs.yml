@@ -3,7 +3,7 @@
 # entry here; one with keys also names the module that reads it, in src/upgrade/settings/readers.rs.
 # Settings of a single procedure are in procedures/NAME/settings.yml, in the same form.
 #
-# Additions to Ansible's form: a mapping with `elements: dict` has the same `options` for each of its values, and
+# Additions to Ansible's form: the type `seconds` also takes `10m`, a mapping with `elements: dict` has the same `options` for each of its values, and
 # values of a setting with `no_log` are never shown. `placeholders` has those of a string, and whether they are required.
 # `feeds` lists the arguments of modules that get the value in the playbooks, unless a task has them. Those in
 # `feeds_when_set` get it only if the user has set it, and those in `enables_when_unset` are true if the user has not.
@@ -306,7 +306,7 @@ argument_specs:
         feeds: [precheck.pull_images]
         description: Pull missing images during the precheck, to find out before the upgrade whether that works.
       precheck_settle:
-        type: int
+        type: seconds
         default: 60
         description: Seconds to wait for nodes and pods to become healthy before the precheck fails.
       precheck_addons:
@@ -399,11 +399,11 @@ argument_specs:
           only the last. A kubelet can be three minor versions older than its control plane; kubeadm before 1.29 accepts one.
           With `rollback_automatically`, every step upgrades the kubelets.
       soak_seconds:
-        type: int
+        type: seconds
         default: 0
         description: Seconds between two batches of workers, after which the cluster has to be healthy again.
       guard_timeout:
-        type: int
+        type: seconds
         default: 300
         feeds: [upgrade_guard.timeout]
         enables_when_unset: [upgrade_guard.extend_timeout]
@@ -470,7 +470,7 @@ argument_specs:
         feeds: [upgrade_guard.prometheus_query]
         description: Query that must have no result.
       ready_timeout:
-        type: int
+        type: seconds
         default: 300
         feeds: [api_ready.timeout, kubeadm.ready_timeout, node_ready.timeout, verify_versions.timeout, node_test.timeout, cluster_test.timeout, proxy_rollout.timeout]
         feeds_when_set: [upgrade_guard.health_timeout]
@@ -512,7 +512,7 @@ argument_specs:
     short_description: Drains
     options:
       drain_timeout:
-        type: int
+        type: seconds
         default: 300
         feeds: [kubectl_drain.timeout]
         enables_when_unset: [kubectl_drain.extend_timeout]
@@ -527,12 +527,12 @@ argument_specs:
           [Start the replacement](guard.md#the-last-pod-of-a-service) of a Service's last ready pod before its eviction. The
           annotation `kup-play.dev/replace-first: "false"` switches that off for one Deployment.
       drain_replacement_timeout:
-        type: int
+        type: seconds
         default: 180
         feeds: [precheck.replacement_timeout, drain_plan.replacement_timeout, kubectl_drain.replacement_timeout]
         description: "Seconds for which the last ready pod of a Service waits for another one; 0: all pods are evicted at once, also those that cannot come back."
       drain_grace_period:
-        type: int
+        type: seconds
         default: -1
         feeds: [kubectl_drain.grace_period]
         description: "Grace period of pods in seconds; -1: that of each pod."
@@ -555,7 +555,7 @@ argument_specs:
           Action when a PodDisruptionBudget has blocked an eviction for `drain_budget_timeout` seconds: `wait` until
           `drain_timeout`, `skip` (uncordon the node and keep its kubelet), or `force` (delete the pod).
       drain_budget_timeout:
-        type: int
+        type: seconds
         default: 120
         feeds: [kubectl_drain.budget_timeout]
         description: Seconds after which `drain_budget_policy` applies.
@@ -572,13 +572,13 @@ argument_specs:
             required: true
             description: As `drain_budget_policy`.
           timeout:
-            type: int
+            type: seconds
             description: "Seconds. Default: `drain_budget_timeout`."
       drain_order:
         type: list
         elements: dict
         default: []
-        feeds: [kubectl_drain.order]
+        feeds: [precheck.drain_order, drain_plan.drain_order, kubectl_drain.order]
         description: >-
           Groups of pods that are evicted one after another, such as `[{labels: {app: web}}, {max_priority: 1000}]`. Pods in
           none of them are evicted last. Empty: all at once.
@@ -613,7 +613,7 @@ argument_specs:
             type: int
             description: Highest priority of the pods.
       drain_volume_timeout:
-        type: int
+        type: seconds
         default: 60
         feeds: [kubectl_drain.volume_timeout]
         description: >-

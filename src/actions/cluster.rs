@@ -65,7 +65,7 @@ pub(crate) async fn api(context: &Context) -> Result<Api, Error> {
     api_for(context, &context.access).await
 }
 
-pub(super) async fn api_for(context: &Context, access: &Access) -> Result<Api, Error> {
+async fn api_for(context: &Context, access: &Access) -> Result<Api, Error> {
     let api = persistent_api_for(context, access).await?;
     Ok(match context.is_retried {
         true => api.with_patience(PATIENCE_OF_ATTEMPT),
@@ -82,6 +82,9 @@ pub(crate) async fn persistent_api(context: &Context) -> Result<Api, Error> {
 /// Connects with the kubeconfig in `access`, the one in K8S_AUTH_KUBECONFIG, or else admin.conf of
 /// the first control plane node that works, through an SSH tunnel.
 pub(super) async fn persistent_api_for(context: &Context, access: &Access) -> Result<Api, Error> {
+    if let Some(api) = context.api.as_ref().filter(|_| *access == context.access) {
+        return Ok(api.clone());
+    }
     let named = named_kubeconfig(access.kubeconfig.as_deref());
     let kube_context = access.context.as_deref();
     let key = format!("{named:?} {kube_context:?}");
@@ -106,17 +109,6 @@ pub(super) async fn persistent_api_for(context: &Context, access: &Access) -> Re
 /// Returns the kubeconfig of a task or of the run, if one is set.
 pub(super) fn named_kubeconfig(kubeconfig: Option<&str>) -> Option<String> {
     kubeconfig.map(str::to_owned).or_else(|| std::env::var("K8S_AUTH_KUBECONFIG").ok())
-}
-
-/// Makes the relative path in the argument `kubeconfig` start at the working directory of a local task.
-pub(crate) fn resolve_kubeconfig(arguments: &mut Map<String, Json>, directory: &std::path::Path) {
-    if let Some(Json::String(named)) = arguments.get_mut("kubeconfig")
-        && !named.is_empty()
-        && !named.starts_with(['/', '~'])
-        && !named.starts_with(GROUP)
-    {
-        *named = directory.join(&*named).display().to_string();
-    }
 }
 
 /// Returns the path of the kubeconfig on this machine, unless the one of a control plane node is used.
@@ -155,6 +147,12 @@ pub(super) fn control_planes_of(
 pub(crate) fn control_plane_names(context: &Context) -> Vec<String> {
     let groups = CONTROL_PLANE_GROUPS.iter().map(|group| context.session.hosts.group(group));
     groups.into_iter().find(|names| !names.is_empty()).unwrap_or_default()
+}
+
+/// Returns true if a host belongs to the inventory's cluster.
+pub(super) fn is_node(context: &Context, host: &str) -> bool {
+    let groups = [control_plane_names(context), context.session.hosts.group(WORKERS)];
+    groups.iter().flatten().any(|node| node == host)
 }
 
 /// Returns the name of the inventory's group with the control plane nodes.

@@ -11,6 +11,7 @@ use super::session::Session;
 use super::{Error, Failure, Milestone, Outcome};
 use crate::events::Event;
 use crate::journal::Access;
+use crate::kubernetes::Api;
 use crate::source::Span;
 use crate::template::{Scope, Templar, Value, Variable, python_text};
 use crate::transport::{Become, ConnectionError, Contents, Endpoint, FileSource, Pending, Pool};
@@ -41,6 +42,10 @@ pub(crate) struct Context {
     pub session: Arc<Session>,
     /// Cluster that the arguments of the task select.
     pub access: Access,
+    /// Client for that cluster, if the task has one of its own.
+    pub api: Option<Api>,
+    /// True in the user's own plays, false in the built-in playbooks, their copies and hooks.
+    pub is_of_user: bool,
     /// The task's arguments as rendered, before they became JSON.
     pub rendered: Value,
     /// Position of the task in its file.
@@ -119,6 +124,8 @@ impl Context {
             rendered: Value::UNDEFINED,
             span: None,
             access: Access::default(),
+            api: None,
+            is_of_user: false,
             effects,
             milestones: Mutex::default(),
         }
@@ -128,7 +135,7 @@ impl Context {
     pub(crate) fn with_check(&self, check: bool) -> Self {
         let Self { diff, verbosity, timeout, is_retried, .. } = *self;
         let flags = Flags { check, diff, verbosity, timeout, is_retried };
-        Self::new(
+        let context = Self::new(
             self.host.clone(),
             self.task.clone(),
             flags,
@@ -138,7 +145,8 @@ impl Context {
             self.remote.clone(),
             self.search.clone(),
             self.session.clone(),
-        )
+        );
+        Self { is_of_user: self.is_of_user, ..context }
     }
 
     /// Returns the name by which people know the cluster of the inventory; empty if it has none.

@@ -7,9 +7,9 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::{
-    Action, ClusterEffect, Context, Declaration, Error, Group, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Group, Library, Locking, Outcome, Repeat,
+    cluster,
 };
-use crate::journal::Access;
 use crate::kubernetes::{CollectionPath, Query, helm};
 use crate::source;
 use kup_host::module_utils::args::{Flag, Text, TextList};
@@ -37,25 +37,17 @@ pub(super) struct HelmInfo {
     /// Accepted for compatibility: the program `helm` is not used.
     #[serde(rename = "binary_path")]
     _binary_path: Option<Text>,
-    /// Path of a kubeconfig on this machine, or `group:NAME` for the cluster whose control planes are
-    /// in this inventory group. Default: K8S_AUTH_KUBECONFIG, or admin.conf of the first control plane
-    /// node.
-    #[serde(alias = "kubeconfig_path")]
-    kubeconfig: Option<String>,
-    /// Context in the kubeconfig. Default: its current context.
-    #[serde(alias = "kube_context")]
-    context: Option<String>,
 }
 
 impl Action for HelmInfo {
     const DECLARATION: Declaration =
         Declaration::new("helm_info", Repeat::Reads, Locking::None, ClusterEffect::None)
-            .with_groups(&[Group::Helm]);
+            .with_groups(&[Group::Helm])
+            .connecting_with(Library::Helm);
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let access = Access { kubeconfig: self.kubeconfig.clone(), context: self.context.clone() };
-        let api = cluster::api_for(context, &access).await?;
+        let api = cluster::api(context).await?;
         let secrets = CollectionPath::new("v1", Some(&self.release_namespace.0), "secrets")?;
         let selector = format!("owner=helm,name={}", self.release_name.0);
         let secrets = api.list(&secrets, &Query::default().with_labels(&selector)).await?;

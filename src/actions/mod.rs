@@ -7,7 +7,7 @@ mod assemble;
 mod assert;
 pub(crate) mod call;
 pub(crate) mod cluster;
-pub(crate) mod cluster_environment;
+pub(crate) mod cluster_choice;
 mod confirm;
 mod context;
 pub(crate) mod control_planes;
@@ -57,6 +57,7 @@ use crate::journal::Interruption;
 use crate::template::TemplateError;
 use crate::transport::{ConnectionError, Contents, FileSource};
 pub(crate) use context::{Context, Effect, Flags, Remote};
+pub(crate) use kup_host::module_utils::k8s::Library;
 pub(crate) use kup_host::module_utils::{
     ClusterEffect, Declaration, Failure, Group, Locking, Milestone, Outcome, Part, Quirks,
     ReadFile, Repeat,

@@ -15,6 +15,7 @@ use super::{
 };
 use crate::journal::Access;
 use crate::playbook::Statement;
+use kup_host::module_utils::k8s::Connection;
 use kup_host::module_utils::{Module, Spec, args, coerced};
 use kup_host::modules::{self, argument_names};
 
@@ -49,9 +50,12 @@ pub(crate) const fn spec<A: Action>() -> Spec<OnController> {
         free_form: A::FREE_FORM,
         null_is_meant: true,
         secrets: &[],
-        arguments: || match A::NAMES_CLUSTER {
-            true => modules::argument_names_with::<A>(&cluster::ACCESS_ARGUMENTS),
-            false => argument_names::<A>(),
+        arguments: || match A::DECLARATION.quirks.connects_with {
+            Some(library) => modules::argument_names_with::<A>(library.arguments()),
+            None if A::NAMES_CLUSTER => {
+                modules::argument_names_with::<A>(&cluster::ACCESS_ARGUMENTS)
+            }
+            None => argument_names::<A>(),
         },
         validate: |arguments| parse::<A>(arguments).map(drop).map_err(|error| error.to_string()),
         // A task with invalid arguments fails in any case.
@@ -84,6 +88,11 @@ fn parse<A: Action>(mut arguments: Json) -> serde_json::Result<A> {
     if let Some(given) = arguments.as_object_mut().filter(|_| A::NAMES_CLUSTER) {
         cluster::access(given)?;
         given.retain(|name, _| !cluster::ACCESS_ARGUMENTS.contains(&name.as_str()));
+    }
+    if let (Some(library), Some(given)) =
+        (A::DECLARATION.quirks.connects_with, arguments.as_object_mut())
+    {
+        Connection::take(library, given)?;
     }
     serde_json::from_value(coerced::<A>(arguments))
 }

@@ -277,7 +277,7 @@ mod tests {
         let other = locked(json!({"kubeconfig": "b", "context": "c"}));
         let records = [own.clone(), other, resumed.clone(), own, resumed];
         let history = read(&records, "").expect("a history");
-        let other = Access { kubeconfig: Some("b".to_owned()), context: Some("c".to_owned()) };
+        let other = Access::new(Some("b".to_owned()), Some("c".to_owned()));
         assert_eq!(history.locked.into_iter().collect::<Vec<_>>(), [Access::default(), other]);
     }
 }

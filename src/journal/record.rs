@@ -83,7 +83,7 @@ pub struct FileHash {
     pub sha256: String,
 }
 
-/// The arguments with which a task selects its cluster. Both are empty for the cluster of the inventory.
+/// The arguments with which a task selects its cluster. All are empty for the cluster of the inventory.
 #[derive(
     Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
@@ -96,6 +96,20 @@ pub struct Access {
     /// Context in the kubeconfig. Default: its current context.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
+    /// The server, if a task has connected in a way that these arguments cannot describe.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub server: Option<String>,
+}
+
+impl Access {
+    pub fn new(kubeconfig: Option<String>, context: Option<String>) -> Self {
+        Self { kubeconfig, context, server: None }
+    }
+
+    pub fn from_server(server: String) -> Self {
+        Self { server: Some(server), ..Self::default() }
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

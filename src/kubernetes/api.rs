@@ -37,7 +37,7 @@ const TRIES_OF_REFUSED: u32 = 10;
 /// Words of rustls for a certificate that has expired. Waiting does not help, but another server may answer once more.
 const EXPIRED: [&str; 2] = ["certificate: Expired", "certificate expired"];
 /// Field manager of changes made by this program.
-const MANAGER: &str = "kup-play";
+pub const MANAGER: &str = "kup-play";
 
 /// Client for the API server of a cluster. Cheap to clone; clones share the connection.
 #[derive(Clone)]
@@ -148,6 +148,15 @@ impl Api {
     /// Creates a client that reconnects when the connection is lost.
     pub fn with_reconnect(client: kube::Client, reconnect: Box<dyn Reconnect>) -> Self {
         Self::over(client, Some(reconnect), None)
+    }
+
+    /// Creates a client like [`Self::at`] that reconnects when the connection is lost.
+    pub fn at_with_reconnect(
+        address: String,
+        client: kube::Client,
+        reconnect: Box<dyn Reconnect>,
+    ) -> Self {
+        Self::over(client, Some(reconnect), Some(address))
     }
 
     fn over(
@@ -288,6 +297,17 @@ impl Api {
     /// returns 409 Conflict.
     pub async fn create(&self, path: &CollectionPath, object: &Json) -> Result<Json, ApiError> {
         self.patiently(Method::POST, path.as_str(), Some(("application/json", object))).await
+    }
+
+    /// Creates an object like [`Self::create`], as this program's field manager.
+    pub async fn create_managed(
+        &self,
+        path: &CollectionPath,
+        object: &Json,
+        dry: bool,
+    ) -> Result<Json, ApiError> {
+        let path = change(MANAGER, dry).on(path);
+        self.patiently(Method::POST, &path, Some(("application/json", object))).await
     }
 
     /// Sends a POST request once: only the caller knows whether it is safe to retry.

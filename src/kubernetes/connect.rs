@@ -1,5 +1,6 @@
 //! Clients from kubeconfig files.
 
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -7,6 +8,7 @@ use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::{Client, Config};
 
 use super::{Api, ApiError};
+use kup_host::module_utils::http::proxies;
 use kup_language::secret::Secret;
 
 const CONNECT: Duration = Duration::from_secs(10);
@@ -20,6 +22,9 @@ pub enum Source {
     Environment { context: Option<String> },
     /// The contents of a kubeconfig.
     Contents(Secret),
+    /// The contents of a kubeconfig that has every setting: the environment adds no proxy. A tunnel leads to its
+    /// [`first_hop`].
+    Complete { kubeconfig: Secret, tunnel: Option<(String, u16)> },
     /// The contents of a kubeconfig (admin.conf of a control plane node) whose server is reached
     /// through a tunnel. The server's certificate is still verified against its own name.
     Tunnel { kubeconfig: Secret, address: (String, u16) },
@@ -32,7 +37,7 @@ pub async fn connect(source: &Source) -> Result<Api, ApiError> {
     let client = client_of(config)?;
     Ok(match source {
         // The address is that of the tunnel.
-        Source::Tunnel { .. } => Api::new(client),
+        Source::Tunnel { .. } | Source::Complete { tunnel: Some(_), .. } => Api::new(client),
         _ => Api::at(address, client),
     })
 }
@@ -79,26 +84,78 @@ async fn config(source: &Source) -> Result<Config, ApiError> {
             (Err(_), Ok(config)) if context.is_none() => return Ok(config),
             (Err(error), _) => return Err(kubeconfig_error(&error, "$KUBECONFIG")),
         },
-        Source::Contents(kubeconfig) => (parse(kubeconfig.expose(), "the kubeconfig")?, None),
+        Source::Contents(kubeconfig) | Source::Complete { kubeconfig, .. } => {
+            (parse(kubeconfig.expose(), "the kubeconfig")?, None)
+        }
         Source::Tunnel { kubeconfig, .. } => (parse(kubeconfig.expose(), "admin.conf")?, None),
     };
     if let Some(name) = &context {
         check_context(&kubeconfig, name)?;
     }
+    let own_proxy = proxy_in(&kubeconfig, context.as_deref());
     let options = KubeConfigOptions { context, ..KubeConfigOptions::default() };
     let mut config = Config::from_custom_kubeconfig(kubeconfig, &options)
         .await
         .map_err(|error| ApiError::Other(format!("cannot use the kubeconfig: {error}")))?;
-    if let Source::Tunnel { address: (host, port), .. } = source {
-        let server = host_of(&config.cluster_url).unwrap_or_default().to_owned();
-        if config.tls_server_name.is_none() {
-            config.tls_server_name = Some(server);
+
+    // The library would also send a tunnel through the proxy of the environment, and applies no_proxy to the proxy's name.
+    let (proxy, tunnel) = match source {
+        Source::Tunnel { address, .. } => (None, Some(address)),
+        Source::Complete { tunnel, .. } => (own_proxy, tunnel.as_ref()),
+        _ => (own_proxy.or_else(|| proxy_of_environment(&config.cluster_url)), None),
+    };
+    config.proxy_url = proxy.map(|proxy| parse_proxy(&proxy)).transpose()?;
+    match (tunnel, &config.proxy_url) {
+        (Some(tunnel), Some(proxy)) => config.proxy_url = Some(through(proxy, tunnel)?),
+        (Some(tunnel), None) => {
+            let server = config.cluster_url.clone();
+            config
+                .tls_server_name
+                .get_or_insert_with(|| host_of(&server).unwrap_or_default().to_owned());
+            // A gateway in front of several clusters needs the name.
+            let name = server.authority().and_then(|authority| authority.as_str().parse().ok());
+            config.headers.extend(name.map(|name| (http::header::HOST, name)));
+            config.cluster_url = through(&server, tunnel)?;
         }
-        let url = url(host, *port);
-        config.cluster_url =
-            url.parse().map_err(|error| ApiError::Other(format!("{url}: {error}")))?;
+        (None, _) => {}
     }
     Ok(config)
+}
+
+/// Returns the `proxy-url` of a context's cluster.
+fn proxy_in(kubeconfig: &Kubeconfig, context: Option<&str>) -> Option<String> {
+    let name = context.or(kubeconfig.current_context.as_deref())?;
+    let context =
+        kubeconfig.contexts.iter().find(|context| context.name == name)?.context.as_ref()?;
+    let cluster = kubeconfig.clusters.iter().find(|cluster| cluster.name == context.cluster)?;
+    cluster.cluster.as_ref()?.proxy_url.clone().filter(|url| !url.is_empty())
+}
+
+/// Returns the proxy that kubectl would use, which is none for this machine.
+fn proxy_of_environment(server: &http::Uri) -> Option<String> {
+    let host = host_of(server)?;
+    let is_local =
+        host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
+    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    proxies::from_environment(&server.to_string(), variable).filter(|_| !is_local)
+}
+
+fn parse_proxy(proxy: &str) -> Result<http::Uri, ApiError> {
+    // The URL can contain a password.
+    proxies::with_login(proxy, None)
+        .parse()
+        .map_err(|error| ApiError::Other(format!("invalid URL of the proxy: {error}")))
+}
+
+/// Returns a URL with the address of a tunnel in place of its own.
+fn through(url: &http::Uri, (host, port): &(String, u16)) -> Result<http::Uri, ApiError> {
+    let login = url.authority().and_then(|authority| authority.as_str().rsplit_once('@'));
+    let login = login.map(|(login, _)| format!("{login}@")).unwrap_or_default();
+    let host = if host.contains(':') { format!("[{host}]") } else { host.clone() };
+    let scheme = url.scheme_str().unwrap_or("https");
+    format!("{scheme}://{login}{host}:{port}{}", url.path())
+        .parse()
+        .map_err(|error| ApiError::Other(format!("cannot use the address {host}:{port}: {error}")))
 }
 
 fn client_of(mut config: Config) -> Result<Client, ApiError> {
@@ -112,30 +169,40 @@ fn client_of(mut config: Config) -> Result<Client, ApiError> {
         .map_err(|error| ApiError::Other(format!("cannot use the kubeconfig: {error}")))
 }
 
+fn url_in(kubeconfig: &Secret) -> Result<http::Uri, ApiError> {
+    let parsed = parse(kubeconfig.expose(), "admin.conf")?;
+    let server =
+        parsed.clusters.first().and_then(|cluster| cluster.cluster.as_ref()?.server.as_ref());
+    let url = server.and_then(|server| server.parse().ok());
+    url.ok_or_else(|| ApiError::Other("the kubeconfig has no valid server".to_owned()))
+}
+
 /// Returns the host and port of the API server in a kubeconfig.
 pub fn server_of(kubeconfig: &Secret) -> Result<(String, u16), ApiError> {
-    let wrong = || ApiError::Other("admin.conf does not specify a server".to_owned());
-    let parsed = parse(kubeconfig.expose(), "admin.conf")?;
-    let server = parsed
-        .clusters
-        .first()
-        .and_then(|cluster| cluster.cluster.as_ref()?.server.clone())
-        .ok_or_else(wrong)?;
-    let uri: http::Uri = server.parse().map_err(|_| wrong())?;
-    Ok((host_of(&uri).ok_or_else(wrong)?.to_owned(), uri.port_u16().unwrap_or(443)))
+    Ok(address_of(&url_in(kubeconfig)?))
+}
+
+/// Returns the host and port to which a client for a kubeconfig connects: those of its proxy, or else of its server.
+pub fn first_hop(kubeconfig: &Secret) -> Result<(String, u16), ApiError> {
+    match proxy_in(&parse(kubeconfig.expose(), "the kubeconfig")?, None) {
+        Some(proxy) => Ok(address_of(&parse_proxy(&proxy)?)),
+        None => server_of(kubeconfig),
+    }
+}
+
+fn address_of(url: &http::Uri) -> (String, u16) {
+    let default = match url.scheme_str() {
+        Some("http") => 80,
+        Some("socks5") => 1080,
+        _ => 443,
+    };
+    (host_of(url).unwrap_or_default().to_owned(), url.port_u16().unwrap_or(default))
 }
 
 /// Returns the host of a URL. Only a URL has brackets around an IPv6 address; TLS and tunnels need
 /// it without them.
 fn host_of(uri: &http::Uri) -> Option<&str> {
     Some(uri.host()?.trim_matches(['[', ']']))
-}
-
-fn url(host: &str, port: u16) -> String {
-    match host.contains(':') {
-        true => format!("https://[{host}]:{port}"),
-        false => format!("https://{host}:{port}"),
-    }
 }
 
 fn parse(text: &str, name: &str) -> Result<Kubeconfig, ApiError> {
@@ -184,8 +251,17 @@ mod tests {
         let server = |url: &str| server_of(&admin_conf(url)).expect("a server");
         assert_eq!(server("https://[fd00::1]:6443"), ("fd00::1".to_owned(), 6443));
         assert_eq!(server("https://api.example"), ("api.example".to_owned(), 443));
-        assert_eq!(url("fd00::1", 6443), "https://[fd00::1]:6443");
-        assert_eq!(url("10.0.0.1", 6443), "https://10.0.0.1:6443");
+    }
+
+    #[test]
+    fn tunnel_keeps_scheme_login_and_path() {
+        let url = |url: &str, host: &str| {
+            through(&url.parse().expect("a URL"), &(host.to_owned(), 81))
+                .expect("a URL")
+                .to_string()
+        };
+        assert_eq!(url("https://api.example/k8s/one", "fd00::1"), "https://[fd00::1]:81/k8s/one");
+        assert_eq!(url("http://ann:word@proxy:3128", "127.0.0.1"), "http://ann:word@127.0.0.1:81/");
     }
 
     #[tokio::test]

@@ -80,7 +80,11 @@ impl Resource {
 
     /// Finds a resource like [`Self::search`], and fails without one.
     pub async fn require(api: &Api, api_version: &str, kind: &str) -> Result<Self, ApiError> {
-        Self::search(api, api_version, kind).await?.ok_or_else(|| not_served(api_version, kind))
+        Self::search(api, api_version, kind).await?.ok_or_else(|| {
+            ApiError::Other(format!(
+                "Failed to find exact match for {api_version}.{kind} by [kind, name, singularName, shortNames]"
+            ))
+        })
     }
 
     /// Returns whether this is its kind or its plural name, in any case.

@@ -16,6 +16,7 @@ pub mod export;
 pub mod health;
 pub mod helm;
 pub mod kured;
+pub mod last_applied;
 pub mod leaders;
 pub mod lease;
 mod list;
@@ -32,6 +33,7 @@ pub mod ready;
 pub mod recreation;
 pub mod resources;
 pub mod restore;
+pub mod rights;
 pub mod selector;
 pub mod service;
 #[cfg(feature = "testing")]
@@ -40,8 +42,8 @@ pub mod view;
 pub mod wait;
 mod watch;
 
-pub use api::{Api, ApiError, Reconnect};
-pub use connect::{Source, client, connect, read_kubeconfig, server_of, server_url};
+pub use api::{Api, ApiError, MANAGER, Reconnect};
+pub use connect::{Source, client, connect, first_hop, read_kubeconfig, server_of, server_url};
 pub use discovery::Resource;
 pub use node::Node;
 pub use path::{ApiPath, CollectionPath, ObjectPath, Query};

@@ -86,6 +86,11 @@ impl ObjectPath {
         Self(ApiPath::fixed(path))
     }
 
+    /// Returns the path of a workload's Scale object.
+    pub fn scale(&self) -> Self {
+        Self(self.subresource("scale"))
+    }
+
     /// Returns the path of a subresource, such as `log`.
     pub fn subresource(&self, name: &'static str) -> ApiPath {
         ApiPath(format!("{}/{name}", self.as_str()).into())

@@ -19,6 +19,7 @@ pub struct Selection {
     path: CollectionPath,
     labels: Vec<String>,
     fields: Vec<String>,
+    name: Option<String>,
 }
 
 /// Limits of a wait.
@@ -48,7 +49,7 @@ impl Selection {
         fields: &[String],
     ) -> Result<Self, ApiError> {
         let path = resource.collection(namespace)?;
-        Ok(Self { resource, path, labels: labels.to_vec(), fields: fields.to_vec() })
+        Ok(Self { resource, path, labels: labels.to_vec(), fields: fields.to_vec(), name: None })
     }
 
     /// Limits the selection to the object with this name.
@@ -56,6 +57,7 @@ impl Selection {
         // An invalid name is an error here too.
         self.path.object(name)?;
         self.fields.push(field_is("metadata.name", name)?);
+        self.name = Some(name.to_owned());
         Ok(self)
     }
 
@@ -67,7 +69,17 @@ impl Selection {
 
     /// Reads the objects, and the `resourceVersion` of the list.
     pub async fn read(&self, api: &Api) -> Result<(Vec<Json>, String), ApiError> {
-        let (mut objects, version) = api.list_at(&self.path, &self.query()).await?;
+        let only_name =
+            self.name.as_ref().filter(|_| self.labels.is_empty() && self.fields.len() == 1);
+        let (mut objects, version) = match (api.list_at(&self.path, &self.query()).await, only_name)
+        {
+            // An account that can read an object may not be allowed to list it.
+            (Err(error), Some(name)) if error.code() == Some(403) => {
+                let path = self.path.object(name)?;
+                (api.get_opt(&path).await?.into_iter().collect(), String::new())
+            }
+            (listed, _) => listed?,
+        };
         // Objects in a list have no apiVersion and kind.
         for object in objects.iter_mut().filter_map(Json::as_object_mut) {
             object.insert("apiVersion".to_owned(), self.resource.api_version.clone().into());

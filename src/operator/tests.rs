@@ -616,7 +616,7 @@ fn mistakes_are_found_when_an_object_is_accepted() {
         (json!({"batches": [1, -1]}), size),
         (json!({"batches": 0}), "spec.batches: "),
         (
-            json!({"variables": {"drain_timeout": "10m"}}),
+            json!({"variables": {"drain_timeout": "soon"}}),
             "'drain_timeout': expected a whole number",
         ),
         (json!({"ssh": {"secret": "a/b"}}), "spec.ssh.secret 'a/b': expected the name of a Secret"),

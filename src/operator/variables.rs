@@ -76,9 +76,9 @@ mod tests {
         let good = json!({"drain_timeout": "600", "drain_force": "yes", "soak_seconds": 5,
             "ready_timeout": "{{ 2 * 300 }}", "worker_serial": 1});
         assert_eq!(checked(good, None), Ok(Vec::new()));
-        let expected =
-            "spec.variables: cannot use 'drain_timeout': expected a whole number, not '10m'";
-        assert_eq!(checked(json!({"drain_timeout": "10m"}), None), Err(expected.to_owned()));
+        let expected = "spec.variables: cannot use 'drain_timeout': expected a whole number of seconds, \
+                        or a duration such as 10m or 1h30m, not 'soon'";
+        assert_eq!(checked(json!({"drain_timeout": "soon"}), None), Err(expected.to_owned()));
         let window = json!({"maintenance_window": {"start": "22:00", "end": "04:00", "tz": "UTC"}});
         let error = checked(window, None).expect_err("an error");
         assert!(error.ends_with("unknown key 'tz'; did you mean 'timezone'?"), "{error}");

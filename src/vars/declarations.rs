@@ -55,6 +55,8 @@ pub enum Kind {
     Str,
     Path,
     Int,
+    /// A whole number of seconds, which can also be written as `10m` or `1h30m`.
+    Seconds,
     Bool,
     List,
     Dict,

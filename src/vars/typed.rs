@@ -2,6 +2,8 @@
 
 use std::sync::{Arc, LazyLock};
 
+use jiff::SignedDuration;
+
 use super::declarations::{Argument, Declarations, Kind, plain};
 use crate::source::{self, Error, Node, SourceFile, Span, Yaml, suggest};
 use crate::template::{self, Variable};
@@ -19,6 +21,8 @@ const SYNONYMS: [(&str, &str); 9] = [
     ("until", "end"),
     ("cmd", "command"),
 ];
+
+const SECONDS: &str = "a whole number of seconds, or a duration such as 10m or 1h30m";
 
 /// Position of values that are not from a file.
 static NOWHERE: LazyLock<Span> =
@@ -105,16 +109,20 @@ impl Value<'_> {
                 self.check_choice(&text, node)?;
                 changed(Yaml::Unsafe(text))
             }
-            (Kind::Int, Yaml::Int(_)) | (Kind::Bool, Yaml::Bool(_)) => Ok(None),
-            (Kind::Int | Kind::Bool, value) if is_empty(value) => {
+            (Kind::Int | Kind::Seconds, Yaml::Int(_)) | (Kind::Bool, Yaml::Bool(_)) => Ok(None),
+            (Kind::Int | Kind::Seconds | Kind::Bool, value) if is_empty(value) => {
                 Ok(Some(Node::from_json(&self.argument.default, &node.span)))
             }
-            (Kind::Int, Yaml::Float(number)) if number.fract() == 0.0 => {
+            (Kind::Int | Kind::Seconds, Yaml::Float(number)) if number.fract() == 0.0 => {
                 changed(Yaml::Int(*number as i64))
             }
             (Kind::Int, Yaml::Str(text) | Yaml::Unsafe(text)) => match text.trim().parse() {
                 Ok(number) => changed(Yaml::Int(number)),
                 Err(_) => Err(self.wrong("a whole number", node)),
+            },
+            (Kind::Seconds, Yaml::Str(text) | Yaml::Unsafe(text)) => match seconds(text.trim()) {
+                Some(number) => changed(Yaml::Int(number)),
+                None => Err(self.wrong(SECONDS, node)),
             },
             (Kind::Bool, Yaml::Int(number @ (0 | 1))) => changed(Yaml::Bool(*number == 1)),
             (Kind::Bool, Yaml::Str(text) | Yaml::Unsafe(text)) => match boolean::parse(text) {
@@ -148,6 +156,7 @@ impl Value<'_> {
                 changed(Yaml::Seq(items))
             }
             (Kind::Int, _) => Err(self.wrong("a whole number", node)),
+            (Kind::Seconds, _) => Err(self.wrong(SECONDS, node)),
             (Kind::Bool, _) => Err(self.wrong("true or false", node)),
             (Kind::Str | Kind::Path, _) => Err(self.wrong("a string", node)),
             (Kind::List | Kind::Dict, _) => Err(self.wrong(expected(kind), node)),
@@ -175,14 +184,14 @@ impl Value<'_> {
         if !self.argument.is_dict_of_dicts() {
             return self.options(entries, node);
         }
-        for (key, value) in entries {
+        let values = entries.iter().map(|(key, value)| {
             let name = format!("{}.{}", self.name, key.as_str().unwrap_or_default());
             match &value.value {
-                Yaml::Map(entries) => Value { name: &name, ..self }.options(entries, value)?,
-                _ => Value { name: &name, ..self }.convert(Kind::Dict, value)?,
-            };
-        }
-        Ok(None)
+                Yaml::Map(entries) => Value { name: &name, ..self }.options(entries, value),
+                _ => Value { name: &name, ..self }.convert(Kind::Dict, value).map(|_| None),
+            }
+        });
+        Ok(with_values(values.collect::<Result<_, _>>()?, entries, node))
     }
 
     /// Converts the values of a mapping with any keys, such as labels.
@@ -287,6 +296,14 @@ impl Value<'_> {
     }
 }
 
+/// Parses a number, or a duration with the units `h`, `m` and `s`.
+fn seconds(text: &str) -> Option<i64> {
+    // The library also reads `10M`, which is a month to some people.
+    let duration = || text.parse::<SignedDuration>().ok().filter(|_| text == text.to_lowercase());
+    let is_whole = |time: &SignedDuration| time.subsec_nanos() == 0 && !time.is_negative();
+    text.parse().ok().or_else(|| duration().filter(is_whole).map(|time| time.as_secs()))
+}
+
 fn expected(kind: Kind) -> &'static str {
     if kind == Kind::List { "a list" } else { "a mapping" }
 }
@@ -343,6 +360,14 @@ mod tests {
         for (name, text, expected) in [
             ("drain_timeout", "'300'", json!(300)),
             ("drain_timeout", "", json!(300)),
+            ("drain_timeout", "10m", json!(600)),
+            ("soak_seconds", "1h30m", json!(5400)),
+            ("drain_grace_period", "'-1'", json!(-1)),
+            (
+                "drain_budget_policies",
+                "{a: {policy: skip, timeout: 90s}}",
+                json!({"a": {"policy": "skip", "timeout": 90}}),
+            ),
             ("worker_serial", "", json!([1, "25%"])),
             ("drain_force", "'no'", json!(false)),
             ("rollback_may_restore", "'false'", json!(false)),
@@ -360,7 +385,7 @@ mod tests {
             (
                 "drain_budget_policies",
                 "{batch: {policy: force, timeout: '60'}}",
-                json!({"batch": {"policy": "force", "timeout": "60"}}),
+                json!({"batch": {"policy": "force", "timeout": 60}}),
             ),
         ] {
             assert_eq!(converted(name, text), Ok(expected), "{name}: {text}");
@@ -370,7 +395,10 @@ mod tests {
     #[test]
     fn wrong_values_are_named_with_their_place() {
         for (name, text, expected) in [
-            ("drain_timeout", "soon", "expected a whole number, not 'soon'\n  --> x.yml:1:1"),
+            ("drain_timeout", "soon", "such as 10m or 1h30m, not 'soon'\n  --> x.yml:1:1"),
+            ("drain_timeout", "500ms", "not '500ms'"),
+            ("drain_timeout", "1M", "not '1M'"),
+            ("backups_keep", "10m", "expected a whole number, not '10m'"),
             ("drain_force", "maybe", "expected true or false, not 'maybe'"),
             ("drain_budget_policy", "kill", "expected wait, skip, force, not 'kill'"),
             ("app_checks", "{tcp: x}", "expected a list, not a mapping"),

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{Cluster, Kind};
+use crate::cluster::{App, Cluster, Kind};
 use crate::precheck::precheck;
 use crate::support::test::Test;
 
@@ -70,6 +70,34 @@ fn plan_counts_objects_and_warns_about_doubtful_conditions() {
     let [namespace, variable] = doubts[..] else { panic!("{doubts:?}") };
     assert_eq!(namespace["evidence"], "the cluster has no namespace 'defualt'");
     assert_eq!(variable["object"], "wait_for_objects[3]");
+}
+
+#[test]
+fn plan_counts_the_pods_of_groups_and_warns_about_unknown_names() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("web").replicas(2));
+    let settings = json!({
+        "drain_wait_for": [{"namespace": "bacth"}],
+        "drain_order": [{"labels": {"app": "web"}}],
+        "drain_budget_policies": {"default/wbe": {"policy": "skip", "timeout": "5m"}},
+    });
+
+    let report = precheck(&cluster).args("--format json -e").arg(settings.to_string()).run().json();
+
+    let expected = [
+        "The group drain_wait_for[0] selects no pod now.",
+        "The group drain_order[0] selects 2 pods.",
+    ];
+    assert_eq!(report["conditions"], json!(expected));
+    let findings = report["findings"].as_array().expect("no findings").iter();
+    let doubts = findings.filter(|finding| finding["id"] == "condition-doubtful");
+    let expected = [
+        "the cluster has no PodDisruptionBudget default/wbe",
+        "the cluster has no namespace 'bacth'",
+    ];
+    let mut doubts: Vec<_> = doubts.filter_map(|finding| finding["evidence"].as_str()).collect();
+    doubts.sort_unstable();
+    assert_eq!(doubts, expected);
 }
 
 #[test]

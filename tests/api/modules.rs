@@ -68,6 +68,33 @@ fn rollout_waits_undoes_pauses_and_resumes() {
 }
 
 #[test]
+fn restricted_accounts_need_the_verbs_of_kubernetes_core() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("web").replicas(2));
+
+    let output = cluster.play("cp1", include_str!("modules/accounts.yml")).run();
+
+    output.assert_message("k8s_drain works without the cluster lock");
+    cluster.assert_restored();
+}
+
+#[test]
+fn hooks_never_use_the_default_kubeconfig() {
+    let cluster = Cluster::start();
+    let stale = crate::support::apiserver::Apiserver::start();
+    let user = cluster.user().file("../home/.kube/config", stale.kubeconfig());
+    let task = "- k8s: {kind: ConfigMap, namespace: default, name: note, validate_certs: false}";
+
+    // For the user's own plays, the empty variable would hide that of the process.
+    user.maintenance(&format!("{task}\n  environment: {{K8S_AUTH_KUBECONFIG: ''}}\n"))
+        .args("--limit w1")
+        .run();
+
+    assert_eq!(cluster.get(Kind("v1", "ConfigMap"), "note")["kind"], "ConfigMap");
+    assert_eq!(stale.requests(), [""; 0]);
+}
+
+#[test]
 fn modules_have_the_results_of_kubernetes_core() {
     /// Results by the name of their case.
     type Results = BTreeMap<String, Json>;

@@ -86,7 +86,8 @@ fn reference_to_an_object_is_not_a_finding() {
     let test =
         Test::new().file("a.yaml", scaler).file("b.yaml", scaler.replace("NAME", "{{ .name }}"));
     let test = test.file("tsconfig.json", "{/* not YAML */ \"a\": [}");
-    test.args("deprecations").stdout("3 files, 0 objects to change\n").stderr("").run();
+    let check = test.args("deprecations").stdout("3 files, 0 objects to change\n");
+    check.stderr_contains("a.yaml:7").run();
 }
 
 #[test]
@@ -157,4 +158,79 @@ fn fix_keeps_line_ends_and_encoding() {
         let fixed = std::fs::read(test.path(&format!("{index}.yaml"))).expect("a file");
         assert_eq!(fixed, encode(&convert(text)), "{index}: {}", String::from_utf8_lossy(&fixed));
     }
+}
+
+const INGRESS: &str = "apiVersion: networking.k8s.io/v1beta1
+kind: Ingress
+metadata:
+  name: a # keep
+spec:
+  rules:
+  - http:
+      paths:
+      # api
+      - path: /a
+        backend:
+          serviceName: s
+          servicePort: 80 # of the Service
+";
+
+#[test]
+fn fix_keeps_comments_within_a_rewritten_object() {
+    let test = Test::new().file("ingress.yaml", INGRESS);
+
+    test.args("deprecations --fix .").run();
+
+    let converted = test.read("ingress.yaml");
+    for part in [
+        "  name: a # keep\n",
+        "      # api\n      - path: /a\n",
+        "# of the Service\n",
+        "number: 80",
+    ] {
+        assert!(converted.contains(part), "{converted}");
+    }
+}
+
+#[test]
+fn fix_leaves_placeholders_to_the_user() {
+    for (old, new) in [(": 80", ": ${PORT}"), ("name: a", "name: '${NAME}'")] {
+        let manifest = INGRESS.replace(old, new);
+        let test = Test::new().file("ingress.yaml", &manifest);
+
+        test.args("deprecations --fix .").code(2).stdout_contains("by hand").run();
+
+        assert_eq!(test.read("ingress.yaml"), manifest);
+    }
+}
+
+#[test]
+fn patches_for_removed_versions_are_findings() {
+    let kustomization = "patches:
+- target: {group: batch, version: v1beta1, kind: CronJob, name: report}
+- target: {group: batch, version: v1, kind: CronJob}
+- patch: |
+    apiVersion: batch/v1beta1
+    kind: CronJob
+";
+    let test = Test::new().file("kustomization.yaml", kustomization);
+
+    let output = test.args("deprecations --fix .").code(2).run();
+
+    let found: Vec<_> =
+        output.stdout.lines().filter(|line| line.contains("this patch selects")).collect();
+    assert!(found.len() == 2 && found[0].contains("kustomization.yaml:2: CronJob"), "{output}");
+}
+
+#[test]
+fn references_to_removed_versions_are_warnings() {
+    let autoscaler = "apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {name: a}
+spec:
+  scaleTargetRef: {apiVersion: extensions/v1beta1, kind: Deployment, name: a}
+";
+    let test = Test::new().file("autoscaler.yaml", autoscaler).args("deprecations .");
+
+    test.stderr_contains("autoscaler.yaml:5 refers to a Deployment in extensions/v1beta1").run();
 }

@@ -41,6 +41,7 @@ fn value_that_its_reader_refuses_is_an_error_with_its_place() {
         ("worker_max_unavailable: 0", "no worker could be drained"),
         ("containerd_version: latest", "such as 2.1.4"),
         ("prometheus_url: prometheus:9090", "begins with http://"),
+        ("drain_timeout: \"{{ 10 }}m\"", "must be a number of seconds"),
         ("rollback_case: c", "unknown variant"),
     ] {
         let test = check(variables).code(5).stderr_contains(expected);
@@ -99,5 +100,38 @@ fn time_of_a_task_is_read_as_it_is_written() {
             .code(2)
             .stdout_contains("with its colon")
             .run();
+    }
+}
+
+#[test]
+fn pattern_that_can_match_nothing_is_a_warning() {
+    for pattern in ["shop", "shop/web", "shop/Deployment/*"] {
+        let warning = format!("no object matches '{pattern}'");
+        check(&format!("health_ignore: ['{pattern}']")).stderr_contains(&warning).run();
+    }
+    check("drop_edits: [kubelet]").stderr_contains("no edit matches 'kubelet'").run();
+    let output = check("health_ignore: [shop/*, shop/deployments.apps/web, '*']").run();
+    assert!(!output.unwrapped().contains("[WARNING]"), "{output}");
+}
+
+#[test]
+fn file_for_reconfigure_is_read_before_the_run() {
+    let proxy = "apiVersion: v1\nkind: KubeProxyConfiguration\n";
+    for (text, parts) in [
+        (
+            format!("{proxy}ipvs: {{}}\nipvs: {{}}\n"),
+            ["'ipvs' is in line 3 and in line 4", "settings.yml:4"],
+        ),
+        (
+            format!("apiVersion: v1\nkind: KubeletConfiguration\n{proxy}"),
+            ["in line 1 and in line 3", "'---'"],
+        ),
+        (format!("{proxy}mode: [\n"), ["settings.yml", "ERROR!"]),
+        ("kind: InitConfiguration\n".to_owned(), ["has no settings that can change", "--export"]),
+    ] {
+        let test = Test::new().file("hosts", INVENTORY).file("settings.yml", text);
+
+        let check = test.args("reconfigure settings.yml -i hosts --syntax-check").code(5);
+        check.stderr_contains(parts[0]).stderr_contains(parts[1]).run();
     }
 }

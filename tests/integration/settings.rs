@@ -35,7 +35,7 @@ fn wrong_setting_is_an_error_before_a_host_is_contacted() {
         ("worker_canary=w3", "there is no worker 'w3'"),
         ("worker_canary=cp1", "there is no worker 'cp1'"),
         ("worker_order=rooms", "room"),
-        ("drain_timeout=soon", "expected a whole number, not 'soon'\n  --> --extra-vars:1:1"),
+        ("drain_timeout=soon", "such as 10m or 1h30m, not 'soon'\n  --> --extra-vars:1:1"),
         ("kube_version=1.x", "expected a version such as 1.34.9"),
         ("precheck_ignore=bare-podd", "unknown finding 'bare-podd'"),
         ("node_tasks=none.yml", "none.yml does not exist"),

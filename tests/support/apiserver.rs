@@ -14,6 +14,7 @@ use super::busy::{kubeconfig, read};
 use super::test::Test;
 
 const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
+const REVIEWS: &str = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
 /// Kinds of `v1`: their names in paths, and whether they are in namespaces.
 const KINDS: [(&str, &str, bool); 4] = [
     ("configmaps", "ConfigMap", true),
@@ -121,7 +122,7 @@ impl Apiserver {
         paths
     }
 
-    /// The requests since the last call.
+    /// The requests since the last call, except questions about the rights of the account.
     pub(crate) fn requests(&self) -> Vec<String> {
         std::mem::take(&mut *self.state.requests.lock().expect("not poisoned"))
     }
@@ -189,7 +190,9 @@ impl State {
         }
         let words: Vec<&str> = head[0].split(' ').collect();
         let request = format!("{} {}", words[0], words[1]);
-        self.requests.lock().expect("not poisoned").push(request);
+        if words[1] != REVIEWS {
+            self.requests.lock().expect("not poisoned").push(request);
+        }
         while self.hangs.load(Ordering::SeqCst) {
             std::thread::sleep(std::time::Duration::from_secs(1));
         }
@@ -220,6 +223,7 @@ impl State {
         let mut objects = self.objects.lock().expect("not poisoned");
         let given: Value = serde_json::from_slice(body).unwrap_or_default();
         match method {
+            "POST" if path == REVIEWS => Some(json!({"status": {"allowed": true}})),
             "POST" => {
                 let name = given["metadata"]["name"].as_str().expect("a name");
                 objects.insert(format!("{path}/{name}"), given.clone());

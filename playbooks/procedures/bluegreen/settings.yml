@@ -55,7 +55,7 @@ argument_specs:
         default: ""
         description: File of tasks that sends the traffic to the cluster `active` (blue or green).
       bluegreen_watch:
-        type: int
+        type: seconds
         default: 60
         description: >-
           Seconds for which `app_checks` are repeated after the switch. If they fail, the traffic is switched back.

@@ -27,7 +27,7 @@ argument_specs:
         feeds: [host_work.reboot, host_reboot.reboot]
         description: "Reboot hosts if [updates require it](../guides/maintenance.md#before-a-reboot), always, or never."
       maintenance_reboot_timeout:
-        type: int
+        type: seconds
         default: 600
         feeds: [host_reboot.timeout]
         description: Seconds to wait for a host after its reboot.

@@ -7,7 +7,7 @@ argument_specs:
         default: ""
         description: File with the settings, as `kup-play reconfigure --export` writes it.
       reconfigure_timeout:
-        type: int
+        type: seconds
         default: 120
         description: Seconds after which a node gets its previous settings again, if a component does not work with the new ones.
       reconfigure_confirm:

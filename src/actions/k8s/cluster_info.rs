@@ -5,7 +5,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Library, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::{ApiPath, discovery};
 use kup_host::module_utils::args::Flag;
@@ -22,9 +22,9 @@ pub(crate) struct K8sClusterInfo {
 
 impl Action for K8sClusterInfo {
     const DECLARATION: Declaration =
-        Declaration::new("k8s_cluster_info", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("k8s_cluster_info", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .connecting_with(Library::Python);
     const INTERRUPTIBLE: bool = true;
-    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;

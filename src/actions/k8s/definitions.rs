@@ -7,8 +7,9 @@ use serde_json::{Value as Json, json};
 
 use super::K8s;
 use crate::actions::template::Syntax;
-use crate::actions::{Context, Error, files};
+use crate::actions::{Context, Error, cluster, files};
 use crate::source;
+use crate::transport::ConnectionKind;
 
 /// A template file with custom delimiters.
 #[derive(Deserialize)]
@@ -19,7 +20,7 @@ struct TemplateFile {
 }
 
 /// Returns the complete objects in their order.
-pub(super) fn from_arguments(arguments: &K8s, context: &Context) -> Result<Vec<Json>, Error> {
+pub(super) async fn from_arguments(arguments: &K8s, context: &Context) -> Result<Vec<Json>, Error> {
     let sources = [
         ("definition", arguments.definition.is_some()),
         ("src", arguments.src.is_some()),
@@ -32,16 +33,38 @@ pub(super) fn from_arguments(arguments: &K8s, context: &Context) -> Result<Vec<J
     }
     let objects = match (&arguments.definition, &arguments.src, &arguments.template) {
         (Some(definition), ..) => from_definition(definition)?,
-        (_, Some(src), _) => {
-            let path = files::find(context, "files", src)?;
-            let text = source::read(&path).map_err(|error| Error::failed(error.to_string()))?;
-            from_text(&text, &path)?
-        }
+        (_, Some(src), _) => from_file(src, context).await?,
         (_, _, Some(template)) => from_templates(template, context)?,
         _ => vec![json!({})],
     };
     let objects = objects.into_iter().filter(|object| !object.is_null()).flat_map(list_items);
     objects.map(|object| complete(arguments, object)).collect()
+}
+
+/// Reads a file of the task's host, or else of this machine. The built-in playbooks and their hooks read only the latter.
+async fn from_file(src: &str, context: &Context) -> Result<Vec<Json>, Error> {
+    let is_on_host =
+        context.remote.endpoint.connection != ConnectionKind::Local && context.is_of_user;
+    let on_host = match is_on_host {
+        true => Some(cluster::read_file(&context.remote, src).await),
+        false => None,
+    };
+    if let Some(Ok(Ok(text))) = &on_host {
+        return from_text(text, Path::new(src));
+    }
+
+    let path =
+        files::find(context, "files", src).or_else(|missing| match on_host.transpose()? {
+            Some(Err(reason)) => {
+                let host = &context.remote.host;
+                Err(Error::failed(format!(
+                    "cannot read {src} on {host}, or on this machine: {reason}"
+                )))
+            }
+            _ => Err(missing),
+        })?;
+    let text = source::read(&path).map_err(|error| Error::failed(error.to_string()))?;
+    from_text(&text, &path)
 }
 
 /// Parses a mapping, a YAML string, or a list of these.
@@ -79,13 +102,18 @@ fn from_templates(template: &Json, context: &Context) -> Result<Vec<Json>, Error
     from_text(&text, &path)
 }
 
-/// Returns the items of a `List`, or the object itself.
+/// Returns the items of a `List` or of a list of one kind, such as `PodList`; or else the object itself.
 fn list_items(object: Json) -> Vec<Json> {
-    let is_list = object.get("kind").and_then(Json::as_str) == Some("List");
-    match object.get("items").and_then(Json::as_array) {
-        Some(items) if is_list => items.clone(),
-        _ => vec![object],
+    let kind = object["kind"].as_str().and_then(|kind| kind.strip_suffix("List"));
+    let (Some(kind), Some(items)) = (kind, object["items"].as_array()) else { return vec![object] };
+
+    let mut items = items.clone();
+    for item in items.iter_mut().filter_map(Json::as_object_mut).filter(|_| !kind.is_empty()) {
+        item.entry("kind").or_insert(json!(kind));
+        item.entry("apiVersion")
+            .or_insert(object.get("apiVersion").cloned().unwrap_or(json!("v1")));
     }
+    items
 }
 
 /// Adds values from the arguments that the object does not set.

@@ -7,15 +7,16 @@ use serde_json::Value as Json;
 use super::kubectl_drain::{KubectlDrain, State};
 use crate::actions::selectors::Selectors;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Group, Locking, Outcome, Part, Repeat,
-    cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Group, Library, Locking, Outcome, Part,
+    Repeat, cluster,
 };
-use crate::kubernetes::node;
+use crate::events::Event;
+use crate::kubernetes::{node, rights};
 use kup_host::module_utils::args::{Flag, Number};
 
 /// Cordons, drains or uncordons a node. It waits for budgets and for the end of the pods like `kubectl_drain`, also
 /// without `wait_timeout`, and fails if it exceeds its time. If the run is interrupted, the node's scheduling state
-/// is restored.
+/// is restored. Under Ansible's names, `--check` skips it.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sDrain {
@@ -74,15 +75,26 @@ impl Action for K8sDrain {
         ClusterEffect::Cordons,
     )
     .with_groups(&[Group::K8s])
-    .with_part(Part::Drain);
+    .with_part(Part::Drain)
+    .connecting_with(Library::Python);
     const INTERRUPTIBLE: bool = true;
-    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        if context.check && context.session.is_ansible {
+            let msg = "remote module (k8s_drain) does not support check mode";
+            return Ok(Outcome::default().with("skipped", true).with("msg", msg));
+        }
+
         let api = cluster::persistent_api(context).await?;
+        let is_unlocked = !context.check && rights::is_lock_forbidden(&api).await;
+        if is_unlocked {
+            let text = "k8s_drain works without the cluster lock: its account cannot create a Lease in kube-system";
+            context.session.events.emit(Event::Warning { text: text.to_owned() });
+        }
+
         let was_cordoned = node::get(&api, &self.name).await?.is_cordoned();
         let (name, state) = (self.name.clone(), self.state);
-        let outcome = self.translated().run(context).await?;
+        let outcome = KubectlDrain { is_unlocked, ..self.translated() }.run(context).await?;
         let marked = |word: &str, already: bool| {
             format!("node {name}{} marked {word}.", if already { " already" } else { "" })
         };

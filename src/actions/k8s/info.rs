@@ -6,7 +6,8 @@ use serde_json::{Value as Json, json};
 
 use super::wait::{self, WaitCondition, Waiting};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Group, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Group, Library, Locking, Outcome, Repeat,
+    cluster,
 };
 use crate::kubernetes::wait::Selection;
 use crate::kubernetes::{Api, ApiError, Resource};
@@ -64,9 +65,9 @@ fn filled<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, 
 impl Action for K8sInfo {
     const DECLARATION: Declaration =
         Declaration::new("k8s_info", Repeat::Reads, Locking::None, ClusterEffect::None)
-            .with_groups(&[Group::K8s]);
+            .with_groups(&[Group::K8s])
+            .connecting_with(Library::Python);
     const INTERRUPTIBLE: bool = true;
-    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
@@ -75,7 +76,11 @@ impl Action for K8sInfo {
             Some(resource) => resource,
             // Playbooks use this to find out whether the cluster has a kind.
             None if !self.wait.0 => {
-                let nothing = Outcome::default().with("api_found", false);
+                let msg = format!(
+                    "Failed to find API for resource with apiVersion \"{}\" and kind \"{}\"",
+                    self.api_version, self.kind
+                );
+                let nothing = Outcome::default().with("api_found", false).with("msg", msg);
                 return Ok(nothing.with("resources", json!([])));
             }
             None => Resource::require(&api, &self.api_version, &self.kind).await?,

@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json, json};
 use super::{Done, Target, merge_result, wait_for_object};
 use crate::actions::k8s::wait::{self, WaitCondition, Waiting};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Library, Locking, Outcome, Repeat, cluster,
 };
 use kup_host::module_utils::args::{Flag, Number};
 
@@ -42,9 +42,9 @@ pub(crate) struct K8sJsonPatch {
 impl Action for K8sJsonPatch {
     const DECLARATION: Declaration =
         Declaration::new("k8s_json_patch", Repeat::Unsafe, Locking::None, ClusterEffect::Changes)
-            .harmless_with("a patch that neither adds elements to lists nor removes them");
+            .harmless_with("a patch that neither adds elements to lists nor removes them")
+            .connecting_with(Library::Python);
     const INTERRUPTIBLE: bool = true;
-    const NAMES_CLUSTER: bool = true;
 
     fn repeat(&self) -> Repeat {
         match self.patch.iter().any(moves_elements) {
@@ -58,13 +58,15 @@ impl Action for K8sJsonPatch {
         let namespace = self.namespace.as_deref();
         let target =
             Target::find(&api, &self.api_version, &self.kind, namespace, &self.name).await?;
-        let before = api.get(&target.path).await?;
+        let before =
+            api.get(&target.path).await.map_err(|error| with_status(error.code(), error.into()))?;
         let patched = match self.repeat().is_harmless() {
             true => api.clone(),
             false => api.clone().unrepeatable(),
         };
         let result = patched.patch(&target.path, "json", &json!(self.patch), context.check).await;
-        let result = result.map_err(super::change_error)?;
+        let result =
+            result.map_err(|error| with_status(error.code(), super::change_error(error)))?;
         let mut done = Done::new("", Some(&before), result);
         let mut outcome = Outcome::default();
         if context.diff && done.changed {
@@ -76,6 +78,14 @@ impl Action for K8sJsonPatch {
             wait_for_object(&target, &waiting, &mut done).await.map_err(Error::partial)?;
         }
         Ok(merge_result(outcome, done.into_result()))
+    }
+}
+
+/// Adds the HTTP status to a failure.
+fn with_status(status: Option<u16>, error: Error) -> Error {
+    match (error, status) {
+        (Error::Failed(failure), Some(status)) => failure.with("status", status).into(),
+        (error, _) => error,
     }
 }
 

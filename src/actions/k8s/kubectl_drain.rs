@@ -43,6 +43,9 @@ pub(crate) struct KubectlDrain {
     pub(crate) name: Option<String>,
     /// Operation to perform.
     pub(crate) state: State,
+    /// The account has no right to the cluster lock; set by `k8s_drain`.
+    #[serde(skip)]
+    pub(crate) is_unlocked: bool,
     /// Ignore pods managed by a DaemonSet. If false, such pods make the drain fail. Default: true.
     #[serde(default = "Flag::yes")]
     pub(crate) ignore_daemonsets: Flag,
@@ -212,7 +215,7 @@ impl Action for KubectlDrain {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::persistent_api(context).await?;
-        let cluster = match context.check {
+        let cluster = match context.check || self.is_unlocked {
             true => String::new(),
             false => lock::enter(context).await?,
         };

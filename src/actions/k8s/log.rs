@@ -7,7 +7,8 @@ use serde_json::{Value as Json, json};
 use super::{Target, selector};
 use crate::actions::selectors::Selectors;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Group, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Group, Library, Locking, Outcome, Repeat,
+    cluster,
 };
 use crate::kubernetes::wait::Selection;
 use crate::kubernetes::{Api, ApiError, Query, Resource};
@@ -52,9 +53,9 @@ fn pod() -> String {
 impl Action for K8sLog {
     const DECLARATION: Declaration =
         Declaration::new("k8s_log", Repeat::Reads, Locking::None, ClusterEffect::None)
-            .with_groups(&[Group::K8s]);
+            .with_groups(&[Group::K8s])
+            .connecting_with(Library::Python);
     const INTERRUPTIBLE: bool = true;
-    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;

@@ -17,6 +17,7 @@ mod scale;
 mod selector;
 mod service;
 mod taint;
+mod target;
 pub(crate) mod wait;
 
 use std::time::Instant;
@@ -26,16 +27,15 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::{
-    Action, ClusterEffect, Context, Declaration, Error, Group, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Group, Library, Locking, Outcome, Repeat,
+    cluster,
 };
 use crate::kubernetes::objects::stable_part;
 use crate::kubernetes::wait::Selection;
-use crate::kubernetes::{Api, ApiError, ObjectPath, Resource};
+use crate::kubernetes::{Api, ApiError};
 pub(super) use cluster_info::K8sClusterInfo;
 pub(super) use json_patch::K8sJsonPatch;
-use kup_host::module_utils::Diff;
 use kup_host::module_utils::args::{Flag, Number, TextList};
-use kup_host::yaml;
 pub(super) use log::K8sLog;
 pub(super) use rollback::K8sRollback;
 pub(super) use rollout::Rollout;
@@ -43,6 +43,7 @@ pub(super) use scale::K8sScale;
 use selector::selector;
 pub(super) use service::K8sService;
 pub(super) use taint::K8sTaint;
+use target::Target;
 use wait::{WaitCondition, Waiting};
 
 /// Patch types that are tried in order: built-in kinds support the first, all kinds the second.
@@ -53,8 +54,8 @@ const DELETE: &str = "delete";
 /// type for this kind, or the merged object is invalid, such as a Service with its old and its new ports.
 const REFUSED: [u16; 3] = [400, 415, 422];
 
-/// Creates, changes or deletes objects. Unlike in kubernetes.core, `apply` is server-side, and `append_hash`,
-/// `generate_name`, `validate`, `delete_all` and `label_selectors` are missing.
+/// Creates, changes or deletes objects. kubernetes.core's `append_hash`, `generate_name`, `hidden_fields`,
+/// `validate`, `delete_all` and `label_selectors` are missing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct K8s {
@@ -65,7 +66,7 @@ pub(super) struct K8s {
     /// and `template`.
     #[serde(alias = "resource_definition", alias = "inline")]
     definition: Option<Json>,
-    /// YAML file on this machine. Excludes `definition` and `template`.
+    /// YAML file on the task's host, or else on this machine. Excludes `definition` and `template`.
     src: Option<String>,
     /// Jinja2 template on this machine that renders to YAML, or a list of templates. Each is
     /// given by its path, or as a mapping with `path` and the delimiters of the module `template`.
@@ -80,11 +81,11 @@ pub(super) struct K8s {
     name: Option<String>,
     /// Namespace for objects that do not define it. Default: `default`.
     namespace: Option<String>,
-    /// Use server-side apply, which also removes fields that were applied before but are no longer
-    /// defined. Default: false.
+    /// Also remove fields that were applied before but are not in the definition, as `kubectl apply` does.
+    /// Default: false.
     #[serde(default)]
     apply: Flag,
-    /// Field manager for `apply`, and whether it takes over fields owned by others.
+    /// Makes `apply` server-side: the field manager, and whether it takes over fields owned by others.
     server_side_apply: Option<ServerSideApply>,
     /// Replace an existing object instead of merging the definition into it. Default: false.
     #[serde(default)]
@@ -93,7 +94,7 @@ pub(super) struct K8s {
     /// Default: `strategic-merge`, then `merge`.
     merge_type: Option<TextList>,
     /// Options for deletions: `propagationPolicy`, `gracePeriodSeconds` and `preconditions`.
-    /// Default: background propagation.
+    /// Default: background propagation; under Ansible's names, the default of the kind.
     delete_options: Option<Map<String, Json>>,
     /// Continue with the remaining objects after a failure, which is reported in the result of its
     /// object. Default: false.
@@ -135,15 +136,6 @@ struct ServerSideApply {
     force_conflicts: Flag,
 }
 
-/// An object and its location in the API.
-struct Target<'a> {
-    api: &'a Api,
-    resource: Resource,
-    namespace: &'a str,
-    name: &'a str,
-    path: ObjectPath,
-}
-
 /// Returns the default API version.
 pub(super) fn v1() -> String {
     "v1".to_owned()
@@ -163,23 +155,27 @@ struct Done {
 impl Action for K8s {
     const DECLARATION: Declaration =
         Declaration::new("k8s", Repeat::Converges, Locking::None, ClusterEffect::Changes)
-            .with_groups(&[Group::K8s]);
+            .with_groups(&[Group::K8s])
+            .connecting_with(Library::Python);
     /// The API server completes each request atomically.
     const INTERRUPTIBLE: bool = true;
-    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if self.apply.0 && self.merge_type.is_some() {
             return Err(Error::failed("parameters are mutually exclusive: merge_type|apply"));
         }
         let api = cluster::api(context).await?;
-        let objects = definitions::from_arguments(&self, context)?;
+        let objects = definitions::from_arguments(&self, context).await?;
         let mut whole = Outcome::default();
         let mut results = Vec::new();
         for object in &objects {
             let one = match self.process_object(&api, object, context, &mut whole).await {
                 Err(Error::Failed(failure)) if self.continue_on_error.0 => {
-                    Map::from_iter([("error".to_owned(), json!(failure.msg))])
+                    let mut error = failure.result;
+                    error.insert("msg".to_owned(), json!(failure.msg));
+                    let mut result = Done { result: json!({}), ..Done::default() }.into_result();
+                    result.insert("error".to_owned(), error.into());
+                    result
                 }
                 one => one?,
             };
@@ -216,7 +212,7 @@ impl K8s {
         let object = &target.resource.with_kind(object.clone());
         let before = api.get_opt(&target.path).await?;
         let mut done = match (self.state, &before) {
-            (State::Absent, _) => self.delete(&target, before.is_some(), context.check).await?,
+            (State::Absent, _) => self.delete(&target, before.is_some(), context).await?,
             (State::Patched, None) => Done {
                 result: json!({}),
                 warning: Some(format!(
@@ -239,10 +235,22 @@ impl K8s {
         Ok(done.into_result())
     }
 
-    async fn delete(&self, target: &Target<'_>, is_there: bool, dry: bool) -> Result<Done, Error> {
+    async fn delete(
+        &self,
+        target: &Target<'_>,
+        is_there: bool,
+        context: &Context,
+    ) -> Result<Done, Error> {
         let mut answer = None;
-        if is_there && !dry {
-            let mut options = json!({"propagationPolicy": "Background"});
+        if is_there {
+            let mut options = json!({"apiVersion": "v1", "kind": "DeleteOptions"});
+            // By default, the pods of a Job outlive it.
+            if !context.session.is_ansible {
+                options["propagationPolicy"] = json!("Background");
+            }
+            if context.check {
+                options["dryRun"] = json!(["All"]);
+            }
             for (key, value) in self.delete_options.iter().flatten() {
                 options[key] = value.clone();
             }
@@ -267,10 +275,9 @@ impl K8s {
                     let force = force_conflicts.0;
                     ("apply", api.apply_as(field_manager, force, path, object, dry).await?)
                 }
-                None => ("apply", api.apply(path, object, dry).await?),
+                None => ("apply", target.apply(object, before, dry).await?),
             },
-            // Use apply, which is safe to retry if the response was lost.
-            None => ("create", api.apply(path, object, dry).await?),
+            None => ("create", target.create(object, dry).await?),
             Some(before) if self.force.0 => {
                 let mut object = object.clone();
                 let version = before.pointer("/metadata/resourceVersion").cloned();
@@ -344,36 +351,6 @@ fn change_error(error: ApiError) -> Error {
     match error.is_uncertain() {
         true => Error::from(error).partial(),
         false => error.into(),
-    }
-}
-
-impl<'a> Target<'a> {
-    async fn find(
-        api: &'a Api,
-        api_version: &str,
-        kind: &str,
-        namespace: Option<&'a str>,
-        name: &'a str,
-    ) -> Result<Self, ApiError> {
-        let resource = Resource::require(api, api_version, kind).await?;
-        let namespace = namespace.unwrap_or("default");
-        let path = resource.object(Some(namespace), name)?;
-        Ok(Self { api, resource, namespace, name, path })
-    }
-
-    fn what(&self) -> String {
-        format!("{} {}", self.resource.kind, self.name)
-    }
-
-    fn diff(&self, before: Option<&Json>, after: &Json) -> Diff {
-        let text = |object: &Json| yaml::to_string(&stable_part(object)).unwrap_or_default();
-        Diff {
-            before_header: self.what(),
-            after_header: self.what(),
-            before: before.map(text).unwrap_or_default().into(),
-            after: text(after).into(),
-            ..Diff::default()
-        }
     }
 }
 

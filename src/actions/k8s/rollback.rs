@@ -8,7 +8,7 @@ use super::change_error;
 use super::revisions::{APPS, revisions};
 use crate::actions::selectors::Selectors;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Library, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::Resource;
 use crate::kubernetes::wait::Selection;
@@ -41,9 +41,9 @@ fn apps() -> String {
 
 impl Action for K8sRollback {
     const DECLARATION: Declaration =
-        Declaration::new("k8s_rollback", Repeat::Unsafe, Locking::None, ClusterEffect::Changes);
+        Declaration::new("k8s_rollback", Repeat::Unsafe, Locking::None, ClusterEffect::Changes)
+            .connecting_with(Library::Python);
     const INTERRUPTIBLE: bool = true;
-    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if !["Deployment", "DaemonSet"].contains(&self.kind.as_str()) {

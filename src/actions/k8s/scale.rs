@@ -7,8 +7,10 @@ use serde_json::{Value as Json, json};
 use super::{Done, Target, merge_result, wait_for_object};
 use crate::actions::k8s::wait::{self, Waiting};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Group, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Group, Library, Locking, Outcome, Repeat,
+    cluster,
 };
+use crate::kubernetes::ApiError;
 use kup_host::module_utils::args::{Flag, Number, Text};
 
 /// Sets the replicas of a workload, or the parallelism of a Job. kubernetes.core's `src` and `resource_definition`
@@ -49,9 +51,9 @@ fn default_timeout() -> Number {
 impl Action for K8sScale {
     const DECLARATION: Declaration =
         Declaration::new("k8s_scale", Repeat::Converges, Locking::None, ClusterEffect::Changes)
-            .with_groups(&[Group::K8s]);
+            .with_groups(&[Group::K8s])
+            .connecting_with(Library::Python);
     const INTERRUPTIBLE: bool = true;
-    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
@@ -68,17 +70,24 @@ impl Action for K8sScale {
             )));
         };
         let version = before.pointer("/metadata/resourceVersion").and_then(Json::as_str);
-        let is_meant = self.current_replicas.is_none_or(|number| number.0 == is_now)
-            && self.resource_version.as_ref().is_none_or(|own| Some(own.0.as_str()) == version);
-        let result = match is_meant && is_now != self.replicas.0 {
-            true => {
-                let patch = json!({"spec": {field: self.replicas.0}});
-                api.patch(&target.path, "merge", &patch, context.check).await?
+        let warning = self.mismatch(is_now, version.unwrap_or_default()).map(|mismatch| {
+            format!(
+                "{mismatch} for object kind={} name={} namespace={}.",
+                target.resource.kind, self.name, target.namespace
+            )
+        });
+        let result = match warning.is_none() && is_now != self.replicas.0 {
+            true if context.check => {
+                let mut scaled = before.clone();
+                scaled["spec"][field] = json!(self.replicas.0);
+                scaled
             }
+            true => scale(&target, field, self.replicas.0).await?,
             false => before.clone(),
         };
         let mut done = Done::new("", Some(&before), result);
         let mut outcome = Outcome::default();
+        outcome.result.extend(warning.map(|text| ("warning".to_owned(), text.into())));
         if context.diff && done.changed {
             outcome = outcome.with_diff(target.diff(Some(&before), &done.result));
         }
@@ -91,4 +100,32 @@ impl Action for K8sScale {
         }
         Ok(merge_result(outcome, done.into_result()))
     }
+}
+
+impl K8sScale {
+    /// Returns the condition of the task that an object does not meet, in the words of kubernetes.core.
+    fn mismatch(&self, replicas: i64, version: &str) -> Option<String> {
+        if let Some(Text(expected)) =
+            self.resource_version.as_ref().filter(|expected| expected.0 != version)
+        {
+            return Some(format!(
+                "expected resource version {expected} does not match with actual {version}"
+            ));
+        }
+        let expected = self.current_replicas.filter(|expected| expected.0 != replicas)?;
+        Some(format!("current replicas {} does not match with actual {replicas}", expected.0))
+    }
+}
+
+/// Scales an object, and returns it. An account may have the right only for the subresource, or only for the object.
+async fn scale(target: &Target<'_>, field: &str, replicas: i64) -> Result<Json, ApiError> {
+    let patch = json!({"spec": {field: replicas}});
+    if field == "replicas" {
+        match target.api.patch(&target.path.scale(), "merge", &patch, false).await {
+            Ok(_) => return target.api.get(&target.path).await,
+            Err(error) if error.is_hidden() => {}
+            Err(error) => return Err(error),
+        }
+    }
+    target.api.patch(&target.path, "merge", &patch, false).await
 }

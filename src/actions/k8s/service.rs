@@ -6,7 +6,7 @@ use serde_json::{Map, Value as Json, json};
 
 use super::{K8s, State, definitions};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Group, Locking, Outcome, Repeat,
+    Action, ClusterEffect, Context, Declaration, Error, Group, Library, Locking, Outcome, Repeat,
 };
 use kup_host::module_utils::args::{Flag, TextList};
 
@@ -31,9 +31,9 @@ pub(crate) struct K8sService {
     /// Definition of the Service: a mapping or a YAML string. The other arguments replace its fields.
     #[serde(alias = "definition", alias = "inline")]
     resource_definition: Option<Json>,
-    /// YAML file on this machine with the definition.
+    /// YAML file with the definition, on the task's host or else on this machine.
     src: Option<String>,
-    /// Use server-side apply, as in the module `k8s`. Default: false.
+    /// Remove fields that were applied before, as in the module `k8s`. Default: false.
     #[serde(default)]
     apply: Flag,
     /// Replace an existing Service instead of merging the fields into it. Default: false.
@@ -55,9 +55,9 @@ enum ServiceType {
 impl Action for K8sService {
     const DECLARATION: Declaration =
         Declaration::new("k8s_service", Repeat::Converges, Locking::None, ClusterEffect::Changes)
-            .with_groups(&[Group::K8s]);
+            .with_groups(&[Group::K8s])
+            .connecting_with(Library::Python);
     const INTERRUPTIBLE: bool = true;
-    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let module = json!({"kind": "Service", "name": self.name, "namespace": self.namespace});
@@ -65,7 +65,7 @@ impl Action for K8sService {
         let mut module = module.map_err(|error| Error::failed(error.to_string()))?;
         module.definition.clone_from(&self.resource_definition);
         module.src.clone_from(&self.src);
-        let service = definitions::from_arguments(&module, context)?.into_iter().next();
+        let service = definitions::from_arguments(&module, context).await?.into_iter().next();
         module.definition = Some(self.defined(service.unwrap_or_default()));
         module.src = None;
         K8s {

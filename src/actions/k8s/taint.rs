@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Done, Target, merge_result};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Library, Locking, Outcome, Repeat, cluster,
 };
 use kup_host::module_utils::args::{Flag, Text};
 
@@ -58,9 +58,9 @@ enum Effect {
 
 impl Action for K8sTaint {
     const DECLARATION: Declaration =
-        Declaration::new("k8s_taint", Repeat::Converges, Locking::None, ClusterEffect::Changes);
+        Declaration::new("k8s_taint", Repeat::Converges, Locking::None, ClusterEffect::Changes)
+            .connecting_with(Library::Python);
     const INTERRUPTIBLE: bool = true;
-    const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if self.state == State::Present
@@ -77,9 +77,14 @@ impl Action for K8sTaint {
         };
         let existing = node.pointer("/spec/taints").and_then(Json::as_array);
         let result = match self.wanted(existing.map_or(&[], Vec::as_slice)) {
+            Some(taints) if context.check => {
+                let mut tainted = node.clone();
+                tainted["spec"]["taints"] = json!(taints);
+                tainted
+            }
             Some(taints) => {
                 let patch = json!({"spec": {"taints": taints}});
-                api.patch(&target.path, "merge", &patch, context.check).await?
+                api.patch(&target.path, "merge", &patch, false).await?
             }
             None => node.clone(),
         };

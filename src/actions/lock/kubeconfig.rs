@@ -25,10 +25,11 @@ pub(super) enum Relation {
 
 impl Relation {
     /// Stops the run if the task is for a host of another cluster. Tasks for localhost may use any
-    /// kubeconfig.
+    /// kubeconfig, and a host that is not a node may use its own.
     pub(super) fn check(&self, context: &Context) -> Result<(), Error> {
+        let is_own = context.access.server.is_some() && !cluster::is_node(context, &context.host);
         match self {
-            Self::Other(why) if !is_for_controller(context) => {
+            Self::Other(why) if !is_for_controller(context) && !is_own => {
                 Err(context.session.guard.refuse((**why).clone()))
             }
             _ => Ok(()),
@@ -46,9 +47,8 @@ fn is_for_controller(context: &Context) -> bool {
 /// them, or else of the task's host.
 pub(super) async fn relation(api: &Api, access: &Access, context: &Context) -> Relation {
     // Otherwise the kubeconfig comes from the hosts themselves.
-    let Some(path) = cluster::kubeconfig_file(access.kubeconfig.as_deref()) else {
-        return Relation::Same;
-    };
+    let path = cluster::kubeconfig_file(access.kubeconfig.as_deref());
+    let Some(name) = access.server.clone().or(path) else { return Relation::Same };
     let mut hosts: Vec<_> = cluster::control_planes_of(context, None).unwrap_or_default();
     if !is_for_controller(context) {
         hosts.extend(cluster::remote(context, &context.host));
@@ -70,9 +70,12 @@ pub(super) async fn relation(api: &Api, access: &Access, context: &Context) -> R
     if !certificate::are_disjoint(in_cluster, &on_host) {
         return Relation::Same;
     }
-    let server = cluster::server_in(&path, access.context.clone()).await;
+    let server = cluster::server_in(&name, access.context.clone()).await;
     let server = server.map(|server| format!(" ({server})")).unwrap_or_default();
     let (source, fix) = match access.kubeconfig {
+        _ if access.server.is_some() => {
+            ("the connection to", "correct the task's connection arguments")
+        }
         Some(_) if context.environment.keys().any(|name| name.ends_with("KUBECONFIG")) => {
             ("the kubeconfig", "remove the kubeconfig from the task's arguments and environment")
         }
@@ -80,7 +83,7 @@ pub(super) async fn relation(api: &Api, access: &Access, context: &Context) -> R
         None => ("K8S_AUTH_KUBECONFIG", "unset K8S_AUTH_KUBECONFIG"),
     };
     let reason = format!(
-        "{source} {path} leads to another cluster{server} than that of {host}, which has a different \
+        "{source} {name} leads to another cluster{server} than that of {host}, which has a different \
          certificate authority"
     );
     let hint =

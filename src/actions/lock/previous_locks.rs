@@ -21,7 +21,9 @@ pub(super) struct PreviousLocks {
 }
 
 impl PreviousLocks {
-    pub(super) fn new(left: Vec<Access>) -> Self {
+    pub(super) fn new(mut left: Vec<Access>) -> Self {
+        // The journal has no credentials, so such a cluster is locked again by the next task that needs it.
+        left.retain(|access| access.server.is_none());
         Self { left, silent: Vec::new() }
     }
 }

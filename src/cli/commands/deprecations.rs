@@ -12,7 +12,9 @@ use crate::cli::error::{CommandError, CommandResult, exit_with};
 use crate::cli::options::Format;
 use crate::encoding;
 use crate::exit_code;
-use crate::upgrade::precheck::{Outdated, Unread, check_manifest, list_files, removed_version_in};
+use crate::upgrade::precheck::{
+    Outdated, Unread, check_manifest, find_references, list_files, removed_version_in,
+};
 use crate::vault;
 use kup_host::limits;
 use kup_host::version::Version;
@@ -71,6 +73,8 @@ struct Results {
     files: usize,
     found: Vec<Finding>,
     gaps: Vec<Gap>,
+    /// Fields of objects that refer to others in a removed version.
+    references: Vec<Finding>,
 }
 
 /// Exits with status 2 if something is left to be changed, otherwise 1 if a manifest cannot be
@@ -79,6 +83,7 @@ pub(super) fn run(options: Options) -> CommandResult {
     let mut results = Results::default();
     let checked = results.check(&options);
     results.gaps.iter().for_each(Gap::print);
+    results.references.iter().for_each(warn_about_reference);
     checked?;
 
     print(&options, &results);
@@ -137,6 +142,11 @@ impl Results {
             is_fixed: writes && outdated.instead.is_some() && outdated.obstacle.is_none(),
             outdated,
         }));
+
+        let references = find_references(if writes { &checked.converted } else { &text }, target);
+        let finding = |outdated| Finding { path: path.clone(), outdated, is_fixed: false };
+        self.found.extend(references.patches.into_iter().map(finding));
+        self.references.extend(references.fields.into_iter().map(finding));
         self.gaps.extend(checked.unread.into_iter().map(|Unread { line, reason, is_template }| {
             Gap { path: path.clone(), line: Some(line), reason, is_error: !is_template }
         }));
@@ -169,6 +179,18 @@ fn suspicion(path: &Path, target: u32) -> Option<String> {
     ))
 }
 
+fn warn_about_reference(Finding { path, outdated, .. }: &Finding) {
+    let Outdated { removal, line, instead, .. } = outdated;
+    let advice = instead.map(|instead| format!("; use {instead}")).unwrap_or_default();
+    eprintln!(
+        "[WARNING]: {}:{line} refers to a {} in {}, which was removed in 1.{}{advice}",
+        path.display(),
+        removal.kind,
+        removal.api_version,
+        removal.minor
+    );
+}
+
 impl Gap {
     fn print(&self) {
         let line = self.line.map(|line| format!(":{line}")).unwrap_or_default();
@@ -180,16 +202,21 @@ impl Gap {
     }
 }
 
-fn print(options: &Options, Results { files, found, gaps }: &Results) {
+fn print(options: &Options, Results { files, found, gaps, references }: &Results) {
     if options.format == Format::Json {
-        let entries = found.iter().map(|Finding { path, outdated, is_fixed }| {
+        let entry = |Finding { path, outdated, is_fixed }: &Finding| {
             json!({"path": path.to_string_lossy(), "line": outdated.line, "kind": outdated.removal.kind,
                 "api_version": outdated.removal.api_version, "removed_in": format!("1.{}", outdated.removal.minor),
                 "replacement": outdated.instead, "obstacle": outdated.obstacle, "fixed": is_fixed})
-        });
+        };
+        let [entries, references] =
+            [found, references].map(|all| all.iter().map(entry).collect::<Vec<_>>());
         let gaps = gaps.iter().map(|gap| json!({"path": gap.path.to_string_lossy(), "line": gap.line, "reason": gap.reason}));
-        let (entries, gaps): (Vec<_>, Vec<_>) = (entries.collect(), gaps.collect());
-        println!("{:#}", json!({"files": files, "findings": entries, "not_checked": gaps}));
+        let gaps: Vec<_> = gaps.collect();
+        println!(
+            "{:#}",
+            json!({"files": files, "findings": entries, "references": references, "not_checked": gaps})
+        );
         return;
     }
     for Finding { path, outdated, is_fixed } in found {

@@ -73,9 +73,15 @@ pub(crate) fn find(registry: &Registry, name: &str) -> Option<ModuleDoc> {
             description: about.trim().to_owned(),
         }
     });
+    let connection = match spec.declaration.quirks.connects_with {
+        Some(_) => {
+            " Also takes the connection arguments of kubernetes.core, such as `kubeconfig` and `context`."
+        }
+        None => "",
+    };
     Some(ModuleDoc {
         name,
-        description: description(&schema),
+        description: description(&schema) + connection,
         arguments: arguments.collect(),
         results: all_results(spec.results),
     })

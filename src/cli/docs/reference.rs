@@ -199,6 +199,7 @@ fn variable_kind(kind: VariableKind) -> &'static str {
         VariableKind::Str => "string",
         VariableKind::Path => "path",
         VariableKind::Int => "integer",
+        VariableKind::Seconds => "seconds",
         VariableKind::Bool => "boolean",
         VariableKind::List => "list",
         VariableKind::Dict => "mapping",

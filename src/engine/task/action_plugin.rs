@@ -119,10 +119,13 @@ impl HostTask<'_> {
         call: ModuleCall,
         context: &Context,
     ) -> Result<TaskResult, Failure> {
-        let context = &context.with_check(call.check);
+        let context = &mut context.with_check(call.check);
         let mut invocation = self.resolve(plugin, call)?;
-        super::choose_cluster(&mut invocation, context).await?;
+        super::cluster::choose_for_task(&mut invocation, context).await?;
         self.lock_cluster(&invocation, context).await?;
+        if let Err(error) = super::cluster::choose_for_attempt(&invocation, context).await {
+            return Ok(invocation::task_result(&invocation, Err(error)));
+        }
         Ok(match invocation::check_mode_skip(&invocation, context) {
             Some(skipped) => skipped,
             None => invocation::run(&invocation, context, &self.services.interrupt).await,

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use super::invocation::{self, Invocation};
 use super::keywords::render_number;
-use super::{HostTask, ItemOutcome};
+use super::{HostTask, ItemOutcome, cluster};
 use crate::actions::{Context, Effect, Failure};
 use crate::engine::result::{self, Result as TaskResult};
 use crate::events::{Delegate, Event, PARTIAL};
@@ -20,13 +20,14 @@ impl HostTask<'_> {
     pub(super) async fn run_attempts(
         &self,
         invocation: &Invocation,
-        context: &Context,
+        context: &mut Context,
         scope: &TaskScope,
         outcome: &ItemOutcome,
     ) -> Result<TaskResult, Failure> {
         let templar = self.services.templar();
+        let variables = context.scope.clone();
         let number = |node: &Option<Node>, default: f64, keyword: &str| match node {
-            Some(node) => render_number(templar, node, &context.scope, keyword),
+            Some(node) => render_number(templar, node, &variables, keyword),
             None => Ok(default),
         };
         let retries = match self.task.is_retried() {
@@ -82,11 +83,14 @@ impl HostTask<'_> {
     async fn attempt(
         &self,
         invocation: &Invocation,
-        context: &Context,
+        context: &mut Context,
         scope: &TaskScope,
     ) -> TaskResult {
         if let Some(result) = invocation::check_mode_skip(invocation, context) {
             return result;
+        }
+        if let Err(error) = cluster::choose_for_attempt(invocation, context).await {
+            return invocation::task_result(invocation, Err(error));
         }
         let mut result = match self.async_options(context) {
             Ok(Some(options)) => self.run_async(&options, invocation, context).await,

@@ -520,7 +520,8 @@ pub(crate) fn task_result(
     {
         let mut all = (spec.defaults)().clone();
         all.extend(arguments.clone());
-        for secret in spec.secrets {
+        let has_keys = all.get("kubeconfig").is_some_and(Json::is_object);
+        for secret in spec.secrets.iter().chain(has_keys.then_some(&"kubeconfig")) {
             if let Some(value) = all.get_mut(*secret).filter(|value| !value.is_null()) {
                 *value = json!("VALUE_SPECIFIED_IN_NO_LOG_PARAMETER");
             }

@@ -3,6 +3,7 @@
 mod action_plugin;
 mod async_task;
 mod attempts;
+mod cluster;
 pub(super) mod connection;
 mod context;
 pub(super) mod fact_modules;
@@ -28,7 +29,7 @@ use super::services::Services;
 use crate::actions::{self, ClusterEffect, Context, Effect, Failure, Milestone, lock};
 use crate::engine::result::{self, Result as TaskResult};
 use crate::events::{Delegate, Event, Status, TaskInfo};
-use crate::journal::{Access, Interruption, Key};
+use crate::journal::{Interruption, Key};
 use crate::playbook::Task;
 use crate::source::Node;
 use crate::template::Scope;
@@ -38,7 +39,6 @@ use keywords::{
     BOOLEAN_KEYWORDS, BooleanKeyword, IGNORE_ERRORS, IGNORE_UNREACHABLE, is_no_log, render_string,
     render_value,
 };
-use kup_host::module_utils::args;
 
 pub(super) use notification::Notification;
 
@@ -385,18 +385,16 @@ impl HostTask<'_> {
             return Ok(());
         }
         let mut context = self.context(dynamic, outcome)?;
-        if let Invocation::Action { rendered, arguments, .. } = &mut invocation {
+        if let Invocation::Action { rendered, .. } = &invocation {
             context.rendered = rendered.clone();
             context.span = Some(self.task.span.clone());
-            if let Some(directory) = &context.remote.endpoint.directory {
-                actions::cluster::resolve_kubeconfig(arguments, directory);
-            }
         }
-        context.access = choose_cluster(&mut invocation, &context).await?;
+        context.is_of_user = self.directory.is_some();
+        cluster::choose_for_task(&mut invocation, &mut context).await?;
         self.ask_supervisor(&invocation, &context, scope)?;
         self.lock_cluster(&invocation, &context).await?;
         self.record_begin(key, &invocation, no_log).await?;
-        outcome.result = self.run_attempts(&invocation, &context, scope, outcome).await?;
+        outcome.result = self.run_attempts(&invocation, &mut context, scope, outcome).await?;
         outcome.effects = context.take_effects();
         versions::keep_templates(templar, self.task, &mut outcome.effects, dynamic);
         outcome.milestones = context.take_milestones();
@@ -424,21 +422,4 @@ impl HostTask<'_> {
             () = self.services.interrupt.wait() => Err(actions::interrupted(Interruption::User)),
         }
     }
-}
-
-/// Returns the cluster of an action with the argument `kubeconfig`, which the task's environment can name too.
-async fn choose_cluster(invocation: &mut Invocation, context: &Context) -> Result<Access, Failure> {
-    let Invocation::Action { spec, arguments, .. } = invocation else {
-        return Ok(Access::default());
-    };
-    if !(spec.arguments)().contains(&"kubeconfig") {
-        return Ok(Access::default());
-    }
-
-    if !context.environment.is_empty() {
-        // Boxed, because the future of every task would otherwise have its size.
-        let applied = Box::pin(actions::cluster_environment::apply(arguments, context)).await;
-        applied.map_err(|error| Failure::new(error.message()))?;
-    }
-    actions::cluster::access(arguments).map_err(|error| args::wrong(spec.declaration.name, &error))
 }

@@ -282,6 +282,10 @@ fn host_request(invocation: &Invocation, context: &Context) -> Option<HostCall> 
         let ahead = spec.run.ahead.filter(|_| is_elsewhere)?;
         return ahead(Json::Object(arguments.clone()), context).ok()?;
     }
+    // The kubeconfig of a local task is searched when it is the item's turn.
+    if invocation.declaration().quirks.connects_with.is_some() {
+        return None;
+    }
     let (module, arguments, files) = invocation::request(invocation)?;
     files.is_empty().then(|| HostCall { module, arguments, files: Vec::new() })
 }

@@ -8,7 +8,6 @@ use serde_json::Value as Json;
 
 use super::protocol::Request;
 use super::{external, job};
-use crate::module_utils::programs::Settings;
 use crate::module_utils::{Context, Failure, Reply, ansible_result};
 use crate::{format, modules};
 
@@ -30,10 +29,9 @@ fn dispatch(request: Request, scratch: PathBuf) -> Reply {
     let context = Context {
         check: request.check,
         diff: request.diff,
-        unsafe_writes: false,
-        programs: Settings::default(),
         environment: request.environment,
         scratch,
+        ..Context::default()
     };
     let arguments = Json::Object(request.arguments);
     if request.module == external::NAME {

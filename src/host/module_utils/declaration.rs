@@ -1,6 +1,7 @@
 //! Declarations of modules: everything that the rest of the program knows about one of them, so that
 //! nothing else compares names of modules.
 
+use super::k8s::Library;
 use std::path::Path;
 
 use serde_json::{Map, Value as Json};
@@ -129,6 +130,8 @@ pub struct Quirks {
     pub command_arguments: Option<bool>,
     /// Argument with a list of conditions, which the module evaluates one by one.
     pub conditions: Option<&'static str>,
+    /// The module is one of kubernetes.core, and also accepts the connection arguments of this library.
+    pub connects_with: Option<Library>,
     /// Only displays a value: the output has nothing else, and facts in the result are not the host's.
     pub displays: bool,
     /// Argument with an expression, which may also be written as a template.
@@ -161,6 +164,7 @@ impl Quirks {
         calls_arguments_options: false,
         command_arguments: None,
         conditions: None,
+        connects_with: None,
         displays: false,
         expression: None,
         gathers_facts: false,
@@ -249,6 +253,10 @@ impl Declaration {
 
     pub const fn with_quirks(self, quirks: Quirks) -> Self {
         Self { quirks, ..self }
+    }
+
+    pub const fn connecting_with(self, library: Library) -> Self {
+        Self { quirks: Quirks { connects_with: Some(library), ..self.quirks }, ..self }
     }
 
     pub const fn step(self) -> Self {

@@ -1,13 +1,14 @@
 //! Arguments that all file modules accept besides owner, group and mode: the SELinux context, the
 //! attributes of ext file systems, and whether files may be written in place.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value as Json};
 
 use super::args::Flag;
 use super::process::Process;
-use super::{Context, Failure, Outcome, files};
+use super::{Context, Failure, Outcome, files, selinux};
+use crate::paths::real_path;
 
 /// Names of the arguments.
 pub const ARGUMENTS: &[&str] =
@@ -18,7 +19,8 @@ const UNSAFE_WRITES: &str = "unsafe_writes";
 /// Parts of an SELinux context, in the order in which they are written.
 const CONTEXT: [&str; 4] = ["seuser", "serole", "setype", "selevel"];
 
-pub const SELINUX_LABEL: &str = "security.selinux";
+/// Value of a part that stands for the policy's.
+const DEFAULT: &str = "_default";
 
 /// Removes these arguments from those of a module and returns them.
 pub fn take(arguments: &mut Json) -> Map<String, Json> {
@@ -40,51 +42,56 @@ pub fn unsafe_writes(given: &Map<String, Json>, context: &Context) -> bool {
 
 /// Applies the arguments to the file that a module has written.
 pub fn apply(given: &Map<String, Json>, outcome: &mut Outcome, check: bool) -> Result<(), Failure> {
-    if given.is_empty() {
-        return Ok(());
-    }
     let path = ["dest", "path"].iter().find_map(|key| outcome.result.get(*key)?.as_str());
-    let Some(path) = path.map(Path::new).filter(|path| path.exists()) else {
+    let Some(path) = path.filter(|_| !given.is_empty()).map(PathBuf::from) else {
         return Ok(());
     };
-    let mut changed = context(given, path, check)?;
-    changed |= attributes(given, path, check)?;
-    outcome.changed |= changed;
+    if apply_to(given, &path, check)? {
+        outcome.changed = true;
+        if let (Some(shown), Ok(label)) =
+            (outcome.result.get_mut("secontext"), selinux::label(&path))
+        {
+            *shown = label.into();
+        }
+    }
     Ok(())
+}
+
+/// Applies the arguments to a file, or to the target of a link, if it exists. Returns whether that is a change.
+pub fn apply_to(given: &Map<String, Json>, path: &Path, check: bool) -> Result<bool, Failure> {
+    if given.is_empty() || !path.exists() {
+        return Ok(false);
+    }
+    Ok(context(given, &real_path(path), check)? | attributes(given, path, check)?)
 }
 
 /// Sets the SELinux context. Does nothing on a host without SELinux.
 fn context(given: &Map<String, Json>, path: &Path, check: bool) -> Result<bool, Failure> {
-    if !Path::new("/sys/fs/selinux/enforce").exists() {
+    let wanted = CONTEXT.map(|name| given.get(name).and_then(Json::as_str));
+    if wanted == [None; 4] || !selinux::is_enabled() {
         return Ok(false);
     }
-    let mut value = vec![0; 1024];
-    let length = rustix::fs::getxattr(path, SELINUX_LABEL, &mut value)
-        .map_err(|error| files::cannot("read the SELinux context of", path, &error.into()))?;
-    let old = String::from_utf8_lossy(value.get(..length).unwrap_or_default())
-        .trim_end_matches('\0')
-        .to_owned();
-    let new = with_parts(&old, given);
-    if new == old {
-        return Ok(false);
+
+    let old = selinux::label(path)
+        .map_err(|error| files::cannot("read the SELinux context of", path, &error))?;
+    let policy = wanted.contains(&Some(DEFAULT)).then(|| selinux::policy_label(path)).flatten();
+    let new = with_parts(&old, wanted, policy.as_deref().unwrap_or(&old));
+    if new != old && !check {
+        selinux::set_label(path, &new)
+            .map_err(|error| files::failed("set selinux context failed", path, &error))?;
     }
-    if !check {
-        rustix::fs::setxattr(path, SELINUX_LABEL, new.as_bytes(), rustix::fs::XattrFlags::empty())
-            .map_err(|error| files::failed("set selinux context failed", path, &error.into()))?;
-    }
-    Ok(true)
+    Ok(new != old)
 }
 
-/// Replaces the given parts of a context; `_default` leaves a part to the host.
-fn with_parts(old: &str, given: &Map<String, Json>) -> String {
-    let mut parts: Vec<&str> = old.splitn(CONTEXT.len(), ':').collect();
-    for (index, name) in CONTEXT.iter().enumerate() {
-        let wanted = given.get(*name).and_then(Json::as_str).filter(|part| *part != "_default");
-        if let (Some(wanted), Some(part)) = (wanted, parts.get_mut(index)) {
-            *part = wanted;
-        }
-    }
-    parts.join(":")
+/// Replaces the wanted parts of a context; `_default` takes a part from the policy's.
+fn with_parts(old: &str, wanted: [Option<&str>; 4], policy: &str) -> String {
+    let defaults: Vec<_> = policy.splitn(CONTEXT.len(), ':').collect();
+    let parts = old.splitn(CONTEXT.len(), ':').zip(wanted).enumerate();
+    let parts = parts.map(|(index, (own, wanted))| match wanted {
+        Some(DEFAULT) => defaults.get(index).copied().unwrap_or(own),
+        _ => wanted.unwrap_or(own),
+    });
+    parts.collect::<Vec<_>>().join(":")
 }
 
 /// Sets attributes in chattr's notation: `+i`, `-a` or `=ae`.
@@ -132,10 +139,10 @@ mod tests {
     #[test]
     fn context_keeps_parts_that_are_not_given() {
         let old = "system_u:object_r:user_home_t:s0:c1,c2";
-        let given = map(json!({"setype": "etc_t", "seuser": "_default"}));
-        assert_eq!(with_parts(old, &given), "system_u:object_r:etc_t:s0:c1,c2");
-        let level = map(json!({"selevel": "s0"}));
-        assert_eq!(with_parts(old, &level), "system_u:object_r:user_home_t:s0");
+        let with = |wanted| with_parts(old, wanted, "root:object_r:bin_t:s0");
+
+        assert_eq!(with([None, None, Some("etc_t"), None]), "system_u:object_r:etc_t:s0:c1,c2");
+        assert_eq!(with([None, None, Some(DEFAULT), Some("s0")]), "system_u:object_r:bin_t:s0");
     }
 
     #[test]

@@ -17,7 +17,7 @@ use super::args::Text;
 use super::changes::Changes;
 use super::mode::Mode;
 use super::users::{Database, lookup_id, name_of};
-use super::{Failure, Outcome};
+use super::{Failure, Outcome, selinux};
 
 /// Bytes that are read at a time.
 const CHUNK: usize = 128 * 1024;
@@ -181,7 +181,10 @@ pub fn write_with(
                 Err(other) => return Err(error(other)),
             }
         }
-        _ => 0o666 & !crate::system::umask(),
+        _ => {
+            selinux::label_new_file(file.as_file(), path);
+            0o666 & !crate::system::umask()
+        }
     };
     // Set after the owner, since changing the owner clears some bits.
     let mode = match writing.mode.and_then(|wanted| wanted.apply(mode, false)) {
@@ -366,6 +369,10 @@ pub fn describe(outcome: Outcome, path: &Path) -> Outcome {
     ]);
     fields.insert("owner".to_owned(), owner(name_of(Database::Users, uid), uid));
     fields.insert("group".to_owned(), owner(name_of(Database::Groups, gid), gid));
+    if selinux::is_enabled() {
+        fields
+            .extend(selinux::label(path).ok().map(|label| ("secontext".to_owned(), label.into())));
+    }
     let mut outcome = outcome;
     outcome.result.extend(fields);
     outcome

@@ -18,6 +18,7 @@ pub mod file_diff;
 pub mod files;
 pub mod glob;
 pub mod http;
+pub mod k8s;
 pub mod kernels;
 pub mod milestone;
 pub mod mode;
@@ -31,6 +32,7 @@ pub mod programs;
 pub mod regex;
 pub mod resolve;
 mod search_path;
+pub mod selinux;
 pub mod shell_words;
 pub mod spec;
 #[cfg(test)]

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json};
 
+use super::k8s::Connection;
 use super::process::Output;
 use super::spec::SchemaOf;
 use super::{Declaration, Milestone, Repeat, programs};
@@ -22,6 +23,8 @@ pub trait Module: DeserializeOwned + JsonSchema {
     /// Set for modules that write files; they also accept the arguments of
     /// [`file_args`](super::file_args).
     const WRITES_FILES: bool = false;
+    /// Set if the path in the result is only the directory of those files, to which the module applies the arguments itself.
+    const WRITES_BELOW: bool = false;
     /// Distinguishes an argument that is null from one that is not given.
     const NULL_IS_MEANT: bool = false;
     /// Arguments whose values are not displayed.
@@ -53,12 +56,16 @@ pub struct Context {
     pub diff: bool,
     /// Writes a file in place if it cannot be replaced atomically.
     pub unsafe_writes: bool,
+    /// The [`file_args`](super::file_args), for a module that applies them to more than the file in its result.
+    pub file_args: Map<String, Json>,
     /// Environment of the task, for commands that the module runs.
     pub environment: BTreeMap<String, String>,
     /// Private directory for temporary files of the task.
     pub scratch: PathBuf,
     /// Source of Kubernetes' programs on hosts without its packages, as the module's arguments name it.
     pub programs: programs::Settings,
+    /// Connection arguments, for a module of kubernetes.core.
+    pub connection: Connection,
 }
 
 /// Result of a successful module: its own keys, with Ansible's names, next to `changed` and `diff`.

@@ -17,7 +17,7 @@ use crate::module_utils::files::{self, Attributes, cannot};
 use crate::module_utils::times::{self, Time};
 use crate::module_utils::users::{self, Database};
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, file_args,
 };
 use crate::paths::real_path;
 
@@ -35,7 +35,7 @@ pub(super) struct File {
     state: Option<State>,
     /// Target of the link, for states `link` and `hard`.
     src: Option<HostPath>,
-    /// Apply owner, group and mode to all contents of a directory. Default: `false`.
+    /// Apply owner, group, mode and SELinux context to all contents of a directory. Default: `false`.
     #[serde(default)]
     recurse: Flag,
     /// Create a symbolic link even if its target does not exist, and replace existing files with
@@ -319,6 +319,7 @@ impl File {
                     for path in missing.into_iter().rev() {
                         fs::create_dir(path).map_err(|error| cannot("create", path, &error))?;
                         self.attributes().apply_and_record(path, true, false, changes)?;
+                        file_args::apply_to(&context.file_args, path, false)?;
                     }
                 }
             }
@@ -361,6 +362,9 @@ impl File {
             changed |= self.attributes().apply(&path, false, context.check)?;
             changed |= self.times(&path, context, Time::Preserve, &mut Changes::default())?;
             let is_link = path.is_symlink();
+            if self.follow.0 || !is_link {
+                changed |= file_args::apply_to(&context.file_args, &path, context.check)?;
+            }
             if path.is_dir() && (self.follow.0 || !is_link) {
                 changed |= self.apply_in(&path, context, seen)?;
             }
@@ -438,16 +442,22 @@ impl File {
                 .with("dest", self.path.display().to_string())
                 .with("src", src.display().to_string())
         })?;
-        let same = fs::symlink_metadata(&self.path)
-            .is_ok_and(|old| old.ino() == source.ino() && old.dev() == source.dev());
-        if same {
-            return self.attributes().apply_and_record(&self.path, true, context.check, changes);
+        let follow = self.follow.0;
+        let is_same = |old: fs::Metadata| {
+            old.nlink() > 1 && old.ino() == source.ino() && old.dev() == source.dev()
+        };
+        // As in Ansible, a symbolic link to the source stays.
+        let leads_to_source = fs::read_link(&self.path).is_ok_and(|target| target == src);
+        if fs::symlink_metadata(&self.path).is_ok_and(is_same) || leads_to_source {
+            return self.attributes().apply_and_record(&self.path, follow, context.check, changes);
         }
+
+        let is_new = current(&self.path).is_none();
         self.make_room(context, "hard link")?;
         if !context.check {
-            let src = if self.follow.0 { resolve_links(src.to_owned()) } else { src.to_owned() };
+            let src = if follow && is_new { resolve_links(src.to_owned()) } else { src.to_owned() };
             self.replace_atomically(|path| fs::hard_link(&src, path))?;
-            self.attributes().apply_and_record(&self.path, true, false, changes)?;
+            self.attributes().apply_and_record(&self.path, follow, false, changes)?;
         }
         Ok(true)
     }
@@ -486,7 +496,10 @@ impl File {
         let temporary = self.path.with_file_name(name);
         make(&temporary)
             .and_then(|()| fs::rename(&temporary, &*self.path))
-            .map_err(|error| cannot("create link", &self.path, &error))
+            .map_err(|error| cannot("create link", &self.path, &error))?;
+        // If both names are those of one file, renaming does nothing.
+        let _ = fs::remove_file(&temporary);
+        Ok(())
     }
 
     fn touch(&self, context: &Context, changes: &mut Changes) -> Result<bool, Failure> {

@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::module_utils::args::{Flag, HostPath, Text};
+use crate::module_utils::k8s::Library;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Group, Locking, Module, Outcome, Repeat,
@@ -38,11 +39,6 @@ pub(super) struct K8sCp {
     /// Does not keep owners and permissions in the container. Default: false.
     #[serde(default)]
     no_preserve: Flag,
-    /// Path of a kubeconfig on the host. Default: K8S_AUTH_KUBECONFIG, KUBECONFIG, `~/.kube/config`, or admin.conf on a
-    /// control plane node.
-    kubeconfig: Option<HostPath>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<Text>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -56,11 +52,12 @@ enum State {
 impl Module for K8sCp {
     const DECLARATION: Declaration =
         Declaration::new("k8s_cp", Repeat::Converges, Locking::None, ClusterEffect::Changes)
-            .with_groups(&[Group::K8s]);
+            .with_groups(&[Group::K8s])
+            .connecting_with(Library::Python);
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
-        kubectl::check_environment(&context.environment)?;
-        let container = Container { task: &self, context };
+        let options = kubectl::options(context, &self.namespace.0)?;
+        let container = Container { task: &self, options, context };
         match (self.state, &self.local_path, &self.content) {
             (_, Some(_), Some(_)) => {
                 Err(Failure::new("parameters are mutually exclusive: local_path|content"))
@@ -99,6 +96,8 @@ fn diff(name: &str, before: &[u8], after: &[u8]) -> Diff {
 /// The container of a task.
 struct Container<'a> {
     task: &'a K8sCp,
+    /// Options of kubectl that select its cluster and namespace.
+    options: Vec<String>,
     context: &'a Context,
 }
 
@@ -106,7 +105,7 @@ impl Container<'_> {
     /// Checks that the pod has the container, or only one.
     fn check(&self) -> Result<(), Failure> {
         let mut words = vec!["get".to_owned(), "pod".to_owned(), self.task.pod.0.clone()];
-        words.extend(self.options());
+        words.extend(self.options.clone());
         words.push("--output=json".to_owned());
         let output = commands::run(self.context, "kubectl", words)?;
         if !output.success() {
@@ -136,16 +135,11 @@ impl Container<'_> {
         }
     }
 
-    fn options(&self) -> Vec<String> {
-        let K8sCp { namespace, kubeconfig, context, .. } = self.task;
-        kubectl::options(self.context, &namespace.0, kubeconfig.as_ref(), context.as_ref())
-    }
-
     /// Returns the arguments of kubectl that run a command in the container.
     fn exec(&self, with_input: bool, command: &[&str]) -> Vec<String> {
         let mut words = vec!["exec".to_owned()];
         words.extend(with_input.then(|| "--stdin".to_owned()));
-        words.extend(self.options());
+        words.extend(self.options.clone());
         words.extend(self.task.container.iter().map(|name| format!("--container={}", name.0)));
         words.extend([self.task.pod.0.clone(), "--".to_owned()]);
         words.extend(command.iter().map(|word| (*word).to_owned()));

@@ -3,7 +3,8 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::module_utils::args::{HostPath, Text};
+use crate::module_utils::args::Text;
+use crate::module_utils::k8s::Library;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Group, Locking, Module, Outcome, Repeat,
     commands, shell_words,
@@ -25,32 +26,26 @@ pub(super) struct K8sExec {
     container: Option<Text>,
     /// Command with its arguments. No shell interprets it.
     command: Text,
-    /// Path of a kubeconfig on the host. Default: K8S_AUTH_KUBECONFIG, KUBECONFIG, `~/.kube/config`, or admin.conf on a
-    /// control plane node.
-    kubeconfig: Option<HostPath>,
-    /// Context in the kubeconfig. Default: its current context.
-    context: Option<Text>,
 }
 
 impl Module for K8sExec {
     const DECLARATION: Declaration =
         Declaration::new("k8s_exec", Repeat::Unsafe, Locking::None, ClusterEffect::Changes)
-            .with_groups(&[Group::K8s]);
+            .with_groups(&[Group::K8s])
+            .connecting_with(Library::Python);
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let command = shell_words::split(&self.command.0).map_err(Failure::new)?;
         if command.is_empty() || self.pod.0.is_empty() || self.namespace.0.is_empty() {
             return Err(Failure::new("namespace, pod and command must not be empty"));
         }
-        kubectl::check_environment(&context.environment)?;
         if context.check {
             return Ok(Outcome::changed(true)
                 .with("skipped", true)
                 .with("msg", "Command would have run if not in check mode"));
         }
-        let (kubeconfig, kube_context) = (self.kubeconfig.as_ref(), self.context.as_ref());
         let mut words = vec!["exec".to_owned()];
-        words.extend(kubectl::options(context, &self.namespace.0, kubeconfig, kube_context));
+        words.extend(kubectl::options(context, &self.namespace.0)?);
         words.extend(self.container.iter().map(|name| format!("--container={}", name.0)));
         words.extend([self.pod.0.clone(), "--".to_owned()]);
         words.extend(command);
@@ -95,8 +90,7 @@ mod tests {
             "namespace": "shop", "pod": "web-0", "container": "web", "command": "sh -c 'echo a; exit 3'",
             "kubeconfig": "/k.conf",
         });
-        let module: K8sExec = serde_json::from_value(arguments).expect("arguments");
-        (module.run(&host.context), host.log())
+        ((crate::modules::spec::<K8sExec>().run)(arguments, &host.context), host.log())
     }
 
     #[test]

@@ -9,6 +9,7 @@ use serde_json::{Map, Value as Json};
 
 use super::ALL;
 use crate::module_utils::coerce::coerced;
+use crate::module_utils::k8s::Connection;
 use crate::module_utils::{Context, Failure, Module, Outcome, Spec, args, file_args};
 
 /// Runs a module on the host.
@@ -20,37 +21,59 @@ pub const fn spec<M: Module>() -> Spec<OnHost> {
         declaration: M::DECLARATION,
         free_form: M::FREE_FORM,
         null_is_meant: M::NULL_IS_MEANT,
-        secrets: M::SECRETS,
+        secrets: secrets::<M>(),
         arguments: module_arguments::<M>,
         validate: |arguments| parse::<M>(arguments).map(drop).map_err(|e| e.to_string()),
         repeat: |arguments| {
             // With invalid arguments, the task does nothing at all.
-            parse::<M>(arguments).map_or(M::DECLARATION.repeat, |(module, _)| module.repeat())
+            parse::<M>(arguments).map_or(M::DECLARATION.repeat, |parsed| parsed.module.repeat())
         },
         removed_user: M::removed_user,
         schema: || schemars::schema_for!(M),
         results: M::RESULTS,
         defaults: argument_defaults::<M>,
         run: |arguments, context| {
-            let secrets = secret_values(M::SECRETS, &arguments);
-            let (module, security) =
+            let secrets = secret_values(secrets::<M>(), &arguments);
+            let Parsed { module, security, connection } =
                 parse::<M>(arguments).map_err(|e| args::wrong(M::DECLARATION.name, &e))?;
             let unsafe_writes = file_args::unsafe_writes(&security, context);
-            let done = module.run(&Context { unsafe_writes, ..context.clone() });
-            let mut outcome = without_secrets(done, &secrets)?;
-            file_args::apply(&security, &mut outcome, context.check)?;
+            let context =
+                Context { unsafe_writes, file_args: security, connection, ..context.clone() };
+            let mut outcome = without_secrets(module.run(&context), &secrets)?;
+            if !M::WRITES_BELOW {
+                file_args::apply(&context.file_args, &mut outcome, context.check)?;
+            }
             Ok(outcome)
         },
     }
 }
 
-/// Parses the arguments into the module and the common [`file_args`].
-fn parse<M: Module>(mut arguments: Json) -> serde_json::Result<(M, Map<String, Json>)> {
+/// A module, and the arguments that it has in common with others.
+struct Parsed<M> {
+    module: M,
+    /// The [`file_args`].
+    security: Map<String, Json>,
+    connection: Connection,
+}
+
+fn parse<M: Module>(mut arguments: Json) -> serde_json::Result<Parsed<M>> {
     let security = match M::WRITES_FILES {
         true => file_args::take(&mut arguments),
         false => Map::new(),
     };
-    Ok((serde_json::from_value(coerced::<M>(arguments))?, security))
+    let connection = match (M::DECLARATION.quirks.connects_with, arguments.as_object_mut()) {
+        (Some(library), Some(arguments)) => Connection::take(library, arguments)?,
+        _ => Connection::default(),
+    };
+    Ok(Parsed { module: serde_json::from_value(coerced::<M>(arguments))?, security, connection })
+}
+
+/// Returns the names of secret arguments.
+const fn secrets<M: Module>() -> &'static [&'static str] {
+    match M::DECLARATION.quirks.connects_with {
+        Some(_) if M::SECRETS.is_empty() => Connection::SECRETS,
+        _ => M::SECRETS,
+    }
 }
 
 /// Returns the values of secret arguments.
@@ -115,9 +138,10 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 }
 
 fn module_arguments<M: Module>() -> &'static [&'static str] {
-    match M::WRITES_FILES {
-        true => argument_names_with::<M>(file_args::ARGUMENTS),
-        false => argument_names::<M>(),
+    match M::DECLARATION.quirks.connects_with {
+        Some(library) => argument_names_with::<M>(library.arguments()),
+        None if M::WRITES_FILES => argument_names_with::<M>(file_args::ARGUMENTS),
+        None => argument_names::<M>(),
     }
 }
 

@@ -93,6 +93,9 @@ impl Module for Systemd {
             }
             return Ok(Outcome::default().with("name", json!(null)).with("status", json!({})));
         };
+        if name.is_empty() {
+            return Ok(Outcome::default().with("name", "").with("status", json!({})));
+        }
         let shown = self.show(context, name)?;
         let offline = shown.is_none();
         let status = shown.unwrap_or_default();

@@ -1,69 +1,53 @@
 //! kubectl, for modules that run it on the host.
 
-use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use crate::module_utils::args::{HostPath, Text};
+use crate::module_utils::k8s::{KubeconfigArgument, Library, Target, Variables};
 use crate::module_utils::process::{Output, Process};
-use crate::module_utils::{Context, Failure};
+use crate::module_utils::{Context, Failure, files};
 use crate::node::layout;
 use crate::node::wait::{self, Attempt, Limit};
 
-/// Variables with which kubernetes.core selects a cluster or an account without a kubeconfig.
-const UNSUPPORTED_VARIABLES: [&str; 8] = [
-    "K8S_AUTH_HOST",
-    "K8S_AUTH_API_KEY",
-    "K8S_AUTH_USERNAME",
-    "K8S_AUTH_PASSWORD",
-    "K8S_AUTH_CLIENT_CERT",
-    "K8S_AUTH_CERT_FILE",
-    "K8S_AUTH_CLIENT_KEY",
-    "K8S_AUTH_KEY_FILE",
-];
-
-/// Fails if a task's environment selects a cluster or an account in a way that is not supported.
-pub fn check_environment(environment: &BTreeMap<String, String>) -> Result<(), Failure> {
-    let is_set = |name: &&str| environment.get(*name).is_some_and(|value| !value.is_empty());
-    match UNSUPPORTED_VARIABLES.into_iter().find(is_set) {
-        Some(name) => Err(Failure::new(format!(
-            "cannot choose the cluster: {name} in the task's environment is not supported\n\
-             hint: put the server and the credentials into a kubeconfig, and set K8S_AUTH_KUBECONFIG"
-        ))),
-        None => Ok(()),
+/// Returns the options that select a namespace of the task's cluster.
+pub fn options(context: &Context, namespace: &str) -> Result<Vec<String>, Failure> {
+    let variables = Variables::new(&context.environment);
+    let mut connection = context.connection.clone().with_variables(Library::Python, &variables);
+    if connection.kubeconfig.is_none() && !connection.has_server_and_account() {
+        connection.kubeconfig = default_kubeconfig(&variables).map(KubeconfigArgument::Paths);
     }
-}
 
-/// Returns the options that select a namespace of a cluster.
-pub fn options(
-    context: &Context,
-    namespace: &str,
-    kubeconfig: Option<&HostPath>,
-    kube_context: Option<&Text>,
-) -> Vec<String> {
     let mut words = vec![format!("--namespace={namespace}")];
-    words.extend(self::kubeconfig(context, kubeconfig).map(|path| format!("--kubeconfig={path}")));
-    let named = context.environment.get("K8S_AUTH_CONTEXT").filter(|name| !name.is_empty());
-    let kube_context = kube_context.map(|name| &name.0).or(named);
-    words.extend(kube_context.map(|name| format!("--context={name}")));
-    words
+    if connection.is_plain() {
+        let path = connection.paths().map(|path| variables.path(path));
+        words.extend(path.map(|path| format!("--kubeconfig={}", path.display())));
+        words.extend(connection.context.map(|name| format!("--context={}", name.0)));
+    } else {
+        // kubectl merges files in another way, and its options would show credentials in the list of processes.
+        let target = Target::find(&connection, Library::Python, &variables)
+            .map_err(|problem| Failure::new(problem.message()))?;
+        words.push(format!("--kubeconfig={}", write_kubeconfig(context, &target.to_kubeconfig())?));
+    }
+    Ok(words)
 }
 
-/// Returns the path of the kubeconfig, unless kubectl finds it itself.
-fn kubeconfig(context: &Context, given: Option<&HostPath>) -> Option<String> {
-    let variable = |name: &str| {
-        let own = context.environment.get(name).cloned();
-        own.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
-    };
-    let given = given.map(|path| path.display().to_string());
-    if let Some(path) = given.or_else(|| variable("K8S_AUTH_KUBECONFIG")) {
-        return Some(path);
-    }
-    let has_own = variable("KUBECONFIG").is_some()
-        || variable("HOME").is_some_and(|home| Path::new(&home).join(".kube/config").exists());
-    (!has_own && Path::new(layout::ADMIN_CONF).exists()).then(|| layout::ADMIN_CONF.to_owned())
+/// Returns `KUBECONFIG`, or else admin.conf if the user has no kubeconfig of their own.
+pub fn default_kubeconfig(variables: &Variables) -> Option<String> {
+    let needs_admin_conf =
+        !variables.path("~/.kube/config").exists() && Path::new(layout::ADMIN_CONF).exists();
+    variables.get("KUBECONFIG").or_else(|| needs_admin_conf.then(|| layout::ADMIN_CONF.to_owned()))
+}
+
+/// Writes a private kubeconfig that is deleted after the task, and returns its path.
+pub fn write_kubeconfig(context: &Context, text: &str) -> Result<String, Failure> {
+    let path = context.scratch.join("kubeconfig");
+    fs::create_dir_all(&context.scratch)
+        .map_err(|error| files::cannot("create", &context.scratch, &error))?;
+    files::write_private(&path, &mut text.as_bytes())?;
+    Ok(path.display().to_string())
 }
 
 /// kubectl for the namespace kube-system.

@@ -23,6 +23,7 @@ pub mod image_probe;
 pub mod image_pull;
 mod images;
 pub mod join_host;
+pub mod k8s_target;
 mod kube_images;
 mod kube_packages;
 mod kube_repository;
@@ -78,6 +79,7 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<image_probe::ImageProbe>(),
     spec::<image_pull::ImagePull>(),
     spec::<join_host::JoinHost>(),
+    spec::<k8s_target::K8sTarget>(),
     spec::<kube_images::KubeImages>(),
     spec::<kube_packages::KubePackages>(),
     spec::<kube_repository::KubeRepository>(),

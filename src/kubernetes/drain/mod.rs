@@ -139,7 +139,7 @@ pub async fn plan(api: &Api, node: &str, options: &Options) -> Result<DrainResul
     let api = &api.clone().with_end(deadline::after(options.timeout.unwrap_or(Duration::MAX)));
     let mut pods = filters::evictable(api, node, options).await?;
     pods.retain(|pod| !options.order.waits_for(pod));
-    let mut budgets = budget::all(api).await?;
+    let mut budgets = visible_budgets(api).await?;
     let mut plan =
         DrainResult { doomed: doomed(api, &pods, options).await?, ..DrainResult::default() };
     for pod in &pods {
@@ -159,6 +159,13 @@ pub async fn plan(api: &Api, node: &str, options: &Options) -> Result<DrainResul
         }
     }
     Ok(plan)
+}
+
+/// Returns the budgets; none if the account must not see them. The API server enforces them in any case.
+async fn visible_budgets(api: &Api) -> Result<Vec<Budget>, ApiError> {
+    budget::all(api)
+        .await
+        .or_else(|error| if error.code() == Some(403) { Ok(Vec::new()) } else { Err(error) })
 }
 
 /// Returns the last pods of workloads that cannot come back; fails unless the user accepts their outage.
@@ -188,7 +195,7 @@ pub async fn drain(
     let mut pods = filters::evictable(&first, node, options).await?;
     pods.retain(|pod| !(has_finished(pod) && options.order.waits_for(pod)));
     let version = eviction::api_version(&first).await?;
-    let budgets = budget::all(&first).await?;
+    let budgets = visible_budgets(&first).await?;
     let (refusals, openings) = (Refusals::default(), Openings::default());
     let handovers = Handovers::new(api, &options.handover, &pods, &budgets).await?;
     let mut follower = std::pin::pin!(openings.follow(api));

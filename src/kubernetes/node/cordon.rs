@@ -46,7 +46,9 @@ fn annotations(before: Option<bool>) -> Json {
 
 /// Removes the recorded state, so that the cordon no longer belongs to this program.
 pub async fn forget_cordon(api: &Api, name: &str) -> Result<(), ApiError> {
-    get(api, name).await?.previous_state()?;
+    if get(api, name).await?.previous_state()?.is_none() {
+        return Ok(());
+    }
     let patch = json!({"metadata": {"annotations": annotations(None)}});
     api.merge(&NODES.object(name)?, &patch).await.map(drop)
 }

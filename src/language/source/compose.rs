@@ -25,6 +25,8 @@ pub(super) struct Composer<'a, 'w> {
     copied: usize,
     relaxed: &'a Relaxed,
     warnings: &'w mut Vec<Error>,
+    /// A repeated key is an error, whatever the user's settings say.
+    is_strict: bool,
 }
 
 impl<'a, 'w> Composer<'a, 'w> {
@@ -36,7 +38,19 @@ impl<'a, 'w> Composer<'a, 'w> {
         warnings: &'w mut Vec<Error>,
     ) -> Self {
         let parser = Parser::new_from_str(text);
-        Self { parser, file, anchors: HashMap::new(), copied: 0, relaxed, warnings }
+        Self {
+            parser,
+            file,
+            anchors: HashMap::new(),
+            copied: 0,
+            relaxed,
+            warnings,
+            is_strict: false,
+        }
+    }
+
+    pub(super) fn strict(self, is_strict: bool) -> Self {
+        Self { is_strict, ..self }
     }
 
     pub(super) fn documents(mut self) -> Result<Vec<Node>, Error> {
@@ -135,8 +149,10 @@ impl<'a, 'w> Composer<'a, 'w> {
                 merge(&mut merged, value)?;
                 continue;
             }
-            if own.insert(key.clone(), value) {
-                duplicates::found(&key, self.warnings)?;
+            match own.insert(key.clone(), value) {
+                Some(first) if self.is_strict => return Err(duplicates::refusal(&key, first)),
+                Some(_) => duplicates::found(&key, self.warnings)?,
+                None => {}
             }
         }
         // The mapping's own keys take precedence over the merged ones.
@@ -180,17 +196,17 @@ pub(super) struct Entries {
 }
 
 impl Entries {
-    /// Inserts an entry. Returns whether the key already existed.
-    pub(super) fn insert(&mut self, key: Node, value: Node) -> bool {
+    /// Inserts an entry. If the key already exists, returns its line.
+    pub(super) fn insert(&mut self, key: Node, value: Node) -> Option<usize> {
         let place = *self.places.entry(format!("{:?}", key.value)).or_insert(self.list.len());
         match self.list.get_mut(place) {
             Some(entry) => {
                 entry.1 = value;
-                true
+                Some(entry.0.span.line)
             }
             None => {
                 self.list.push((key, value));
-                false
+                None
             }
         }
     }

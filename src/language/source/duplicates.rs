@@ -47,3 +47,15 @@ pub(super) fn found(key: &Node, warnings: &mut Vec<Error>) -> Result<(), Error> 
     }
     Ok(())
 }
+
+/// Returns the error for a key that its mapping already has in the line `first`.
+pub(super) fn refusal(key: &Node, first: usize) -> Error {
+    let name = key.as_str().unwrap_or_default();
+    let help = match name {
+        "apiVersion" | "kind" => "put a line '---' between two documents",
+        _ => "merge both into one",
+    };
+    key.span
+        .error(format!("the key '{name}' is in line {first} and in line {}", key.span.line))
+        .with_help(help)
+}

@@ -106,7 +106,7 @@ impl Reader<'_> {
             let key = Node::new(Yaml::Str(key), self.span(start));
             let first = self.jiter.peek().ok()?;
             let value = self.value(first, depth + 1)?;
-            if entries.insert(key.clone(), value) {
+            if entries.insert(key.clone(), value).is_some() {
                 self.duplicates.push(key);
             }
             from = self.jiter.current_index();

@@ -42,7 +42,7 @@ fn load_one(text: &str, path: &Path, warnings: &mut Vec<Error>) -> Result<Node, 
     if let Some(node) = json::read(text, path, warnings)? {
         return Ok(node);
     }
-    single(load_documents(text, path, warnings)?, || SourceFile::new(path, text))
+    single(load_documents(text, path, warnings, false)?, || SourceFile::new(path, text))
 }
 
 /// Loads all documents in a file.
@@ -52,7 +52,12 @@ pub fn load_all(path: &Path) -> Result<Vec<Node>, Error> {
 
 /// Parses all documents in a text. `path` is only used in error messages.
 pub fn load_all_str(text: &str, path: &Path) -> Result<Vec<Node>, Error> {
-    load_documents(text, path, &mut Vec::new())
+    load_documents(text, path, &mut Vec::new(), false)
+}
+
+/// Loads all documents in a file that is not Ansible's, and in which a repeated key is therefore an error.
+pub fn load_all_strictly(path: &Path) -> Result<Vec<Node>, Error> {
+    load_documents(&read(path)?, path, &mut Vec::new(), true)
 }
 
 /// Maximum size of a file in bytes. A larger one is not a playbook, an inventory or a variable
@@ -107,13 +112,20 @@ fn not_text(error: DecodeError) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
 }
 
-fn load_documents(text: &str, path: &Path, warnings: &mut Vec<Error>) -> Result<Vec<Node>, Error> {
+fn load_documents(
+    text: &str,
+    path: &Path,
+    warnings: &mut Vec<Error>,
+    has_unique_keys: bool,
+) -> Result<Vec<Node>, Error> {
     size::check_values(text, path)?;
     // The byte-order mark is not part of the text.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let file = SourceFile::new(path, text);
     let noted = warnings.len();
-    let strict = Composer::new(text, &Relaxed::default(), file.clone(), warnings).documents();
+    let strict = Composer::new(text, &Relaxed::default(), file.clone(), warnings)
+        .strict(has_unique_keys)
+        .documents();
     let Err(error) = strict else {
         return strict;
     };
@@ -121,7 +133,9 @@ fn load_documents(text: &str, path: &Path, warnings: &mut Vec<Error>) -> Result<
         None => Err(as_json(error, text, path)),
         Some(relaxed) => {
             warnings.truncate(noted);
-            Composer::new(&relaxed.text, &relaxed, file, warnings).documents()
+            Composer::new(&relaxed.text, &relaxed, file, warnings)
+                .strict(has_unique_keys)
+                .documents()
         }
     }
 }

@@ -12,6 +12,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
     lock,
 };
+use crate::events::Event;
 use crate::kubernetes::restore::{self, Done, ObjectResult, Options};
 use kup_host::module_utils::Diff;
 use kup_host::module_utils::args::{Flag, TextList};
@@ -120,6 +121,14 @@ impl Action for K8sRestore {
             dry: context.check,
         };
         let put = restore::restore(&api, &paths::expand_home(&self.src), &options).await?;
+
+        // With prune, a pattern can also stand for objects that only the cluster has.
+        let is_idle =
+            |pattern: &&String| !put.iter().any(|object| glob::matches(pattern, &object.name));
+        for pattern in self.include.all().iter().filter(|_| !self.prune.0).filter(is_idle) {
+            let text = format!("the pattern '{pattern}' selects no object of the export");
+            context.session.events.emit(Event::Warning { text });
+        }
         outcome(&put, context.diff)
     }
 }

@@ -117,6 +117,9 @@ pub(crate) struct Precheck {
     /// Pods that the drains wait for, as in kubectl_drain. Default: none.
     #[serde(default)]
     wait_for: Vec<PodGroup>,
+    /// Groups of pods, as `order` of kubectl_drain. Default: none.
+    #[serde(default)]
+    drain_order: Vec<PodGroup>,
     /// Operators of databases and storage, by name, in addition to the known ones. Default: none.
     #[serde(default)]
     operators: Operators,
@@ -226,7 +229,13 @@ impl Action for Precheck {
         )?;
         let names = names(context, &plan);
         plan.select(&names);
-        let reviewed = conditions::review(context, &self.wait_for_objects).await?;
+        let selections = conditions::Selections {
+            conditions: &self.wait_for_objects,
+            waited_for: &self.wait_for,
+            order: &self.drain_order,
+            budgets: self.budget_policies.keys().collect(),
+        };
+        let reviewed = selections.review(context).await?;
         let (hosts, (cluster, edits)) = join(
             self.hosts(context, &names, self.package(target)),
             self.cluster_for(context, &plan, target, Some((&names, &settings))),

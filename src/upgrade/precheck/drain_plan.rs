@@ -64,6 +64,9 @@ pub(crate) struct DrainPlan {
     /// Pods that the drains wait for, as in kubectl_drain. Default: none.
     #[serde(default)]
     wait_for: Vec<PodGroup>,
+    /// Groups of pods, as `order` of kubectl_drain. Default: none.
+    #[serde(default)]
+    drain_order: Vec<PodGroup>,
     /// Operators of databases and storage, by name, in addition to the known ones. Default: none.
     #[serde(default)]
     operators: Operators,
@@ -93,8 +96,13 @@ impl Action for DrainPlan {
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let api = cluster::api(context).await?;
         let of_play = context.nodes_in("ansible_play_hosts_all").await;
-        let waited_for = if self.repair.0 { &[] } else { self.wait_for_objects.as_slice() };
-        let reviewed = conditions::review(context, waited_for).await?;
+        let selections = conditions::Selections {
+            conditions: if self.repair.0 { &[] } else { &self.wait_for_objects },
+            waited_for: &self.wait_for,
+            order: &self.drain_order,
+            budgets: self.budget_policies.keys().collect(),
+        };
+        let reviewed = selections.review(context).await?;
         let poll = Poll::from_seconds(self.settle.0, PAUSE);
         let (world, report) = loop {
             let (world, mut findings) = self.examine(context, &api, &of_play).await?;

@@ -185,9 +185,9 @@ pub(crate) enum Id {
     /// Severity: error; warning for objects in `health_ignore`.
     /// Fix: repair them; ignored objects are not waited for.
     DataDegraded,
-    /// Conditions in `wait_for_objects` with a namespace that does not exist, or a variable that no object has.
+    /// A namespace or budget that does not exist, in `wait_for_objects` or a setting of the drains; a variable that no object has.
     /// Severity: warning.
-    /// Fix: correct the condition, which may never make a drain wait.
+    /// Fix: correct the setting, which may never have an effect.
     ConditionDoubtful,
     /// Objects written in an API version that the target does not serve (field managers, last-applied).
     /// Severity: error if the kind itself is removed, otherwise warning.

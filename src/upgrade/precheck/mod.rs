@@ -62,7 +62,8 @@ pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
 pub(crate) use kubeadm::ignoring_check;
 pub(crate) use pools::PoolSetting;
 pub(crate) use removed_apis::{
-    Outdated, Unread, check_manifest, find_manifests, list_files, removed_version_in,
+    Outdated, Unread, check_manifest, find_manifests, find_references, list_files,
+    removed_version_in,
 };
 pub(crate) use report::{FINDINGS_WIDTH, Report};
 pub(crate) use room::sort as sort_by_room;

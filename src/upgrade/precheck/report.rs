@@ -58,7 +58,7 @@ pub(crate) struct Report {
     /// Sentences about the updates of the hosts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub updates: Vec<String>,
-    /// Sentences about the conditions in `wait_for_objects`.
+    /// Sentences about the objects that `wait_for_objects`, `drain_wait_for` and `drain_order` select.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<String>,
     /// Hosts that lack the version, and that `--limit` leaves for a later part.

@@ -12,6 +12,7 @@ use crate::engine::UsedSettings;
 use crate::kubernetes::read_kubeconfig;
 use crate::source::{self, Error, suggest};
 use crate::template::Variable;
+use crate::upgrade::repair::reconfigure;
 use crate::vars::error_at;
 use kup_host::paths;
 
@@ -55,6 +56,14 @@ impl Settings<'_> {
             files.extend(self.hooks().into_iter().map(|(_, path)| path));
         }
 
+        let host = self.hosts.first().filter(|_| used.contains("reconfigure_file"));
+        if let Some((host, path)) =
+            host.and_then(|host| Some((host, self.path("reconfigure_file", host)?)))
+        {
+            reconfigure::file::read(Path::new(&path))
+                .map_err(|error| self.of_setting("reconfigure_file", host, error))?;
+        }
+
         self.check_commands(used)?;
         check_kubeconfig()?;
         Ok(files.into_iter().collect())
@@ -85,7 +94,8 @@ impl Settings<'_> {
         let set = self.layers(host).into_iter().find_map(|(_, layer)| layer.get(name).cloned());
         match set {
             Some(Variable::Source(node)) if error.span.is_none() => {
-                error_at(&node.span, format!("cannot use '{name}': {}", error.message))
+                let message = format!("cannot use '{name}': {}", error.message);
+                Error { help: error.help, ..error_at(&node.span, message) }
             }
             _ => error,
         }

@@ -25,6 +25,10 @@ const WORKERS: usize = 100;
 fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
     Some(match name {
         "app_checks" | "bluegreen_checks" => app_checks::check,
+        "bluegreen_exclude" | "bluegreen_include" | "health_ignore" | "rehearse_exclude"
+        | "rehearse_real" | "restore_exclude" | "restore_include" | "rollback_objects" => {
+            object_patterns
+        }
         "containerd_version" => |value| match text(value) {
             "" => Ok(Vec::new()),
             text => precheck::action::containerd_version(text).map(|_| Vec::new()),
@@ -32,6 +36,7 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
         "drain_budget_policies" => budget_policies,
         "drain_order" => |value| pod_groups("order", value),
         "drain_wait_for" => |value| pod_groups("wait_for", value),
+        "drop_edits" => edit_patterns,
         "kube_programs" => {
             |value| accepts("precheck", json!({"version": "1.0.0", "programs": value}))
         }
@@ -158,6 +163,34 @@ fn package_patterns(value: &Json) -> Verdict {
         }
         None => Ok(Vec::new()),
     }
+}
+
+/// Finds the patterns that the name of no object can match.
+fn object_patterns(value: &Json) -> Verdict {
+    let is_impossible = |pattern: &&String| {
+        let parts: Vec<_> = pattern.split('/').collect();
+        let has_capitals =
+            parts[..parts.len() - 1].iter().any(|part| part.contains(char::is_uppercase));
+        has_capitals || parts.len() > 3 || parts.len() < 3 && !pattern.contains(['*', '?'])
+    };
+    let patterns = TextList::deserialize(value).map_err(|error| error.to_string())?.0;
+    let reason = |pattern| {
+        format!(
+            "no object matches '{pattern}': expected NAMESPACE/KIND.GROUP/NAME, such as shop/deployments.apps/web or shop/*"
+        )
+    };
+    Ok(patterns.iter().filter(is_impossible).map(reason).collect())
+}
+
+/// Finds the patterns that no edit can match.
+fn edit_patterns(value: &Json) -> Verdict {
+    let patterns = TextList::deserialize(value).map_err(|error| error.to_string())?.0;
+    let impossible = patterns.iter().filter(|pattern| !pattern.contains([':', '*', '?']));
+    Ok(impossible
+        .map(|pattern| {
+            format!("no edit matches '{pattern}': expected COMPONENT:NAME, such as kubelet:*")
+        })
+        .collect())
 }
 
 fn window(value: &Json) -> Verdict {

@@ -9,7 +9,7 @@ use crate::inventory::{CONTROL_PLANES, Pattern, WORKERS};
 use crate::playbook::serial;
 use crate::source::{Error, Node, suggest};
 use crate::upgrade::precheck::PoolSetting;
-use crate::vars::{Declarations, error_at, node_of};
+use crate::vars::{Declarations, Kind, error_at, node_of};
 
 /// Size of a batch with all workers, for people who want that.
 const ALL: &str = "100%";
@@ -22,8 +22,14 @@ impl Settings<'_> {
         let Some(setting) = Declarations::get().setting(name) else { return Ok(Vec::new()) };
         setting.convert(name, given)?;
         if let Some(value) = self.rendered(given, host) {
+            let is_duration = setting.kind == Kind::Seconds
+                && value.as_str().is_some_and(|text| text.contains(char::is_alphabetic));
             let value = setting.convert(name, &value)?.unwrap_or(value);
             let checked = match *name {
+                _ if is_duration && super::is_template(given) => Err((
+                    "the result of a template must be a number of seconds".to_owned(),
+                    "write the duration without a template".to_owned(),
+                )),
                 "worker_canary" => self.check_canary(&value),
                 "worker_pools" => self.check_pools(&value),
                 "worker_serial" => self.check_serial(&value),

@@ -47,7 +47,7 @@
 - assert:
     that:
       - two is changed
-      - "'Nothing' in two.result.results[0].error"
+      - "'Nothing' in two.result.results[0].error.msg"
       - two.result.results[1].result.data.f == '6'
 
 - name: Report an object that does not become ready

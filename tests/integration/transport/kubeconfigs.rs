@@ -1,6 +1,7 @@
-//! The cluster that a task for a remote host names in its keyword `environment`.
+//! The cluster of a task for a remote host.
 
 use std::io::{BufRead, BufReader};
+use std::os::unix::fs::symlink;
 use std::process::{Child, Stdio};
 
 use base64::Engine;
@@ -8,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
 
 use super::sshd::Sshd;
-use crate::cluster_environment::Clusters;
+use crate::cluster_choice::Clusters;
 use crate::support::test::Test;
 
 /// Prints a port, and forwards its TLS connections to the URL in the argument.
@@ -30,7 +31,7 @@ print(proxy.server_address[1], flush=True)
 proxy.serve_forever()
 "#;
 
-/// A control plane node of cluster one, and a worker without kubeconfigs.
+/// A control plane node of cluster one, whose user has a kubeconfig of cluster two, and a worker without kubeconfigs.
 struct Nodes {
     clusters: Clusters,
     proxy: Child,
@@ -64,10 +65,13 @@ impl Nodes {
         let empty = "cp -a /etc $F/etc; mount --bind $F/etc /etc; rm -rf $F/etc/kubernetes";
         let files = format!(
             "{empty}; mkdir /etc/kubernetes; cd {}; cp admin.conf two.conf /etc/kubernetes
-            cp admin.conf /etc/kubernetes/copy.conf",
+            cp admin.conf /etc/kubernetes/copy.conf; echo 127.0.0.1 only.on.cp1 >>/etc/hosts
+            sed s/127.0.0.1/only.on.cp1/g two.conf >/etc/kubernetes/inside.conf
+            mkdir -p /etc/home/.kube; cp two.conf /etc/home/.kube/config
+            echo '{{kind: ConfigMap, metadata: {{name: note}}}}' >/etc/note.yml",
             test.directory().display()
         );
-        let hosts = [Sshd::with(&files, ""), Sshd::with(empty, "")];
+        let hosts = [Sshd::with(&files, "SetEnv HOME=/etc/home"), Sshd::with(empty, "")];
         let (cp1, w1) = (hosts[0].inventory_line("cp1"), hosts[1].inventory_line("w1"));
         test.file("hosts", format!("[kube_control_plane]\n{cp1}\n[workers]\n{w1}\n"));
         Self { clusters, proxy, _hosts: hosts }
@@ -113,21 +117,65 @@ fn kubeconfig_of_the_control_plane_selects_the_cluster_of_the_inventory() {
 }
 
 #[test]
-fn kubeconfig_of_another_cluster_is_used_or_refused() {
+fn kubeconfig_of_another_cluster_is_used() {
     let nodes = Nodes::start();
     let test = &nodes.clusters.test;
-    // Only the controller has the first path; the host has the second one too.
-    for path in ["two.conf".to_owned(), test.path("two.conf").display().to_string()] {
+    // Only the controller has the first path, and only the host can resolve the server of the last.
+    for path in ["two.conf", "/etc/kubernetes/two.conf", "/etc/kubernetes/inside.conf"] {
         play(test, "cp1", &format!("K8S_AUTH_KUBECONFIG: {path}"), "").run();
         assert_eq!(nodes.clusters.take_deleted(), ["two"], "{path}");
     }
 
     for (environment, message) in [
-        ("KUBECONFIG: /etc/kubernetes/two.conf", "two.conf on cp1: it leads to another cluster"),
         ("KUBECONFIG: /etc/kubernetes/none.conf", "cannot read the kubeconfig"),
         ("KUBECONFIG: /etc/kubernetes/admin.conf, K8S_AUTH_CONTEXT: two", "has no context 'two'"),
     ] {
         play(test, "cp1", environment, "").code(2).stdout_contains(message).run();
         assert_eq!(nodes.clusters.take_deleted(), [""; 0], "{environment}");
     }
+}
+
+#[test]
+fn paths_in_arguments_are_those_of_the_host() {
+    let nodes = Nodes::start();
+    let test = &nodes.clusters.test;
+    test.file("../home/.kube/config", test.read("one.conf"));
+
+    for arguments in
+        ["kubeconfig: ~/.kube/config", "kubeconfig: /etc/kubernetes/two.conf, src: /etc/note.yml"]
+    {
+        play(test, "cp1", "", &format!("args: {{{arguments}}}")).stderr("").run();
+        assert_eq!(nodes.clusters.take_deleted(), ["two"], "{arguments}");
+    }
+}
+
+#[test]
+fn task_without_a_cluster_follows_ansible_only_under_its_name() {
+    let nodes = Nodes::start();
+    let test = &nodes.clusters.test;
+
+    play(test, "cp1", "", "").stderr_contains("but with Ansible they would use").run();
+    assert_eq!(nodes.clusters.take_deleted(), ["one"]);
+
+    symlink(env!("CARGO_BIN_EXE_kup-play"), test.path("ansible-playbook")).unwrap();
+    let ansible = test.program(test.path("ansible-playbook"));
+    play(&ansible, "cp1", "", "").stderr("").run();
+    assert_eq!(nodes.clusters.take_deleted(), ["two"]);
+
+    // Ansible would find no kubeconfig there.
+    play(&ansible, "w1", "HOME: /etc", "args: {validate_certs: false}").stderr("").run();
+    assert_eq!(nodes.clusters.take_deleted(), ["one"]);
+}
+
+#[test]
+fn task_for_an_unreachable_host_uses_the_inventory_unless_it_names_a_file_there() {
+    let nodes = Nodes::start();
+    let (test, off) = (&nodes.clusters.test, "vars: {ansible_port: 1}");
+    test.file("../home/.kube/config", test.read("one.conf"));
+
+    play(test, "w1", "", off).run();
+    assert_eq!(nodes.clusters.take_deleted(), ["one"]);
+
+    play(test, "w1", "", &format!("{off}, args: {{kubeconfig: ~/.kube/config}}")).code(4).run();
+    assert_eq!(nodes.clusters.take_deleted(), [""; 0]);
 }

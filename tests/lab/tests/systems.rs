@@ -47,6 +47,7 @@ fn host_like_rhel_is_upgraded_and_keeps_its_labels() {
     let lab = Lab::with_options(1, 0, "--system rhel");
     lab.ssh("cp1", "restorecon -R /etc/kubernetes /var/lib/etcd /var/lib/kubelet/*.*");
 
+    lab.play(&Lab::user().playbook(include_str!("systems/labels.yml"))).run();
     upgrade_and_roll_back(&lab);
     assert_eq!(lab.ssh("cp1", WRONG_LABELS), "");
 

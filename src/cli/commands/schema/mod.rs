@@ -8,7 +8,7 @@ use serde_json::{Map, Value as Json, json};
 
 use crate::cli::error::CommandResult;
 use crate::vars::{Argument, CONNECTION_VARIABLES, Declarations, Kind};
-use values::{boolean, integer, list, or_template, text};
+use values::{boolean, integer, list, or_template, seconds, text};
 
 /// Prints the JSON Schema of playbooks, inventories or variables, for editors.
 #[derive(Debug, Parser)]
@@ -99,6 +99,7 @@ fn value_schema(setting: &Argument, kind: Kind) -> Json {
         }
         Kind::Str | Kind::Path => text(),
         Kind::Int => integer(),
+        Kind::Seconds => seconds(),
         Kind::Bool => boolean(),
         Kind::List => list(value_schema(setting, setting.elements.unwrap_or(Kind::Raw))),
         Kind::Dict if setting.is_dict_of_dicts() => {

@@ -29,6 +29,10 @@ pub(super) fn integer() -> Json {
     or_text(json!({"type": ["integer", "null"]}), r"^\s*-?[0-9]*\s*$")
 }
 
+pub(super) fn seconds() -> Json {
+    or_text(json!({"type": ["integer", "null"]}), r"^\s*(-?[0-9]*|([0-9.]+ ?[a-z]+ ?)+)\s*$")
+}
+
 pub(super) fn number() -> Json {
     or_text(json!({"type": ["number", "null"]}), r"^\s*-?[0-9.]*\s*$")
 }

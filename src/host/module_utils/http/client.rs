@@ -18,7 +18,7 @@ use ureq::unversioned::transport::{
 };
 use ureq::{Agent, Error, Proxy, SendBody, Timeout};
 
-use super::{Context, Payload, Request, python_error, url};
+use super::{Context, Payload, Request, proxies, python_error};
 use crate::module_utils::resolve::addresses;
 
 /// Returns a client for one request, without connection reuse.
@@ -185,28 +185,10 @@ fn proxy(request: &Request, to: &str, context: &Context) -> Option<Proxy> {
         return None;
     }
     let variable = |name: &str| {
-        let names = [name.to_owned(), name.to_uppercase()];
-        names.iter().find_map(|name| {
-            let own = context.environment.get(name).cloned();
-            own.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
-        })
+        let own = context.environment.get(name).cloned();
+        own.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
     };
-    let host = url::host(to);
-    let except = variable("no_proxy").unwrap_or_default();
-    if except.split(',').any(|pattern| is_excepted(host, pattern.trim())) {
-        return None;
-    }
-    let scheme = to.split(':').next().unwrap_or_default();
-    Proxy::new(&variable(&format!("{scheme}_proxy"))?).ok()
-}
-
-/// Matches a host against an entry of `no_proxy`: a host name, a domain suffix, or `*`.
-fn is_excepted(host: &str, pattern: &str) -> bool {
-    let pattern = pattern.split(':').next().unwrap_or_default().trim_start_matches('.');
-    pattern == "*"
-        || !pattern.is_empty()
-            && (host == pattern
-                || host.strip_suffix(pattern).is_some_and(|front| front.ends_with('.')))
+    Proxy::new(&proxies::from_environment(to, variable)?).ok()
 }
 
 fn tls(request: &Request, context: &Context) -> Result<TlsConfig, String> {

@@ -5,6 +5,7 @@ mod auth;
 pub mod body;
 mod client;
 mod cookies;
+pub mod proxies;
 pub mod url;
 
 use std::fs::File;

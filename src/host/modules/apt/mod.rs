@@ -179,6 +179,17 @@ impl Module for Apt {
     }
 }
 
+/// Returns the package, with its version, for which a line of apt reports that it has nothing to install.
+fn without_candidate(line: &str) -> Option<String> {
+    match line.split('\'').collect::<Vec<_>>()[..] {
+        ["E: Version ", version, " for ", name, " was not found"] => {
+            Some(format!("{name}={version}"))
+        }
+        ["E: Package ", name, " has no installation candidate"] => Some(name.to_owned()),
+        _ => None,
+    }
+}
+
 fn with_output(outcome: Outcome, output: Output) -> Outcome {
     outcome.with("stdout", output.stdout).with("stderr", output.stderr)
 }
@@ -382,6 +393,10 @@ impl Apt {
                 .with("rc", output.rc)
                 .with("stderr", output.stderr.clone());
         }
+        if let Some(spec) = output.stderr.lines().find_map(without_candidate) {
+            return specs::no_candidate(&spec, &[]);
+        }
+
         let words: Vec<_> = words.iter().filter(|word| *word != "-s").cloned().collect();
         dpkg::explain(&format!("'apt-get {}' failed", words.join(" ")), output)
     }
@@ -423,6 +438,24 @@ mod tests {
             assert!(!run(&host, arguments).0.expect("nothing to do").changed);
         }
         assert!(run(&host, json!({"name": ""})).0.is_err());
+    }
+
+    #[test]
+    fn missing_version_is_reported_in_ansibles_words() {
+        for (name, error) in [
+            ("curl=99.9-1", "Version '99.9-1' for 'curl' was not found"),
+            ("docker", "Package 'docker' has no installation candidate"),
+        ] {
+            let script = format!("echo \"E: {error}\" >&2; exit 100");
+            let host = FakeHost::new()
+                .program("apt-get", &script)
+                .program("apt-mark", "")
+                .program("dpkg-query", "");
+
+            let failure = run(&host, json!({"name": name})).0.expect_err("no candidate");
+
+            assert_eq!(failure.msg, format!("no available installation candidate for {name}"));
+        }
     }
 
     #[test]

@@ -159,7 +159,7 @@ fn matching(
     }
 }
 
-fn no_candidate(spec: &str, available: &[String]) -> Failure {
+pub(super) fn no_candidate(spec: &str, available: &[String]) -> Failure {
     let others = match available {
         [] => String::new(),
         _ => format!("; available versions: {}", available.join(", ")),

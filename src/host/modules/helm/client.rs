@@ -1,14 +1,14 @@
 //! Runs the program `helm`.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use serde_json::{Value as Json, json};
 
-use crate::module_utils::args::{HostPath, Text};
+use crate::module_utils::args::HostPath;
+use crate::module_utils::k8s::{KubeconfigArgument, Library, Variables};
 use crate::module_utils::process::Output;
 use crate::module_utils::{Context, Failure, commands};
-use crate::node::layout;
+use crate::node::kubectl;
 use crate::version::Version;
 
 /// Options of `helm list` for releases that are installed. Helm 3 lists only these by default, Helm 4 all.
@@ -16,18 +16,6 @@ pub(super) const INSTALLED: &[&str] = &["--deployed", "--failed"];
 /// Options of `helm list` for releases in any state. Helm 4 has no `--all`.
 pub(super) const ANY: &[&str] =
     &["--deployed", "--failed", "--pending", "--uninstalled", "--uninstalling"];
-
-/// Access to the cluster, as the arguments give it.
-#[derive(Clone, Debug)]
-pub(super) struct Access {
-    pub binary_path: Option<HostPath>,
-    pub kubeconfig: Option<HostPath>,
-    pub context: Option<Text>,
-    pub host: Option<Text>,
-    pub api_key: Option<Text>,
-    pub validate_certs: bool,
-    pub ca_cert: Option<HostPath>,
-}
 
 /// The program, with the environment for one namespace.
 pub(super) struct Client<'a> {
@@ -45,40 +33,37 @@ pub(super) struct CompletedCommand {
 
 impl<'a> Client<'a> {
     pub(super) fn new(
-        access: &Access,
+        binary_path: Option<&HostPath>,
         namespace: &str,
         context: &'a Context,
     ) -> Result<Self, Failure> {
-        let given = access.binary_path.as_ref().map(|path| path.display().to_string());
+        let given = binary_path.map(|path| path.display().to_string());
         let program = commands::program(context, given.as_deref().unwrap_or("helm"))?;
-        let variable = |name: &str| {
-            let own = context.environment.get(name).cloned();
-            own.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
+
+        let variables = Variables::new(&context.environment);
+        let connection = context.connection.clone().with_variables(Library::Helm, &variables);
+        let path = |path: &str| variables.path(path).display().to_string();
+        let kubeconfig = match connection.kubeconfig {
+            Some(KubeconfigArgument::Paths(paths)) => Some(path(&paths)),
+            Some(KubeconfigArgument::Contents(mapping)) => {
+                Some(kubectl::write_kubeconfig(context, &Json::Object(mapping).to_string())?)
+            }
+            None => kubectl::default_kubeconfig(&variables),
         };
-        let path = |path: &Option<HostPath>| path.as_ref().map(|path| path.display().to_string());
-        let text = |text: &Option<Text>| text.as_ref().map(|text| text.0.clone());
-        let mut environment = BTreeMap::from([("HELM_NAMESPACE", namespace.to_owned())]);
+
         // Secrets must not be visible in the list of processes.
+        let is_insecure = connection.validate_certs.is_some_and(|validates| !validates.0);
         let values = [
-            ("KUBECONFIG", path(&access.kubeconfig).or_else(|| variable("K8S_AUTH_KUBECONFIG"))),
-            ("HELM_KUBECONTEXT", text(&access.context).or_else(|| variable("K8S_AUTH_CONTEXT"))),
-            ("HELM_KUBEAPISERVER", text(&access.host).or_else(|| variable("K8S_AUTH_HOST"))),
-            ("HELM_KUBETOKEN", text(&access.api_key).or_else(|| variable("K8S_AUTH_API_KEY"))),
-            ("HELM_KUBECAFILE", path(&access.ca_cert).or_else(|| variable("K8S_AUTH_SSL_CA_CERT"))),
-            (
-                "HELM_KUBEINSECURE_SKIP_TLS_VERIFY",
-                (!access.validate_certs).then(|| "true".to_owned()),
-            ),
+            ("HELM_NAMESPACE", Some(namespace.to_owned())),
+            ("KUBECONFIG", kubeconfig),
+            ("HELM_KUBECONTEXT", connection.context.map(|name| name.0)),
+            ("HELM_KUBEAPISERVER", connection.host.map(|url| url.0)),
+            ("HELM_KUBETOKEN", connection.api_key.map(|token| token.0)),
+            ("HELM_KUBECAFILE", connection.ca_cert.map(|file| path(&file.0))),
+            ("HELM_KUBEINSECURE_SKIP_TLS_VERIFY", is_insecure.then(|| "true".to_owned())),
         ];
-        environment.extend(values.into_iter().filter_map(|(name, value)| Some((name, value?))));
-        let has_own = variable("KUBECONFIG").is_some()
-            || variable("HOME").is_some_and(|home| Path::new(&home).join(".kube/config").exists());
-        if !environment.contains_key("KUBECONFIG")
-            && !has_own
-            && Path::new(layout::ADMIN_CONF).exists()
-        {
-            environment.insert("KUBECONFIG", layout::ADMIN_CONF.to_owned());
-        }
+        let environment =
+            values.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         Ok(Self { context, program: program.display().to_string(), environment })
     }
 

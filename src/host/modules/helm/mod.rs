@@ -11,11 +11,12 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use crate::module_utils::args::{Flag, HostPath, Number, Text, TextList};
+use crate::module_utils::k8s::Library;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Group, Locking, Module, Outcome, Repeat,
 };
 use crate::yaml;
-use client::{ANY, Access, Client, INSTALLED};
+use client::{ANY, Client, INSTALLED};
 pub(super) use repository::HelmRepository;
 pub(super) use rollback::HelmRollback;
 
@@ -96,23 +97,6 @@ pub(super) struct Helm {
     post_renderer: Option<Text>,
     /// Path of the program `helm` on the host. Default: it is searched in PATH.
     binary_path: Option<HostPath>,
-    /// Path of a kubeconfig on the host. Default: K8S_AUTH_KUBECONFIG, KUBECONFIG, `~/.kube/config`, or
-    /// admin.conf on a control plane node.
-    #[serde(alias = "kubeconfig_path")]
-    kubeconfig: Option<HostPath>,
-    /// Context in the kubeconfig. Default: its current context.
-    #[serde(alias = "kube_context")]
-    context: Option<Text>,
-    /// URL of the API server. Default: that of the kubeconfig.
-    host: Option<Text>,
-    /// Token for the API server. Default: the credentials of the kubeconfig.
-    api_key: Option<Text>,
-    /// Verify the certificate of the API server. Default: true.
-    #[serde(default = "Flag::yes", alias = "verify_ssl")]
-    validate_certs: Flag,
-    /// Certificate of the authority that signed the API server's. Default: that of the kubeconfig.
-    #[serde(alias = "ssl_ca_cert")]
-    ca_cert: Option<HostPath>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -144,20 +128,11 @@ enum ValueType {
 impl Module for Helm {
     const DECLARATION: Declaration =
         Declaration::new("helm", Repeat::Converges, Locking::None, ClusterEffect::Changes)
-            .with_groups(&[Group::Helm]);
-    const SECRETS: &'static [&'static str] = &["api_key"];
+            .with_groups(&[Group::Helm])
+            .connecting_with(Library::Helm);
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
-        let access = Access {
-            binary_path: self.binary_path.clone(),
-            kubeconfig: self.kubeconfig.clone(),
-            context: self.context.clone(),
-            host: self.host.clone(),
-            api_key: self.api_key.clone(),
-            validate_certs: self.validate_certs.0,
-            ca_cert: self.ca_cert.clone(),
-        };
-        let client = Client::new(&access, &self.release_namespace.0, context)?;
+        let client = Client::new(self.binary_path.as_ref(), &self.release_namespace.0, context)?;
         if self.update_repo_cache.0 {
             client.run(&["repo".to_owned(), "update".to_owned()])?;
         }

@@ -5,6 +5,7 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::module_utils::args::{Flag, HostPath, Text};
+use crate::module_utils::k8s::Library;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Group, Locking, Module, Outcome, Repeat,
     commands,
@@ -41,19 +42,6 @@ pub(in crate::modules) struct HelmRepository {
     insecure_skip_tls_verify: Flag,
     /// Path of the program `helm` on the host. Default: it is searched in PATH.
     binary_path: Option<HostPath>,
-    // Accepted for compatibility: repositories are not in the cluster.
-    #[serde(default, rename = "kubeconfig", alias = "kubeconfig_path")]
-    _kubeconfig: Json,
-    #[serde(default, rename = "context", alias = "kube_context")]
-    _context: Json,
-    #[serde(default, rename = "host")]
-    _host: Json,
-    #[serde(default, rename = "api_key")]
-    _api_key: Json,
-    #[serde(default, rename = "validate_certs", alias = "verify_ssl")]
-    _validate_certs: Json,
-    #[serde(default, rename = "ca_cert", alias = "ssl_ca_cert")]
-    _ca_cert: Json,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -67,7 +55,8 @@ enum State {
 impl Module for HelmRepository {
     const DECLARATION: Declaration =
         Declaration::new("helm_repository", Repeat::Converges, Locking::None, ClusterEffect::None)
-            .with_groups(&[Group::Helm]);
+            .with_groups(&[Group::Helm])
+            .connecting_with(Library::Helm);
     const SECRETS: &'static [&'static str] = &["repo_password", "password", "api_key"];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {

@@ -4,8 +4,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::client::{Access, Client, INSTALLED};
+use super::client::{Client, INSTALLED};
 use crate::module_utils::args::{Flag, HostPath, Number, Text};
+use crate::module_utils::k8s::Library;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Group, Locking, Module, Outcome, Repeat,
 };
@@ -33,32 +34,17 @@ pub(in crate::modules) struct HelmRollback {
     disable_hook: Flag,
     /// Path of the program `helm` on the host. Default: it is searched in PATH.
     binary_path: Option<HostPath>,
-    /// Path of a kubeconfig on the host. Default: K8S_AUTH_KUBECONFIG, KUBECONFIG, `~/.kube/config`, or
-    /// admin.conf on a control plane node.
-    #[serde(alias = "kubeconfig_path")]
-    kubeconfig: Option<HostPath>,
-    /// Context in the kubeconfig. Default: its current context.
-    #[serde(alias = "kube_context")]
-    context: Option<Text>,
 }
 
 impl Module for HelmRollback {
     const DECLARATION: Declaration =
         Declaration::new("helm_rollback", Repeat::Unsafe, Locking::None, ClusterEffect::Changes)
-            .with_groups(&[Group::Helm]);
+            .with_groups(&[Group::Helm])
+            .connecting_with(Library::Helm);
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let name = &self.release_name.0;
-        let access = Access {
-            binary_path: self.binary_path.clone(),
-            kubeconfig: self.kubeconfig.clone(),
-            context: self.context.clone(),
-            host: None,
-            api_key: None,
-            validate_certs: true,
-            ca_cert: None,
-        };
-        let client = Client::new(&access, &self.release_namespace.0, context)?;
+        let client = Client::new(self.binary_path.as_ref(), &self.release_namespace.0, context)?;
         let history = client.read(&["history", "--output=json", name])?;
         let revisions: Vec<_> = history.as_array().into_iter().flatten().collect();
         let current = revisions.last().map(|revision| number(revision)).unwrap_or_default();

@@ -1,6 +1,7 @@
 //! `setup`: facts about the host with Ansible's names, read from files where possible.
 
 mod chroot;
+mod devices;
 mod distribution;
 mod dns;
 pub(super) mod fqdn;
@@ -37,8 +38,12 @@ pub const FACT_PREFIX: &str = "ansible_";
 type Collector = fn(&mut Map<String, Json>);
 
 /// Functions that add the facts of small groups.
-const OTHERS: [(&str, Collector); 3] =
-    [("chroot", chroot::gather), ("iscsi", storage_names::iscsi), ("nvme", storage_names::nvme)];
+const OTHERS: [(&str, Collector); 4] = [
+    ("chroot", chroot::gather),
+    ("fibre_channel_wwn", storage_names::fibre_channel),
+    ("iscsi", storage_names::iscsi),
+    ("nvme", storage_names::nvme),
+];
 
 /// Collects facts about the managed host.
 #[derive(Debug, Deserialize, JsonSchema)]

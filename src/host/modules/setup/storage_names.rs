@@ -1,8 +1,16 @@
-//! Names under which the host uses storage in the network: of its iSCSI initiator and for NVMe.
+//! Names under which the host uses storage in the network: for Fibre Channel, iSCSI and NVMe.
 
 use serde_json::{Map, Value as Json, json};
 
 use super::text;
+use crate::module_utils::glob;
+
+pub(super) fn fibre_channel(facts: &mut Map<String, Json>) {
+    let files = glob::files_matching("/sys/class/fc_host/*/port_name".as_ref());
+    let names =
+        files.iter().map(|file| text(&file.to_string_lossy()).trim_start_matches("0x").to_owned());
+    facts.insert("fibre_channel_wwn".to_owned(), names.collect());
+}
 
 pub(super) fn iscsi(facts: &mut Map<String, Json>) {
     let file = text("/etc/iscsi/initiatorname.iscsi");

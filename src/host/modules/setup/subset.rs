@@ -60,7 +60,7 @@ const MINIMUM: [Part; 18] = [
 ];
 
 /// The other groups of facts, their parts, and the minimal facts that are collected with them.
-const FAMILIES: [(&str, &[&str], &[&str]); 7] = [
+const FAMILIES: [(&str, &[&str], &[&str]); 8] = [
     ("chroot", &["is_chroot"], &[]),
     (
         "hardware",
@@ -83,6 +83,7 @@ const FAMILIES: [(&str, &[&str], &[&str]); 7] = [
         &["interfaces", "default_ipv4", "default_ipv6", "all_ipv4_addresses", "all_ipv6_addresses"],
         &["platform", "distribution"],
     ),
+    ("fibre_channel_wwn", &[], &[]),
     ("iscsi", &[], &[]),
     ("nvme", &[], &[]),
     ("systemd", &[], &[]),
@@ -202,11 +203,11 @@ mod tests {
     #[test]
     fn subset_selects_the_same_facts_as_ansible() {
         for (given, expected) in [
-            ("all", "chroot,hardware,network,iscsi,nvme,systemd,virtual,min"),
+            ("all", "chroot,hardware,network,fibre_channel_wwn,iscsi,nvme,systemd,virtual,min"),
             ("!all", "min"),
             ("!hardware", "min"),
             ("network", "network,min"),
-            ("all,!network", "chroot,hardware,iscsi,nvme,systemd,virtual,min"),
+            ("all,!network", "chroot,hardware,fibre_channel_wwn,iscsi,nvme,systemd,virtual,min"),
             ("!hardware,network", "network,min"),
             ("!network,network", "network,min"),
             ("!all,!min", ""),

@@ -28,12 +28,11 @@ const MACHINES: [(&str, &str); 14] = [
 pub(super) fn gather(facts: &mut Map<String, Json>) {
     let container = container();
     let machine = machine();
-    let guest: Vec<_> = container.iter().chain(&machine).cloned().collect();
-    let host = if container.is_none() && Path::new("/dev/kvm").exists() {
-        vec!["kvm".to_owned()]
-    } else {
-        Vec::new()
-    };
+    let mut guest: Vec<_> = container.iter().chain(&machine).cloned().collect();
+    if container.is_some_and(|kind| kind != "container") {
+        guest.push("container".to_owned());
+    }
+    let host = Vec::from_iter(Path::new("/dev/kvm").exists().then(|| "kvm".to_owned()));
     let (kind, role) = match (guest.first(), host.first()) {
         (Some(kind), _) => (kind.clone(), "guest"),
         (None, Some(kind)) => (kind.clone(), "host"),

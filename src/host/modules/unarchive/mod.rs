@@ -19,7 +19,7 @@ use crate::module_utils::http::{self, Request, url};
 use crate::module_utils::mode::Mode;
 use crate::module_utils::process::Output;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, file_args,
 };
 use tar::Tar;
 use zip::Zip;
@@ -94,6 +94,7 @@ impl Module for Unarchive {
     const DECLARATION: Declaration =
         Declaration::new("unarchive", Repeat::Converges, Locking::None, ClusterEffect::None);
     const WRITES_FILES: bool = true;
+    const WRITES_BELOW: bool = true;
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         if !self.include.0.is_empty() && !self.exclude.0.is_empty() {
@@ -249,12 +250,22 @@ impl Job<'_> {
         )))
     }
 
-    /// Sets owner, group and mode of the files and of their top-level directories.
+    /// Sets owner, group, mode and SELinux context of the files and of their top-level directories.
     fn apply_attributes(&self, listed: &[String]) -> Result<bool, Failure> {
         let attributes = self.task.attributes();
-        if attributes.owner.is_none() && attributes.group.is_none() && attributes.mode.is_none() {
+        let has_none =
+            attributes.owner.is_none() && attributes.group.is_none() && attributes.mode.is_none();
+        if has_none && self.context.file_args.is_empty() {
             return Ok(false);
         }
+        let apply = |name: &str| {
+            let path = self.dest.join(name);
+            // The target of a link can be outside of the archive.
+            let is_labelled =
+                !path.is_symlink() && file_args::apply_to(&self.context.file_args, &path, false)?;
+            Ok::<_, Failure>(attributes.apply(&path, false, false)? | is_labelled)
+        };
+
         let mut changed = false;
         let mut tops: Vec<&str> = Vec::new();
         // Entries outside of the directory were not extracted.
@@ -263,12 +274,12 @@ impl Job<'_> {
             parts.all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
         };
         for name in listed.iter().filter(is_below) {
-            changed |= attributes.apply(&self.dest.join(name), false, false)?;
+            changed |= apply(name)?;
             let top = name.split_once('/').map(|(top, _)| top);
             tops.extend(top.filter(|top| !tops.contains(top)));
         }
         for top in tops {
-            changed |= attributes.apply(&self.dest.join(top), false, false)?;
+            changed |= apply(top)?;
         }
         Ok(changed)
     }

@@ -10,9 +10,8 @@ use serde_json::Value as Json;
 use super::results::RestoredMember;
 use super::status::Status;
 use super::{require_space, verify};
-use crate::module_utils::file_args::SELINUX_LABEL;
 use crate::module_utils::files::cannot;
-use crate::module_utils::{Context, Failure, Outcome};
+use crate::module_utils::{Context, Failure, Outcome, selinux};
 use crate::modules::mount::mounts::Mounts;
 use crate::node::etcd::LocalMember;
 use crate::node::etcd::data::fail_if_running;
@@ -216,7 +215,7 @@ impl Restore<'_> {
         let text = serde_json::to_vec(done).map_err(|error| Failure::new(error.to_string()))?;
         fs::write(&marker, text).map_err(|error| cannot("write", &marker, &error))?;
         let owner = fs::metadata(&places.target).ok().map(|old| (old.uid(), old.gid()));
-        set_owner_and_sync(staging, owner, selinux_label(&places.target).as_deref())
+        set_owner_and_sync(staging, owner, selinux::label(&places.target).ok().as_deref())
             .map_err(|error| cannot("prepare", staging, &error))
     }
 
@@ -240,26 +239,19 @@ fn read_marker(member: &Path) -> Option<Restored> {
     serde_json::from_str(&fs::read_to_string(member.join(MARKER)).ok()?).ok()
 }
 
-fn selinux_label(path: &Path) -> Option<Vec<u8>> {
-    let mut label = vec![0; 1024];
-    let length = rustix::fs::getxattr(path, SELINUX_LABEL, &mut label).ok()?;
-    label.truncate(length);
-    Some(label)
-}
-
 /// Sets the owner and the SELinux label of a directory recursively, and syncs its contents to disk.
 fn set_owner_and_sync(
     path: &Path,
     owner: Option<(u32, u32)>,
-    label: Option<&[u8]>,
+    label: Option<&str>,
 ) -> std::io::Result<()> {
     let metadata = fs::symlink_metadata(path)?;
     if let Some((uid, gid)) = owner {
         std::os::unix::fs::lchown(path, Some(uid), Some(gid))?;
     }
     // On a file system that is mounted with one label, it has it already, and cannot be given one.
-    if let Some(label) = label.filter(|label| selinux_label(path).as_deref() != Some(label)) {
-        rustix::fs::setxattr(path, SELINUX_LABEL, label, rustix::fs::XattrFlags::empty())?;
+    if let Some(label) = label.filter(|label| selinux::label(path).ok().as_deref() != Some(label)) {
+        selinux::set_label(path, label)?;
     }
     if metadata.is_dir() {
         for entry in fs::read_dir(path)? {

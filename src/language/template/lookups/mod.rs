@@ -126,7 +126,11 @@ pub(super) fn run(
     options: Vec<(String, Value)>,
 ) -> Result<Vec<Value>, TemplateError> {
     let run = find(name);
-    let is_plugin = || context.templar.settings().plugins.may_have(Role::Lookup, name);
+    let plugins = &context.templar.settings().plugins;
+    // Ansible knows this lookup under its short name too.
+    let is_redirected = name == "k8s" && !plugins.may_have(Role::Lookup, name);
+    let name = if is_redirected { "kubernetes.core.k8s" } else { name };
+    let is_plugin = || plugins.may_have(Role::Lookup, name);
     if run.is_none() && !is_plugin() {
         let near = suggest(name, LOOKUPS.iter().map(|(known, _)| *known));
         return Err(TemplateError::new(format!("lookup plugin ({name}) not found"))
@@ -144,7 +148,7 @@ pub(super) fn run(
     let request = Request { context, terms, options };
     match run {
         Some(run) => run(&request),
-        None => context.templar.settings().plugins.lookup(name, &request),
+        None => plugins.lookup(name, &request),
     }
 }
 

@@ -201,6 +201,9 @@ def lookup(request):
     if not plugin:
         raise Problem("not found")
     write({"file": plugin._original_path})
+    # The client of Kubernetes would send the credentials of the previous lookup to this one's server.
+    if client := sys.modules.get("kubernetes.client"):
+        client.Configuration.set_default(None)
     return list(plugin.run(request["arguments"], variables=variables, **request["options"]))
 
 

@@ -1,5 +1,8 @@
 //! Conversion of objects to the API version that replaces theirs.
 
+use std::sync::LazyLock;
+
+use regex::Regex;
 use serde_yaml::{Mapping, Value as Yaml};
 
 use super::scalars;
@@ -7,6 +10,10 @@ use kup_host::yaml;
 
 /// Obstacle of a document that cannot be parsed.
 pub(super) const NOT_YAML: &str = "it is a template, or not valid YAML";
+
+/// A whole value that envsubst or a shell replaces.
+static QUOTED_PLACEHOLDER: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r#"["'](\$\{[^}]*\}|\$[A-Z_]\w*)["']"#).expect("a valid pattern"));
 
 /// Converts one document. Returns `None` if only its API version has to change, so that its comments can remain.
 pub(super) fn convert(text: &str, from: &str, to: &str) -> Result<Option<String>, &'static str> {
@@ -21,6 +28,10 @@ pub(super) fn convert(text: &str, from: &str, to: &str) -> Result<Option<String>
     // Expressions such as {{ .Values.name }} can be read as YAML, but would not be written again.
     if text.contains("{{") {
         return Err("it is a template");
+    }
+    // Without its quotes, the value that replaces it could become a number.
+    if QUOTED_PLACEHOLDER.is_match(text) {
+        return Err("it has a placeholder in quotes");
     }
     if let Some(version) = converted.get_mut("apiVersion") {
         *version = to.into();
@@ -88,14 +99,14 @@ fn ingress(spec: &mut Yaml) -> Result<(), &'static str> {
     let Yaml::Mapping(spec) = spec else { return Err("its spec is not a mapping") };
     rename(spec, "backend", "defaultBackend");
     if let Some(backend) = spec.get_mut("defaultBackend") {
-        self::backend(backend);
+        self::backend(backend)?;
     }
     let rules = spec.get_mut("rules").and_then(Yaml::as_sequence_mut).into_iter().flatten();
     for rule in rules {
         let paths = rule.get_mut("http").and_then(|http| http.get_mut("paths"));
         for path in paths.and_then(Yaml::as_sequence_mut).into_iter().flatten() {
             if let Some(backend) = path.get_mut("backend") {
-                self::backend(backend);
+                self::backend(backend)?;
             }
             if let Yaml::Mapping(path) = path
                 && !path.contains_key("pathType")
@@ -107,15 +118,28 @@ fn ingress(spec: &mut Yaml) -> Result<(), &'static str> {
     Ok(())
 }
 
-fn backend(backend: &mut Yaml) {
-    let Yaml::Mapping(backend) = backend else { return };
-    let Some(name) = backend.shift_remove("serviceName") else { return };
+fn backend(backend: &mut Yaml) -> Result<(), &'static str> {
+    let Yaml::Mapping(backend) = backend else { return Ok(()) };
+    let Some(name) = backend.shift_remove("serviceName") else { return Ok(()) };
     let mut service = vec![("name", name)];
     if let Some(port) = backend.shift_remove("servicePort") {
-        let key = if port.is_number() { "number" } else { "name" };
+        let is_name = |text: &str| {
+            text.contains(|c: char| c.is_ascii_lowercase())
+                && text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
+        };
+        let key = match port.as_str() {
+            Some(text) if is_name(text) => "name",
+            None if port.is_number() => "number",
+            _ => {
+                return Err(
+                    "only you know whether its servicePort becomes port.number or port.name",
+                );
+            }
+        };
         service.push(("port", mapping([(key, port)])));
     }
     backend.insert("service".into(), mapping(service));
+    Ok(())
 }
 
 fn rename(map: &mut Mapping, from: &str, to: &str) {

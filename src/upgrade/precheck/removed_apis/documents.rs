@@ -58,7 +58,7 @@ pub(super) fn documents(text: &str) -> impl Iterator<Item = Document> {
 }
 
 /// Returns the parts between the markers `---`. A part begins on the line of its marker.
-fn split(text: &str) -> Vec<Range<usize>> {
+pub(super) fn split(text: &str) -> Vec<Range<usize>> {
     const MARKER: &str = "---";
     let (mut parts, mut start, mut next) = (Vec::new(), 0, 0);
     for line in text.split_inclusive('\n') {

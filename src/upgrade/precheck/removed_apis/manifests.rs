@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::documents::{Document, Form, Header, documents};
-use super::{conversion, template};
+use super::{comments, conversion, template};
 use crate::source;
 use crate::upgrade::precheck::releases::apis::{self, Removal};
 
@@ -127,13 +127,15 @@ fn converted(
         Form::Container => return Err("only YAML files without lists are converted"),
         Form::Template | Form::Invalid(..) => return Err(conversion::NOT_YAML),
     }
-    let Some(mut new) = conversion::convert(text, &header.api_version, instead)? else {
+    let Some(new) = conversion::convert(text, &header.api_version, instead)? else {
         return with_version(text, header, instead)
             .ok_or("its apiVersion is an alias, or has escapes");
     };
     let lines = || text.split_inclusive('\n');
     let is_comment = |line: &&str| line.trim_start().starts_with('#') || line.trim().is_empty();
     let mut before: String = lines().take_while(is_comment).collect();
+    let body = text[before.len()..].replace("\r\n", "\n");
+    let mut new = comments::carry(&body, &new).ok_or("its comments would be lost")?;
     if before.is_empty() && document.bytes.start > 0 {
         // The object began on the line of its marker.
         new.insert(0, '\n');
@@ -158,7 +160,7 @@ fn with_version(text: &str, header: &Header, instead: &str) -> Option<String> {
 }
 
 /// Returns the removal of a kind, if the target does not serve it, and the version that it serves.
-fn find(api_version: &str, kind: &str, target: u32) -> Option<Outdated> {
+pub(super) fn find(api_version: &str, kind: &str, target: u32) -> Option<Outdated> {
     let gone = |version: &str| apis::find(version, kind).filter(|one| one.minor <= target);
     let removal = gone(api_version)?;
     let mut instead = removal.instead;

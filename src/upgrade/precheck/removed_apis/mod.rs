@@ -1,5 +1,6 @@
 //! API versions that the target no longer serves, and their remaining users.
 
+mod comments;
 mod conversion;
 mod documents;
 mod files;
@@ -7,6 +8,7 @@ mod helm;
 mod manifests;
 mod metric;
 mod objects;
+mod references;
 mod scalars;
 mod template;
 
@@ -19,6 +21,7 @@ pub(super) use helm::{Release, SELECTOR as HELM_SELECTOR, release};
 pub(crate) use manifests::{Outdated, Unread, check as check_manifest, removed_version_in};
 pub(super) use metric::{Requested, requested};
 pub(super) use objects::{Written, used_versions};
+pub(crate) use references::find as find_references;
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let from = Version::parse(&cluster.version).map_or(0, |version| version.minor);

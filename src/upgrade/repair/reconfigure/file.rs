@@ -1,10 +1,12 @@
 //! The file with the settings: a `ClusterConfiguration`, a `KubeletConfiguration` and a `KubeProxyConfiguration`. What it leaves
 //! out stays as it is: a whole kind, or a section of the first.
 
+use std::path::Path;
+
 use serde_json::{Value as Json, json};
 
 use super::emulation;
-use crate::source::{Error, Node, suggest};
+use crate::source::{self, Error, Node, suggest};
 
 pub(super) const CLUSTER: &str = "ClusterConfiguration";
 pub(super) const KUBELET: &str = "KubeletConfiguration";
@@ -17,6 +19,30 @@ const OF_ETCD: [&str; 2] = ["extraArgs", "extraEnvs"];
 /// Fields that kubeadm fills in, and without which kube-proxy does not work.
 const OF_PROXY: [&str; 2] = ["clientConnection", "clusterCIDR"];
 const HEADER: &str = "# Settings of the cluster. Edit them, then run: kup-play reconfigure FILE\n";
+
+/// Reads the documents of a file, and checks what does not depend on the cluster.
+pub(crate) fn read(path: &Path) -> Result<Vec<Node>, Error> {
+    let mut documents = source::load_all_strictly(path)?;
+    documents.retain(|document| !document.to_json().is_null());
+
+    let kinds = documents.iter().map(kind_of).collect::<Result<Vec<_>, _>>()?;
+    if kinds.iter().all(|(name, _)| IGNORED.contains(name)) {
+        let error = Error::new(format!("{} has no settings that can change", path.display()));
+        return Err(error.with_help("write one with kup-play reconfigure --export FILE"));
+    }
+    Ok(documents)
+}
+
+/// Returns the kind of a document, and the node that has it.
+fn kind_of(document: &Node) -> Result<(&str, &Node), Error> {
+    let kind =
+        document.get("kind").ok_or_else(|| document.span.error("this document has no kind"))?;
+    let name = kind.as_str().unwrap_or_default();
+    match [CLUSTER, KUBELET, PROXY].contains(&name) || IGNORED.contains(&name) {
+        true => Ok((name, kind)),
+        false => Err(unknown(kind, "kind", [CLUSTER, KUBELET, PROXY])),
+    }
+}
 
 /// The three configurations. That of kube-proxy is null in a cluster without it.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -48,16 +74,12 @@ impl Configurations {
     pub(super) fn with(&self, documents: &[Node]) -> Result<(Self, Vec<String>), Error> {
         let (mut new, mut kinds) = (self.clone(), Vec::new());
         for document in documents.iter().filter(|document| !document.to_json().is_null()) {
-            let kind = document
-                .get("kind")
-                .ok_or_else(|| document.span.error("this document has no kind"))?;
-            let name = kind.as_str().unwrap_or_default();
+            let (name, kind) = kind_of(document)?;
             let own = match name {
                 CLUSTER => &mut new.cluster,
                 KUBELET => &mut new.kubelet,
                 PROXY => &mut new.proxy,
-                _ if IGNORED.contains(&name) => continue,
-                _ => return Err(unknown(kind, "kind", [CLUSTER, KUBELET, PROXY])),
+                _ => continue,
             };
             if kinds.iter().any(|known| known == name) {
                 return Err(kind.span.error(format!("this is the second {name}")));
@@ -91,6 +113,47 @@ impl Configurations {
         }
         Ok((new, kinds))
     }
+
+    /// Returns warnings about documents that do something else than their author may expect.
+    pub(super) fn warnings(&self, documents: &[Node]) -> Vec<String> {
+        let (mut warnings, cluster) = (Vec::new(), emulation::without_soak(&self.cluster));
+        for document in documents {
+            match kind_of(document).map_or("", |(name, _)| name) {
+                CLUSTER => warnings.extend(
+                    SECTIONS.iter().filter_map(|name| partial(name, &cluster[name], document.get(name)?)),
+                ),
+                KUBELET => warnings.extend(partial(KUBELET, &self.kubelet, document)),
+                PROXY => warnings.extend(partial(PROXY, &self.proxy, document)),
+                name => warnings.push(format!(
+                    "{}: the {name} is ignored, because kubeadm reads it only when it sets up a node",
+                    location(document)
+                )),
+            }
+        }
+        warnings
+    }
+}
+
+/// Returns a warning about a document or a section that looks like an excerpt: it removes at least as many fields as it has.
+fn partial(name: &str, own: &Json, given: &Node) -> Option<String> {
+    let is_setting =
+        |field: &&str| !["apiVersion", "kind"].contains(field) && !OF_PROXY.contains(field);
+    let count = entries(given).map(|(field, ..)| field).filter(is_setting).count();
+    let fields = own.as_object()?.keys().map(String::as_str).filter(is_setting);
+    let removed: Vec<_> = fields.filter(|field| given.get(field).is_none()).collect();
+
+    (count > 0 && removed.len() >= count).then(|| {
+        format!(
+            "{}: a partial {name} replaces the whole one of the cluster, and removes the rest: {}\n\
+             hint: to change single settings, edit the file that kup-play reconfigure --export writes",
+            location(given),
+            removed.join(", ")
+        )
+    })
+}
+
+fn location(node: &Node) -> String {
+    format!("{}:{}", node.span.path().display(), node.span.line)
 }
 
 fn entries(node: &Node) -> impl Iterator<Item = (&str, &Node, &Node)> {
@@ -185,8 +248,6 @@ fn unknown<const N: usize>(name: &Node, what: &str, known: [&str; N]) -> Error {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
-
     use super::*;
     use crate::source::load_all_str;
 
@@ -222,6 +283,27 @@ mod tests {
         expected.cluster["etcd"] = json!({"local": {"dataDir": "/d"}});
         expected.proxy = json!({"apiVersion": "v1", "kind": PROXY, "clusterCIDR": "b"});
         assert_eq!(with(&text), Ok(expected));
+    }
+
+    #[test]
+    fn ignored_and_partial_documents_cause_warnings() {
+        let warnings = |text: &str| {
+            cluster().warnings(&load_all_str(text, Path::new("file.yml")).expect("YAML"))
+        };
+        assert_eq!(warnings(&cluster().export().expect("YAML")), [""; 0]);
+        assert_eq!(warnings(&format!("{{kind: {KUBELET}, maxPods: 2, 'on': 'no'}}")), [""; 0]);
+
+        for (text, part) in [
+            (
+                format!("{HEAD}---\nkind: InitConfiguration"),
+                "file.yml:4: the InitConfiguration is ignored",
+            ),
+            (format!("{{kind: {PROXY}, metricsBindAddress: a}}"), "removes the rest: mode\n"),
+            (format!("{HEAD}scheduler: {{extraVolumes: []}}"), "file.yml:3: a partial scheduler"),
+        ] {
+            let [warning] = &warnings(&text)[..] else { panic!("{:?}", warnings(&text)) };
+            assert!(warning.contains(part), "{warning}");
+        }
     }
 
     #[test]

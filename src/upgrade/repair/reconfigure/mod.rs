@@ -2,7 +2,7 @@
 
 pub(crate) mod cluster_settings;
 mod emulation;
-mod file;
+pub(crate) mod file;
 pub(crate) mod node_settings;
 pub(crate) mod plan;
 mod proxy;

@@ -6,9 +6,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use sha2::{Digest, Sha256};
 
-use super::file::Configurations;
+use super::file::{self, Configurations};
 use super::proxy;
 use crate::actions::{Context, Error, cluster};
+use crate::events::Event;
 use crate::kubernetes::Api;
 use crate::source;
 use crate::upgrade::edits::{Maps, edit_plan};
@@ -42,7 +43,7 @@ impl Settings {
         let invalid = |error: source::Error| Error::failed(error.to_string());
         let documents = match input.file.as_str() {
             "" => Vec::new(),
-            file => source::load_all(Path::new(file)).map_err(invalid)?,
+            file => file::read(Path::new(file)).map_err(invalid)?,
         };
         let api = cluster::api(context).await?;
         let maps = edit_plan::read_maps(&api).await?;
@@ -52,9 +53,8 @@ impl Settings {
         let Configuration { cluster, kubelet } = maps.configuration.clone();
         let old = Configurations { cluster, kubelet, proxy: proxy::configuration(&proxy_map) };
         let (new, kinds) = old.with(&documents).map_err(invalid)?;
-        if kinds.is_empty() && !input.file.is_empty() {
-            let hint = "write one with kup-play reconfigure --export FILE";
-            return Err(Error::failed(format!("{} has no settings\nhint: {hint}", input.file)));
+        for text in old.warnings(&documents) {
+            context.session.events.emit(Event::Warning { text });
         }
         Ok(Self { api, maps, proxy_map, old, new, kinds, patches: input.patches.clone() })
     }

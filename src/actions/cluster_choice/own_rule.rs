@@ -1,19 +1,16 @@
-//! The cluster that a task names in its keyword `environment`. It becomes the arguments `kubeconfig`
-//! and `context`, so that clients, locks and journals treat both ways to name a cluster alike.
+//! kup-play's own rule for the cluster of a task: a kubeconfig on this machine, or else admin.conf of a control plane node.
+//! The keyword `environment` can name it too.
 
 use std::fs::File;
 use std::path::PathBuf;
 
 use kube::config::Kubeconfig;
-use kup_host::node::kubectl::check_environment;
 use kup_host::node::layout::ADMIN_CONF;
 use kup_host::paths;
-use serde_json::{Map, Value as Json};
 
-use super::cluster::{self, GROUP};
-use super::{Context, Error, Remote};
-use crate::events::Event;
-use crate::inventory::WORKERS;
+use super::warn;
+use crate::actions::cluster::{self, GROUP, is_node};
+use crate::actions::{Context, Error, Remote};
 use crate::journal::Access;
 use crate::kubernetes::read_kubeconfig;
 use crate::transport::ConnectionKind;
@@ -23,19 +20,35 @@ const AUTH_CONTEXT: &str = "K8S_AUTH_CONTEXT";
 const KUBECONFIG: &str = "KUBECONFIG";
 /// File with the context if no variable has a path.
 const DEFAULT_KUBECONFIG: &str = "~/.kube/config";
-/// Arguments, each with its aliases.
-const KUBECONFIG_ARGUMENT: [&str; 2] = ["kubeconfig", "kubeconfig_path"];
-const CONTEXT_ARGUMENT: [&str; 2] = ["context", "kube_context"];
+/// Variables with which kubernetes.core selects a cluster or an account without a kubeconfig.
+const UNSUPPORTED_VARIABLES: [&str; 8] = [
+    "K8S_AUTH_HOST",
+    "K8S_AUTH_API_KEY",
+    "K8S_AUTH_USERNAME",
+    "K8S_AUTH_PASSWORD",
+    "K8S_AUTH_CLIENT_CERT",
+    "K8S_AUTH_CERT_FILE",
+    "K8S_AUTH_CLIENT_KEY",
+    "K8S_AUTH_KEY_FILE",
+];
 
 /// The API server of a context.
 #[derive(PartialEq)]
-struct Server {
-    url: String,
+pub(super) struct Server {
+    pub url: String,
     /// The CA, if the kubeconfig contains it.
-    ca: Option<String>,
+    pub ca: Option<String>,
 }
 
 impl Server {
+    /// Compares the CAs, or else the addresses: on each cluster's own hosts, these can be the same.
+    pub(super) fn is_of_same_cluster(&self, other: &Self) -> bool {
+        match (&self.ca, &other.ca) {
+            (Some(own), Some(other)) => own == other,
+            _ => self.url.trim_end_matches('/') == other.url.trim_end_matches('/'),
+        }
+    }
+
     fn from_kubeconfig(kubeconfig: &Kubeconfig, context: Option<&str>) -> Option<Self> {
         let name = context.or(kubeconfig.current_context.as_deref())?;
         let context = kubeconfig.contexts.iter().find(|context| context.name == name)?;
@@ -46,39 +59,34 @@ impl Server {
     }
 }
 
-/// Sets `kubeconfig` and `context` from the task's environment, with the precedence of
-/// kubernetes.core: arguments, then `K8S_AUTH_…`, then `KUBECONFIG`.
-pub(crate) async fn apply(
-    arguments: &mut Map<String, Json>,
-    context: &Context,
-) -> Result<(), Error> {
-    check_environment(&context.environment)?;
-    let is_set = |name: &&str| context.environment.get(*name).is_some_and(|text| !text.is_empty());
-    if ![AUTH_KUBECONFIG, AUTH_CONTEXT, KUBECONFIG].iter().any(is_set) {
-        return Ok(());
+/// Fails if the task's environment selects a cluster or an account in a way that only kubernetes.core's modules follow.
+pub(super) fn check_environment(context: &Context) -> Result<(), Error> {
+    match UNSUPPORTED_VARIABLES.into_iter().find(|name| has_variable(context, name)) {
+        Some(name) => Err(Error::failed(format!(
+            "cannot choose the cluster: this module does not support {name} in the task's environment\n\
+             hint: put the server and the credentials into a kubeconfig, and set K8S_AUTH_KUBECONFIG"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Completes the arguments of a task from its environment, with the precedence of kubernetes.core: arguments, then
+/// `K8S_AUTH_…`, then `KUBECONFIG`.
+pub(super) async fn choose(arguments: Access, context: &Context) -> Result<Access, Error> {
+    if ![AUTH_KUBECONFIG, AUTH_CONTEXT, KUBECONFIG].iter().any(|name| has_variable(context, name)) {
+        return Ok(arguments);
     }
 
-    let argument = |names: [&str; 2]| {
-        names.iter().find_map(|name| arguments.get(*name).filter(|value| !value.is_null()))
-    };
-    let (kubeconfig, kube_context) = (argument(KUBECONFIG_ARGUMENT), argument(CONTEXT_ARGUMENT));
-    // The module reports arguments of the wrong type.
-    if kubeconfig.into_iter().chain(kube_context).any(|value| !value.is_string()) {
-        return Ok(());
+    let kube_context = arguments.context.or_else(|| variable(context, AUTH_CONTEXT));
+    match arguments.kubeconfig {
+        Some(kubeconfig) => Ok(Access::new(Some(kubeconfig), kube_context)),
+        None => from_environment(context, kube_context).await,
     }
-    let text = |value: Option<&Json>| value.and_then(Json::as_str).map(str::to_owned);
-    let kube_context = text(kube_context).or_else(|| variable(context, AUTH_CONTEXT));
-    let choice = match text(kubeconfig) {
-        Some(kubeconfig) => Access { kubeconfig: Some(kubeconfig), context: kube_context },
-        None => choose(context, kube_context).await?,
-    };
+}
 
-    let values = [(KUBECONFIG_ARGUMENT, choice.kubeconfig), (CONTEXT_ARGUMENT, choice.context)];
-    for (names, value) in values {
-        arguments.retain(|name, _| !names.contains(&name.as_str()));
-        arguments.extend(value.map(|value| (names[0].to_owned(), value.into())));
-    }
-    Ok(())
+/// Returns true if the keyword `environment` has a variable that is not empty.
+pub(super) fn has_variable(context: &Context, name: &str) -> bool {
+    context.environment.get(name).is_some_and(|value| !value.is_empty())
 }
 
 /// Returns a variable of the task. Only local tasks inherit those of this process.
@@ -92,7 +100,10 @@ fn is_local(context: &Context) -> bool {
 }
 
 /// Chooses the cluster of a task without the argument `kubeconfig`.
-async fn choose(context: &Context, kube_context: Option<String>) -> Result<Access, Error> {
+async fn from_environment(
+    context: &Context,
+    kube_context: Option<String>,
+) -> Result<Access, Error> {
     let of_run = cluster::named_kubeconfig(None);
     let named = variable(context, AUTH_KUBECONFIG);
     // The first of several files takes precedence.
@@ -101,11 +112,11 @@ async fn choose(context: &Context, kube_context: Option<String>) -> Result<Acces
 
     let is_inherited = !context.environment.contains_key(AUTH_KUBECONFIG);
     if of_run.is_some() && is_inherited && (named.is_some() || listed.is_none()) {
-        return Ok(Access { kubeconfig: None, context: kube_context });
+        return Ok(Access::new(None, kube_context));
     }
     let path = named.or(listed).unwrap_or_else(|| DEFAULT_KUBECONFIG.to_owned());
     if path.starts_with(GROUP) {
-        return Ok(Access { kubeconfig: Some(path), context: kube_context });
+        return Ok(Access::new(Some(path), kube_context));
     }
     let is_on_node = is_node(context, &context.remote.host);
     if path == ADMIN_CONF && is_on_node && of_run.is_none() && kube_context.is_none() {
@@ -114,7 +125,7 @@ async fn choose(context: &Context, kube_context: Option<String>) -> Result<Acces
 
     let file = on_this_machine(context, &path);
     let is_readable = File::open(&file).is_ok();
-    let here = Access { kubeconfig: Some(file.display().to_string()), context: kube_context };
+    let here = Access::new(Some(file.display().to_string()), kube_context);
     if is_local(context) && is_readable {
         return Ok(here);
     }
@@ -134,12 +145,6 @@ async fn choose(context: &Context, kube_context: Option<String>) -> Result<Acces
             context.remote.host
         ))),
     }
-}
-
-/// Returns true if a host belongs to the inventory's cluster.
-fn is_node(context: &Context, host: &str) -> bool {
-    let groups = [cluster::control_plane_names(context), context.session.hosts.group(WORKERS)];
-    groups.iter().flatten().any(|node| node == host)
 }
 
 fn on_this_machine(context: &Context, path: &str) -> PathBuf {
@@ -167,13 +172,16 @@ async fn read_on_hosts(context: &Context, path: &str) -> Result<Option<(String, 
         }
         Err(_) => {}
     }
-    Ok(read_first(&cluster::control_planes_of(context, None).unwrap_or_default(), path).await)
+    Ok(read_first(context, &cluster::control_planes_of(context, None).unwrap_or_default(), path)
+        .await)
 }
 
 /// Reads a file on the first of these hosts that is reachable.
-async fn read_first(hosts: &[Remote], path: &str) -> Option<(String, String)> {
+async fn read_first(context: &Context, hosts: &[Remote], path: &str) -> Option<(String, String)> {
     for remote in hosts {
-        if let Ok(read) = cluster::read_file(remote, path).await {
+        let answer = cluster::read_file(remote, path).await;
+        context.session.silent_hosts.record(&remote.host, &answer);
+        if let Ok(read) = answer {
             return read.ok().map(|text| (remote.host.clone(), text));
         }
     }
@@ -197,10 +205,9 @@ async fn equivalent(
 
     let mut choices = vec![Access::default()];
     if cluster::named_kubeconfig(None).is_some() {
-        choices.push(Access { kubeconfig: None, context: here.context.clone() });
+        choices.push(Access::new(None, here.context.clone()));
         let group = cluster::control_plane_group_name(context);
-        choices
-            .push(Access { kubeconfig: group.map(|name| GROUP.to_owned() + name), context: None });
+        choices.push(Access::new(group.map(|name| GROUP.to_owned() + name), None));
     }
     choices.push(here);
 
@@ -227,7 +234,7 @@ async fn equivalent(
 }
 
 /// Returns the server that a task with these arguments uses.
-async fn server(context: &Context, choice: &Access) -> Option<Server> {
+pub(super) async fn server(context: &Context, choice: &Access) -> Option<Server> {
     let named = cluster::named_kubeconfig(choice.kubeconfig.as_deref());
     let control_planes = match named.as_deref().map(|name| (name, name.strip_prefix(GROUP))) {
         Some((path, None)) => {
@@ -237,10 +244,6 @@ async fn server(context: &Context, choice: &Access) -> Option<Server> {
         Some((_, Some(group))) => cluster::members(context, &[group]),
         None => cluster::control_planes_of(context, None),
     };
-    let (_, text) = read_first(&control_planes.ok()?, ADMIN_CONF).await?;
-    Server::from_kubeconfig(&Kubeconfig::from_yaml(&text).ok()?, None)
-}
-
-fn warn(context: &Context, text: String) {
-    context.session.events.emit(Event::Warning { text });
+    let (_, text) = read_first(context, &control_planes.ok()?, ADMIN_CONF).await?;
+    Server::from_kubeconfig(&Kubeconfig::from_yaml(&text).ok()?, choice.context.as_deref())
 }

@@ -1,4 +1,4 @@
-//! The cluster that a local task names in its keyword `environment`.
+//! The cluster of a local task. `tests/generated` compares more ways to name one with Ansible.
 
 use serde_json::json;
 
@@ -88,9 +88,18 @@ fn precedence_is_that_of_kubernetes_core() {
     let clusters = Clusters::start();
     let (plain, with_default) = (&clusters.test, &clusters.with_default());
     plain.file("../home/.kube/config", plain.read("one.conf"));
+    let server = format!("host: '{}', api_key: token", clusters.two.url());
+    let variables = format!("K8S_AUTH_HOST: '{}', K8S_AUTH_API_KEY: token", clusters.two.url());
     for (test, arguments, environment, expected) in [
         (plain, "", "KUBECONFIG: two.conf", "two"),
-        (plain, "", "KUBECONFIG: 'two.conf:one.conf'", "two"),
+        (plain, "", "KUBECONFIG: 'one.conf:none.conf:two.conf'", "two"),
+        (plain, "", "", "one"),
+        (plain, "context: two", "", "two"),
+        (plain, "kubeconfig: 'two.conf:one.conf'", "", "one"),
+        (plain, "kubeconfig: \"{{ lookup('file', 'two.conf') | from_json }}\"", "", "two"),
+        (plain, "kubeconfig: two.conf, validate_certs: false", "", "two"),
+        (with_default, &server, "", "two"),
+        (with_default, "kubeconfig: one.conf", &variables, "two"),
         (plain, "", "KUBECONFIG: one.conf, K8S_AUTH_KUBECONFIG: two.conf", "two"),
         (plain, "", "KUBECONFIG: one.conf, K8S_AUTH_CONTEXT: two", "two"),
         (plain, "", "K8S_AUTH_CONTEXT: two", "two"),
@@ -112,12 +121,10 @@ fn precedence_is_that_of_kubernetes_core() {
 fn task_fails_when_its_environment_cannot_be_followed() {
     let clusters = Clusters::start();
     let host = format!("K8S_AUTH_HOST: '{}'", clusters.two.url());
-    let exec = "k8s_exec: {namespace: default, pod: web, command: 'true'}";
-    let unsupported = "K8S_AUTH_HOST in the task's environment is not supported";
+    let own = "kubectl_drain: {name: n1, state: cordoned}";
     for (task, environment, message) in [
-        (DELETE, host.as_str(), unsupported),
-        (exec, host.as_str(), unsupported),
-        (DELETE, "K8S_AUTH_API_KEY: token", "K8S_AUTH_API_KEY in the task's environment"),
+        (own, host.as_str(), "this module does not support K8S_AUTH_HOST"),
+        (own, "K8S_AUTH_API_KEY: token", "K8S_AUTH_API_KEY in the task's environment"),
         (DELETE, "K8S_AUTH_KUBECONFIG: none.conf", "cannot read the kubeconfig none.conf"),
         (DELETE, "K8S_AUTH_CONTEXT: three", "the kubeconfig has no context 'three'"),
     ] {
@@ -154,4 +161,118 @@ fn kubectl_gets_the_context_of_the_environment() {
     let keywords = format!("tasks: [{task}], environment: {{K8S_AUTH_CONTEXT: two}}");
     play(&test.env("PATH", path), &keywords).run();
     assert!(test.read("bin/kubectl.log").contains(" --context=two "));
+}
+
+#[test]
+fn kubectl_gets_credentials_in_a_private_file() {
+    let script = "#!/bin/sh\nfile=${3#*=}\n{ echo \"$@\"; stat -c %a \"$file\"; cat \"$file\"; } > \"$0.log\"\n";
+    let test = Test::new().executable("bin/kubectl", script);
+    let path = format!("{}:/usr/bin:/bin", test.path("bin").display());
+    let task = "k8s_exec: {namespace: default, pod: web, command: 'true', host: 'https://127.0.0.1:1', api_key: s3cr3t}";
+
+    let output = play(&test.env("PATH", path), &format!("tasks: [{task}]")).args("-vvv").run();
+
+    let log = test.read("bin/kubectl.log");
+    let [words, mode, kubeconfig] = log.lines().collect::<Vec<_>>()[..] else { panic!("{log}") };
+    assert!(!words.contains("s3cr3t") && !output.contains("s3cr3t"), "{words}\n{output}");
+    assert!(mode == "600" && kubeconfig.contains(r#""token":"s3cr3t""#), "{log}");
+}
+
+#[test]
+fn defaults_of_the_group_name_the_cluster() {
+    let clusters = Clusters::start();
+    let defaults = "module_defaults: {group/kubernetes.core.k8s: {kubeconfig: two.conf, validate_certs: false}}";
+
+    let output =
+        play(&clusters.with_default(), &format!("{defaults}, tasks: [{DELETE}]")).args("-v").run();
+
+    assert_eq!(clusters.take_deleted(), ["two"]);
+    assert!(output.contains(&format!("API server: {} (", clusters.two.url())), "{output}");
+}
+
+#[test]
+fn local_kubeconfig_is_searched_like_a_file_and_decrypted() {
+    let clusters = Clusters::start();
+    let test = clusters.with_default().file("password", "word");
+    test.file("files/secret.conf", test.read("two.conf"));
+    test.args("vault encrypt files/secret.conf --vault-password-file password").run();
+
+    let tasks = format!("tasks: [{{{DELETE}, args: {{kubeconfig: secret.conf}}}}]");
+    play(&test, &tasks).args("--vault-password-file password").run();
+
+    assert_eq!(clusters.take_deleted(), ["two"]);
+}
+
+#[test]
+fn kubeconfig_of_the_current_directory_is_used_with_a_warning() {
+    let clusters = Clusters::start();
+    for task in [DELETE, "kubectl_drain: {name: n1, state: uncordoned}"] {
+        let playbook = format!(
+            "- {{hosts: localhost, gather_facts: false, tasks: [{{{task}, args: {{kubeconfig: two.conf}}}}]}}"
+        );
+        let test =
+            clusters.with_default().file("playbooks/site.yml", playbook).args("playbooks/site.yml");
+
+        test.stderr_contains("using the kubeconfig two.conf of the current directory").run();
+
+        assert!(
+            clusters.one.requests().is_empty() && !clusters.two.requests().is_empty(),
+            "{task}"
+        );
+    }
+}
+
+#[test]
+fn own_modules_never_use_the_default_kubeconfig() {
+    let clusters = Clusters::start();
+    let test = clusters.test.file("../home/.kube/config", clusters.test.read("two.conf"));
+
+    let drain = play(&test, "tasks: [kubectl_drain: {name: n1, state: cordoned}]");
+    drain.code(2).stdout_contains("cannot find the cluster").run();
+
+    assert_eq!(clusters.two.requests(), [""; 0]);
+}
+
+#[test]
+fn task_can_wait_for_its_kubeconfig_or_tolerate_its_absence() {
+    let clusters = Clusters::start();
+    let tasks = format!(
+        "tasks: [
+          {{{DELETE}, args: {{kubeconfig: late.conf}}, failed_when: false}},
+          {{{DELETE}, args: {{kubeconfig: late.conf}}, register: deletion, delay: 0,
+            until: \"deletion is succeeded or lookup('pipe', 'cp two.conf late.conf') != ''\"}},
+          assert: {{that: deletion.attempts == 2}}]"
+    );
+
+    play(&clusters.with_default(), &tasks).run();
+
+    assert_eq!(clusters.take_deleted(), ["two"]);
+}
+
+#[test]
+fn changed_kubeconfig_counts_from_the_next_task_on() {
+    let clusters = Clusters::start();
+    let delete = format!("{{{DELETE}, args: {{kubeconfig: one.conf}}}}");
+
+    play(
+        &clusters.test,
+        &format!("tasks: [{delete}, copy: {{src: two.conf, dest: one.conf}}, {delete}]"),
+    )
+    .run();
+
+    assert_eq!(clusters.take_deleted(), ["one", "two"]);
+}
+
+#[test]
+fn helm_info_takes_the_current_context_of_the_first_file() {
+    let clusters = Clusters::start();
+    let task = "{helm_info: {name: web, namespace: shop}, ignore_errors: true}";
+
+    play(
+        &clusters.test,
+        &format!("tasks: [{task}], environment: {{KUBECONFIG: 'two.conf:one.conf'}}"),
+    )
+    .run();
+
+    assert!(clusters.one.requests().is_empty() && !clusters.two.requests().is_empty());
 }
