@@ -8,6 +8,8 @@ import sys
 import threading
 from typing import Any
 
+import clusters
+import proxy
 import server
 from state import FIXTURE, State
 
@@ -24,6 +26,12 @@ ENVIRONMENT = {
     "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3",
     "ANSIBLE_INJECT_FACT_VARS": "0",
 }
+INVENTORY = """node1
+[others]
+remote ansible_host=127.0.0.1 ansible_connection=ssh ansible_ssh_private_key_file=/run/remote/client
+[others:vars]
+ansible_ssh_common_args=-F /dev/null -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null
+"""
 VARIABLES = {"word": "blue", "numbers": [1, 2], "nothing": [], "settings": {"b": 1, "a": [True, None]}}
 
 
@@ -34,12 +42,12 @@ def playbook(module: str, cases: list[dict[str, Any]]) -> list[dict[str, Any]]:
         return f"lookup('pipe', 'echo {name} >{WORK}/request; read _ <{WORK}/response') == ''"
 
     tasks = [
-        {module: case["arguments"], **case["keywords"], "when": switch(n), "register": f"r{n}", "ignore_errors": True}
+        {module: case["arguments"], **case["keywords"], "vars": {"case": f"case-{n}"}, "when": switch(n), "register": f"r{n}", "ignore_errors": True}
         for n, case in enumerate(cases)
     ]
     results = f"{{{{ [{', '.join(f'r{n}' for n in range(len(cases)))}] | to_json }}}}"
     tasks.append({"copy": {"content": results, "dest": f"{WORK}/results"}, "when": switch(-1), "check_mode": False})
-    return [{"hosts": "all", "gather_facts": False, "vars": VARIABLES, "tasks": tasks}]
+    return [{"hosts": "node1", "gather_facts": False, "vars": VARIABLES, "tasks": tasks}]
 
 
 def switch_states(states: list[State]) -> None:
@@ -47,12 +55,21 @@ def switch_states(states: list[State]) -> None:
     current = -1
     while True:
         wanted = int((WORK / "request").read_text())
-        if current >= 0:
+        if states and current >= 0:
             states[current].leave()
-        if wanted >= 0:
+        if states and wanted >= 0:
             states[wanted].enter()
         current = wanted
         (WORK / "response").write_text("\n")
+
+
+def start_clusters(options: dict[str, Any], count: int) -> list[clusters.State]:
+    """Starts the clusters and the proxy, and returns the states of the tasks."""
+    pathlib.Path("/usr/lib/python3/dist-packages/client.pth").write_text(f"import sys; sys.path.insert(0, {options['client']!r})\n")
+    threading.Thread(target=proxy.listen().serve_forever, daemon=True).start()
+    clusters.write_kubeconfigs()
+    clusters.start(options["binaries"])
+    return [clusters.State(number, options["has_objects"]) for number in range(count)]
 
 
 def main() -> None:
@@ -68,20 +85,26 @@ def main() -> None:
     threading.Thread(target=server.listen().serve_forever, daemon=True).start()
     for script in ("files", *job["setup"]):
         subprocess.run(["sh", "-e", HERE / "setup" / script], stdout=subprocess.DEVNULL, check=True)
-    states = [State(number, case["before"]) for number, case in enumerate(job["cases"])]
+    pathlib.Path("inventory").write_text(INVENTORY)
+    environment = {**ENVIRONMENT, **job["environment"], "GENERATED_MODULE": job["module"]}
+    if job["clusters"]:
+        states, entered = start_clusters(job["clusters"], len(job["cases"])), []
+        environment |= {"HOME": "/srv/home", **job["clusters"]["environment"]}
+    else:
+        states = entered = [State(number, case["before"]) for number, case in enumerate(job["cases"])]
     os.mkfifo("request")
     os.mkfifo("response")
-    threading.Thread(target=switch_states, args=[states], daemon=True).start()
+    threading.Thread(target=switch_states, args=[entered], daemon=True).start()
     os.symlink(job["program"], "ansible-playbook")
     pathlib.Path("site.yml").write_text(json.dumps(playbook(job["module"], job["cases"]), ensure_ascii=False))
-    environment = {**ENVIRONMENT, **job["environment"], "GENERATED_MODULE": job["module"]}
     runs = []
-    for options in RUNS:
-        command = ["./ansible-playbook", "-i", "node1,", "site.yml", *options]
+    for options in RUNS if not job["clusters"] or job["clusters"]["has_objects"] else [[]]:
+        command = ["./ansible-playbook", "-i", "inventory", "site.yml", *options]
         done = subprocess.run(command, env=environment, input="", capture_output=True, text=True, errors="replace")
         if done.returncode:
             sys.exit(done.stdout[-2000:] + done.stderr[-2000:])
         results = json.loads(pathlib.Path("results").read_text())
+        results = clusters.stable(results) if job["clusters"] else results
         runs.append([{"result": result, "files": state.changes()} for result, state in zip(results, states)])
     json.dump(list(zip(*runs)), sys.stdout)
 

@@ -19,6 +19,8 @@ RUNS = ("check", "first", "second")
 IGNORED_KEYS = {"invocation", "diff", "warnings", "deprecations", "exception", "stdout_lines", "stderr_lines"}
 # Keys whose values differ between any two runs.
 VOLATILE_KEYS = {*"start end delta elapsed atime ctime mtime inode dev version cache_update_time".split()}
+# Keys whose values are sets in Python.
+SETS = ("virtualization_tech_guest", "virtualization_tech_host")
 # Keys that playbooks read after a failure. The wording of messages is not compared.
 FAILURE_KEYS = {"rc", "status"}
 # Logs, caches, locks and the backups of programs.
@@ -48,7 +50,7 @@ class Difference:
 def differences(suite: Suite, case: Case, theirs: Observation, ours: Observation) -> list[Difference]:
     """Returns each difference once, for the first run that has it."""
     found: dict[str, Difference] = {}
-    for run, their, our in zip(RUNS, theirs, ours):
+    for run, their, our in zip(RUNS if len(theirs) > 1 else ["first"], theirs, ours):
         for kind, subject, *values in in_run(suite, their, our):
             reason = intended.reason(suite.module, case, f"{kind} {run} {subject}: {values[0]!r} / {values[1]!r}")
             found.setdefault(subject + reason, Difference(kind, run, subject, values[0], values[1], reason))
@@ -89,6 +91,8 @@ def in_value(volatile: set[str], subject: str, theirs: Any, ours: Any) -> Iterat
         for key in sorted(set(theirs) - IGNORED_KEYS):
             if not (key in volatile and key in ours):
                 yield from in_value(volatile, f"{subject}.{key}", theirs[key], ours.get(key, MISSING))
+    elif subject.endswith(SETS) and isinstance(ours, list):
+        yield from in_value(volatile, subject + " as a set", str(sorted(theirs)), str(sorted(ours)))
     elif isinstance(theirs, list) and isinstance(ours, list) and len(theirs) == len(ours):
         for their, our in zip(by_path(theirs), by_path(ours)):
             yield from in_value(volatile, f"{subject}[]", their, our)

@@ -36,7 +36,7 @@ class Program:
         scripts = [(HERE / "setup" / name).read_text() for name in ("files", *suite.setup)]
         directory = CACHE / "generated" / self.identity
         directory.mkdir(parents=True, exist_ok=True)
-        files = [directory / digest(f"{suite.module} {case} {scripts}".encode()) for case in cases]
+        files = [directory / digest(f"{suite.module} {case} {scripts}{suite.clusters or ''}".encode()) for case in cases]
         missing = [(case, file) for case, file in zip(cases, files) if not file.exists()]
         for start in range(0, len(missing), BATCH):
             batch = missing[start : start + BATCH]
@@ -50,6 +50,7 @@ class Program:
             "environment": self.environment,
             "module": suite.module,
             "setup": suite.setup,
+            "clusters": suite.clusters and {**dataclasses.asdict(suite.clusters), **for_clusters()},
             "cases": [dataclasses.asdict(case) for case in cases],
         }
         with tempfile.TemporaryDirectory(prefix="kup-generated-") as layers:
@@ -66,6 +67,16 @@ def digest(data: bytes) -> str:
 
 
 @functools.cache
+def for_clusters() -> dict[str, str]:
+    """Returns the directories with the programs of Kubernetes and with the Python client, and installs both."""
+    client = CACHE / "kubernetes-client"
+    if not client.exists():
+        subprocess.run([CACHE / "ansible-2.18/bin/pip", "install", "--quiet", "--target", client, "kubernetes==37.*", "jsonpatch"], check=True)
+    download = subprocess.run([HERE.parent / "lab/lab", "download", "--pinned"], stdout=subprocess.PIPE, text=True, check=True)
+    return {"binaries": download.stdout.strip(), "client": str(client)}
+
+
+@functools.cache
 def ansible() -> Program:
     installed = next(CACHE.glob("ansible-2.18/lib/*/site-packages/ansible_core-*"), None)
     if installed is None:
@@ -78,7 +89,12 @@ def ansible() -> Program:
     return Program(installed.stem, HERE / "ansible", environment)
 
 
+def python_plugins() -> dict[str, str]:
+    """Returns the variables with which kup-play finds the lookup of kubernetes.core."""
+    return {"ANSIBLE_COLLECTIONS_PATH": str(CACHE / "collections"), "PYTHONPATH": ansible().environment["GENERATED_LIBRARY"]}
+
+
 @functools.cache
 def kup_play(binary: pathlib.Path) -> Program:
     identity = f"kup-play-{digest(binary.read_bytes())}"
-    return Program(identity, binary.resolve(), {"ANSIBLE_TRANSPORT": "local"})
+    return Program(identity, binary.resolve(), {**python_plugins(), "ANSIBLE_TRANSPORT": "local"})

@@ -77,6 +77,16 @@ def each(*choices: Arguments) -> list[Family]:
 
 
 @dataclasses.dataclass(frozen=True)
+class Clusters:
+    """Options of tasks that change objects in two clusters instead of files."""
+
+    # Each task has objects to work on, and runs three times. Otherwise it runs once, and its account is compared.
+    has_objects: bool = False
+    # Variables of the program's process.
+    environment: Mapping[str, str] = dataclasses.field(default_factory=dict)
+
+
+@dataclasses.dataclass(frozen=True)
 class Suite:
     """The tasks of a module."""
 
@@ -86,6 +96,9 @@ class Suite:
     setup: Sequence[str] = ()
     # Keys of results whose values differ between any two runs; only their types are compared.
     volatile: Sequence[str] = ()
+    clusters: Clusters | None = None
+    # Default: the short name of the module.
+    name: str = ""
 
     def cases(self, seed: int) -> list[Case]:
         return list({str(case): case for family in self.families for case in family.cases(seed)}.values())

@@ -36,6 +36,8 @@ def preload(module: str) -> None:
             with contextlib.suppress(ImportError):
                 importlib.import_module(f"{prefix}.{each}")
         loader.module_loader.find_plugin(each)
+    if collection == "kubernetes.core":
+        importlib.import_module("kubernetes.dynamic")
     for action in ("normal", helpers.get(name, name)):
         loader.action_loader.get(action, class_only=True)
     loader.lookup_loader.get("pipe", class_only=True)
