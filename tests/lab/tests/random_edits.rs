@@ -321,7 +321,11 @@ fn check(lab: &Lab, cases: u32) {
     let maps = format!("{KUBECTL} get configmap kubeadm-config kubelet-config -o yaml");
     lab.ssh("cp1", &format!("{maps} | grep -v resourceVersion: >/root/maps.yaml"));
     let user = Lab::user();
-    let keep = lab.play(&user.args(&format!("edits.yml -e kube_version={version}")));
+    // edits.yml would skip the module, because the cluster has this version already.
+    let keep = |dropped: &[&str]| {
+        let arguments = json!({"version": version, "drop": dropped});
+        lab.play(&user.args("run all -m keep_edits -a").arg(arguments.to_string()))
+    };
     // With nothing to upgrade, it only completes the last run of kubeadm.
     let complete = lab
         .play(&user.args("run cp1 -m kubeadm -a").arg(format!("command=node version={version}")));
@@ -349,14 +353,14 @@ fn check(lab: &Lab, cases: u32) {
         std::thread::sleep(Duration::from_secs(1));
         write(lab, &hosts, &documents);
 
-        let output = keep.start().end();
+        let output = keep(&[]).start().end();
         let text = output.unwrapped();
         let refused =
             text.split("drop_edits: ['").skip(1).filter_map(|rest| rest.split('\'').next());
         let refused: Vec<_> = refused.collect();
         prop_assert_eq!(output.is_success(), refused.is_empty(), "{}", output);
         if !refused.is_empty() {
-            keep.arg("-e").arg(json!({"drop_edits": refused}).to_string()).run();
+            keep(&refused).run();
         }
         run_kubeadm(lab, &hosts);
         complete.run();
