@@ -31,6 +31,7 @@ RULES: list[tuple[str, str, str, str]] = [
     ("group", '"gid": null', "failed .*non_unique", "null counts as not given"),
     ("command|shell", '"stdin"', r"changed \w+ changed: False / True", "Ansible's module crashes if the command does not read its input"),
     ("file", r'"path": "/srv/link", "state": "hard"', "files", "attributes go to the new link, and no temporary link remains"),
+    ("file", '"state": "hard"', r"files second \S+\.tmp", "no temporary link remains"),
     ("authorized_key", '"path": "/srv/link"', r"files \w+ /srv/file", "the former target of a replaced link keeps its owner and mode"),
     ("lineinfile", '"backrefs": true', r"files \w+ /srv/new: 'd", "no directory is created for a file that is not written"),
     ("lineinfile", '"mode": "2750"', "result second msg", "a rewritten file keeps its setgid bit"),

@@ -457,6 +457,8 @@ impl File {
         if !context.check {
             let src = if follow && is_new { resolve_links(src.to_owned()) } else { src.to_owned() };
             self.replace_atomically(|path| fs::hard_link(&src, path))?;
+            // A relative symbolic link can lead nowhere from its second directory.
+            let follow = follow && self.path.exists();
             self.attributes().apply_and_record(&self.path, follow, false, changes)?;
         }
         Ok(true)
