@@ -17,7 +17,7 @@ NAMES = {
     "B": "ansible-core 2.18",
     "C": "ansible-core + Mitogen",
     "D": "pyinfra",
-    "E": "the limit: ssh sh -s",
+    "E": "baseline: plain ssh",
 }
 
 
@@ -157,7 +157,7 @@ def command(letter, shape, hosts, directory):
         return [ROOT / "bench/lists.sh", cluster["server"], cluster["certificate-authority"], TOKEN], environment
     port = hosts.slow_port if shape.delay else hosts.port
     ssh = ["ssh", *hosts.ssh_options(), "-i", str(hosts.key), "-l", hosts.user, "-p", str(port)]
-    return [ROOT / "bench/limit.sh", shape.forks, *ssh], environment
+    return [ROOT / "bench/baseline.sh", shape.forks, *ssh], environment
 
 
 def playbook(shape):

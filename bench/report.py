@@ -32,7 +32,7 @@ def keep(shape, results, machine):
     kept = load()
     kept[shape.name] = {
         "title": shape.title, "without": shape.without, "machine": machine, "results": results,
-        "limit": shape.limit,
+        "baseline": shape.baseline,
     }
     RAW.write_text(json.dumps(kept, indent=1) + "\n")
     write(kept)
@@ -48,36 +48,35 @@ def seconds(value):
 
 
 def table(kept):
-    machines = {entry["machine"] for entry in kept.values()}
-    # One line is enough if all shapes were measured on the same machine.
-    lines = [f"Measured on {machines.pop()}.", ""] if len(machines) == 1 else []
+    """Returns one row for each shape, followed by the notes about contenders and machines."""
+    lines = [
+        "| Work | kup-play, s | x the baseline | ansible-core, x kup-play | with Mitogen, x kup-play | pyinfra, x kup-play "
+        "| memory of kup-play, MB | rounds |",
+        "|---|---|---|---|---|---|---|---|",
+    ]
+    machines, baselines = {}, {}
     for entry in kept.values():
         results = {letter: medians(rounds) for letter, rounds in entry["results"].items()}
-        lines += [f"### {entry['title']}", ""]
-        lines += [
-            "| | wall, s | x the limit | x kup-play | CPU controller, s | CPU hosts, s | memory, MB | round trips a host | rounds |",
-            "|---|---|---|---|---|---|---|---|---|",
-        ]
-        own, limit = results.get("A"), results.get("E")
-        for letter, name in NAMES.items():
-            if letter not in results:
-                why = entry["without"].get(letter)
-                if why:
-                    lines.append(f"| {name} | not run: {why} | | | | | | | |")
-                continue
-            if letter == "E":
-                name = entry.get("limit") or name
-            one = results[letter]
-            ratio = lambda other: f"{one['wall'] / other['wall']:.2f}" if other else ""
-            memory = f"{one['memory']:.0f}" if letter != "E" and "memory" in one else ""
-            cells = [name, seconds(one["wall"]), ratio(limit), ratio(own)]
-            cells += [seconds(one["controller"]), seconds(one["hosts"]), memory]
-            cells.append(f"{one['turns']:.0f}" if "turns" in one else "")
-            lines.append("| " + " | ".join(cells) + f" | {len(entry['results'][letter])} |")
-        lines.append("")
-        if machines:
-            lines += [entry["machine"], ""]
+        own = results["A"]
+        cells = [entry["title"], seconds(own["wall"])]
+        cells.append(f"{own['wall'] / results['E']['wall']:.2f}" if "E" in results else "")
+        cells += [f"{results[letter]['wall'] / own['wall']:.1f}" if letter in results else "" for letter in "BCD"]
+        cells += [f"{own['memory']:.0f}" if "memory" in own else "", str(len(entry["results"]["A"]))]
+        lines.append("| " + " | ".join(cells) + " |")
+
+        machines.setdefault(entry["machine"], []).append(entry["title"])
+        if entry.get("baseline"):
+            baselines.setdefault(entry["baseline"], []).append(entry["title"])
+
+    usual, *others = sorted(machines, key=lambda name: -len(machines[name]))
+    lines += ["", f"Measured on {usual}."]
+    lines += [f"{quoted(machines[name])} were measured on {name}." for name in others]
+    lines += [f"The baseline of {quoted(titles)} is {baseline}." for baseline, titles in baselines.items()]
     return "\n".join(lines)
+
+
+def quoted(titles):
+    return " and ".join(f'"{title}"' for title in titles)
 
 
 def write(kept):

@@ -10,7 +10,7 @@ from cluster import TARGET
 class Shape:
     """`steps` on `hosts` hosts with a number of forks. `without`: omitted contenders with the reason.
     `slow`: contenders whose round takes minutes, which have no round to warm up. `cluster`: numbers of nodes
-    and pods of a simulated cluster, for a `command` of kup-play instead of a playbook; `limit` names what
+    and pods of a simulated cluster, for a `command` of kup-play instead of a playbook; `baseline` names what
     contender E does with it."""
 
     name: str
@@ -25,13 +25,13 @@ class Shape:
     slow: str = ""
     cluster: tuple = ()
     command: tuple = ()
-    limit: str = ""
+    baseline: str = ""
     without: dict = dataclasses.field(default_factory=dict)
 
 
 NO_HOSTS = {"D": "has no such listing", "E": "nothing to send", "C": "as B"}
 NO_CLUSTERS = dict.fromkeys("BCD", "has no such command")
-LARGE = {"hosts": 1000, "cluster": (1000, 50_000), "limit": "the limit: curl of the same lists", "without": NO_CLUSTERS}
+LARGE = {"hosts": 1000, "cluster": (1000, 50_000), "baseline": "a download of the same lists with curl", "without": NO_CLUSTERS}
 # The hosts have no kubelet.
 TO = ("--to", TARGET, "--ignore", "manifest-missing,configuration-missing")
 TOO_LONG = {"B": "about an hour", "C": "many minutes", "D": "many minutes"}

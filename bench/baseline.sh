@@ -1,5 +1,5 @@
 #!/bin/sh
-# limit.sh FORKS SSH...: runs `SSH ADDRESS sh -s <HOST.sh` for each line "HOST ADDRESS" of the file
+# baseline.sh FORKS SSH...: runs `SSH ADDRESS sh -s <HOST.sh` for each line "HOST ADDRESS" of the file
 # `addresses`.
 at_once=$1
 shift
