@@ -1,5 +1,5 @@
 # kup-play: edits.yml
-# kubeadm writes manifests, the kubelet's configuration and add-ons anew. This keeps what was edited by hand: in the
+# kubeadm writes manifests, the kubelet's configuration and add-ons anew. This keeps manual edits: in the
 # cluster's configuration if all nodes have it, otherwise in patches on the hosts. Nothing restarts.
 # It runs again before the workers, for edits that were made while the control plane nodes were upgraded.
 - import_playbook: plan.yml

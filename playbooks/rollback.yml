@@ -72,7 +72,8 @@
         kup_confirmed: "{{ kup_is_confirmed }}"
         kup_answer_with: rollback_confirm
         kup_question: >-
-          Case {{ kup.rollback.case }}: the cluster will be rolled back to {{ kup.rollback.version }}
+          Case {{ kup.rollback.case }} ({{ {'A': 'packages', 'B': 'components', 'C': 'snapshot'}[kup.rollback.case] }}):
+          the cluster will be rolled back to {{ kup.rollback.version }}
           {{ ('and then to ' ~ kup.rollback.then | join(', ') ~ ' ') if kup.rollback.then else '' }}
           {{- 'and lose everything written since the snapshot ' if kup.rollback.case == 'C' else '' }}as shown above.
       when: kup.rollback.case != 'nothing'

@@ -128,7 +128,7 @@ argument_specs:
         type: str
         default: ""
         description: >-
-          Name of the cluster in questions, reports, notifications and backups. Empty: what the inventory is called.
+          Name of the cluster in prompts, reports, notifications and backups. Empty: what the inventory is called.
       upgrade_confirm:
         type: bool
         default: true
@@ -193,7 +193,7 @@ argument_specs:
           `after_upgrade.yml` and `on_failure.yml`. Missing files are skipped.
 
   edits:
-    short_description: Edits by hand
+    short_description: Manual edits
     options:
       keep_edits:
         type: bool
@@ -207,7 +207,7 @@ argument_specs:
         elements: str
         default: []
         feeds: [precheck.drop_edits, trial.drop_edits, keep_edits.drop]
-        description: Edits to give up, as patterns of `COMPONENT:NAME`, such as `kube-apiserver:--v` or `kubelet:*`.
+        description: Edits to discard, as patterns of `COMPONENT:NAME`, such as `kube-apiserver:--v` or `kubelet:*`.
       kubeadm_patches:
         type: str
         default: /etc/kubernetes/patches
@@ -401,7 +401,7 @@ argument_specs:
       soak_seconds:
         type: seconds
         default: 0
-        description: Seconds between two batches of workers, after which the cluster has to be healthy again.
+        description: Seconds between two batches of workers, after which the cluster has to be healthy again. Unrelated to the option `--soak`.
       guard_timeout:
         type: seconds
         default: 300
@@ -635,7 +635,7 @@ argument_specs:
       backups_keep:
         type: int
         default: 0
-        description: "Number of backups to keep in `backup_root`; 0: all."
+        description: "Number of backups to keep in `backup_root` on this machine; 0: all. For the snapshots on a host, see `backup_keep`."
       backup_encrypt:
         type: bool
         default: false
@@ -645,7 +645,7 @@ argument_specs:
       backup_keep:
         type: int
         default: 5
-        description: Number of etcd snapshots to keep on the control plane node that takes them.
+        description: Number of etcd snapshots to keep on the control plane node that takes them. For the backups on this machine, see `backups_keep`.
       host_backup_dir:
         type: path
         default: /var/lib/kup-play/backup

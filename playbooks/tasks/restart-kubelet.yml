@@ -14,6 +14,6 @@
 - name: Check that the kubelet has kept running
   assert:
     that: kup_restarted_kubelet.seconds | default(0, true) >= 4
-    fail_msg: "the kubelet keeps ending: read 'journalctl -u kubelet' on {{ inventory_hostname }}"
+    fail_msg: "the kubelet crash-loops: read 'journalctl -u kubelet' on {{ inventory_hostname }}"
     quiet: true
   when: not ansible_check_mode

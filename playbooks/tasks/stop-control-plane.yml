@@ -1,5 +1,5 @@
 # kup-play: tasks/stop-control-plane.yml
-# No API server runs while a member of etcd is stopped.
+# No API server runs while an etcd member is stopped.
 - name: Stop the apiservers and controllers
   static_pods:
     names: [kube-apiserver, kube-controller-manager, kube-scheduler]

@@ -16,7 +16,7 @@ use crate::source::Span;
 use crate::template::{Scope, Templar, Value, Variable, python_text};
 use crate::transport::{Become, ConnectionError, Contents, Endpoint, FileSource, Pending, Pool};
 use kup_host::agent::protocol::{Job, Request};
-use kup_host::module_utils::Reply;
+use kup_host::module_utils::{Progress, Reply};
 
 /// Context of one execution of an action on one host.
 pub(crate) struct Context {
@@ -228,7 +228,12 @@ impl Context {
         arguments: Map<String, Json>,
         files: Vec<(String, FileSource)>,
     ) -> Result<Outcome, Error> {
-        Ok(self.remote.call(self.request(name, arguments), files).await??)
+        let (events, host) = (self.session.events.clone(), self.host.clone());
+        let progress = Progress::new(move |message| {
+            let (host, message) = (host.clone(), message.to_owned());
+            events.emit(Event::Progress { host, message, verbosity: 1 });
+        });
+        Ok(self.remote.call_with_progress(self.request(name, arguments), files, progress).await??)
     }
 
     /// Starts a module in the background on the task's host; the result contains the job id.
@@ -299,11 +304,20 @@ impl Remote {
         request: Request,
         files: Vec<(String, FileSource)>,
     ) -> Result<Reply, ConnectionError> {
+        self.call_with_progress(request, files, Progress::default()).await
+    }
+
+    async fn call_with_progress(
+        &self,
+        request: Request,
+        files: Vec<(String, FileSource)>,
+        progress: Progress,
+    ) -> Result<Reply, ConnectionError> {
         if let Some(user) = removed_user(&request) {
             self.pool.stop_agents(&self.endpoint, user).await;
         }
         let agent = self.pool.agent(&self.endpoint, self.become_.as_ref()).await?;
-        agent.call(request, files).await
+        agent.call_with_progress(request, files, progress).await
     }
 
     /// Sends requests to the host's agent to run in order, each with the contents of its files.

@@ -98,7 +98,7 @@ impl Diagnosis {
             return None;
         }
 
-        // Hosts of the inventory need not be members of etcd, or not yet.
+        // Hosts of the inventory need not be etcd members, or not yet.
         let working: Vec<_> = self.0.iter().filter(|(_, fault)| fault.is_none()).collect();
         if let Some((host, _)) = working.first() {
             let members = context.call(host, EtcdStatus::call()).await.ok()?.stored_members.len();

@@ -30,7 +30,7 @@ fn directory_becomes_a_playbook() {
 fn help_lists_the_procedure() {
     let help =
         commands::playbooks(&commands::with_procedures(PROCEDURES)).render_help().to_string();
-    assert!(help.contains("  rotate-keys  Replaces the keys\n"), "{help}");
+    assert!(help.contains("  rotate-keys   Replaces the keys\n"), "{help}");
 }
 
 #[test]

@@ -134,26 +134,26 @@ impl Course {
         })
     }
 
-    /// Returns the task and the number of hosts that have finished it.
+    /// Returns the task, with the hosts that still work on it unless one of them gives a reason.
     pub(super) fn task(&self) -> String {
-        match self.hosts {
-            0 | 1 => self.task.clone(),
-            hosts => format!("{} ({}/{hosts} hosts)", self.task, self.finished),
+        let mut text = self.task.clone();
+        if self.reason().is_none() && !self.working.is_empty() {
+            let named: Vec<_> = self.working.keys().take(NAMED).map(String::as_str).collect();
+            text += &format!(" on {}", named.join(", "));
+            if self.working.len() > NAMED {
+                text += &format!(" and {} more", self.working.len() - NAMED);
+            }
         }
+        if self.hosts > 1 {
+            text += &format!(" ({}/{} hosts)", self.finished, self.hosts);
+        }
+        text
     }
 
-    /// Returns the hosts that are waited for, or the reason that one of them names.
+    /// Returns what a host has last said that it waits for.
     pub(super) fn reason(&self) -> Option<String> {
-        let noted = self.working.iter().rfind(|(_, work)| !work.note.is_empty());
-        if let Some((host, work)) = noted {
-            return Some(format!("[{host}] {}", work.note));
-        }
-        let named: Vec<_> = self.working.keys().take(NAMED).map(String::as_str).collect();
-        let more = match self.working.len().saturating_sub(NAMED) {
-            0 => String::new(),
-            more => format!(" and {more} more"),
-        };
-        (!named.is_empty()).then(|| format!("waiting for {}{more}", named.join(", ")))
+        let (host, work) = self.working.iter().rfind(|(_, work)| !work.note.is_empty())?;
+        Some(format!("[{host}] {}", work.note))
     }
 
     /// Describes the position on one line. What matters most comes first, because a narrow terminal cuts
@@ -163,14 +163,12 @@ impl Course {
         parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
     }
 
-    /// Describes the position without the task, if there is no room for it on one line.
+    /// Describes the position in as much detail as fits on one line. It always says what the run waits for.
     pub(super) fn short_line(&self, columns: usize) -> String {
-        let line = self.line();
-        if measure_text_width(&line) <= columns {
-            return line;
-        }
-        let parts = [self.position(), self.reason()].into_iter().flatten().collect::<Vec<_>>();
-        if parts.is_empty() { line } else { parts.join("; ") }
+        let awaited = self.reason().unwrap_or_else(|| self.task());
+        let with_position = self.position().map(|position| format!("{position}; {awaited}"));
+        let mut lines = [Some(self.line()), with_position].into_iter().flatten();
+        lines.find(|line| measure_text_width(line) <= columns).unwrap_or(awaited)
     }
 }
 
@@ -250,6 +248,9 @@ mod tests {
         course.event(&Event::TaskStarted { task: task.clone(), hosts: 1 });
         let host = "w1".to_owned();
         course.event(&Event::HostStarted { task, host: host.clone() });
+        assert_eq!(course.short_line(60), "1 of 3 nodes done; about 1 min left; Drain on w1");
+        assert_eq!(course.short_line(40), "Drain on w1");
+
         let message = "1 pod remaining".to_owned();
         course.event(&Event::Progress { host, message, verbosity: 0 });
         assert_eq!(

@@ -67,7 +67,8 @@ fn watch(shared: &Weak<Mutex<State>>) {
                 let passed = duration(state.started.elapsed().as_secs_f64());
                 let details = [course.reason(), course.position()].into_iter().flatten();
                 let details = details.collect::<Vec<_>>().join("; ");
-                eprintln!("{} after {passed}: {details}", course.task());
+                let separator = if details.is_empty() { "" } else { ": " };
+                eprintln!("{} after {passed}{separator}{details}", course.task());
             }
         }
     }

@@ -20,7 +20,7 @@ use kup_host::agent::protocol::{
     CHUNK, Download, Hello, KEEPALIVE, Kind, Request, Response, Sequence, data_frame, frame,
     json_frame, parse, split_data,
 };
-use kup_host::module_utils::{Failure, Reply, bounded_output};
+use kup_host::module_utils::{Failure, Progress, Reply, bounded_output};
 
 /// Capacity of the queue of outgoing frames; a file transfer waits when it is full.
 const QUEUE: usize = 16;
@@ -71,6 +71,7 @@ struct State {
 struct Waiting {
     answer: oneshot::Sender<Option<Reply>>,
     chunks: Option<mpsc::Sender<Vec<u8>>>,
+    progress: Progress,
 }
 
 impl Agent {
@@ -140,11 +141,21 @@ impl Agent {
     /// returning an error.
     pub async fn call(
         &self,
-        mut request: Request,
+        request: Request,
         files: Vec<(String, FileSource)>,
     ) -> Result<Reply, ConnectionError> {
+        self.call_with_progress(request, files, Progress::default()).await
+    }
+
+    /// Runs a module like [`Self::call`], and passes on the messages that it sends while it runs.
+    pub async fn call_with_progress(
+        &self,
+        mut request: Request,
+        files: Vec<(String, FileSource)>,
+        progress: Progress,
+    ) -> Result<Reply, ConnectionError> {
         request.files = files.iter().map(|(name, _)| name.clone()).collect();
-        let (mut active, mut answer) = self.register(None)?;
+        let (mut active, mut answer) = self.register(None, progress)?;
         request.id = active.id;
         self.shared.log_request(&request);
         let frame = match json_frame(Kind::Request, &request) {
@@ -176,7 +187,7 @@ impl Agent {
         let count = requests.len();
         let (mut frames, mut pending) = (Vec::new(), Vec::with_capacity(count));
         for (index, (mut request, files)) in requests.into_iter().enumerate() {
-            let (active, answer) = self.register(None)?;
+            let (active, answer) = self.register(None, Progress::default())?;
             request.id = active.id;
             self.shared.log_request(&request);
             request.sequence = Some(Sequence { id, last: index + 1 == count });
@@ -203,7 +214,7 @@ impl Agent {
         writer: &mut (impl AsyncWrite + Unpin),
     ) -> Result<Reply, DownloadError> {
         let (sender, mut chunks) = mpsc::channel(QUEUE);
-        let (mut active, answer) = self.register(Some(sender))?;
+        let (mut active, answer) = self.register(Some(sender), Progress::default())?;
         let download = Download { id: active.id, path: path.to_owned() };
         let frame = json_frame(Kind::Download, &download)
             .map_err(|error| ConnectionError::Agent(error.to_string()))?;
@@ -243,6 +254,7 @@ impl Agent {
     fn register(
         &self,
         chunks: Option<mpsc::Sender<Vec<u8>>>,
+        progress: Progress,
     ) -> Result<(ActiveRequest, oneshot::Receiver<Option<Reply>>), ConnectionError> {
         if *self.closing.borrow() {
             return Err(self.end_error());
@@ -253,7 +265,7 @@ impl Agent {
         if let Some(error) = &state.dead {
             return Err(error.clone());
         }
-        state.waiting.insert(id, Waiting { answer, chunks });
+        state.waiting.insert(id, Waiting { answer, chunks, progress });
         let (shared, frames) = (Arc::clone(&self.shared), self.frames.clone());
         Ok((ActiveRequest { id, frames, shared, settled: false }, receiver))
     }
@@ -451,6 +463,13 @@ async fn read(mut stdout: BufReader<Output>, shared: &Shared) {
                 let to = shared.lock().waiting.get(&id).and_then(|w| w.chunks.clone());
                 if let Some(to) = to {
                     let _ = to.send(data.to_vec()).await;
+                }
+            }
+            Kind::Progress => {
+                let Ok((id, data)) = split_data(&payload) else { return };
+                let to = shared.lock().waiting.get(&id).map(|waiting| waiting.progress.clone());
+                if let Some(to) = to {
+                    to.report(&String::from_utf8_lossy(data).replace(char::is_control, " "));
                 }
             }
             Kind::Stream => {

@@ -16,12 +16,12 @@ use crate::events::EXPLANATION;
 use crate::kubernetes::Api;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::Source;
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Quirks, SchemaOf, schema_of};
 use kup_host::node::edits_host::EditsHost;
 use kup_host::node::emulation::Step;
 use kup_host::version::Version;
 
-/// Keeps edits by hand in what an upgrade writes anew on the hosts of the play. Edits of all nodes go into the cluster's
+/// Keeps manual edits in what an upgrade writes anew on the hosts of the play. Edits of all nodes go into the cluster's
 /// configuration, the others into patches on the hosts. Add-ons that are absent, switched off or managed by something else
 /// are disabled for kubeadm, and a `step` adds or removes the flags for an emulation. Nothing restarts. The module `kubeadm` then uses the patches, and checks the edits.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -31,7 +31,7 @@ pub(crate) struct KeepEdits {
     version: Version,
     /// Keep the edits. Otherwise only the user's patches are used. Default: `true`.
     keep: Option<Flag>,
-    /// Patterns of edits that are given up, such as `kube-apiserver:--v` or `kubelet:*`. Default: none.
+    /// Patterns of edits to discard, such as `kube-apiserver:--v` or `kubelet:*`. Default: none.
     #[serde(default)]
     drop: TextList,
     /// Directory with kubeadm's patches on the hosts. Default: `/etc/kubernetes/patches`.
@@ -53,6 +53,7 @@ pub(crate) struct KeepEdits {
 impl Action for KeepEdits {
     const DECLARATION: Declaration =
         Declaration::new("keep_edits", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
+            .with_quirks(Quirks { is_routine: true, ..Quirks::NONE })
             .step();
     const ONCE: bool = true;
     const NAMES_CLUSTER: bool = true;

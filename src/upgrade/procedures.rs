@@ -1,6 +1,17 @@
 //! Procedures: playbooks that have a command. A playbook `NAME.yml`, or a directory `playbooks/procedures/NAME`, becomes
 //! the command `kup-play NAME` with an entry in [`PROCEDURES`].
 
+/// A section of the list of commands, in the order of the help.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Section {
+    Upgrade,
+    Inspect,
+    Repair,
+    Runs,
+    Ansible,
+    Help,
+}
+
 /// A command that runs the playbook of its name.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Procedure {
@@ -9,6 +20,8 @@ pub(crate) struct Procedure {
     pub noun: &'static str,
     /// Summary for the help.
     pub about: &'static str,
+    /// Section of the help.
+    pub section: Section,
     /// Setting that `--yes` sets.
     pub confirmation: Option<&'static str>,
     /// Whether the playbook prompts before its first change. A copy without the prompt is not used.
@@ -56,7 +69,8 @@ pub(crate) const RECOVER: Procedure =
 pub(crate) const PROCEDURES: &[Procedure] = &[
     Procedure::new("backup", "backup", "Backs up a cluster: etcd, all objects, and the files of every host"),
     Procedure::new("verify", "verification", "Checks that a cluster is healthy and all nodes run the same version")
-        .with_target("verify_version", "Kubernetes version to expect [default: that of the first control plane]")
+        .with_target("verify_version", "Kubernetes version to expect [default: that of the first control plane node]")
+        .in_section(Section::Inspect)
         .without_lock(),
     Procedure::new(
         "maintenance",
@@ -80,6 +94,7 @@ impl Procedure {
             name,
             noun,
             about,
+            section: Section::Upgrade,
             confirmation: None,
             prompts: false,
             target: None,
@@ -100,7 +115,11 @@ impl Procedure {
 
     /// Makes this a repair, whose plan is this part of `kup`.
     pub(crate) const fn with_plan(self, part: &'static str) -> Self {
-        Self { plan: Some(part), ..self }
+        Self { plan: Some(part), section: Section::Repair, ..self }
+    }
+
+    const fn in_section(self, section: Section) -> Self {
+        Self { section, ..self }
     }
 
     const fn with_target(self, setting: &'static str, help: &'static str) -> Self {

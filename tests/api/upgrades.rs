@@ -82,6 +82,7 @@ fn upgrade_follows_its_plan_and_a_second_one_does_nothing() {
     assert_eq!(nodes.cordons(), ["cp1", "w1", "w2"]);
     output.assert_message("without trial: the host is scripted");
     output.assert_no_message("waived");
+    output.assert_no_message("Keep the edits");
 
     let runs = hosts.callers("kubeadm");
     upgrade(&user).run().assert_message("Nothing to upgrade");

@@ -7,11 +7,36 @@ const INVENTORY: &str = "all: {vars: {required_groups: [masters]}, hosts: {cp1: 
 #[test]
 fn help_lists_commands_in_groups() {
     let help = Test::new().arg("--help").run().stdout;
-    for line in ["Upgrades:", "  precheck     Finds problems", "Ansible:", "Connection:"] {
+    assert!(help.starts_with("Upgrades kubeadm clusters"), "{help}");
+    for line in ["Upgrade:\n  upgrade ", "Inspect:\n  precheck ", "Repair:\n  recover ", "Ansible:"]
+    {
         assert!(help.contains(line), "no '{line}' in:\n{help}");
     }
     let command = Test::new().args("help resume").run().stdout;
     assert_eq!(command, Test::new().args("resume --help").run().stdout);
+}
+
+#[test]
+fn doc_explains_settings_findings_and_configuration() {
+    for (arguments, parts) in [
+        ("drain_timeout", &["drain_timeout (setting)", "Type: seconds", "Default: `300`"][..]),
+        (
+            "maintenance_window",
+            &["(setting)", "  start (string, required)", "\nmaintenance_window\n"],
+        ),
+        ("bare-pod", &["bare-pod (finding)", "Severity: ", "Fix: "]),
+        ("forks", &["ansible.cfg: [defaults] forks", "Environment: ANSIBLE_FORKS"]),
+        ("--list --type finding", &["\nbare-pod "]),
+    ] {
+        let output = Test::new().arg("doc").args(arguments).run();
+        assert!(parts.iter().all(|part| output.stdout.contains(part)), "{output}");
+        assert!(!output.stdout.contains(".md"), "{output}");
+    }
+
+    for (typed, meant) in [("drain_timout", "drain_timeout"), ("bare-pods", "bare-pod")] {
+        let test = Test::new().arg("doc").arg(typed).code(1);
+        test.stderr_contains(&format!("did you mean '{meant}'?")).run();
+    }
 }
 
 #[test]

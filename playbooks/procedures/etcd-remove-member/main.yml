@@ -1,5 +1,5 @@
 # kup-play: procedures/etcd-remove-member/main.yml
-# Removes the member of etcd and the Node of a control plane host that is gone for good. No task connects to that host.
+# Removes the etcd member and the Node of a control plane host that is gone for good. No task connects to that host.
 #   kup-play etcd remove-member HOST -i inventory.yml
 - name: Remove the member
   hosts: kube_control_plane

@@ -1,5 +1,5 @@
 # kup-play: procedures/etcd-replace-member/main.yml
-# Gives a control plane node a new member of etcd, with the data of the others.
+# Gives a control plane node a new etcd member, with the data of the others.
 #   kup-play etcd replace-member HOST -i inventory.yml
 - name: Plan the replacement
   hosts: kube_control_plane
@@ -45,7 +45,7 @@
         node_steps: ../procedures/etcd-replace-member/steps.yml
         node_has_api: false
 
-# They can have objects of the cluster that was given up, and wait for changes after its revision.
+# They can have objects of the cluster that was discarded, and wait for changes after its revision.
 - name: Restart what watches the API
   hosts: kube_control_plane:kube_node
   become: true

@@ -12,7 +12,7 @@ use crate::exit_code;
 use crate::settings::{Config, Entry, Origin};
 use crate::{source, template};
 
-/// Shows the settings.
+/// Shows the configuration from ansible.cfg and the environment, as `ansible-config` does.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play config", version)]
 pub(super) struct Options {

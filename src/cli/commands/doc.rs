@@ -1,90 +1,217 @@
-//! `kup-play doc`: modules and their arguments.
+//! `kup-play doc`: settings, findings and modules.
 
-use anyhow::{Context, Result, bail};
-use clap::Parser;
+use anyhow::{Context, Result, anyhow};
+use clap::{Parser, ValueEnum};
 use clap_complete::ArgValueCompleter;
 
-use crate::cli::docs::module_docs;
+use super::text_layout;
+use crate::cli::docs::{module_docs, setting_docs, without_links};
 use crate::cli::error::CommandResult;
-use crate::cli::options::common;
 use crate::cli::options::completers;
 use crate::playbook::normalise;
+use crate::settings::Config;
 use crate::source::suggest;
 use crate::upgrade::MODULES;
+use crate::upgrade::precheck::Id;
+use crate::vars::Declarations;
 
-/// Explains a module and its arguments.
+/// Indent of a description below its name.
+const INDENT: &str = "      ";
+
+/// Explains a setting, a finding or a module.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play doc", version)]
 pub(super) struct Options {
-    /// Module to explain
-    #[arg(value_name = "MODULE", required_unless_present = "list",
-          add = ArgValueCompleter::new(completers::module_names))]
-    pub module: Option<String>,
+    /// Name to explain, such as drain_timeout, bare-pod or kubectl_drain
+    #[arg(value_name = "NAME", required_unless_present = "list",
+          add = ArgValueCompleter::new(completers::documented_names))]
+    pub name: Option<String>,
 
-    /// List all modules
+    /// List all modules, or all names of --type
     #[arg(short, long)]
     pub list: bool,
 
-    /// Print the arguments as JSON Schema
-    #[arg(short, long, conflicts_with = "list")]
+    /// Look only at names of this type
+    #[arg(short = 't', long = "type", value_name = "TYPE")]
+    subject: Option<Subject>,
+
+    /// Print the arguments of a module as JSON Schema
+    #[arg(short, long, conflicts_with_all = ["list", "subject"])]
     pub json: bool,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Subject {
+    /// Setting of the playbooks, such as drain_timeout
+    Setting,
+    /// Finding of the precheck or the trial, such as bare-pod
+    Finding,
+    /// Module, such as kubectl_drain
+    Module,
+    /// Entry of ansible.cfg, or its environment variable, such as forks
+    Config,
+}
+
 pub(super) fn run(options: Options) -> CommandResult {
-    match &options.module {
-        Some(module) if !options.list => print!("{}", explain(module, options.json)?),
-        _ => print!("{}", list()),
-    }
+    let text = match &options.name {
+        Some(name) if options.json => schema(name)?,
+        Some(name) if !options.list => explain(name, options.subject)?,
+        _ => list(options.subject.unwrap_or(Subject::Module)),
+    };
+    print!("{text}");
     Ok(())
 }
 
-fn list() -> String {
-    let modules = module_docs::all(&MODULES);
-    let first =
-        |text: &str| text.split_inclusive(". ").next().unwrap_or_default().trim().to_owned();
-    modules.map(|module| format!("{:20} {}\n", module.name, first(&module.description))).collect()
+fn list(subject: Subject) -> String {
+    let summaries = subject.summaries();
+    let width = summaries.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+
+    let lines = summaries.iter().map(|(name, description)| {
+        let description = without_links(description);
+        let sentence = description.split_inclusive(". ").next().unwrap_or_default();
+        format!("{name:width$} {}\n", sentence.trim())
+    });
+    lines.collect()
 }
 
-fn explain(name: &str, json: bool) -> Result<String> {
-    // The name of a collection may precede that of the module.
-    let short = &*normalise(name.rsplit('.').next().unwrap_or(name));
-    let Some(module) = module_docs::find(&MODULES, short) else {
-        match suggest(short, MODULES.names()) {
-            Some(nearest) => bail!("unknown module '{name}': did you mean '{nearest}'?"),
-            None => bail!("unknown module '{name}'; 'kup-play doc --list' lists all"),
-        }
-    };
-    if json {
-        let schema = module_docs::schema(short).context("the module has no schema")?;
-        return Ok(serde_json::to_string_pretty(&schema)? + "\n");
+fn schema(name: &str) -> Result<String> {
+    let module = module_docs::find(&MODULES, &short_name(name))
+        .ok_or_else(|| unknown(name, &[Subject::Module]))?;
+    let schema = module_docs::schema(module.name).context("the module has no schema")?;
+    Ok(serde_json::to_string_pretty(&schema)? + "\n")
+}
+
+/// Explains everything that has this name: a setting and its module often share one.
+fn explain(name: &str, subject: Option<Subject>) -> Result<String> {
+    let subjects = subject.as_ref().map_or(Subject::value_variants(), std::slice::from_ref);
+    let pages: Vec<_> = subjects.iter().filter_map(|subject| subject.page(name)).collect();
+    if pages.is_empty() {
+        return Err(unknown(name, subjects));
     }
-    let options = textwrap::Options::new(common::columns().clamp(40, 100));
-    let mut text =
-        format!("{}\n\n{}\n", module.name, textwrap::fill(&module.description, &options));
-    let options = options.initial_indent("      ").subsequent_indent("      ");
-    for argument in &module.arguments {
-        let default = match &argument.default {
-            _ if argument.is_required => ", required".to_owned(),
-            Some(default) => format!(", default {default}"),
-            None => String::new(),
-        };
-        text += &format!(
-            "\n  {} ({}{default})\n",
-            argument.names.join(", "),
-            argument.kind.replace('`', "")
-        );
-        if !argument.description.is_empty() {
-            text += &textwrap::fill(&argument.description, &options);
-            text.push('\n');
+    Ok(pages.join("\n"))
+}
+
+fn unknown(name: &str, subjects: &[Subject]) -> anyhow::Error {
+    let summaries: Vec<_> = subjects.iter().flat_map(|subject| subject.summaries()).collect();
+    match suggest(&short_name(name), summaries.iter().map(|(name, _)| name.as_str())) {
+        Some(nearest) => anyhow!("unknown name '{name}': did you mean '{nearest}'?"),
+        None => anyhow!("unknown name '{name}'; 'kup-play doc --list --type TYPE' lists all"),
+    }
+}
+
+/// Returns the name of a module without its collection.
+fn short_name(name: &str) -> String {
+    normalise(name.rsplit('.').next().unwrap_or(name))
+}
+
+impl Subject {
+    /// Returns all names, each with its description.
+    fn summaries(self) -> Vec<(String, String)> {
+        match self {
+            Self::Setting => Declarations::get()
+                .settings()
+                .map(|(name, setting)| (name.to_owned(), setting.description.clone()))
+                .collect(),
+            Self::Finding => Id::value_variants()
+                .iter()
+                .map(|id| (id.name(), id.description().checked))
+                .collect(),
+            Self::Module => module_docs::all(&MODULES)
+                .map(|module| (module.name.to_owned(), module.description))
+                .collect(),
+            Self::Config => Config::entries()
+                .iter()
+                .map(|entry| (entry.name.to_owned(), entry.description.to_owned()))
+                .collect(),
         }
+    }
+
+    fn page(self, name: &str) -> Option<String> {
+        match self {
+            Self::Setting => setting_page(name),
+            Self::Finding => finding_page(name),
+            Self::Module => module_page(&short_name(name)),
+            Self::Config => config_page(name),
+        }
+    }
+}
+
+fn setting_page(name: &str) -> Option<String> {
+    let setting = Declarations::get().setting(name)?;
+    let mut text = format!("{name} (setting)\n\n{}\n", paragraph(&setting.description, ""));
+    text += &paragraph(&format!("Type: {}", setting_docs::kind(setting)), "");
+    text += &paragraph(&format!("Default: {}", setting_docs::default(setting)), "");
+
+    if !setting.options.is_empty() {
+        text += &format!("\n{} {name} has these keys:\n", setting_docs::owner_of_keys(setting));
+    }
+    for (key, value) in &setting.options {
+        text += &entry(key, &setting_docs::kind(value), &value.description);
+    }
+
+    Some(text + "\nSet it in the inventory, in group_vars/all.yml next to it, or with -e.\n")
+}
+
+fn finding_page(name: &str) -> Option<String> {
+    let description = Id::from_name(name)?.description();
+    let mut text = format!("{name} (finding)\n\n{}\n", paragraph(&description.checked, ""));
+    text += &paragraph(&format!("Severity: {}", description.severity), "");
+    if let Some(fix) = &description.fix {
+        text += &paragraph(&format!("Fix: {fix}"), "");
+    }
+    Some(text)
+}
+
+fn module_page(name: &str) -> Option<String> {
+    let module = module_docs::find(&MODULES, name)?;
+    let mut text = format!("{}\n\n{}", module.name, paragraph(&module.description, ""));
+    for argument in &module.arguments {
+        let kind = match &argument.default {
+            _ if argument.is_required => format!("{}, required", argument.kind),
+            Some(default) => format!("{}, default {default}", argument.kind),
+            None => argument.kind.clone(),
+        };
+        text += &entry(&argument.names.join(", "), &kind, &argument.description);
     }
 
     if !module.results.is_empty() {
         text += "\nResults:\n";
     }
     for value in &module.results {
-        let description = textwrap::fill(&value.description, &options);
-        text += &format!("\n  {} ({})\n{description}\n", value.name, value.kind.replace('`', ""));
+        text += &entry(&value.name, &value.kind, &value.description);
     }
-    Ok(text)
+    Some(text)
+}
+
+fn config_page(name: &str) -> Option<String> {
+    let entry = Config::entries().iter().find(|entry| {
+        entry.name == name || entry.has_name(name) || entry.ini.iter().any(|(_, key)| *key == name)
+    })?;
+
+    let mut text =
+        format!("{} (configuration)\n\n{}\n", entry.name, paragraph(entry.description, ""));
+    for (section, key) in entry.ini {
+        text += &format!("ansible.cfg: [{section}] {key}\n");
+    }
+    for variable in entry.environment {
+        text += &format!("Environment: {variable}\n");
+    }
+    if !entry.default.is_empty() {
+        text += &paragraph(&format!("Default: {}", entry.default), "");
+    }
+    Some(text)
+}
+
+/// Formats an argument, a key or a result.
+fn entry(name: &str, kind: &str, description: &str) -> String {
+    format!("\n  {name} ({})\n{}", kind.replace('`', ""), paragraph(description, INDENT))
+}
+
+/// Wraps Markdown for the terminal, and ends its last line.
+fn paragraph(text: &str, indent: &str) -> String {
+    if text.is_empty() {
+        return String::new();
+    }
+    let layout = text_layout().initial_indent(indent).subsequent_indent(indent);
+    textwrap::fill(&without_links(text), layout) + "\n"
 }

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use clap::Parser;
 use clap_mangen::Man;
-use regex::Regex;
 
+use crate::cli::docs::without_links;
 use crate::cli::error::CommandResult;
 
 /// The page with the table of exit codes.
@@ -18,7 +18,7 @@ const FILES: [(&str, &str); 6] = [
     ("group_vars/all.yml", "settings of the upgrade, next to the inventory"),
     ("hooks/", "your own tasks before and after an upgrade and each node, next to the inventory"),
     ("backups/", "backups, next to the inventory"),
-    ("ansible.cfg", "settings of kup-play, as for Ansible"),
+    ("ansible.cfg", "configuration of connections and output, as for Ansible"),
     ("~/.local/state/kup-play/", "journals of runs; KUP_PLAY_STATE_DIR names another directory"),
     ("/usr/share/doc/kup-play/", "guides and reference, if kup-play was installed as a package"),
 ];
@@ -67,16 +67,10 @@ fn files_and_exit_codes() -> String {
     section("FILES", &mut FILES.iter().map(|(name, about)| (escaped(name), escaped(about))));
     let cells = |line: &str| {
         let (code, meaning) = line.strip_prefix("| ")?.strip_suffix(" |")?.split_once(" | ")?;
-        code.parse::<u8>().ok().map(|code| (code.to_string(), escaped(&plain(meaning))))
+        code.parse::<u8>().ok().map(|code| (code.to_string(), escaped(&without_links(meaning))))
     };
     section("EXIT STATUS", &mut EXIT_CODES.lines().filter_map(cells));
     text
-}
-
-/// Removes links from Markdown.
-fn plain(text: &str) -> String {
-    let link = Regex::new(r"\[([^\]]*)\]\([^)]*\)");
-    link.map_or_else(|_| text.to_owned(), |link| link.replace_all(text, "$1").into_owned())
 }
 
 /// Escapes the characters that have a meaning in manual pages.

@@ -35,12 +35,13 @@ use std::process::ExitCode;
 
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 
+use super::options::common;
 use super::options::playbook::Options;
 use super::runner::playbook;
 use crate::cli::error::{self, CommandError, CommandResult};
 use crate::exit_code;
 use crate::source::suggest;
-use crate::upgrade::procedures::{PROCEDURES, Procedure};
+use crate::upgrade::procedures::{PROCEDURES, Procedure, Section};
 
 /// Runs a command with its parsed arguments.
 type Run<'a> = &'a dyn Fn(&ArgMatches) -> Result<CommandResult, clap::Error>;
@@ -49,7 +50,7 @@ type Run<'a> = &'a dyn Fn(&ArgMatches) -> Result<CommandResult, clap::Error>;
 #[derive(Clone, Copy)]
 pub(super) struct Command {
     pub name: &'static str,
-    pub group: &'static str,
+    section: Section,
     kind: Kind,
 }
 
@@ -81,10 +82,10 @@ impl Command {
 }
 
 macro_rules! commands {
-    ($($group:literal { $($name:literal $options:ty => $run:path;)* })*) => {
+    ($($section:ident { $($name:literal $options:ty => $run:path;)* })*) => {
         &[$($(Command {
             name: $name,
-            group: $group,
+            section: Section::$section,
             kind: Kind::Own(<$options as CommandFactory>::command, &|matches| {
                 <$options>::from_arg_matches(matches).map($run)
             }),
@@ -94,36 +95,40 @@ macro_rules! commands {
 
 /// The commands that have a file of their own.
 const COMMANDS: &[Command] = commands![
-    "Upgrades" {
-        "versions" versions::Options => versions::run;
-        "precheck" precheck::Options => precheck::run;
-        "plan" plan::Options => plan::run;
-        "trial" trial::Options => trial::run;
-        "deprecations" deprecations::Options => deprecations::run;
-        "watch" watch::Options => watch::run;
+    Upgrade {
         "upgrade" upgrade::Options => upgrade::run;
         "resume" resume::Options => resume::run;
         "rollback" rollback::Options => rollback::run;
-        "reconfigure" reconfigure::Options => reconfigure::run;
-        "etcd" etcd::Options => etcd::run;
-        "recover" recover::Options => recover::run;
         "init" init::Options => init::run;
         "operator" operator::Options => operator::run;
     }
-    "Runs" {
+    Inspect {
+        "precheck" precheck::Options => precheck::run;
+        "plan" plan::Options => plan::run;
+        "trial" trial::Options => trial::run;
+        "versions" versions::Options => versions::run;
+        "deprecations" deprecations::Options => deprecations::run;
+        "watch" watch::Options => watch::run;
+    }
+    Repair {
+        "recover" recover::Options => recover::run;
+        "etcd" etcd::Options => etcd::run;
+        "reconfigure" reconfigure::Options => reconfigure::run;
+    }
+    Runs {
         "runs" runs::ListOptions => runs::list;
         "report" report::Options => report::run;
         "replay" replay::Options => replay::run;
         "show" runs::ShowOptions => runs::show;
         "clean" clean::Options => clean::run;
     }
-    "Ansible" {
+    Ansible {
         "run" run::Options => run::run;
         "inventory" inventory::Options => inventory::run;
         "vault" vault::Options => vault::run;
         "config" config::Options => config::run;
     }
-    "Help" {
+    Help {
         "help" help::Options => help::run;
         "doc" doc::Options => doc::run;
         "schema" schema::Options => schema::run;
@@ -155,18 +160,16 @@ pub(super) fn all() -> Vec<Command> {
     with_procedures(PROCEDURES)
 }
 
-/// Returns the commands with these procedures, which follow `rollback`.
+/// Returns the commands with these procedures, which come last in their sections.
 pub(super) fn with_procedures(procedures: &'static [Procedure]) -> Vec<Command> {
-    let commands = COMMANDS.iter().flat_map(|command| {
-        let procedures =
-            procedures.iter().filter(|_| command.name == "rollback").map(|procedure| Command {
-                name: procedure.name,
-                group: command.group,
-                kind: Kind::Procedure(procedure),
-            });
-        std::iter::once(*command).chain(procedures)
+    let procedures = procedures.iter().map(|procedure| Command {
+        name: procedure.name,
+        section: procedure.section,
+        kind: Kind::Procedure(procedure),
     });
-    commands.collect()
+    let mut commands: Vec<_> = COMMANDS.iter().copied().chain(procedures).collect();
+    commands.sort_by_key(|command| command.section);
+    commands
 }
 
 fn names() -> impl Iterator<Item = &'static str> {
@@ -193,7 +196,7 @@ pub(super) fn run_playbooks(arguments: Vec<OsString>) -> ExitCode {
 
 /// Returns the options for running playbooks.
 fn options() -> clap::Command {
-    let usage = "kup-play [OPTIONS] PLAYBOOK...\n       kup-play COMMAND [OPTIONS]";
+    let usage = "kup-play COMMAND [OPTIONS]\n       kup-play [OPTIONS] PLAYBOOK...";
     Options::command().override_usage(usage)
 }
 
@@ -229,21 +232,30 @@ fn misspelt_command(word: &str) -> Option<&'static str> {
 
 /// Returns the options for running playbooks, with a help that lists the commands.
 pub(super) fn playbooks(commands: &[Command]) -> clap::Command {
+    let width = commands.iter().map(|command| command.name.len()).max().unwrap_or(0);
+    let indent = " ".repeat(width + 4);
+
     let mut list = String::new();
-    let mut group = "";
-    for command in commands {
-        if command.group != group {
-            group = command.group;
-            // Writing to a String cannot fail, here and below.
-            let _ = writeln!(list, "\n{group}:");
+    for section in commands.chunk_by(|one, next| one.section == next.section) {
+        // Writing to a String cannot fail, here and below.
+        let _ = writeln!(list, "\n{:?}:", section[0].section);
+        for command in section {
+            let name = format!("  {:width$}  ", command.name);
+            let about = command.definition().get_about().map(ToString::to_string);
+            let layout = text_layout().initial_indent(&name).subsequent_indent(&indent);
+            let _ = writeln!(list, "{}", textwrap::fill(&about.unwrap_or_default(), layout));
         }
-        let about = command.definition().get_about().map(ToString::to_string).unwrap_or_default();
-        let _ = writeln!(list, "  {:12} {about}", command.name);
     }
+
     options().help_template(format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\nExample:\n  \
-             kup-play upgrade --to 1.34 -i inventory.yml\n{list}\n{{all-args}}"
+             kup-play upgrade --to 1.36 -i inventory.yml\n{list}\n{{all-args}}"
     ))
+}
+
+/// Returns the layout of text in the help: as wide as the terminal, but at most 100 columns.
+fn text_layout<'a>() -> textwrap::Options<'a> {
+    textwrap::Options::new(common::columns().clamp(40, 100))
 }
 
 /// Returns the program with all its commands, for completions and manual pages.
@@ -254,4 +266,37 @@ pub(super) fn program(commands: &[Command]) -> clap::Command {
         .subcommand_negates_reqs(true)
         .disable_help_subcommand(true)
         .subcommands(definitions)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a command, followed by its subcommands.
+    fn with_subcommands(command: &clap::Command) -> Vec<clap::Command> {
+        let below = command.get_subcommands().flat_map(with_subcommands);
+        std::iter::once(command.clone()).chain(below).collect()
+    }
+
+    #[test]
+    fn help_of_each_command_fits_100_columns() {
+        for command in with_subcommands(&program(&all())) {
+            let mut command = command.term_width(100);
+            let help = format!("{}{}", command.render_long_help(), command.render_help());
+            let long: Vec<_> = help.lines().filter(|line| line.chars().count() > 100).collect();
+            assert_eq!(long, [""; 0], "in the help of {command}");
+        }
+    }
+
+    #[test]
+    fn only_options_for_passwords_have_their_heading() {
+        for command in with_subcommands(&program(&all())) {
+            for option in command.get_arguments() {
+                let name = option.get_id().as_str();
+                let is_about_passwords = name.contains("pass") || name.contains("vault");
+                let has_heading = option.get_help_heading() == Some("Passwords");
+                assert!(is_about_passwords || !has_heading, "{name} of {command}");
+            }
+        }
+    }
 }

@@ -37,7 +37,7 @@ pub(super) struct Options {
     #[arg(value_name = "DIR", value_hint = ValueHint::DirPath)]
     directory: PathBuf,
 
-    /// Host or member of etcd that never returns; may be repeated
+    /// Host or etcd member that never returns; may be repeated
     #[arg(long, value_name = "HOST", value_delimiter = ',')]
     gone: Vec<String>,
 

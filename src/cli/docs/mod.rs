@@ -5,5 +5,18 @@ pub(crate) mod module_docs;
 pub(crate) mod module_lists;
 #[cfg(test)]
 pub(crate) mod reference;
+pub(crate) mod setting_docs;
 #[cfg(test)]
 mod suggestions;
+
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+static LINK: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"\[([^\]]*)\]\([^)]*\)").expect("a valid expression"));
+
+/// Replaces the links in Markdown with their texts.
+pub(crate) fn without_links(text: &str) -> String {
+    LINK.replace_all(text, "$1").into_owned()
+}

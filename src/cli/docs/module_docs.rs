@@ -54,7 +54,15 @@ pub(crate) fn find(registry: &Registry, name: &str) -> Option<ModuleDoc> {
             .iter()
             .filter(|alias| !properties.contains_key(**alias) && is_alias(alias, name, validate));
         let (kind, values) = kind(property, &schema["$defs"]);
-        let about = format!("{} {}", description(property), values.join("; "));
+        let default = match &property["default"] {
+            Json::Null => None,
+            Json::String(text) if text.is_empty() => None,
+            Json::Array(items) if items.is_empty() => None,
+            Json::String(text) => Some(text.clone()),
+            other => Some(other.to_string()),
+        };
+        let about = without_default(description(property), default.as_deref());
+        let about = format!("{about} {}", values.join("; "));
         Argument {
             names: std::iter::once(name.clone())
                 .chain(aliases.map(|alias| (*alias).to_owned()))
@@ -63,13 +71,7 @@ pub(crate) fn find(registry: &Registry, name: &str) -> Option<ModuleDoc> {
             is_required: schema["required"]
                 .as_array()
                 .is_some_and(|all| all.contains(&json!(name))),
-            default: match &property["default"] {
-                Json::Null => None,
-                Json::String(text) if text.is_empty() => None,
-                Json::Array(items) if items.is_empty() => None,
-                Json::String(text) => Some(text.clone()),
-                other => Some(other.to_string()),
-            },
+            default,
             description: about.trim().to_owned(),
         }
     });
@@ -85,6 +87,14 @@ pub(crate) fn find(registry: &Registry, name: &str) -> Option<ModuleDoc> {
         arguments: arguments.collect(),
         results: all_results(spec.results),
     })
+}
+
+/// Removes the sentence of a description that only repeats the default, which is shown next to it.
+fn without_default(description: String, default: Option<&str>) -> String {
+    let Some(default) = default else { return description };
+    description
+        .replace(&format!(" Default: `{default}`."), "")
+        .replace(&format!(" Default: {default}."), "")
 }
 
 /// Returns the fields of a result that have a description. The others are internal.

@@ -1,14 +1,15 @@
 //! The pages of `docs/reference/` that the code determines.
 
+use clap::ValueEnum;
 use indexmap::IndexMap;
 
 use super::module_docs::{self, ModuleDoc};
-use super::module_lists;
+use super::{module_lists, setting_docs};
 use crate::settings::{Config, Kind, unused};
 use crate::upgrade::MODULES;
 use crate::upgrade::precheck::Id;
 use crate::upgrade::state::{fed_arguments, schema};
-use crate::vars::{Argument, Declarations, Kind as VariableKind, STATE};
+use crate::vars::{Argument, Declarations, STATE};
 use pages::update;
 
 #[path = "../../../tests/support/pages.rs"]
@@ -91,17 +92,17 @@ fn lists_of_modules_match_the_declarations() {
 
 #[test]
 fn findings_page_matches_the_ids() {
-    let schema = schemars::schema_for!(Id);
-    let ids = schema.get("oneOf").and_then(serde_json::Value::as_array).expect("described ids");
     let mut text = "| Id | Severity | What is checked | Fix |\n|---|---|---|---|\n".to_owned();
-    for id in ids {
-        let comment = id["description"].as_str().unwrap_or_else(|| panic!("{id} has no comment"));
-        let comment = comment.replace('\n', " ");
-        let (checked, rest) = comment.split_once(" Severity: ").expect("a severity");
-        let (severity, fix) = rest.split_once(" Fix: ").unwrap_or((rest, ""));
-        let name = format!("`{}`", id["const"].as_str().expect("a name"));
-        let cells = [&name, severity, checked, fix].map(|cell| cell.trim_end_matches('.'));
-        text += &format!("| {} |\n", cells.join(" | "));
+    for id in Id::value_variants() {
+        let description = id.description();
+        let (checked, severity) = (description.checked, description.severity);
+        assert!(!checked.is_empty() && !severity.is_empty(), "the comment of {id} is incomplete");
+
+        let checked = checked.trim_end_matches('.');
+        text += &format!(
+            "| `{id}` | {severity} | {checked} | {} |\n",
+            description.fix.unwrap_or_default()
+        );
     }
     update_generated("reference/findings.md", &text);
 }
@@ -144,11 +145,7 @@ fn variables_page_matches_the_declarations() {
         .map(|section| {
             let mut text = format!("## {}\n\n{}", section.title, variables(&section.options));
             for (name, setting) in section.options.iter().filter(|(_, it)| !it.options.is_empty()) {
-                let of = match (setting.kind, setting.is_dict_of_dicts()) {
-                    (VariableKind::List, _) => "Each entry of",
-                    (_, true) => "Each value in",
-                    _ => "The mapping",
-                };
+                let of = setting_docs::owner_of_keys(setting);
                 text +=
                     &format!("\n{of} `{name}` has these keys:\n\n{}", variables(&setting.options));
             }
@@ -162,7 +159,7 @@ fn variables_page_matches_the_declarations() {
 fn variables(settings: &IndexMap<String, Argument>) -> String {
     let has_defaults = settings.values().any(|setting| !setting.default.is_null());
     let mut text = match has_defaults {
-        true => "| Variable | Type | Default | Description |\n|---|---|---|---|\n",
+        true => "| Setting | Type | Default | Description |\n|---|---|---|---|\n",
         false => "| Key | Type | Description |\n|---|---|---|\n",
     }
     .to_owned();
@@ -171,21 +168,9 @@ fn variables(settings: &IndexMap<String, Argument>) -> String {
             serde_json::Value::Array(items) if items.len() > 5 => {
                 format!("{} patterns", items.len())
             }
-            serde_json::Value::String(text) if text.is_empty() => "empty".to_owned(),
-            serde_json::Value::String(text) => format!("`{text}`"),
-            value => format!("`{value}`"),
+            _ => setting_docs::default(setting),
         };
-        let kind = match (setting.kind, setting.elements) {
-            _ if setting.required => format!("{}, required", variable_kind(setting.kind)),
-            (VariableKind::Str, _) if !setting.choices.is_empty() => {
-                let choices = setting.choices.iter().map(|choice| format!("`{choice}`"));
-                choices.collect::<Vec<_>>().join(", ")
-            }
-            (VariableKind::List, Some(VariableKind::Dict)) => "list of mappings".to_owned(),
-            (VariableKind::List, _) => "list of strings".to_owned(),
-            (kind, _) => variable_kind(kind).to_owned(),
-        };
-        let mut cells = vec![format!("`{name}`"), kind];
+        let mut cells = vec![format!("`{name}`"), setting_docs::kind(setting)];
         cells.extend(has_defaults.then_some(default));
         cells.push(setting.description.clone());
         let cells: Vec<_> = cells.iter().map(|cell| cell.replace('|', "\\|")).collect();
@@ -194,23 +179,10 @@ fn variables(settings: &IndexMap<String, Argument>) -> String {
     text
 }
 
-fn variable_kind(kind: VariableKind) -> &'static str {
-    match kind {
-        VariableKind::Str => "string",
-        VariableKind::Path => "path",
-        VariableKind::Int => "integer",
-        VariableKind::Seconds => "seconds",
-        VariableKind::Bool => "boolean",
-        VariableKind::List => "list",
-        VariableKind::Dict => "mapping",
-        VariableKind::Raw => "any",
-    }
-}
-
 #[test]
 fn settings_page_matches_the_table() {
     let mut text =
-        "| Setting | ansible.cfg | Environment | Type | Default | Description |\n|---|---|---|---|---|---|\n"
+        "| Name | ansible.cfg | Environment | Type | Default | Description |\n|---|---|---|---|---|---|\n"
             .to_owned();
     for entry in Config::entries() {
         let keys = entry.ini.iter().map(|(section, key)| format!("`[{section}] {key}`"));
@@ -246,11 +218,11 @@ fn settings_page_matches_the_table() {
         };
         names.split(' ').map(name).collect::<Vec<_>>().join(", ")
     };
-    text += "\n## Settings that cause a warning\n\n| Names | Instead |\n|---|---|\n";
+    text += "\n## Entries that cause a warning\n\n| Names | Instead |\n|---|---|\n";
     for ignored in unused::IGNORED {
         text += &format!("| {} | {} |\n", names(ignored.names), ignored.instead);
     }
-    text += "\n## Settings that cannot change a run\n\n| Reason | Names |\n|---|---|\n";
+    text += "\n## Entries that cannot change a run\n\n| Reason | Names |\n|---|---|\n";
     for harmless in unused::HARMLESS {
         text += &format!("| {} | {} |\n", harmless.reason, names(harmless.names));
     }

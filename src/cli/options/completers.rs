@@ -5,6 +5,7 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use clap::ValueEnum;
 use clap_complete::CompletionCandidate;
 use clap_complete::engine::{PathCompleter, ValueCompleter};
 
@@ -17,6 +18,8 @@ use crate::settings::Config;
 use crate::template::Layer;
 use crate::upgrade::MODULES;
 use crate::upgrade::playbooks::builtin;
+use crate::upgrade::precheck::Id;
+use crate::vars::Declarations;
 
 /// Completers get only the word that they complete.
 static TYPED: OnceLock<Typed> = OnceLock::new();
@@ -107,6 +110,15 @@ fn runs_that(current: &OsStr, suits: impl Fn(State) -> bool) -> Vec<CompletionCa
 /// Completes the name of a module.
 pub(crate) fn module_names(current: &OsStr) -> Vec<CompletionCandidate> {
     modules_in(&MODULES, current)
+}
+
+/// Completes the name of a setting, a finding or a module.
+pub(crate) fn documented_names(current: &OsStr) -> Vec<CompletionCandidate> {
+    let findings: Vec<_> = Id::value_variants().iter().map(|id| id.name()).collect();
+    let mut names: BTreeSet<&str> = MODULES.names().into_iter().collect();
+    names.extend(Declarations::get().settings().map(|(name, _)| name));
+    names.extend(findings.iter().map(String::as_str));
+    candidates(current, names)
 }
 
 pub(crate) fn modules_in(registry: &Registry, current: &OsStr) -> Vec<CompletionCandidate> {

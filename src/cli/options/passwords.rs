@@ -14,23 +14,25 @@ use crate::engine::LoadError;
 use crate::secret::Secret;
 use crate::settings::Config;
 
+/// Heading of the help. Each option has it, because clap would extend that of a struct to all later options.
+pub(super) const PASSWORDS: &str = "Passwords";
+
 #[derive(Clone, Debug, Default, Args, Serialize, Deserialize)]
-#[command(next_help_heading = "Passwords")]
 pub(crate) struct PasswordOptions {
     /// Ask for the connection password
-    #[arg(short = 'k', long, conflicts_with = "connection_password_file")]
+    #[arg(help_heading = PASSWORDS, short = 'k', long, conflicts_with = "connection_password_file")]
     pub ask_pass: bool,
 
     /// File with the connection password, or a program that prints it ('-' reads stdin)
-    #[arg(long, value_name = "FILE", visible_alias = "conn-pass-file")]
+    #[arg(help_heading = PASSWORDS, long, value_name = "FILE", visible_alias = "conn-pass-file")]
     pub connection_password_file: Option<PathBuf>,
 
     /// Ask for the privilege escalation password
-    #[arg(short = 'K', long, conflicts_with = "become_password_file")]
+    #[arg(help_heading = PASSWORDS, short = 'K', long, conflicts_with = "become_password_file")]
     pub ask_become_pass: bool,
 
     /// File with the privilege escalation password, or a program that prints it ('-' reads stdin)
-    #[arg(long, value_name = "FILE", visible_alias = "become-pass-file")]
+    #[arg(help_heading = PASSWORDS, long, value_name = "FILE", visible_alias = "become-pass-file")]
     pub become_password_file: Option<PathBuf>,
 }
 

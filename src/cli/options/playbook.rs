@@ -11,7 +11,10 @@ use super::common::{Common, LISTINGS};
 use super::completers;
 use super::trimmed_parser::TrimmedParser;
 
-/// Runs Ansible playbooks over SSH, built for Kubernetes upgrades.
+/// Heading of the help.
+const TASKS: &str = "Tasks";
+
+/// Upgrades kubeadm clusters over SSH, and runs Ansible playbooks.
 #[derive(Clone, Debug, Parser, Serialize, Deserialize)]
 #[command(name = "kup-play", version, args_override_self = false)]
 pub(crate) struct Options {
@@ -23,12 +26,12 @@ pub(crate) struct Options {
     pub common: Common,
 
     /// Run only plays and tasks with these tags (comma-separated; may be repeated)
-    #[arg(short, long, value_name = "TAGS", value_delimiter = ',', value_parser = TrimmedParser(StringValueParser::new()),
+    #[arg(help_heading = TASKS, short, long, value_name = "TAGS", value_delimiter = ',', value_parser = TrimmedParser(StringValueParser::new()),
           add = ArgValueCompleter::new(completers::tags))]
     pub tags: Vec<String>,
 
     /// Skip plays and tasks with these tags (comma-separated; may be repeated)
-    #[arg(long, value_name = "TAGS", value_delimiter = ',', value_parser = TrimmedParser(StringValueParser::new()),
+    #[arg(help_heading = TASKS, long, value_name = "TAGS", value_delimiter = ',', value_parser = TrimmedParser(StringValueParser::new()),
           add = ArgValueCompleter::new(completers::tags))]
     pub skip_tags: Vec<String>,
 
@@ -41,15 +44,15 @@ pub(crate) struct Options {
     pub list_tags: bool,
 
     /// Run notified handlers even on hosts that failed
-    #[arg(long)]
+    #[arg(help_heading = TASKS, long)]
     pub force_handlers: bool,
 
     /// Start at the task with this name; '*' matches any characters
-    #[arg(long, value_name = "NAME")]
+    #[arg(help_heading = TASKS, long, value_name = "NAME")]
     pub start_at_task: Option<String>,
 
     /// Ask for confirmation before each task
-    #[arg(long)]
+    #[arg(help_heading = TASKS, long)]
     pub step: bool,
 
     /// Keep a journal for `kup-play resume`; runs that change a cluster always keep one
@@ -125,7 +128,7 @@ impl Options {
 #[derive(Clone, Debug, Default, Args, Serialize, Deserialize)]
 pub(crate) struct LockOptions {
     /// Take over the cluster lock from another run: only if that run is unresponsive, or always
-    #[arg(long, value_enum, num_args = 0..=1, require_equals = true, default_missing_value = "dead", value_name = "WHEN")]
+    #[arg(help_heading = "Cluster lock", long, value_enum, num_args = 0..=1, require_equals = true, default_missing_value = "dead", value_name = "WHEN")]
     pub break_lock: Option<BreakWhen>,
 }
 
@@ -133,5 +136,6 @@ pub(crate) struct LockOptions {
 pub(crate) enum BreakWhen {
     /// If the heartbeat of its holder has expired
     Dead,
+    /// Also if its holder is still running
     Always,
 }

@@ -5,26 +5,24 @@ use std::path::PathBuf;
 use clap::Args;
 use serde::{Deserialize, Serialize};
 
-use super::passwords::ask;
+use super::passwords::{PASSWORDS, ask};
 use crate::engine::LoadError;
 use crate::settings::Config;
 use crate::vault::{self, Asked, Sources, Vault};
 
 #[derive(Clone, Debug, Default, Args, Serialize, Deserialize)]
-#[command(next_help_heading = "Passwords")]
 pub(crate) struct VaultOptions {
     /// Vault password source: a file, a program or `prompt`, with its ID if it has one
     /// (ID@SOURCE); may be repeated
-    #[arg(long, value_name = "ID")]
+    #[arg(help_heading = PASSWORDS, long, value_name = "ID")]
     pub vault_id: Vec<String>,
 
     /// Read a vault password from this file, or from the output of this program; may be repeated
-    #[arg(long, value_name = "FILE", visible_alias = "vault-pass-file")]
+    #[arg(help_heading = PASSWORDS, long, value_name = "FILE", visible_alias = "vault-pass-file")]
     pub vault_password_file: Vec<PathBuf>,
 
     /// Ask for the vault password
-    #[arg(
-        short = 'J',
+    #[arg(help_heading = PASSWORDS, short = 'J',
         long,
         visible_alias = "ask-vault-pass",
         conflicts_with = "vault_password_file"

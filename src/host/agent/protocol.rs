@@ -18,7 +18,7 @@ use crate::module_utils::Reply;
 
 /// Protocol version, raised whenever a frame changes its meaning. Both ends are the same program,
 /// so a mismatch is an error and is not negotiated.
-pub const VERSION: u32 = 5;
+pub const VERSION: u32 = 6;
 /// Line after which the frames begin.
 pub const GREETING: &str = "KUP-PLAY agent";
 /// Size of the pieces in which files are sent, in bytes.
@@ -140,6 +140,8 @@ pub enum Kind {
     Connect = 13,
     /// From either side: the ID of a connection and its next bytes; an empty piece ends this direction.
     Stream = 14,
+    /// From the agent: a request ID and what its module waits for.
+    Progress = 15,
 }
 
 impl TryFrom<u8> for Kind {
@@ -161,6 +163,7 @@ impl TryFrom<u8> for Kind {
             12 => Self::Debug,
             13 => Self::Connect,
             14 => Self::Stream,
+            15 => Self::Progress,
             other => return Err(malformed(format!("unknown frame kind {other}"))),
         })
     }

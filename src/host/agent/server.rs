@@ -22,7 +22,7 @@ use super::scratch::{Dirs, Scratch, private_file};
 use super::{system_log, task};
 use crate::debug_log;
 use crate::limits::MAX_DATA;
-use crate::module_utils::{Failure, Outcome, Reply, process};
+use crate::module_utils::{Failure, Outcome, Progress, Reply, process};
 
 /// Serves requests on the process's standard streams and returns the exit code.
 pub fn serve_stdio(base: Option<&Path>) -> i32 {
@@ -203,7 +203,7 @@ impl<'a> Inbox<'a> {
                     self.relays.write(id, data);
                 }
                 Kind::Ping => drop(self.agent.send(&data_frame(Kind::Pong, 0, &[])?)),
-                Kind::Hello | Kind::Response | Kind::Pong | Kind::Chunk => {
+                Kind::Hello | Kind::Response | Kind::Pong | Kind::Chunk | Kind::Progress => {
                     return Err(io::Error::other(format!("unexpected frame {kind:?}")));
                 }
             }
@@ -320,7 +320,7 @@ impl Incoming {
                 let result = process::in_task(id, || {
                     let stopped = sequence.is_some_and(|id| lock(&agent.stopped).contains(&id));
                     let wanted = !stopped && lock(&agent.active).contains(&id);
-                    wanted.then(|| task::run(request, dir.clone()))
+                    wanted.then(|| task::run(request, dir.clone(), progress(Arc::clone(agent), id)))
                 });
                 // Done before the response, so that nothing is left when the controller continues.
                 agent.dirs.release(dir);
@@ -372,6 +372,15 @@ impl Incoming {
         }
         file.write_all(data)
     }
+}
+
+/// Returns the receiver that sends the messages of a request's module to the controller.
+fn progress(agent: Arc<Agent>, id: u64) -> Progress {
+    Progress::new(move |message| {
+        if let Ok(frame) = data_frame(Kind::Progress, id, message.as_bytes()) {
+            agent.send(&frame);
+        }
+    })
 }
 
 /// Sends a file in pieces; stops if the request is cancelled.

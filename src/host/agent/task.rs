@@ -8,21 +8,23 @@ use serde_json::Value as Json;
 
 use super::protocol::Request;
 use super::{external, job};
-use crate::module_utils::{Context, Failure, Reply, ansible_result};
+use crate::module_utils::{Context, Failure, Progress, Reply, ansible_result};
 use crate::{format, modules};
 
 /// Runs the request's module. A panic becomes a failure.
-pub(super) fn run(request: Request, scratch: PathBuf) -> Reply {
+pub(super) fn run(request: Request, scratch: PathBuf, progress: Progress) -> Reply {
     let module = request.module.clone();
-    catch_unwind(AssertUnwindSafe(|| dispatch(request, scratch))).unwrap_or_else(|panic| {
-        Err(Failure::new(format!(
-            "MODULE FAILURE: {module} panicked: {}. This is a bug in kup-play.",
-            panic_message(panic.as_ref())
-        )))
-    })
+    catch_unwind(AssertUnwindSafe(|| dispatch(request, scratch, progress))).unwrap_or_else(
+        |panic| {
+            Err(Failure::new(format!(
+                "MODULE FAILURE: {module} panicked: {}. This is a bug in kup-play.",
+                panic_message(panic.as_ref())
+            )))
+        },
+    )
 }
 
-fn dispatch(request: Request, scratch: PathBuf) -> Reply {
+fn dispatch(request: Request, scratch: PathBuf, progress: Progress) -> Reply {
     if let Some(job) = request.job.clone() {
         return job::start(request, &job, &scratch);
     }
@@ -31,6 +33,7 @@ fn dispatch(request: Request, scratch: PathBuf) -> Reply {
         diff: request.diff,
         environment: request.environment,
         scratch,
+        progress,
         ..Context::default()
     };
     let arguments = Json::Object(request.arguments);
@@ -75,7 +78,7 @@ mod tests {
     #[test]
     fn unknown_module_fails() {
         let request = Request { module: "nosuch".to_owned(), ..Request::default() };
-        let failure = run(request, PathBuf::new()).expect_err("there is none");
+        let failure = run(request, PathBuf::new(), Progress::default()).expect_err("there is none");
         assert_eq!(failure.msg, "this agent has no module nosuch");
     }
 }

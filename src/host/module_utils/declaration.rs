@@ -150,6 +150,8 @@ pub struct Quirks {
     pub reads_job: bool,
     /// Nobody can reject the module, because Ansible does not work without it.
     pub is_required: bool,
+    /// Usually finds nothing to do, so the short output of an upgrade mentions it only if it changes something or fails.
+    pub is_routine: bool,
     /// Conditions of the task can use the facts in the result under their own names.
     pub sets_variables: bool,
     /// Modules whose `module_defaults` apply too.
@@ -174,6 +176,7 @@ impl Quirks {
         reads_file: None,
         reads_job: false,
         is_required: false,
+        is_routine: false,
         sets_variables: false,
         takes_defaults_of: &[],
     };

@@ -10,7 +10,7 @@ use serde_json::{Map, Value as Json};
 use super::k8s::Connection;
 use super::process::Output;
 use super::spec::SchemaOf;
-use super::{Declaration, Milestone, Repeat, programs};
+use super::{Declaration, Milestone, Progress, Repeat, programs};
 
 /// A module: a struct of arguments with the code that applies them.
 ///
@@ -66,6 +66,8 @@ pub struct Context {
     pub programs: programs::Settings,
     /// Connection arguments, for a module of kubernetes.core.
     pub connection: Connection,
+    /// Tells the user what a long task waits for.
+    pub progress: Progress,
 }
 
 /// Result of a successful module: its own keys, with Ansible's names, next to `changed` and `diff`.

@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use crate::module_utils::args::Text;
 use crate::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Quirks, Repeat,
 };
 
 /// Returns `pong` if the host can run modules.
@@ -23,7 +23,8 @@ fn pong() -> Text {
 
 impl Module for Ping {
     const DECLARATION: Declaration =
-        Declaration::new("ping", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("ping", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .with_quirks(Quirks { is_routine: true, ..Quirks::NONE });
 
     fn run(self, _: &Context) -> Result<Outcome, Failure> {
         if self.data.0 == "crash" {

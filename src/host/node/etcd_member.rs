@@ -1,4 +1,4 @@
-//! `etcd_member`: the steps that defragment or replace a member of etcd.
+//! `etcd_member`: the steps that defragment or replace an etcd member.
 
 use std::fs;
 use std::time::Duration;

@@ -19,7 +19,7 @@ pub const SETTLED: u64 = 10;
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct KubeletStatus {
-    /// On a control plane, wait until the kubelet has been running for ten seconds and the API server is ready, for two minutes
+    /// On a control plane node, wait until the kubelet has been running for ten seconds and the API server is ready, for two minutes
     /// at most: a new version can restart all pods. The run's report counts the time without the API server. Default: `false`.
     #[serde(default)]
     settle: Flag,

@@ -179,9 +179,11 @@ impl Overview {
         self.is_paused = false;
         let declaration = result.task.declaration;
         // Variables and facts of the run are not worth a line, nor is a task that was not needed.
-        let Quirks { gathers_facts, sets_variables, .. } = declaration.quirks;
+        let Quirks { gathers_facts, sets_variables, is_routine, .. } = declaration.quirks;
         let is_work = declaration.repeat != Repeat::InRun && !gathers_facts && !sets_variables;
-        if is_work && result.status != Status::Skipped {
+        let was_needed =
+            result.status != Status::Skipped && !(is_routine && result.status == Status::Ok);
+        if is_work && was_needed {
             self.print_phase();
         }
         for milestone in &result.milestones {

@@ -99,6 +99,13 @@ Half done: the run has made changes and is not complete
 }
 
 #[test]
+fn run_that_has_only_cordoned_is_not_half_done() {
+    let state = report(&upgrade(), State::Failed).state();
+    let expected = "Not complete: the run has cordoned nodes, but has not upgraded a component";
+    assert_eq!(state.as_deref(), Some(expected));
+}
+
+#[test]
 fn next_steps_follow_the_remedy_of_a_failure() {
     let next = |milestone: Json| {
         let mut records = upgrade();

@@ -169,6 +169,11 @@ impl RunReport {
         })
     }
 
+    fn has_changed_components(&self) -> bool {
+        self.has_begun
+            || self.nodes.iter().any(|node| node.to.is_some() || node.installed.is_some())
+    }
+
     /// Describes the state in which an unfinished run has left the cluster.
     pub(crate) fn state(&self) -> Option<String> {
         Some(match self.progress? {
@@ -194,6 +199,12 @@ impl RunReport {
             RunProgress::HalfDone if self.has_taken_back() => {
                 "Stopped: earlier nodes have the new settings, all others the previous ones"
                     .to_owned()
+            }
+            RunProgress::HalfDone if self.kind == Kind::Other => {
+                "Not complete: the run has made some of its changes".to_owned()
+            }
+            RunProgress::HalfDone if self.is_upgrade() && !self.has_changed_components() => {
+                "Not complete: the run has cordoned nodes, but has not upgraded a component".to_owned()
             }
             RunProgress::HalfDone => match (&self.to, self.planned) {
                 (Some(to), planned) if planned > 0 && self.kind == Kind::Upgrade => {

@@ -28,7 +28,7 @@ const KEYS: [&str; 2] =
     [layout::relative(layout::CA_CERTIFICATE), layout::relative(layout::SERVICE_ACCOUNT_KEY)];
 
 /// Compares the cluster of a backup with the one on the hosts: the UID of its namespace kube-system or, if the API does
-/// not answer, the certificate authority on the control plane. `is_same` is `null` if that is unknown, for example
+/// not answer, the CA of the control plane. `is_same` is `null` if that is unknown, for example
 /// because nothing describes a snapshot. `description` names the cluster and the time of the backup.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -21,7 +21,7 @@ use kup_host::version::Version;
 pub(crate) struct Settings {
     /// Unset if the playbooks do not keep edits.
     pub keep: bool,
-    /// Patterns of edits that are given up.
+    /// Patterns of edits to discard.
     pub drop: Vec<String>,
     /// Directory of patches, if the playbooks use one.
     pub patches: Option<PathBuf>,
@@ -29,7 +29,7 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    /// A wildcard does not give up the cluster's data.
+    /// A wildcard does not discard the cluster's data.
     fn drops(&self, edit: &Edit) -> bool {
         self.drop
             .iter()
@@ -41,7 +41,7 @@ impl Settings {
         self.step != Step::Whole && edit.flag().is_some_and(|flag| emulation::FLAGS.contains(&flag))
     }
 
-    /// Returns whether a pattern gives up a file of the kubelet's unit.
+    /// Returns whether a pattern discards a file of the kubelet's unit.
     pub(crate) fn drops_unit(&self) -> bool {
         self.drop.iter().any(|pattern| glob::matches(pattern, "kubelet:unit"))
     }

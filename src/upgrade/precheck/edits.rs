@@ -1,4 +1,4 @@
-//! Edits by hand, patches and add-ons: what the upgrade keeps, applies, or would lose.
+//! Manual edits, patches and add-ons: what the upgrade keeps, applies, or would lose.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -100,12 +100,12 @@ fn edited(host: &str, edits: &[&Edit], fate: Fate, plan: &Plan) -> Vec<Finding> 
         Fate::Patch => info(&format!("that a patch in {} keeps", directory(plan).display())),
         Fate::Addon => info("that are kept"),
         Fate::Dropped => {
-            vec![Finding::warning(id, object, evidence(edits, "that drop_edits gives up"))]
+            vec![Finding::warning(id, object, evidence(edits, "that drop_edits discards"))]
         }
         Fate::Lost => {
             let lost = |edit: &&Edit| {
                 let evidence = evidence(&[edit], "that kubeadm cannot be made to write");
-                let fix = format!("{}; or give it up: drop_edits: ['{}']", remedy(edit), edit.id());
+                let fix = format!("{}; or discard it: drop_edits: ['{}']", remedy(edit), edit.id());
                 Finding::error(Id::EditLost, object, evidence).fix(fix)
             };
             edits.iter().map(lost).collect()
@@ -218,7 +218,7 @@ fn unknown_coredns(plan: &Plan) -> Option<Finding> {
 
     let result = format!("kubeadm {} refuses it, unless it knows that version", plan.target);
     let fix = format!(
-        "go back to v{bundled} for the upgrade: kubectl -n kube-system edit deployment coredns"
+        "roll back to v{bundled} for the upgrade: kubectl -n kube-system edit deployment coredns"
     );
     Some(Finding::warning(Id::AddonLeftAlone, "coredns", evidence(&result)).fix(fix))
 }

@@ -1,8 +1,9 @@
-//! Ids of findings. Their comments are the rows of `docs/reference/findings.md`.
+//! Ids of findings. Their comments are shown by `kup-play doc`, and are the rows of `docs/reference/findings.md`.
 
 use std::fmt;
 
 use clap::ValueEnum;
+use clap::builder::PossibleValue;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
@@ -10,7 +11,6 @@ use serde_json::Value as Json;
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, ValueEnum, Serialize, Deserialize,
 )]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Id {
     /// The target against the oldest API server and each kubelet.
@@ -177,11 +177,11 @@ pub(crate) enum Id {
     /// Severity: error; warning with the policy `skip`.
     /// Fix: the operator's own remedy.
     OperatorBlocksDrain,
-    /// Servers that return sealed, machines that are shut down, data whose state no object tells.
+    /// Servers that return sealed, machines that are shut down, data whose state the operator does not report.
     /// Severity: warning.
     /// Fix: as the finding says.
     OperatorRisk,
-    /// Databases and volumes that lack a copy.
+    /// Databases and volumes that are missing a replica.
     /// Severity: error; warning for objects in `health_ignore`.
     /// Fix: repair them; ignored objects are not waited for.
     DataDegraded,
@@ -443,7 +443,7 @@ pub(crate) enum Id {
     /// Changes of these ConfigMaps, or of patches, that the upgrade applies.
     /// Severity: info.
     ConfigurationPending,
-    /// [edits by hand](../guides/edits.md) in the four manifests; entries of `drop_edits` that match nothing.
+    /// [manual edits](../guides/edits.md) in the four manifests; entries of `drop_edits` that match nothing.
     /// Severity: info; warning if they are not kept.
     ManifestEdited,
     /// Edits in the kubelet's configuration and unit.
@@ -521,7 +521,26 @@ pub(crate) enum Id {
     RollbackFieldLost,
 }
 
+/// The parts of an id's comment.
+pub(crate) struct Description {
+    /// Sentences about what is checked.
+    pub checked: String,
+    pub severity: String,
+    pub fix: Option<String>,
+}
+
 impl Id {
+    pub(crate) fn description(self) -> Description {
+        let value = self.to_possible_value();
+        let comment = value.as_ref().and_then(PossibleValue::get_help).map(ToString::to_string);
+        let comment = comment.unwrap_or_default();
+
+        let (checked, rest) = comment.split_once(" Severity: ").unwrap_or((&comment, ""));
+        let mut parts = rest.split(" Fix: ").map(|part| part.trim_end_matches('.').to_owned());
+        let severity = parts.next().unwrap_or_default();
+        Description { checked: checked.to_owned(), severity, fix: parts.next() }
+    }
+
     /// Returns the id as printed, such as `node-not-ready`.
     pub(crate) fn name(self) -> String {
         match serde_json::to_value(self) {

@@ -79,7 +79,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
                 refused.map(|option| format!("\"{component}:--{}\"", flag_name(option))).collect();
             let fix = match configured {
                 Some(_) => format!(
-                    "remove them from your patches, and give up the edits:\n{} -e '{{\"drop_edits\": [{}]}}'",
+                    "remove them from your patches, and discard the edits:\n{} -e '{{\"drop_edits\": [{}]}}'",
                     world.plan.command("reconfigure"),
                     ids.join(", ")
                 ),

@@ -40,7 +40,7 @@ pub(crate) fn refused(
     if let Some(edit) = edits.iter().find(is_named) {
         let (name, file, id) = (edit.name(), edits::file(component), edit.id());
         return finding
-            .fix(format!("change {name} in {file}, or give it up: drop_edits: ['{id}']"));
+            .fix(format!("change {name} in {file}, or discard it: drop_edits: ['{id}']"));
     }
     let section = edits::section(component);
     let argument = section

@@ -22,7 +22,7 @@ use kup_host::node::recovery_host::{ARCHIVE, RecoveryHost, Survey};
 pub(crate) struct RecoveryPlan {
     /// Directory of the backup on this machine, or of its decrypted copy.
     path: String,
-    /// Hosts, and members of etcd, that never return. Default: none.
+    /// Hosts, and etcd members, that never return. Default: none.
     #[serde(default)]
     gone: TextList,
     /// Data to restore: `backup`, or the name of a control plane node. Default: the newest that can be used.

@@ -108,7 +108,7 @@ impl Action for CertificatePlan {
         let problems = plan.problems(&all, self.kubelets.0, Timestamp::now());
         if !problems.is_empty() {
             return Err(Error::failed(format!(
-                "cannot renew the certificates:\n{}\nhint: put the keys of the authorities on the control plane nodes, or \
+                "cannot renew the certificates:\n{}\nhint: put the keys of the CAs on the control plane nodes, or \
                  renew these certificates with whatever has issued them",
                 problems.join("\n")
             )));
@@ -246,7 +246,7 @@ impl Plan {
                 entry.name == KUBELET_CLIENT && self.renews_kubelet(host, renews_kubelets);
             let reason = match &entry.fate {
                 Fate::Refused(reason) => reason,
-                Fate::Authority(_) if has_expired(entry, now) => "this authority has expired",
+                Fate::Authority(_) if has_expired(entry, now) => "this CA has expired",
                 Fate::Renewed if needs_signer && self.signer.is_none() => {
                     "no control plane node has ca.key"
                 }
@@ -323,7 +323,7 @@ mod tests {
             [
                 "cp1:",
                 "  apiserver: ca.key is missing",
-                "  ca: this authority has expired",
+                "  ca: this CA has expired",
                 "w1:",
                 "  kubelet-client: no control plane node has ca.key"
             ]

@@ -23,7 +23,7 @@ const NOTICED: Duration = Duration::from_secs(120);
 /// Beginning of the keys of labels and taints for the role of a node.
 const ROLE: &str = "node-role.";
 
-/// Runs `kubeadm join` for a control plane node whose member of etcd was removed. It gets the authorities, patches and other
+/// Runs `kubeadm join` for a control plane node whose etcd member was removed. It gets the CAs, patches and other
 /// files of `source`, which are in no result. An existing Node keeps its labels and taints; a new one gets
 /// the taints for the role of `source`.
 #[derive(Debug, Deserialize, JsonSchema)]

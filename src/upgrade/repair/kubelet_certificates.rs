@@ -16,7 +16,7 @@ use kup_host::node::node_certificates::KubeletHost;
 pub(crate) struct KubeletCertificates {
     /// Action to perform.
     state: State,
-    /// Host with the key of the cluster's authority. Default: the first control plane node that works.
+    /// Host with the key of the cluster's CA. Default: the first control plane node that works.
     signer: Option<Text>,
     /// Name of the node, if the kubelet has lost its certificate. Default, also if it is empty: the name of the host.
     #[serde(default)]

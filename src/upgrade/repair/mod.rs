@@ -1,4 +1,4 @@
-//! The actions of the repairs: certificates, settings, and members of etcd.
+//! The actions of the repairs: certificates, settings, and etcd members.
 
 pub(super) mod certificate_plan;
 pub(super) mod control_plane_ready;

@@ -73,7 +73,7 @@ pub(crate) struct Host {
     pub repository_switched: bool,
     /// Members of etcd, as seen by the member on this host.
     pub etcd: Option<Etcd>,
-    /// The host has no member of etcd, neither a static pod nor a service.
+    /// The host has no etcd member, neither a static pod nor a service.
     pub has_no_member: bool,
     /// Time at which the host has joined the cluster. After a new installation, its Node can be older.
     pub joined: Option<Timestamp>,

@@ -1,4 +1,4 @@
-//! Modules `restore_plan` and `restore_check`: whether a snapshot can be restored on all members of etcd.
+//! Modules `restore_plan` and `restore_check`: whether a snapshot can be restored on all etcd members.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,7 @@ const WRITABLE: i64 = 1_000_000;
 /// Revisions for each second since 1970: more than etcd can write, and few enough for the numbers of JSON.
 const REVISIONS_PER_SECOND: i64 = 100_000;
 
-/// Reads the members of etcd on the control plane nodes, and fails unless the play has all of them.
+/// Reads the etcd members on the control plane nodes, and fails unless the play has all of them.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RestorePlan {
@@ -29,7 +29,7 @@ pub(crate) struct RestorePlan {
     gone: TextList,
 }
 
-/// The members of etcd, for a restore.
+/// The etcd members, for a restore.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Members {
     /// All members, each as `NAME=URL`.

@@ -150,7 +150,7 @@ async fn examine(context: &Context, copy: &Copy<'_>, version: &str) -> Result<Ex
 fn refused(host: &str, refusal: &Refusal) -> Finding {
     let Refusal { component, message, .. } = refusal;
     Finding::error(Id::ComponentRefuses, format!("{host}:{component}"), message).fix(
-        "undo this change of the settings first, or give up all changes since the upgrade: rollback_keep_changes: false",
+        "undo this change of the settings first, or discard all changes since the upgrade: rollback_keep_changes: false",
     )
 }
 

@@ -67,10 +67,7 @@ fn of_state(call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Change>, 
         ("rollback_decision", _) => Change::Decided(parse::<Decided>(result)?.reasons),
         ("rollback_plan", _) => Change::Rollback(parse(result)?),
         ("set_fact", _) => return Ok(Vec::from_iter(failure(call)?.map(Change::Failed))),
-        ("trial", _) => {
-            let Tried { lines, msg, .. } = parse(result)?;
-            Change::Tried(if lines.is_empty() { vec![msg] } else { lines })
-        }
+        ("trial", _) => Change::Tried(parse::<Tried>(result)?.into_lines()),
         ("upgrade_path", _) => Change::Path(parse(result)?),
         ("upgrade_plan", _) => Change::Plan(parse(result)?),
         _ => return Ok(Vec::new()),
@@ -97,7 +94,19 @@ struct Decided {
 struct Tried {
     findings: Vec<Finding>,
     lines: Vec<String>,
-    msg: String,
+    target: String,
+    objects: usize,
+}
+
+impl Tried {
+    /// Returns the findings, or else a sentence about what the trial has shown.
+    fn into_lines(self) -> Vec<String> {
+        let Self { lines, target, objects, .. } = self;
+        if !lines.is_empty() {
+            return lines;
+        }
+        vec![format!("{target} starts on a copy of the cluster, and reads all {objects} objects")]
+    }
 }
 
 fn text<'a>(call: &Call<'a>, argument: &str) -> Option<&'a str> {

@@ -72,13 +72,13 @@ struct RunState {
     opened_backup: Option<String>,
     /// Directory with the snapshot that a recovery has made from the data of a member.
     member_snapshot: Option<String>,
-    /// Findings of the trial, one line each, or their number if there are none.
+    /// Findings of the trial, one line each, or a sentence that says so if there are none.
     trial: Option<Vec<String>>,
     /// The failures of an upgrade with `rollback_automatically`, and their consequence.
     decision: Decision,
     /// The plan of a rollback.
     rollback: Option<Rollback>,
-    /// The members of etcd that a snapshot is restored on.
+    /// The etcd members that a snapshot is restored on.
     restore: Option<Members>,
     /// SHA-256 of that snapshot, once the hosts have verified their copies.
     snapshot_sha256: Option<String>,

@@ -60,7 +60,7 @@ pub(super) struct Trial {
     /// The upgrade runs the module `keep_edits`. Default: false.
     #[serde(default)]
     keep_edits: Flag,
-    /// Patterns of edits that are given up, as `drop` of `keep_edits`. Default: none.
+    /// Patterns of edits to discard, as `drop` of `keep_edits`. Default: none.
     #[serde(default)]
     drop_edits: TextList,
     /// Directory with kubeadm's patches on the hosts, as in `precheck`.

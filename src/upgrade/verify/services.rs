@@ -21,7 +21,7 @@ const WATCH: &str = "the watch of the Services";
 const START: Duration = Duration::from_secs(10);
 
 /// Watches the cluster's EndpointSlices until the run ends. The summary and the report then name each Service that was without
-/// a ready pod. It also starts while the API is away, and does nothing in check mode.
+/// a ready pod. It also starts while the API is unavailable, and does nothing in check mode.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WatchServices {}

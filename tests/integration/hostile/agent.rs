@@ -38,7 +38,13 @@ fn read_all(mut bytes: &[u8]) -> usize {
             Kind::Download => drop(parse::<Download>(&payload)),
             Kind::Blob | Kind::Chunk | Kind::Stop => drop(split_data(&payload)),
             Kind::Cancel => drop(parse::<u64>(&payload)),
-            Kind::Ping | Kind::Pong | Kind::Log | Kind::Debug | Kind::Connect | Kind::Stream => {}
+            Kind::Ping
+            | Kind::Pong
+            | Kind::Log
+            | Kind::Debug
+            | Kind::Connect
+            | Kind::Stream
+            | Kind::Progress => {}
         }
     }
     frames

@@ -47,12 +47,17 @@ fn host_like_rhel_is_upgraded_and_keeps_its_labels() {
     let lab = Lab::with_options(1, 0, "--system rhel");
     lab.ssh("cp1", "restorecon -R /etc/kubernetes /var/lib/etcd /var/lib/kubelet/*.*");
 
-    lab.play(&Lab::user().playbook(include_str!("systems/labels.yml"))).run();
     upgrade_and_roll_back(&lab);
     assert_eq!(lab.ssh("cp1", WRONG_LABELS), "");
 
     lab.restore_etcd(&Lab::user()).args("-e restore_confirm=true").run();
     assert_eq!(lab.ssh("cp1", WRONG_LABELS), "");
+}
+
+#[test]
+fn file_modules_set_the_labels_of_the_policy() {
+    let lab = Lab::with_options(1, 0, "--system rhel");
+    lab.play(&Lab::user().playbook(include_str!("systems/labels.yml"))).run();
 }
 
 #[test]

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Edits by hand in everything that an upgrade writes anew: some on all nodes, some on one.
+# Manual edits in everything that an upgrade writes anew: some on all nodes, some on one.
 
 after_init() {
     local host key

@@ -9,7 +9,7 @@ use crate::module_utils::shell_words::{expand_user, expand_variables};
 #[derive(Clone, Default)]
 pub struct Variables {
     values: BTreeMap<String, String>,
-    /// Those that the task has set.
+    /// The variables that the task has set.
     pub(super) of_task: BTreeMap<String, String>,
     /// Start of relative paths.
     directory: PathBuf,

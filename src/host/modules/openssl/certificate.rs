@@ -28,7 +28,7 @@ pub(in crate::modules) struct X509Certificate {
     /// State: `present` or `absent`. Default: `present`.
     #[serde(default)]
     state: State,
-    /// Signer: `selfsigned`, or `ownca` for an authority whose key is on the host.
+    /// Signer: `selfsigned`, or `ownca` for a CA whose key is on the host.
     provider: Option<Provider>,
     /// Path of the request. Without one, a self-signed certificate has no subject.
     csr_path: Option<HostPath>,
@@ -56,15 +56,15 @@ pub(in crate::modules) struct X509Certificate {
     selfsigned_create_subject_key_identifier: KeyIdentifier,
     /// Version of a certificate of `selfsigned`. Only `3` is supported.
     selfsigned_version: Option<Number>,
-    /// Path of the authority's certificate.
+    /// Path of the CA's certificate.
     ownca_path: Option<HostPath>,
-    /// The authority's certificate itself, instead of its path.
+    /// The CA's certificate itself, instead of its path.
     ownca_content: Option<Text>,
-    /// Path of the authority's private key.
+    /// Path of the CA's private key.
     ownca_privatekey_path: Option<HostPath>,
-    /// The authority's private key itself, instead of its path.
+    /// The CA's private key itself, instead of its path.
     ownca_privatekey_content: Option<Text>,
-    /// Passphrase of the authority's private key.
+    /// Passphrase of the CA's private key.
     ownca_privatekey_passphrase: Option<Text>,
     /// Digest of the signature of `ownca`. Default: `sha256`.
     #[serde(default = "sha256")]
@@ -78,7 +78,7 @@ pub(in crate::modules) struct X509Certificate {
     /// Identifier of the key with `ownca`. Default: `create_if_not_provided`.
     #[serde(default)]
     ownca_create_subject_key_identifier: KeyIdentifier,
-    /// Adds the identifier of the authority's key. Default: `true`.
+    /// Adds the identifier of the CA's key. Default: `true`.
     #[serde(default = "Flag::yes")]
     ownca_create_authority_key_identifier: Flag,
     /// Version of a certificate of `ownca`. Only `3` is supported.

@@ -104,14 +104,14 @@ pub(in crate::modules) struct OpensslCsr {
     create_subject_key_identifier: Flag,
     /// Identifier of the key in hexadecimal, instead of a created one.
     subject_key_identifier: Option<Text>,
-    /// Identifier of the authority's key in hexadecimal.
+    /// Identifier of the CA's key in hexadecimal.
     authority_key_identifier: Option<Text>,
-    /// Names of the issuer of the authority's certificate. Needs `authority_cert_serial_number`.
+    /// Names of the issuer of the CA's certificate. Needs `authority_cert_serial_number`.
     #[serde(default)]
     authority_cert_issuer: TextList,
-    /// Serial number of the authority's certificate.
+    /// Serial number of the CA's certificate.
     authority_cert_serial_number: Option<Text>,
-    /// Names for which an authority may sign, such as `DNS:.example` or `IP:192.0.2.0/24`.
+    /// Names for which a CA may sign, such as `DNS:.example` or `IP:192.0.2.0/24`.
     #[serde(default)]
     name_constraints_permitted: TextList,
     /// Names for which it must not sign.

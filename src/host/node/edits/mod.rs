@@ -1,4 +1,4 @@
-//! Edits by hand in what an upgrade writes anew: manifests, the kubelet's configuration and unit, and add-ons.
+//! Manual edits in what an upgrade writes anew: manifests, the kubelet's configuration and unit, and add-ons.
 //!
 //! An edit is a value that differs from what the installed kubeadm would write (`survey`). It is kept by the cluster's
 //! configuration or by a patch (`keeping`), and kubeadm's own output is the proof that this works (`render`).

@@ -27,7 +27,7 @@ pub type Patches = BTreeMap<String, String>;
 /// Suffix of kup-play's patches. kubeadm applies patches in the order of their names, so these are the last.
 const OWN: &str = "~kup-play+";
 const HEADER: &str = "\
-# Keeps edits by hand when kubeadm writes this component anew: kubeadm upgrade … --patches DIRECTORY.
+# Keeps manual edits when kubeadm writes this component anew: kubeadm upgrade … --patches DIRECTORY.
 # Each upgrade with kup-play replaces this file. Change the component itself, or add a patch of another name.
 ";
 pub(super) const COREDNS: &str = "deployment/coredns";

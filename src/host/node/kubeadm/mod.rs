@@ -15,6 +15,7 @@ mod node;
 mod plan;
 mod preflight;
 mod preflight_host;
+mod progress;
 mod results;
 mod safeguard;
 mod state;

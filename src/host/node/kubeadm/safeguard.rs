@@ -303,7 +303,9 @@ impl<'a> Safeguard<'a> {
         let stored = record::read::<Previous>(self.host.root, PREVIOUS)?;
         let is_due = stored.is_some_and(|it| it.version == self.target.to_string());
         if self.skips_phases() && is_due && !self.module.leaves_coredns {
+            self.context.progress.report("waiting for the new kube-proxy on all nodes");
             addons::await_proxy(&kubectl);
+            self.context.progress.report("upgrading CoreDNS");
             let mut words =
                 ["upgrade", "node", "phase", "addon", "coredns"].map(str::to_owned).to_vec();
             words.push(format!("--kubeconfig={}", self.module.kubeconfig));

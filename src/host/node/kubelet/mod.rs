@@ -57,7 +57,7 @@ pub(crate) fn arguments() -> Vec<String> {
 }
 
 /// Returns the name of the node: that in the kubelet's certificate, from where an upgrade takes it, or else that of its
-/// member of etcd, or else that of the host.
+/// etcd member, or else that of the host.
 pub(crate) fn node_name(etcd_member: Option<&str>) -> String {
     certified_name().or_else(|| etcd_member.map(str::to_owned)).unwrap_or_else(host_name)
 }

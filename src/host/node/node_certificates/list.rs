@@ -107,7 +107,7 @@ fn signed(pki: &Path) -> Vec<Entry> {
     OF_KUBEADM.into_iter().filter_map(entry).collect()
 }
 
-/// `authority` is the path of the authority's files without their extension.
+/// `authority` is the path of the CA's files without their extension.
 fn fate(parsed: Option<&Parsed>, authority: &Path, is_external: bool) -> Fate {
     let (key, signer) =
         (authority.with_extension("key"), Parsed::read(&authority.with_extension("crt")));

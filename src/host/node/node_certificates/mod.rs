@@ -47,7 +47,7 @@ pub struct NodeCertificates {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
-    /// Returns all `certificates`, also those of the kubelet and the authorities.
+    /// Returns all `certificates`, also those of the kubelet and the CAs.
     Listed,
     /// Saves the files that `renewed` replaces.
     Saved,

@@ -41,7 +41,7 @@ pub struct Facts {
     pub versions: Option<crate::node::host_state::Versions>,
     /// Status of the etcd cluster, if this host has a member.
     pub etcd: Option<Etcd>,
-    /// Set if the host has a member of etcd, and no program that could restore a snapshot.
+    /// Set if the host has an etcd member, and no program that could restore a snapshot.
     pub lacks_restore_program: bool,
     /// Names of the images in the container runtime.
     pub images: Option<Vec<String>>,

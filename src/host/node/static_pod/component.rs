@@ -74,7 +74,7 @@ impl Component {
 
             let is_crashing = restarts.observe(logs::restarts(self.name)) >= CRASHES;
             match process {
-                None if is_crashing => Attempt::Final(Err("keeps ending".to_owned())),
+                None if is_crashing => Attempt::Final(Err("crash-loops".to_owned())),
                 None => Attempt::Pending(Err(format!("has not started after {seconds} seconds"))),
                 Some(_) => Attempt::Pending(Err(format!("is not healthy after {seconds} seconds"))),
             }

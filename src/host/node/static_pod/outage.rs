@@ -17,7 +17,7 @@
 //! because it would name the mirror pod from its cache, and because a stopping etcd waits seven seconds for its clients.
 //! The controller manager and the scheduler are left to wait: a restart while the API answers would take the node's
 //! pods out of their Services until their next probe. For the same reason, a kubelet is not restarted while another API server
-//! answers it. An API server that also uses other members of etcd does not need its own, and is not ended with it.
+//! answers it. An API server that also uses other etcd members does not need its own, and is not ended with it.
 
 use std::fs;
 use std::path::PathBuf;
@@ -371,7 +371,7 @@ impl Pod {
         self.is_replaced() && port.is_some_and(|port| !connections::is_listening(port))
     }
 
-    /// Returns whether this is an API server with several members of etcd.
+    /// Returns whether this is an API server with several etcd members.
     fn has_other_etcd(&self) -> bool {
         self.manifest.flag("etcd-servers").is_some_and(|servers| servers.contains(','))
     }

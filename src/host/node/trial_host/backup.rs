@@ -15,7 +15,7 @@ use crate::node::archive::Archive;
 use crate::node::layout::{self, API_SERVER, ETCD, Root};
 use crate::node::recovery_host::extract;
 
-/// Name of the only member of etcd.
+/// Name of the only etcd member.
 const MEMBER: &str = "trial";
 
 /// The files that the agent has received. They are opened before the trial's own `/tmp` can hide them.

@@ -102,7 +102,7 @@ pub(super) fn isolate_apiserver(flags: &mut Flags, etcd: &str) {
 const CLIENTS: u16 = 2379;
 const MEMBERS: u16 = 2380;
 
-/// Changes the flags of a member of etcd so that it is the only one, and listens only in the trial. Returns the URL
+/// Changes the flags of an etcd member so that it is the only one, and listens only in the trial. Returns the URL
 /// for clients, and that of the member.
 pub(super) fn isolate_etcd(flags: &mut Flags, name: &str, data: &str) -> (String, String) {
     let scheme = |flag: &str| match flags.get(flag) {

@@ -81,7 +81,7 @@ impl Hosts {
         status.lines.extend(lines.collect::<Vec<_>>());
         status.ends_split = split.is_some();
         status.lines.extend(split.map(|split| {
-            format!("Now {split}. The cluster on {host} is given up with all that was written to it, and the kubelets, kube-proxy and CoreDNS restart.")
+            format!("Now {split}. The cluster on {host} is discarded with everything that was written to it, and the kubelets, kube-proxy and CoreDNS restart.")
         }));
         status.joins = answer.member.is_none();
         (status.name, status.peer_url) = match &answer.member {

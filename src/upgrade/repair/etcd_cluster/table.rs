@@ -1,4 +1,4 @@
-//! The members of etcd as a table.
+//! The etcd members as a table.
 
 use kup_host::node::etcd_status::{Etcd, Member};
 

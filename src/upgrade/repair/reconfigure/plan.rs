@@ -96,7 +96,7 @@ pub(crate) struct Node {
     pub drain: bool,
     /// Set if the kubelet's checkpoints have to be deleted.
     pub checkpoints: bool,
-    /// Locations of pending changes, and of edits that are given up.
+    /// Locations of pending changes, and of edits to discard.
     #[schemars(skip)]
     pub places: Vec<Edit>,
 }

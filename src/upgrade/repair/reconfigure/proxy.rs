@@ -87,7 +87,7 @@ pub(super) async fn restart(context: &Context, api: &Api, limit: Duration) -> Re
         let pod = api.list(&PODS, &query).await?.into_iter().find(is_new).unwrap_or_default();
         let has_ended = pod["status"]["containerStatuses"][0]["restartCount"].as_u64() > Some(0);
         if has_ended || !is_ready(&pod) && start.has_expired() {
-            let reason = if has_ended { "keeps ending" } else { "does not start" };
+            let reason = if has_ended { "crash-loops" } else { "does not start" };
             return Err(Error::failed(format!("kube-proxy {reason} on {}", context.host)));
         }
         if !is_ready(&pod) {

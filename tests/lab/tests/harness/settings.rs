@@ -76,7 +76,7 @@ impl<'a> Settings<'a> {
         let undone = "cp1 does not work with the settings, and has its previous ones again";
         for (settings, reason) in [
             (self.with_flag("scheduler", "config", "/missing"), "open /missing"),
-            (self.with_kubelet_field("containerLogMaxFiles: 1"), "the kubelet keeps ending"),
+            (self.with_kubelet_field("containerLogMaxFiles: 1"), "the kubelet crash-loops"),
         ] {
             assert_has(&self.apply(&settings).code(2).run(), &[undone, reason]);
             assert_eq!(self.lab.on_all_hosts(FILES), before);
