@@ -82,7 +82,9 @@ fn upgrade_follows_its_plan_and_a_second_one_does_nothing() {
     assert_eq!(nodes.cordons(), ["cp1", "w1", "w2"]);
     output.assert_message("without trial: the host is scripted");
     output.assert_no_message("waived");
-    output.assert_no_message("Keep the edits");
+    // A routine phase is printed only if it changes something, as the first does for the absent add-ons.
+    output.assert_message("Keep the edits");
+    output.assert_no_message("End the cordons of an earlier rollback");
 
     let runs = hosts.callers("kubeadm");
     upgrade(&user).run().assert_message("Nothing to upgrade");

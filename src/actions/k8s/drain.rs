@@ -81,7 +81,7 @@ impl Action for K8sDrain {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if context.check && context.session.is_ansible {
-            let msg = "remote module (k8s_drain) does not support check mode";
+            let msg = "remote module (kubernetes.core.k8s_drain) does not support check mode";
             return Ok(Outcome::default().with("skipped", true).with("msg", msg));
         }
 

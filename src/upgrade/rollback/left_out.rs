@@ -8,6 +8,7 @@ use crate::actions::{
 };
 use crate::kubernetes::{Api, ApiError, Node, emulation, node};
 use crate::upgrade::plan::{apiservers, system_pods};
+use kup_host::module_utils::Quirks;
 use kup_host::module_utils::args::TextList;
 
 /// Cordons the nodes that a rollback leaves out. Such a cordon ends when a later run selects the node, and finds it Ready with a
@@ -27,6 +28,7 @@ impl Action for LeftOutNodes {
         Locking::Takes,
         ClusterEffect::Changes,
     )
+    .with_quirks(Quirks { is_routine: true, ..Quirks::NONE })
     .step();
     const ONCE: bool = true;
     const NAMES_CLUSTER: bool = true;
