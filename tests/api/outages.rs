@@ -19,7 +19,7 @@ fn drain_retries_when_api_server_rejects_requests() {
     let output = cluster.play("w1", tasks).through(&proxy).run();
 
     let lock = "POST /apis/coordination.k8s.io/";
-    let object = "PATCH /api/v1/namespaces/default/configmaps/";
+    let object = "POST /api/v1/namespaces/default/configmaps";
     for request in [lock, object, "PATCH /api/v1/nodes/w1", EVICTION] {
         assert!(proxy.failures(request) >= 2, "{request} was not rejected:\n{output}");
     }
