@@ -140,6 +140,8 @@ host_configure() {
     done
     # CoreDNS needs a server to forward to.
     [[ ! $KUBERNETES ]] || echo "nameserver $(lab_gateway)" >"$root/etc/resolv.conf"
+    # Nothing answers there, and apt would wait for 5 s whenever the kernel limits the rate of its refusals.
+    echo 'Acquire::EnableSrvRecords "false";' >"$root/etc/apt/apt.conf.d/50lab"
     mkdir -p "$root/etc/cni/net.d"
     cat >"$root/etc/cni/net.d/10-lab.conflist" <<CNI
 {"cniVersion": "0.4.0", "name": "lab", "plugins": [
