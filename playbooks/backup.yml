@@ -141,6 +141,7 @@
             msg: >-
               backup in {{ backup_dir }}: {{ 'no snapshot, because etcd is external and this host has no etcdctl' if kup_snapshot is skipped else
               'etcd revision ' ~ kup_snapshot.revision | default('unknown') ~ ', sha256 ' ~ kup_snapshot.sha256 | default('unknown') }}
+          when: not ansible_check_mode
 
         - name: Check that no host is missing
           missing_hosts: {path: "{{ backup_dir }}"}

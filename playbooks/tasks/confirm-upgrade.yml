@@ -6,6 +6,7 @@
 
 - name: Ask before changing anything
   include_tasks: confirm.yml
+  when: kup.has_work
   vars:
     kup_confirmed: false
     kup_answer_with: upgrade_confirm

@@ -61,6 +61,21 @@ fn copy_is_known_by_its_mark_however_it_is_edited() {
 }
 
 #[test]
+fn copy_needs_no_sudo_on_this_machine_when_the_inventory_asks_for_it() {
+    let hosts = "[kube_control_plane]\ncp1\n\
+        [all:vars]\nansible_become=true\nansible_become_user=nobody\nansible_become_exe=false\n";
+    let play = "- hosts: all\n  gather_facts: false\n  become: true\n  tasks:\n    \
+        - {command: 'true', delegate_to: localhost, become: false}\n";
+    let test = Test::new().file("hosts", hosts);
+
+    test.file("copy.yml", format!("# kup-play: backup.yml\n{play}"))
+        .args("copy.yml -i hosts")
+        .run();
+    // As with Ansible, the variable overrides the keyword.
+    test.file("own.yml", play).args("own.yml -i hosts").code(2).run();
+}
+
+#[test]
 fn copy_without_marks_is_known_by_its_names_and_modules() {
     let test = copy();
     for entry in fs::read_dir(test.directory()).expect("a directory").flatten() {

@@ -50,7 +50,8 @@
   tasks:
     - name: Delete the agent of the login user
       raw: "{{ kup_delete_agent }}"
-      become: false
+      # The inventory's variable would override the keyword.
+      vars: {ansible_become: false}
 
     - name: Delete root's agent
       raw: "{{ kup_delete_agent }}"

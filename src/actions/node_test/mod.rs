@@ -133,6 +133,7 @@ impl NodeTest {
         let tester = Tester::new(context, &api, node.name()).ignoring(&self.ignore.0);
         match (self.state, node.worked_before()?) {
             (State::Measured, None) => {
+                context.progress(format!("waiting for a test pod on node {}", node.name()));
                 let (verdicts, worked) = tester.measure(Extent::Whole).await?;
                 let outcome = Outcome::from_output(&Measured { worked: Some(worked) });
                 Ok(outcome.with_output(&Checks::from(&verdicts)).with_milestones(gaps(&verdicts)))

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use serde_json::Value as Json;
 
 use super::connection::{Resolver, text_variable};
-use super::keywords::{CHECK_MODE, DIFF, render_number, render_value};
+use super::keywords::{BECOME, CHECK_MODE, DIFF, render_number, render_value};
 use super::{HostTask, ItemOutcome, versions};
 use crate::actions::{Context, Failure, Flags, Remote};
 use crate::source::Node;
 use crate::template::{self, Scope, TemplateError};
+use crate::transport::ConnectionKind;
 use kup_host::modules::setup::FACT_PREFIX;
 
 impl HostTask<'_> {
@@ -55,7 +56,7 @@ impl HostTask<'_> {
         // The output shows the address from the inventory.
         let own: Arc<dyn Scope> = Arc::new(self.services.host_scope(&target));
         outcome.address = text_variable(templar, &own, &["ansible_host"])?;
-        Resolver {
+        let mut remote = Resolver {
             settings,
             templar,
             scope: &other,
@@ -64,7 +65,17 @@ impl HostTask<'_> {
             directory,
             inherited: None,
         }
-        .remote(&target, pool)
+        .remote(&target, pool)?;
+
+        // The group `all` gives `ansible_become` to this machine too, and the variable overrides the keyword. An upgrade must
+        // not need root here.
+        if settings.used_settings.is_some()
+            && remote.endpoint.connection == ConnectionKind::Local
+            && BECOME.value(templar, &self.task.keywords, scope)? == Some(false)
+        {
+            remote.become_ = None;
+        }
+        Ok(remote)
     }
 
     fn flags(&self, scope: &Arc<dyn Scope>) -> Result<Flags, Failure> {
