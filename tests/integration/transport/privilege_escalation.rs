@@ -13,6 +13,7 @@ const USERS: &str = "cp -a /etc $F/etc; mount --bind $F/etc /etc; rm -f /etc/nol
 mount -t tmpfs none /root
 mkdir $F/homes; chmod 755 $F/homes
 for user in ops opspw nosudo; do
+  sed -i /^$user:/d /etc/passwd /etc/shadow /etc/group /etc/gshadow
   useradd -m -d $F/homes/$user -s /bin/bash $user
   echo $user:secret-$user | chpasswd
 done
