@@ -88,6 +88,8 @@ fn upgrade_follows_its_plan_and_a_second_one_does_nothing() {
 
     let runs = hosts.callers("kubeadm");
     upgrade(&user).run().assert_message("Nothing to upgrade");
+    // There is nothing to confirm either.
+    user.args("upgrade --to").arg(number(new())).run().assert_message("Nothing to upgrade");
     assert_eq!(hosts.callers("kubeadm"), runs);
 }
 
