@@ -177,6 +177,8 @@ async fn try_acquire(
         }
     }
     if held.api.is_none() && held.file.is_none() {
+        // A host that is off is the reason for both.
+        why_not.dedup();
         let text = format!("cannot lock the cluster: {}", why_not.join("; "));
         guard.note(&context.session.events, text);
         return Ok(None);
