@@ -139,3 +139,21 @@ fn failed_become_fails_the_task_with_exit_code_2() {
     as_user("opspw").args("-e ansible_become_password=secret-opspw").stdout_contains(as_root).run();
     as_user("ops").stdout_contains(as_root).run();
 }
+
+#[test]
+fn clean_deletes_the_agent_of_the_login_user_although_the_inventory_sets_become() {
+    // Other tests may have their agents in these directories.
+    let private =
+        "for d in /tmp /dev/shm /run/user; do [ ! -d $d ] || mount -t tmpfs none $d; done";
+    let sshd = Sshd::with(&format!("{USERS}\n{private}"), "SetEnv LANG=C");
+    let line = format!("{} ansible_user=ops ansible_become=true", sshd.inventory_line("w1"));
+    let test = Test::new().file("hosts", line);
+    let agents = sshd.path("homes/ops/.cache/kup-play");
+    let ping = test.args("run w1 -i hosts -m ping -e ansible_become=false");
+    ping.env("XDG_CACHE_HOME", cache()).run();
+    assert!(agents.exists());
+
+    test.args("clean -i hosts").run();
+
+    assert!(!agents.exists());
+}
