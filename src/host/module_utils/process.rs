@@ -7,6 +7,7 @@ use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::panic::resume_unwind;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
@@ -463,6 +464,24 @@ pub(crate) fn in_task<R>(id: u64, work: impl FnOnce() -> R) -> R {
     result
 }
 
+/// Does the same work for a few items at once, as a part of this thread's task. Returns the results in their order.
+pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+    let (task, work) = (TASK.get(), &work);
+    thread::scope(|scope| {
+        let start = |item| {
+            scope.spawn(move || {
+                TASK.set(task);
+                work(item)
+            })
+        };
+        let threads: Vec<_> = items.iter().map(start).collect();
+        threads
+            .into_iter()
+            .map(|one| one.join().unwrap_or_else(|panic| resume_unwind(panic)))
+            .collect()
+    })
+}
+
 /// Returns whether the task of this thread is to stop, for modules that wait or loop.
 pub fn stop_requested() -> bool {
     let groups = groups();
@@ -577,6 +596,19 @@ mod tests {
         let output = Process::shell("sleep 60 & echo $!").run().unwrap();
         assert!(output.success() && is_running(&output.stdout), "{}", output.stdout);
         Process::shell(format!("kill {}", output.stdout)).run().unwrap();
+    }
+
+    #[test]
+    fn parallel_commands_stop_with_their_task() {
+        let id = 4_000_002;
+        let sleep = |seconds: &&str| Process::new("sleep").arg(seconds).run().unwrap().rc;
+        let running = thread::spawn(move || in_task(id, || in_parallel(&["60", "61"], sleep)));
+        while groups().running.values().filter(|task| **task == Some(id)).count() < 2 {
+            thread::sleep(Duration::from_millis(5));
+        }
+
+        stop_task(id);
+        assert_eq!(running.join().unwrap(), [-15, -15]);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use crate::module_utils::files::{cannot, write};
 use crate::module_utils::openpgp;
 use crate::module_utils::packages::keys::{Keyring, has_expiring, with_later_minors};
 use crate::module_utils::packages::{KeyQuery, PackageManager, Source};
-use crate::module_utils::process::{Output, Process};
+use crate::module_utils::process::{Output, Process, in_parallel};
 use crate::module_utils::{Context, Failure};
 
 /// Downloads with the proxies and credentials of apt.
@@ -66,10 +66,10 @@ impl SignedBy {
 
         let addresses =
             with_later_minors(&self.address).into_iter().chain(query.repository.map(str::to_owned));
-        let urls =
-            addresses.map(|address| format!("{}/Release.key", address.trim_end_matches('/')));
-        let offered =
-            urls.filter_map(|url| openpgp::read(&download(context, &url)?)).flatten().collect();
+        let url = |address: String| format!("{}/Release.key", address.trim_end_matches('/'));
+        let urls: Vec<_> = addresses.map(url).collect();
+        let offered = in_parallel(&urls, |url| openpgp::read(&download(context, url)?));
+        let offered = offered.into_iter().flatten().flatten().collect();
         Some(Keyring { name: self.path.display().to_string(), file, offered, is_enforced: true })
     }
 }

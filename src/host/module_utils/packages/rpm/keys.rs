@@ -8,6 +8,7 @@ use crate::module_utils::http::{self, Request};
 use crate::module_utils::openpgp::{self, Key};
 use crate::module_utils::packages::KeyQuery;
 use crate::module_utils::packages::keys::{Keyring, has_expiring, with_later_minors};
+use crate::module_utils::process::in_parallel;
 use crate::module_utils::{Context, Failure, commands};
 
 /// Name under which rpm lists all keys.
@@ -87,7 +88,7 @@ fn offered(context: &Context, section: &Section, next: Option<&str>) -> Vec<Key>
         let mut answer = http::fetch(&Request::get(url), &context);
         openpgp::read(&answer.is_good().then(|| answer.read().ok())??)
     };
-    urls.iter().filter_map(download).flatten().collect()
+    in_parallel(&urls, download).into_iter().flatten().flatten().collect()
 }
 
 /// Returns a context with the proxy that dnf uses for a repository.
