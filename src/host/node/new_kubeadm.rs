@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::module_utils::args::HostPath;
 use crate::module_utils::files::cannot;
+use crate::module_utils::packages::Program;
 use crate::module_utils::programs::{Settings, Source};
 use crate::module_utils::{Context, Failure, packages};
 
@@ -43,16 +44,28 @@ pub(super) struct NewKubeadm(Arc<File>);
 impl NewKubeadm {
     /// Downloads and unpacks the package with this version, which can be a pattern.
     fn get(context: &Context, version: &str) -> Result<Self, Failure> {
-        let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, file)) = last.as_ref().filter(|(known, _)| known == version) {
-            return Ok(Self(Arc::clone(file)));
+        if let Some(known) = Self::known(version) {
+            return Ok(known);
         }
         let manager = packages::of_kubelet(context)
             .ok_or_else(|| Failure::new("the host has no known package manager"))?;
-        let path = packages::program(context, manager, "kubeadm", version, &context.scratch)?;
-        let file = Arc::new(File::open(&path).map_err(|error| cannot("read", &path, &error))?);
-        *last = Some((version.to_owned(), Arc::clone(&file)));
-        Ok(Self(file))
+        let program = Program { manager, name: "kubeadm", version, directory: &context.scratch };
+        let path = program.get(context)?;
+        let file = File::open(&path).map_err(|error| cannot("read", &path, &error))?;
+        Ok(Self::remember(version, file))
+    }
+
+    fn remember(version: &str, file: File) -> Self {
+        let file = Arc::new(file);
+        *LAST.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some((version.to_owned(), Arc::clone(&file)));
+        Self(file)
+    }
+
+    /// Returns the program if an earlier task has needed it.
+    pub(super) fn known(version: &str) -> Option<Self> {
+        let last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
+        last.as_ref().filter(|(known, _)| known == version).map(|(_, file)| Self(Arc::clone(file)))
     }
 
     /// Lets later tasks use the program that a trial has downloaded, without a change of the host's repositories.
@@ -64,9 +77,7 @@ impl NewKubeadm {
             File::open(&path)
         };
         let file = copy().map_err(|error| cannot("write", &path, &error))?;
-
-        *LAST.lock().unwrap_or_else(PoisonError::into_inner) =
-            Some((version.to_owned(), Arc::new(file)));
+        Self::remember(version, file);
         Ok(())
     }
 

@@ -35,6 +35,20 @@ fn healthy_cluster_with_signed_repository_has_no_finding() {
 }
 
 #[test]
+fn damaged_package_in_the_cache_is_downloaded_again() {
+    let lab = Lab::new(1, 1);
+    let file =
+        format!("/var/cache/apt/archives/kubelet_{}-1.1_$(dpkg --print-architecture).deb", new());
+    lab.ssh("cp1", &format!("echo '!<arch>' >{file}"));
+
+    let found = Findings::from_run(&trial(&lab));
+
+    assert!(found.findings.is_empty(), "{found:#?}");
+    lab.ssh("cp1", &format!("rm {file}"));
+    lab.release();
+}
+
+#[test]
 fn kubelet_that_cannot_start_in_the_current_version_skips_it() {
     let lab = Lab::new(1, 1);
     // The trial shares /usr with the host, but not its private files.

@@ -18,6 +18,7 @@ mod request;
 mod rpm;
 mod sources;
 mod transaction;
+mod uninstalled;
 mod zypper;
 
 use std::collections::BTreeMap;
@@ -34,6 +35,7 @@ pub use keys::{Expiry, Keyring};
 pub use reboot::is_reboot_required;
 pub use request::{Request, State};
 pub use sources::{Address, Source};
+pub use uninstalled::Program;
 pub use zypper::Zypper;
 
 /// All package managers. On a distribution that none of them names, the first one that the host has is used: apt is
@@ -313,36 +315,6 @@ pub fn of_kubelet(context: &Context) -> Option<&'static dyn PackageManager> {
 /// Returns the package manager with this name.
 pub fn named(name: &str) -> Option<&'static dyn PackageManager> {
     MANAGERS.iter().copied().find(|manager| manager.name() == name)
-}
-
-/// Returns a program of Kubernetes at a version, which can be a pattern. It is downloaded if it is neither installed nor in
-/// the cache, and unpacked to `directory`, but not installed.
-pub fn program(
-    context: &Context,
-    manager: &dyn PackageManager,
-    name: &str,
-    version: &str,
-    directory: &Path,
-) -> Result<PathBuf, Failure> {
-    let request = Request {
-        names: &[name.to_owned()],
-        version: Some(version),
-        state: State::Downloaded,
-        hold: false,
-        update_cache: false,
-        allow_downgrade: true,
-        lock_timeout: LOCK_TIMEOUT,
-    };
-    let installed = manager.installed(context, request.names)?;
-    let Some(package) = request.new_packages(context, manager, &installed)?.into_iter().next()
-    else {
-        return commands::program(context, name);
-    };
-    request.run(context, manager)?;
-    let directory = directory.join(name);
-    std::fs::create_dir_all(&directory)
-        .map_err(|error| super::files::cannot("create", &directory, &error))?;
-    manager.unpack(context, &package, &directory)
 }
 
 /// Returns the paths with which a package may have installed this program: `/bin` can be a link to `/usr/bin`, and the

@@ -30,6 +30,7 @@ use serde_json::Value as Json;
 use super::edits::Edit;
 use super::edits::patches::Patches;
 use super::edits::render::Configuration;
+use super::new_kubeadm::NewKubeadm;
 use crate::module_utils::args::{HostPath, Text};
 use crate::module_utils::programs::Source;
 use crate::module_utils::{
@@ -93,6 +94,8 @@ struct Setup {
     previous: Vec<Json>,
     changes: Vec<Edit>,
     only_kubeadm: bool,
+    /// The kubeadm of the packages, if the agent has it already.
+    kubeadm: Option<PathBuf>,
     snapshot: Option<PathBuf>,
     archive: Option<PathBuf>,
     group: memory::Group,
@@ -166,11 +169,13 @@ impl Module for TrialHost {
             return Ok(Outcome::from_output(&Stopped { memory: launcher::stop() }));
         }
         let text = |text: Option<Text>| text.map_or_else(String::new, |text| text.0);
+        let package_version = text(self.package_version);
+        let kubeadm = NewKubeadm::known(&package_version);
         launcher::start(
             context,
             &Setup {
                 version: text(self.version),
-                package_version: text(self.package_version),
+                package_version,
                 repository: text(self.repository),
                 programs: self.programs,
                 folder: self.folder.map(|folder| folder.to_path_buf()),
@@ -180,6 +185,7 @@ impl Module for TrialHost {
                 previous: self.previous,
                 changes: self.changes,
                 only_kubeadm: self.only_kubeadm,
+                kubeadm: kubeadm.as_ref().map(NewKubeadm::path),
                 snapshot: self.snapshot,
                 archive: self.archive,
                 group: memory::Group::new(),

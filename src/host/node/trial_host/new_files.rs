@@ -1,11 +1,12 @@
 //! Programs of the next version.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::Setup;
 use super::isolation::{self, FILES};
 use crate::module_utils::args::Text;
-use crate::module_utils::packages;
+use crate::module_utils::packages::{self, Program};
 use crate::module_utils::programs::Settings;
 use crate::module_utils::{Context, Failure, Module};
 use crate::node::kube_repository::KubeRepository;
@@ -23,13 +24,33 @@ pub(super) fn programs<const N: usize>(
     let context =
         Settings::in_context(context, setup.programs.clone(), folder, &setup.package_version);
     manager.directories(&context).iter().try_for_each(|path| isolation::copy_on_write(path))?;
-    let repository = Some(Text(setup.repository.clone()));
-    KubeRepositoryKey { repository, ..KubeRepositoryKey::default() }.run(&context)?;
-    KubeRepository::new(&setup.version, &setup.repository).run(&context)?;
-    let directory = Path::new(FILES).join("packages");
-    let mut programs = names.map(PathBuf::from);
-    for (name, program) in names.into_iter().zip(&mut programs) {
-        *program = packages::program(&context, manager, name, &setup.package_version, &directory)?;
+
+    let (version, directory) = (&setup.package_version, &Path::new(FILES).join("packages"));
+    let program = |name| Program { manager, name, version, directory };
+    // In an upgrade, the downloads have come first.
+    let present = names.map(|name| {
+        let known = setup.kubeadm.as_deref().filter(|_| name == "kubeadm");
+        known.and_then(copy).or_else(|| program(name).without_download(&context))
+    });
+    if present.contains(&None) {
+        switch_repository(&context, setup)?;
     }
-    Ok(programs)
+
+    let mut paths = names.map(PathBuf::from);
+    for ((name, present), path) in names.into_iter().zip(present).zip(&mut paths) {
+        *path = present.map_or_else(|| program(name).get(&context), Ok)?;
+    }
+    Ok(paths)
+}
+
+fn switch_repository(context: &Context, setup: &Setup) -> Result<(), Failure> {
+    let repository = Some(Text(setup.repository.clone()));
+    KubeRepositoryKey { repository, ..KubeRepositoryKey::default() }.run(context)?;
+    KubeRepository::new(&setup.version, &setup.repository).run(context).map(drop)
+}
+
+/// Copies the agent's open file, which the trial no longer sees once it has its own processes.
+fn copy(kubeadm: &Path) -> Option<PathBuf> {
+    let path = Path::new(FILES).join("new-kubeadm");
+    fs::copy(kubeadm, &path).ok().map(|_| path)
 }
