@@ -23,6 +23,16 @@ fn assert_has_settings(test: &Test, playbook: &str) {
 }
 
 #[test]
+fn example_of_the_guide_fits_a_new_copy() {
+    let guide = include_str!("../../docs/guides/edit-playbooks.md");
+    let patch = guide.split("```").find_map(|block| block.strip_prefix("diff\n")).expect("a diff");
+    let file = patch.lines().find_map(|line| line.strip_prefix("--- ")).expect("its file");
+    let context: Vec<_> = patch.lines().filter_map(|line| line.strip_prefix(' ')).collect();
+
+    assert!(copy().read(file).contains(&context.join("\n")), "{file} lacks {context:#?}");
+}
+
+#[test]
 fn own_playbook_keeps_its_meaning_with_names_of_settings() {
     let playbook = "- hosts: all\n  gather_facts: false\n  vars: {kube_version: 1.33.4}\n  tasks:\n    \
         - name: Drain the node\n      debug:\n        msg: >-\n          {{ containerd_version | default('1.7.24') }} \
