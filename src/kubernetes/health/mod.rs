@@ -205,7 +205,8 @@ fn problem(object: &Json, services: &Services) -> Option<String> {
     };
     match kind(object) {
         "Deployment" | "StatefulSet" | "DaemonSet" => {
-            (!ExpectedState::default().is_met(object)).then(|| replicas(object))
+            let is_ready = ExpectedState::default().is_met(object) && !has_outdated_pods(object);
+            (!is_ready).then(|| replicas(object))
         }
         "Job" => condition("Failed")
             .filter(|failed| text(failed, "/status") == "True")
@@ -237,6 +238,15 @@ fn problem(object: &Json, services: &Services) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// Returns whether a Deployment is about to replace its pods. At the beginning of a rollout, its status still counts the
+/// old ones as available.
+fn has_outdated_pods(object: &Json) -> bool {
+    let updated = object["status"]["updatedReplicas"].as_i64().unwrap_or(0);
+    kind(object) == "Deployment"
+        && object["spec"]["paused"] != true
+        && updated < wanted_pods(object)
 }
 
 /// Returns on how many nodes the change of a DaemonSet has at least arrived, if others still lack it.
@@ -336,7 +346,7 @@ mod tests {
         let workload = |name: &str, app: &str, replicas: i64| {
             json!({"kind": "Deployment", "metadata": {"name": name},
                 "spec": {"replicas": replicas, "template": {"metadata": {"labels": {"app": app}}}},
-                "status": {"replicas": replicas, "availableReplicas": replicas}})
+                "status": {"replicas": replicas, "updatedReplicas": replicas, "availableReplicas": replicas}})
         };
         let ingress = json!({"kind": "Ingress", "metadata": {"name": "web"},
             "spec": {"defaultBackend": {"service": {"name": "a"}}}});
@@ -368,6 +378,19 @@ mod tests {
                 "it is Lost, not Bound",
             ]
         );
+    }
+
+    #[test]
+    fn deployment_with_only_old_pods_is_unhealthy_unless_it_is_paused() {
+        let reason = |paused: bool| {
+            let object = json!({"kind": "Deployment", "metadata": {"name": "app", "generation": 2},
+                "spec": {"replicas": 3, "paused": paused},
+                "status": {"observedGeneration": 2, "replicas": 3, "readyReplicas": 3, "availableReplicas": 3}});
+            health(vec![object]).unhealthy.pop().map(|one| one.reason)
+        };
+
+        assert_eq!(reason(false).as_deref(), Some("its last change is not rolled out"));
+        assert_eq!(reason(true), None);
     }
 
     #[test]

@@ -34,6 +34,8 @@ struct Spec {
     #[serde(skip_serializing_if = "Json::is_null")]
     replicas: Json,
     #[serde(skip_serializing_if = "Json::is_null")]
+    paused: Json,
+    #[serde(skip_serializing_if = "Json::is_null")]
     update_strategy: Json,
     #[serde(skip_serializing_if = "Option::is_none")]
     template: Option<Template>,
