@@ -23,6 +23,7 @@ const EMPTY_LISTS: &[&str] = &[
     "/apis/apps/v1/daemonsets",
     "/apis/apps/v1/statefulsets",
     "/apis/batch/v1/jobs",
+    "/apis/discovery.k8s.io/v1beta1/endpointslices",
     "/apis/policy/v1beta1/poddisruptionbudgets",
     "/apis/storage.k8s.io/v1/volumeattachments",
 ];
