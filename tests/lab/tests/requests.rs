@@ -85,10 +85,11 @@ fn only_pods_of_the_emptiest_worker_move_twice() {
 #[test]
 fn outage_that_cannot_be_avoided_is_predicted_and_measured() {
     let lab = Lab::new(1, 2);
-    let mut blog = deployment("blog", 1, &format!("sleep 5; {SERVE}"));
+    let mut blog = deployment("blog", 1, &format!("sleep 15; {SERVE}"));
     blog["spec"]["strategy"] = json!({"type": "Recreate"});
     lab.start_service(blog);
     let users = lab.start_users(&["blog"]);
+    let service = lab.watch_service("blog");
     let user = Lab::user();
 
     let output = lab.maintenance(&user, "- ping:\n").run();
@@ -99,5 +100,10 @@ fn outage_that_cannot_be_avoided_is_predicted_and_measured() {
     let outages = report["services"]["outages"].as_array().expect("outages").iter();
     let outages = outages.filter(|outage| outage["service"] == "default/blog");
     let reported: f64 = outages.filter_map(|outage| outage["seconds"].as_f64()).sum();
-    assert!(seen > 0.0 && (seen - reported).abs() <= 2.0, "{seen} s seen, {reported} s reported");
+    let in_api = service.seconds_without_ready_pod();
+    let times = format!("{seen} s for users, {in_api} s in the API, {reported} s reported");
+    println!("{times}");
+    assert!(reported > 0.0 && (in_api - reported).abs() <= 2.0, "{times}");
+    // Users see more: the API learns of a pod's exit only when the kubelet has removed its network.
+    assert!(reported <= seen + 2.0, "{times}");
 }

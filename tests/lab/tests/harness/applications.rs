@@ -100,10 +100,20 @@ impl Lab {
 
     /// Watches the ready pods of `app` through the API.
     pub(crate) fn watch_app(&self) -> Watch {
+        self.watch_field("deployment app", ".status.readyReplicas")
+    }
+
+    /// Watches through the API whether the pods of a Service are ready.
+    pub(crate) fn watch_service(&self, name: &str) -> Watch {
+        let slices = format!("endpointslices -l kubernetes.io/service-name={name}");
+        self.watch_field(&slices, ".endpoints[*].conditions.serving")
+    }
+
+    fn watch_field(&self, objects: &str, field: &str) -> Watch {
         // A watch ends with its API server, and is started again.
         let script = format!(
-            "while :; do {KUBECTL} get deployment app --watch -o 'jsonpath={{.status.readyReplicas}}{{\"\\n\"}}' \
-             2>/dev/null; sleep 1; done"
+            "while :; do {KUBECTL} get {objects} --watch -o 'jsonpath={{{field}}}{{\"\\n\"}}' 2>/dev/null; sleep 1; done \
+             | while read -r value; do echo \"$(date +%s.%N) $value\"; done"
         );
         let seen = NamedTempFile::new().expect("cannot create a file");
         let mut command = self.ssh_command("cp1", &script);
@@ -112,18 +122,33 @@ impl Lab {
     }
 }
 
-/// Numbers of ready pods over time.
+/// Values of a field over time.
 pub(crate) struct Watch {
     child: Child,
     seen: NamedTempFile,
 }
 
 impl Watch {
+    /// Ends [`Lab::watch_app`].
     pub(crate) fn fewest_ready(self) -> u64 {
+        self.values().iter().map(|(_, count)| count.parse().unwrap_or(0)).min().unwrap_or(0)
+    }
+
+    /// Ends [`Lab::watch_service`].
+    pub(crate) fn seconds_without_ready_pod(self) -> f64 {
+        let values = self.values();
+        let without = values.windows(2).filter(|pair| !pair[0].1.contains("true"));
+        without.map(|pair| pair[1].0 - pair[0].0).sum()
+    }
+
+    /// Returns each value with its time in seconds.
+    fn values(self) -> Vec<(f64, String)> {
         let seen = std::fs::read_to_string(self.seen.path()).expect("cannot read the file");
-        let counts: Vec<u64> = seen.lines().map(|line| line.parse().unwrap_or(0)).collect();
-        assert!(counts.len() > 1, "the watch has no result:\n{seen}");
-        counts.into_iter().min().unwrap_or(0)
+        let lines = seen.lines().filter_map(|line| line.split_once(' '));
+        let values: Vec<_> =
+            lines.map(|(at, value)| (at.parse().expect("a time"), value.to_owned())).collect();
+        assert!(values.len() > 1, "the watch has no result:\n{seen}");
+        values
     }
 }
 
