@@ -105,5 +105,5 @@ fn outage_that_cannot_be_avoided_is_predicted_and_measured() {
     println!("{times}");
     assert!(reported > 0.0 && (in_api - reported).abs() <= 2.0, "{times}");
     // Users see more: the API learns of a pod's exit only when the kubelet has removed its network.
-    assert!(reported <= seen + 2.0, "{times}");
+    assert!(seen > 0.0 && (seen / 2.0..=seen + 2.0).contains(&reported), "{times}");
 }
