@@ -55,6 +55,12 @@ proxy_stop() {
     rm -f "$LAB/haproxy.pid"
 }
 
+# A host with its own kernel has one slow CPU. While dnf runs on it, its controllers would lose their Leases and exit.
+election_configuration() {
+    [[ $SYSTEM ]] || return 0
+    printf '%s: {extraArgs: [{name: leader-elect, value: "false"}]}\n' controllerManager scheduler
+}
+
 cluster_init() {
     local host key join version=${VERSIONS[0]} api=v1beta4 socket=unix:///run/containerd/containerd.sock
     local dns='' kubelet='failCgroupV1: false' skip=() driver=cgroupfs proxy=''
@@ -82,6 +88,7 @@ controlPlaneEndpoint: $(endpoint)
 $dns
 $proxy
 $(etcd_configuration)
+$(election_configuration)
 ---
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
