@@ -55,7 +55,7 @@ proxy_stop() {
     rm -f "$LAB/haproxy.pid"
 }
 
-# A host with its own kernel has one slow CPU. While dnf runs on it, its controllers would lose their Leases and exit.
+# For the reason, see "Hosts with their own kernel" in ../README.md.
 election_configuration() {
     [[ $SYSTEM ]] || return 0
     printf '%s: {extraArgs: [{name: leader-elect, value: "false"}]}\n' controllerManager scheduler
