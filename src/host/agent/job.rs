@@ -15,7 +15,7 @@ use serde_json::{Map, Value as Json, json};
 use super::protocol::{Job, Request};
 use super::scratch::private_file;
 use super::{external, task};
-use crate::module_utils::{Failure, Outcome, Progress, Reply, ansible_result, process};
+use crate::module_utils::{Failure, Outcome, Progress, Reply, ansible_result, tasks};
 use crate::modules::async_status;
 
 /// The argument that starts the program as a job.
@@ -98,7 +98,7 @@ fn finish(dir: &Path) -> io::Result<()> {
     thread::spawn(move || {
         let request = Request { job: None, ..request };
         // The receiver is gone if the time limit has expired.
-        let reply = process::in_task(0, || task::run(request, scratch, Progress::default()));
+        let reply = tasks::in_task(0, || task::run(request, scratch, Progress::default()));
         let milestones = match &reply {
             Ok(outcome) => json!(outcome.milestones),
             Err(failure) => json!(failure.milestones),
@@ -108,7 +108,7 @@ fn finish(dir: &Path) -> io::Result<()> {
         let _ = done.send(result);
     });
     let result = wait.recv_timeout(Duration::from_secs(limit)).unwrap_or_else(|_| {
-        process::stop_all();
+        tasks::stop_all();
         result([
             ("failed", json!(true)),
             ("finished", json!(1)),

@@ -22,7 +22,7 @@ use super::scratch::{Dirs, Scratch, private_file};
 use super::{system_log, task};
 use crate::debug_log;
 use crate::limits::MAX_DATA;
-use crate::module_utils::{Failure, Outcome, Progress, Reply, process};
+use crate::module_utils::{Failure, Outcome, Progress, Reply, tasks};
 
 /// Serves requests on the process's standard streams and returns the exit code.
 pub fn serve_stdio(base: Option<&Path>) -> i32 {
@@ -68,7 +68,7 @@ pub fn serve(
     }
     watch_for_silence(Arc::clone(&agent), scratch.path().to_owned());
     let ended = Inbox::new(&agent).read(&mut input);
-    process::stop_all();
+    tasks::stop_all();
     match ended {
         Ok(()) => 0,
         Err(error) => {
@@ -278,7 +278,7 @@ impl<'a> Inbox<'a> {
     fn cancel(&mut self, id: u64) {
         let waiting = self.incoming.contains_key(&id);
         if lock(&self.agent.active).contains(&id) && !waiting {
-            process::stop_task(id);
+            tasks::stop_task(id);
         }
         self.refuse(id, "the task was stopped".to_owned());
     }
@@ -317,7 +317,7 @@ impl Incoming {
         let result = match dir.map_or_else(|| agent.dirs.take(), Ok) {
             Ok(dir) => {
                 let sequence = request.sequence.map(|sequence| sequence.id);
-                let result = process::in_task(id, || {
+                let result = tasks::in_task(id, || {
                     let stopped = sequence.is_some_and(|id| lock(&agent.stopped).contains(&id));
                     let wanted = !stopped && lock(&agent.active).contains(&id);
                     wanted.then(|| task::run(request, dir.clone(), progress(Arc::clone(agent), id)))
@@ -418,7 +418,7 @@ fn limit(agent: Arc<Agent>, id: u64, seconds: u64, late: Failure) -> Sender<()> 
             wait.recv_timeout(Duration::from_secs(seconds)) == Err(RecvTimeoutError::Timeout);
         // Claimed first, or the task could respond with the end of its terminated command.
         if is_late && agent.claim(id) {
-            process::stop_task(id);
+            tasks::stop_task(id);
             agent.respond(id, Some(Err(late)));
         }
     });
@@ -436,7 +436,7 @@ fn watch_for_silence(agent: Arc<Agent>, scratch: PathBuf) {
                 _ => break,
             }
         }
-        process::stop_all();
+        tasks::stop_all();
         let _ = fs::remove_dir_all(scratch);
         std::process::exit(1);
     });

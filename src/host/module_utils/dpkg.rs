@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Flock, FlockType, fcntl_getlk};
 
-use super::process::{Output, Process, stop_requested};
+use super::process::{Output, Process};
+use super::tasks::stop_requested;
 use super::{Context, Diff, Failure};
 use crate::deadline;
 

@@ -36,6 +36,7 @@ mod search_path;
 pub mod selinux;
 pub mod shell_words;
 pub mod spec;
+pub mod tasks;
 #[cfg(test)]
 pub mod testing;
 pub mod text_file;

@@ -1,29 +1,28 @@
 //! Runs commands on the host, each in its own process group that is terminated with its task, with
 //! bounded output.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
-use std::panic::resume_unwind;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{cell::Cell, thread};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
+use rustix::process::Signal;
 
 use super::bounded_output::Bounded;
 use super::search_path::{directories, find_elsewhere, find_in};
+use super::tasks::{
+    GRACE, current_task, ended, send, start_apart, start_by, stop_requested, terminate_rest,
+};
 use super::{Context, Failure};
 use crate::{deadline, debug_log};
 
-/// Time between SIGTERM and SIGKILL to a process group.
-const GRACE: Duration = Duration::from_secs(2);
 /// Time to wait for output of background processes after the command has exited.
 const AFTER_EXIT: Duration = Duration::from_millis(100);
 
@@ -137,7 +136,7 @@ impl Process {
             .stdin(if input.is_some() { Stdio::piped() } else { Stdio::null() })
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
-        let mut child = start(&mut command).map_err(|error| self.not_started(&error))?;
+        let mut child = start_by(|| command.spawn()).map_err(|error| self.not_started(&error))?;
         if let (Some(mut pipe), Some(mut input)) = (child.stdin.take(), input) {
             // A command may exit without reading all of its input.
             thread::spawn(move || drop(pass_on(&mut input, &mut pipe)));
@@ -222,7 +221,7 @@ impl Process {
 
     fn log_start(&self, pid: u32) {
         tracing::debug!(
-            request = TASK.get(),
+            request = current_task(),
             pid,
             command = debug_log::command_name(&self.program, &self.arguments),
             "command started"
@@ -383,142 +382,10 @@ fn exit_code(status: ExitStatus) -> i32 {
     status.code().unwrap_or_else(|| -status.signal().unwrap_or(1))
 }
 
-/// Running process groups, by leader, with the ID of the task that started each.
-#[derive(Default)]
-struct Groups {
-    running: HashMap<u32, Option<u64>>,
-    stopped: HashSet<u64>,
-    /// Set when the agent exits; nothing may be started any more.
-    closed: bool,
-}
-
-static GROUPS: LazyLock<Mutex<Groups>> = LazyLock::new(Mutex::default);
-
-thread_local! {
-    static TASK: Cell<Option<u64>> = const { Cell::new(None) };
-}
-
-fn groups() -> MutexGuard<'static, Groups> {
-    GROUPS.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn start(command: &mut Command) -> io::Result<Child> {
-    start_by(|| command.spawn())
-}
-
-/// Starts a command as the leader of a process group, unless its task has been stopped. Holds the
-/// lock, so that a stop either sees the new group or prevents it.
-pub(crate) fn start_by(spawn: impl FnOnce() -> io::Result<Child>) -> io::Result<Child> {
-    let task = TASK.get();
-    let mut groups = groups();
-    if groups.closed || task.is_some_and(|id| groups.stopped.contains(&id)) {
-        return Err(io::Error::new(io::ErrorKind::Interrupted, "the task was stopped"));
-    }
-    let child = spawn()?;
-    groups.running.insert(child.id(), task);
-    Ok(child)
-}
-
-/// Records that the leader of a group has exited and was reaped.
-pub(crate) fn ended(leader: u32) {
-    groups().running.remove(&leader);
-}
-
-/// Starts a command that is not terminated with its task; fails if the task is already stopped.
-fn start_apart(command: &mut Command) -> io::Result<Child> {
-    let groups = groups();
-    if groups.closed || TASK.get().is_some_and(|id| groups.stopped.contains(&id)) {
-        return Err(io::Error::new(io::ErrorKind::Interrupted, "the task was stopped"));
-    }
-    command.spawn()
-}
-
-/// Gives the remaining processes of a group, whose leader has exited on request, the same time to
-/// exit.
-fn terminate_rest(leader: u32) {
-    let Some(pid) = i32::try_from(leader).ok().and_then(Pid::from_raw) else { return };
-    let deadline = Instant::now() + GRACE;
-    while test_kill_process_group(pid).is_ok() {
-        if Instant::now() >= deadline {
-            send(leader, Signal::KILL);
-            return;
-        }
-        thread::sleep(Duration::from_millis(5));
-    }
-}
-
-pub(crate) fn send(leader: u32, signal: Signal) {
-    if let Some(pid) = i32::try_from(leader).ok().and_then(Pid::from_raw) {
-        tracing::debug!(group = leader, signal = signal.as_raw(), "signal sent");
-        // The group may have exited in the meantime.
-        let _ = kill_process_group(pid, signal);
-    }
-}
-
-/// Runs a task's module: processes started by this thread belong to the task.
-pub(crate) fn in_task<R>(id: u64, work: impl FnOnce() -> R) -> R {
-    TASK.set(Some(id));
-    let result = work();
-    TASK.set(None);
-    groups().stopped.remove(&id);
-    result
-}
-
-/// Does the same work for a few items at once, as a part of this thread's task. Returns the results in their order.
-pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
-    let (task, work) = (TASK.get(), &work);
-    thread::scope(|scope| {
-        let start = |item| {
-            scope.spawn(move || {
-                TASK.set(task);
-                work(item)
-            })
-        };
-        let threads: Vec<_> = items.iter().map(start).collect();
-        threads
-            .into_iter()
-            .map(|one| one.join().unwrap_or_else(|panic| resume_unwind(panic)))
-            .collect()
-    })
-}
-
-/// Returns whether the task of this thread is to stop, for modules that wait or loop.
-pub fn stop_requested() -> bool {
-    let groups = groups();
-    groups.closed || TASK.get().is_some_and(|id| groups.stopped.contains(&id))
-}
-
-/// Terminates the processes of a task, first with SIGTERM, then with SIGKILL.
-pub(crate) fn stop_task(id: u64) {
-    groups().stopped.insert(id);
-    let of_task = move |signal| {
-        let groups = groups();
-        let mine = groups.running.iter().filter(|(_, task)| **task == Some(id));
-        mine.map(|(leader, _)| send(*leader, signal)).count()
-    };
-    if of_task(Signal::TERM) > 0 {
-        thread::spawn(move || {
-            thread::sleep(GRACE);
-            of_task(Signal::KILL)
-        });
-    }
-}
-
-/// Terminates all started processes, and returns when they have exited.
-pub(crate) fn stop_all() {
-    groups().closed = true;
-    let all = |signal| groups().running.keys().map(|leader| send(*leader, signal)).count();
-    let deadline = Instant::now() + GRACE;
-    all(Signal::TERM);
-    while Instant::now() < deadline && !groups().running.is_empty() {
-        thread::sleep(Duration::from_millis(10));
-    }
-    all(Signal::KILL);
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::module_utils::tasks::{in_task, stop_task};
 
     #[test]
     fn run_returns_output_and_exit_code() {
@@ -596,34 +463,5 @@ mod tests {
         let output = Process::shell("sleep 60 & echo $!").run().unwrap();
         assert!(output.success() && is_running(&output.stdout), "{}", output.stdout);
         Process::shell(format!("kill {}", output.stdout)).run().unwrap();
-    }
-
-    #[test]
-    fn parallel_commands_stop_with_their_task() {
-        let id = 4_000_002;
-        let sleep = |seconds: &&str| Process::new("sleep").arg(seconds).run().unwrap().rc;
-        let running = thread::spawn(move || in_task(id, || in_parallel(&["60", "61"], sleep)));
-        while groups().running.values().filter(|task| **task == Some(id)).count() < 2 {
-            thread::sleep(Duration::from_millis(5));
-        }
-
-        stop_task(id);
-        assert_eq!(running.join().unwrap(), [-15, -15]);
-    }
-
-    #[test]
-    fn stopped_task_cannot_start_commands() {
-        let id = u64::MAX;
-        let running = thread::spawn(move || {
-            in_task(id, || {
-                let first = Process::new("sleep").arg("60").run().unwrap();
-                (first.rc, stop_requested(), Process::new("true").run().is_err())
-            })
-        });
-        while !groups().running.values().any(|task| *task == Some(id)) {
-            thread::sleep(Duration::from_millis(5));
-        }
-        stop_task(id);
-        assert_eq!(running.join().unwrap(), (-15, true, true));
     }
 }

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use crate::deadline;
-use crate::module_utils::process::stop_requested;
+use crate::module_utils::tasks::stop_requested;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Milestone, Module, Outcome, Quirks,
     Repeat,

@@ -14,9 +14,9 @@ use serde_json::{Map, Value as Json, json};
 use crate::deadline;
 use crate::module_utils::args::{HostPath, Number, Text, TextList};
 use crate::module_utils::connections::{self, Connection};
-use crate::module_utils::process::stop_requested;
 use crate::module_utils::regex;
 use crate::module_utils::resolve::addresses;
+use crate::module_utils::tasks::stop_requested;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };

@@ -4,7 +4,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::deadline;
-use crate::module_utils::process::stop_requested;
+use crate::module_utils::tasks::stop_requested;
 
 /// The end of a wait, and the pause between its attempts. A wait also ends when its task is stopped.
 #[derive(Clone, Copy, Debug)]

@@ -4,7 +4,7 @@ use std::fs;
 use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::module_utils::process::stop_requested;
+use crate::module_utils::tasks::stop_requested;
 use crate::module_utils::{Context, Failure, dpkg};
 
 /// Files that apt touches when it has updated the package lists.

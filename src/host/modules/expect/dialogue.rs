@@ -15,7 +15,7 @@ use rustix::process::Signal;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
 use crate::module_utils::bounded_output::Bounded;
-use crate::module_utils::{Failure, process, regex};
+use crate::module_utils::{Failure, regex, tasks};
 
 /// Maximum size in bytes of unmatched output that is searched for prompts.
 const WINDOW: usize = 64 * 1024;
@@ -91,7 +91,7 @@ impl Dialogue {
         // Tells remaining processes that their terminal is closed.
         drop(pty);
         let rc = end(&mut child);
-        process::ended(child.id());
+        tasks::ended(child.id());
         let received = held?;
         let is_utf8 = received.is_utf8 && received.cut.is_empty();
         Ok(Ended { output: received.all.into_text(), rc, is_utf8 })
@@ -124,7 +124,7 @@ impl Dialogue {
             }
             command = command.current_dir(dir);
         }
-        let child = process::start_by(|| command.spawn(pts).map_err(io_error)).map_err(failed)?;
+        let child = tasks::start_by(|| command.spawn(pts).map_err(io_error)).map_err(failed)?;
         Ok((pty, child))
     }
 
@@ -134,7 +134,7 @@ impl Dialogue {
         let mut received = Received::default();
         let mut since = Instant::now();
         let mut buffer = [0; 4096];
-        while !process::stop_requested() {
+        while !tasks::stop_requested() {
             if let Some((prompt, end)) = self.find_prompt(&received.pending)? {
                 let output: String = received.pending.drain(..end).collect();
                 let Some(answer) = prompt.answers.next() else {
@@ -249,7 +249,7 @@ fn is_ready(pty: &Pty, wait: Duration) -> Result<bool, Failure> {
 fn end(child: &mut Child) -> Option<i32> {
     for signal in [None, Some(Signal::HUP), Some(Signal::INT), Some(Signal::KILL)] {
         if let Some(signal) = signal {
-            process::send(child.id(), signal);
+            tasks::send(child.id(), signal);
         }
         let until = Instant::now() + GRACE;
         while Instant::now() < until {

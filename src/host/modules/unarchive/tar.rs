@@ -5,7 +5,8 @@ use std::time::SystemTime;
 
 use super::comparisons::{Comparisons, Key};
 use super::{Difference, Job, gzip, text};
-use crate::module_utils::process::{Input, Output, Process, stop_requested};
+use crate::module_utils::process::{Input, Output, Process};
+use crate::module_utils::tasks::stop_requested;
 use crate::module_utils::{Context, Failure, commands, glob};
 
 /// Lets tar read as much from a pipe at a time, instead of 10 KiB.

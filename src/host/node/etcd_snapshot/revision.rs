@@ -19,7 +19,7 @@ use ureq::Agent;
 use ureq::tls::{Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, parse_pem};
 
 use super::results::Advanced;
-use crate::module_utils::process::stop_requested;
+use crate::module_utils::tasks::stop_requested;
 use crate::module_utils::{Context, Failure, Outcome};
 use crate::node::etcd::{Credentials, LocalMember};
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::module_utils::Context;
 use crate::module_utils::http::{self, Request};
-use crate::module_utils::process::stop_requested;
+use crate::module_utils::tasks::stop_requested;
 
 const PORT: u16 = 6443;
 /// Time for an answer. Without etcd, an API server does not answer.

@@ -18,7 +18,7 @@ use serde_json::Value as Json;
 use super::backup::Backup;
 use super::memory::{Group, Usage};
 use super::{Setup, Started, control_plane, images, isolation, preparation};
-use crate::module_utils::process::stop_requested;
+use crate::module_utils::tasks::stop_requested;
 use crate::module_utils::{Context, Failure, Outcome, Reply};
 use crate::node::new_kubeadm::NewKubeadm;
 use crate::node::wait::{self, Limit};

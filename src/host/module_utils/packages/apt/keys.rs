@@ -10,7 +10,8 @@ use crate::module_utils::files::{cannot, write};
 use crate::module_utils::openpgp;
 use crate::module_utils::packages::keys::{Keyring, has_expiring, with_later_minors};
 use crate::module_utils::packages::{KeyQuery, PackageManager, Source};
-use crate::module_utils::process::{Output, Process, in_parallel};
+use crate::module_utils::process::{Output, Process};
+use crate::module_utils::tasks::in_parallel;
 use crate::module_utils::{Context, Failure};
 
 /// Downloads with the proxies and credentials of apt.

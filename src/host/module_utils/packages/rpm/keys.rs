@@ -8,7 +8,7 @@ use crate::module_utils::http::{self, Request};
 use crate::module_utils::openpgp::{self, Key};
 use crate::module_utils::packages::KeyQuery;
 use crate::module_utils::packages::keys::{Keyring, has_expiring, with_later_minors};
-use crate::module_utils::process::in_parallel;
+use crate::module_utils::tasks::in_parallel;
 use crate::module_utils::{Context, Failure, commands};
 
 /// Name under which rpm lists all keys.

@@ -14,7 +14,8 @@ use std::time::{Duration, Instant};
 use super::{Available, Installed, Order, Package, cache, program_paths};
 use crate::deadline;
 use crate::module_utils::files::cannot;
-use crate::module_utils::process::{Output, Process, stop_requested};
+use crate::module_utils::process::{Output, Process};
+use crate::module_utils::tasks::stop_requested;
 use crate::module_utils::{Context, Failure, commands};
 use crate::version::Version;
 
