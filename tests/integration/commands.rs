@@ -226,3 +226,20 @@ fn junit_callback_writes_a_test_for_each_task() {
     assert!(text.contains("<failure message=\"non-zero return code\""), "{text}");
     assert!(text.contains("<skipped>Conditional result was False</skipped>"), "{text}");
 }
+
+#[test]
+fn version_option_is_refused_in_place_of_a_target() {
+    for line in [
+        "upgrade --version 1.33 --yes",
+        "upgrade --yes --version",
+        "rollback -V v1.32.3",
+        "verify --version 1.33",
+    ] {
+        Test::new().args(line).code(2).stdout("").stderr_contains("with --to").run();
+    }
+    Test::new().args("upgrade.yml --version 1.33").code(2).stdout("").run();
+
+    for line in ["--version", "upgrade --version", "-i hosts site.yml --version"] {
+        Test::new().args(line).stdout_contains(env!("CARGO_PKG_VERSION")).run();
+    }
+}

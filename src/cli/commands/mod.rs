@@ -33,6 +33,7 @@ use std::ffi::OsString;
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use clap::error::ErrorKind;
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 
 use super::options::common;
@@ -41,6 +42,7 @@ use super::runner::playbook;
 use crate::cli::error::{self, CommandError, CommandResult};
 use crate::exit_code;
 use crate::source::suggest;
+use crate::upgrade::path::TargetVersion;
 use crate::upgrade::procedures::{PROCEDURES, Procedure, Section};
 
 /// Runs a command with its parsed arguments.
@@ -202,11 +204,21 @@ fn options() -> clap::Command {
 
 fn execute(mut definition: clap::Command, arguments: Vec<OsString>, run: Run) -> ExitCode {
     let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default().to_owned();
+    let is_version_mistaken = is_version_mistaken(&arguments);
     let result = definition
         .try_get_matches_from_mut(arguments)
         .and_then(|matches| run(&matches).map_err(|error| error.format(&mut definition)));
     match result {
         Ok(result) => ExitCode::from(error::report(result)),
+        Err(error) if error.kind() == ErrorKind::DisplayVersion && is_version_mistaken => {
+            let has_target =
+                definition.get_arguments().any(|option| option.get_long() == Some("to"));
+            let hint =
+                if has_target { "choose the version of Kubernetes with --to" } else { "remove it" };
+            let message = "cannot use --version for a run: it only prints the version of kup-play";
+            CommandError::new(message).with_hint(hint).report();
+            ExitCode::from(exit_code::FAILED)
+        }
         // clap prints help and version to stdout with success, mistakes to stderr.
         Err(error) => {
             let failed = error.use_stderr();
@@ -222,6 +234,15 @@ fn execute(mut definition: clap::Command, arguments: Vec<OsString>, run: Run) ->
             ExitCode::from(if failed { exit_code::FAILED } else { 0 })
         }
     }
+}
+
+/// Returns whether the user expects more than a line with the version. Other arguments may be those of a wrapper.
+fn is_version_mistaken(arguments: &[OsString]) -> bool {
+    let mut from_option = arguments.iter().skip_while(|word| *word != "--version" && *word != "-V");
+    let has_value =
+        from_option.nth(1).and_then(|word| TargetVersion::parse(word.to_str()?)).is_some();
+    let is_for_run = arguments.iter().any(|word| word == "--yes" || word == "-y" || word == "--to");
+    has_value || is_for_run
 }
 
 /// Returns the command that the user may have meant with the first word, whose options are unknown then.
