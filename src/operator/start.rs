@@ -134,11 +134,17 @@ pub(super) fn unfinished(upgrade: &ClusterUpgrade, now: Timestamp) -> Option<Str
     }
     let start = decide(upgrade, &mut status, now);
     let ended = status.run.as_ref().and_then(|run| run.succeeded);
+    let target = validate(&upgrade.spec).ok().map(|valid| valid.target);
+    let has_new_target = status.run.as_ref().map(|run| &run.target) != target.as_ref();
     match (start, status.phase, ended) {
         (_, Phase::Invalid | Phase::Paused, _) => Some(format!("is {:?}", status.phase)),
         (Start::Now(_), ..) => Some("is about to start".to_owned()),
         (_, _, None) => Some("has not started yet".to_owned()),
         (_, _, Some(false)) => Some("has failed".to_owned()),
+        // Its success was that of an earlier upgrade.
+        (_, phase, Some(true)) if has_new_target || phase == Phase::Waiting => {
+            Some("has not started yet".to_owned())
+        }
         (_, _, Some(true)) => None,
     }
     .map(|text| text.to_lowercase())
@@ -262,5 +268,19 @@ mod tests {
         assert_eq!(unfinished(&first, now), None);
         first.spec.paused = true;
         assert_eq!(unfinished(&first, now).as_deref(), Some("is paused"));
+    }
+
+    #[test]
+    fn later_waves_wait_for_a_new_version_that_is_not_due() {
+        let earlier = run(&upgrade(json!({})), true);
+        let window = json!({"window": {"days": ["sat"], "start": "22:00", "end": "04:00"}});
+        for times in [window, json!({"schedule": {"cron": "0 2 * * sat"}})] {
+            let mut first = upgrade(times);
+            first.status = Some(earlier.clone());
+            assert_eq!(unfinished(&first, at("23T00:00")), None);
+
+            first.spec.version = Some("1.37".to_owned());
+            assert_eq!(unfinished(&first, at("23T00:00")).as_deref(), Some("has not started yet"));
+        }
     }
 }
