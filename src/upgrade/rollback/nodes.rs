@@ -72,6 +72,14 @@ pub(super) fn ahead(world: &World, version: Version) -> impl Iterator<Item = (&S
     kubelets.filter(move |(_, kubelet)| kubelet.minor > version.minor)
 }
 
+/// Returns the problem of a rollback to a version that would leave the API servers newer.
+pub(super) fn without_control_plane(world: &World, version: Version) -> Option<String> {
+    let running = Version::parse(&world.current()?)?;
+    (running > version && world.control_planes.is_empty()).then(|| {
+        format!("the API servers run {running}, and no control plane node is selected; add the control plane nodes to --limit")
+    })
+}
+
 /// Returns the problems and the notes about nodes that the rollback does not change. `version` is that of the API servers.
 pub(super) fn left_out(
     world: &World,
@@ -175,5 +183,17 @@ mod tests {
         world.inventory.push("w9".to_owned());
         let plan = Plan::from_world(&world).expect("it is left out on purpose");
         assert_eq!((plan.notes.len(), plan.ahead), (1, vec!["w9".to_owned()]));
+    }
+
+    #[test]
+    fn worker_alone_is_refused_until_the_api_servers_are_rolled_back() {
+        let mut world = upgraded_world();
+        world.control_planes.clear();
+        world.hosts.remove("cp1");
+        let problems = Plan::from_world(&world).expect_err("refused");
+        assert!(problems[0].contains("no control plane node is selected"), "{problems:?}");
+
+        world.cluster.as_mut().expect("a cluster").version = "v1.20.2".to_owned();
+        assert!(Plan::from_world(&world).expect("a plan").hosts["w1"].kubelet);
     }
 }

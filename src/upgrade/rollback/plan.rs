@@ -140,6 +140,9 @@ impl Plan {
             plan.snapshot = backup.snapshot.clone();
             plan.taken.clone_from(&backup.cluster.at);
         }
+        problems.extend(
+            nodes::without_control_plane(world, version).filter(|_| plan.case != Case::Nothing),
+        );
         problems.extend(plan.missing_backup(world, version));
         if plan.case == Case::C {
             problems.extend(without_members(world, &plan));
