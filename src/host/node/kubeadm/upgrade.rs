@@ -10,7 +10,7 @@ use super::{Kubeadm, Safeguard, dry_run, preflight, progress};
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{Context, Diff, Failure, Milestone, Outcome};
 use crate::node::layout::Root;
-use crate::node::static_pod::outage;
+use crate::node::static_pod::{outage, revival};
 use crate::node::{changes, kubelet};
 use crate::version::Version;
 
@@ -57,11 +57,13 @@ impl Kubeadm {
         }
         let (output, outage, has_changed_addons) = changes::files::record(target, || {
             kubelet::runtime::store_for(program)?;
-            let (output, outage) = safeguard.run(|| {
-                let (output, outage) = progress::follow(Root::HOST, &context.progress, || {
-                    outage::shorten(|| self.run_upgrade(context, &words, what, process))
-                });
-                Ok((output?, outage))
+            let (output, outage) = revival::after_failure(|| {
+                safeguard.run(|| {
+                    let (output, outage) = progress::follow(Root::HOST, &context.progress, || {
+                        outage::shorten(|| self.run_upgrade(context, &words, what, process))
+                    });
+                    Ok((output?, outage))
+                })
             })?;
             Ok((output, outage, safeguard.finish()?))
         })?;

@@ -15,6 +15,7 @@ pub(crate) mod logs;
 mod manifest;
 pub(crate) mod outage;
 mod readiness;
+pub(crate) mod revival;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -42,7 +42,7 @@ const RELEASES: usize = 6;
 /// Time for a restarted kubelet to start a pod.
 const TIME_TO_RESTART: Duration = Duration::from_secs(10);
 /// Time for a new API server to be ready.
-const TIME_TO_START: Duration = Duration::from_secs(120);
+pub(super) const TIME_TO_START: Duration = Duration::from_secs(120);
 
 /// Runs an upgrade with shorter outages. Also returns how long the API server was away.
 pub(crate) fn shorten<T>(upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) {
