@@ -55,7 +55,9 @@ pub(crate) const AS_ROOT: &str = "run this on the host, as root:";
 pub(crate) fn lines_and_commands(text: &str) -> impl Iterator<Item = (&str, bool)> {
     let previous = std::iter::once("").chain(text.lines());
     text.lines().zip(previous).map(|(line, previous)| {
-        (line, previous.ends_with(AS_ROOT) || line.trim_start().starts_with("kup-play "))
+        let begins_with = |program| line.trim_start().starts_with(program);
+        let is_kubectl = previous.ends_with(':') && begins_with("kubectl ");
+        (line, previous.ends_with(AS_ROOT) || begins_with("kup-play ") || is_kubectl)
     })
 }
 

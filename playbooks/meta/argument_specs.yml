@@ -474,10 +474,10 @@ argument_specs:
         default: 300
         feeds: [api_ready.timeout, kubeadm.ready_timeout, node_ready.timeout, verify_versions.timeout, node_test.timeout, cluster_test.timeout, proxy_rollout.timeout]
         feeds_when_set: [upgrade_guard.health_timeout]
-        enables_when_unset: [k8s_health.extend_timeout]
+        enables_when_unset: [k8s_health.extend_timeout, node_test.extend_timeout]
         description: >-
           Seconds to wait for a node to be Ready with the new version, for its DaemonSet pods and devices, and for objects to be healthy again. Unless you set it,
-          those for objects count from the last progress.
+          those for pods and objects count from the last progress.
       node_test:
         type: bool
         default: true
@@ -524,13 +524,13 @@ argument_specs:
         default: true
         feeds: [precheck.replace_first, drain_plan.replace_first, kubectl_drain.replace_first]
         description: >-
-          [Start the replacement](guard.md#the-last-pod-of-a-service) of a Service's last ready pod before its eviction. The
+          [Start the replacement](drains.md#the-last-pod-of-a-service) of a Service's last ready pod before its eviction. The
           annotation `kup-play.dev/replace-first: "false"` switches that off for one Deployment.
       drain_replacement_timeout:
         type: seconds
         default: 180
         feeds: [precheck.replacement_timeout, drain_plan.replacement_timeout, kubectl_drain.replacement_timeout]
-        description: "Seconds for which the last ready pod of a Service waits for another one; 0: all pods are evicted at once, also those that cannot come back."
+        description: "Seconds for which the last ready pod of a Service waits for another one, after that one's pull and startup probe; 0: all pods are evicted at once, also those that cannot come back."
       drain_grace_period:
         type: seconds
         default: -1
@@ -539,12 +539,12 @@ argument_specs:
       drain_delete_emptydir_data:
         type: bool
         default: true
-        feeds: [precheck.delete_emptydir_data, kubectl_drain.delete_emptydir_data]
+        feeds: [precheck.delete_emptydir_data, drain_plan.delete_emptydir_data, kubectl_drain.delete_emptydir_data]
         description: Evict pods with emptyDir volumes, whose data is lost.
       drain_force:
         type: bool
         default: false
-        feeds: [precheck.force, kubectl_drain.force]
+        feeds: [precheck.force, drain_plan.force, kubectl_drain.force]
         description: Also evict pods without a controller, which are lost.
       drain_budget_policy:
         type: str
@@ -581,7 +581,7 @@ argument_specs:
         feeds: [precheck.drain_order, drain_plan.drain_order, kubectl_drain.order]
         description: >-
           Groups of pods that are evicted one after another, such as `[{labels: {app: web}}, {max_priority: 1000}]`. Pods in
-          none of them are evicted last. Empty: all at once.
+          none of them are evicted last. Each group has [the usual order](drains.md#the-order).
         options:
           namespace:
             type: str

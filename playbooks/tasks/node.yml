@@ -25,6 +25,7 @@
       kubectl_drain:
         state: drained
         restart_kubelet: true
+        skip_accepted: true
         worked: "{{ kup_measured.worked | default(omit) }}"
         # A node that a rollback skips would keep a kubelet that is newer than its API server.
         budget_policy: "{{ 'wait' if kup.node.procedure == 'rollback' and drain_budget_policy == 'skip' else drain_budget_policy }}"
@@ -34,6 +35,10 @@
     - when: not kup_drained.node_skipped | default(false)
       block:
         - import_tasks: "{{ node_steps }}"
+
+        - name: Record that the steps on the node are done
+          node_test: {state: due}
+          when: kup.node.has_drain
 
         - name: Wait until the node is Ready
           node_ready: {kubelet_version: "{{ kup.node.kubelet_version }}"}

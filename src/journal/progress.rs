@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json};
 
 use super::record::{Interruption, Key, Record, Unfinished, now};
 use crate::events::{PARTIAL, Status};
-use kup_host::module_utils::{ClusterEffect, Declaration, Locking, Part, Repeat};
+use kup_host::module_utils::{ClusterEffect, Declaration, Locking, Milestone, Part, Repeat};
 
 /// Progress of a run, derived from its records.
 #[derive(Debug, Default)]
@@ -18,6 +18,8 @@ pub struct Progress {
     tasks: HashMap<Key, (Status, bool)>,
     /// Nodes that the run has cordoned, by cluster and name.
     cordoned: BTreeSet<(String, String)>,
+    /// The nodes among them whose steps are done.
+    steps_done: HashSet<String>,
     /// Drains that have to be repeated if their node has been restored, by node.
     drains: HashMap<String, Vec<Key>>,
     /// Blocks that have to run again from the beginning.
@@ -93,7 +95,14 @@ impl Progress {
                 let unfinished = Unfinished { key: key.clone(), name, module, again, ended: false };
                 self.begun.insert(key, unfinished);
             }
-            Record::Ended { module, .. } => self.take_end(record, declaration(module)),
+            Record::Ended { module, milestones, .. } => {
+                for milestone in milestones.iter().flatten() {
+                    if let Milestone::StepsDone { node } = milestone {
+                        self.steps_done.insert(node.clone());
+                    }
+                }
+                self.take_end(record, declaration(module));
+            }
             Record::Task { key, status, rescued, .. } => {
                 let rescued = *rescued && !self.interrupted.contains(key);
                 self.tasks.insert(key.clone(), (*status, rescued));
@@ -102,9 +111,11 @@ impl Progress {
                 }
             }
             Record::Cordoned { node, cluster, .. } => {
+                self.steps_done.remove(node);
                 self.cordoned.insert((cluster.clone(), node.clone()));
             }
             Record::Uncordoned { node, cluster, early, .. } => {
+                self.steps_done.remove(node);
                 self.cordoned.remove(&(cluster.clone(), node.clone()));
                 if !early {
                     self.drains.remove(node);
@@ -243,6 +254,11 @@ impl Progress {
     /// tasks.
     pub fn is_undone(&self, block: &Key) -> bool {
         self.undone.contains(block)
+    }
+
+    /// Returns the nodes that the run has left cordoned after their steps.
+    pub fn steps_done(&self) -> &HashSet<String> {
+        &self.steps_done
     }
 
     pub fn count_undone(&self) -> usize {

@@ -82,6 +82,11 @@ pub enum ApiError {
     Other(String),
 }
 
+/// Takes what does not exist, or what the account must not see, for empty.
+pub(crate) fn unless_hidden<T: Default>(read: Result<T, ApiError>) -> Result<T, ApiError> {
+    read.or_else(|error| if error.is_hidden() { Ok(T::default()) } else { Err(error) })
+}
+
 impl ApiError {
     pub fn code(&self) -> Option<u16> {
         match self {

@@ -10,6 +10,7 @@ use serde_json::Value as Json;
 use tokio::time::{sleep, timeout};
 
 use super::discovery::has_version;
+use super::host_ports::HostPort;
 use super::{Api, ApiError, CollectionPath, Query, health};
 
 /// Interval between checks of the API server, and between attempts to reach it.
@@ -33,6 +34,8 @@ pub enum Observation {
     Up { service: String },
     /// A Service had no ready pod when the watch began.
     AlreadyDown { service: String },
+    /// The host ports at the beginning or the end of the watch.
+    HostPorts { ports: BTreeSet<HostPort> },
 }
 
 /// An EndpointSlice.
@@ -146,12 +149,20 @@ struct Follower<F> {
     /// Slices with a ready pod, by Service. It has every Service that has had one.
     serving: HashMap<String, BTreeSet<String>>,
     down: BTreeSet<String>,
+    /// Services that have had no ready pod since the watch began. Their outage can be that of an interrupted run.
+    never_up: BTreeSet<String>,
 }
 
 /// Reports each Service that loses its last ready pod or gets one again, and the times in which that is unknown.
 pub async fn follow(api: Api, report: impl Fn(Observation)) -> Infallible {
     let api = api.with_patience(ANSWER);
-    let mut follower = Follower { api, report, serving: HashMap::new(), down: BTreeSet::new() };
+    let mut follower = Follower {
+        api,
+        report,
+        serving: HashMap::new(),
+        down: BTreeSet::new(),
+        never_up: BTreeSet::new(),
+    };
     let mut is_interrupted = false;
     loop {
         if let Ok((path, version)) = follower.list().await {
@@ -208,6 +219,9 @@ impl<F: Fn(Observation)> Follower<F> {
         for slice in &slices {
             self.take(slice, true);
         }
+        self.never_up.extend(
+            slices.iter().map(Slice::service).filter(|service| !self.serving.contains_key(service)),
+        );
         for service in self.serving.keys().cloned().collect::<Vec<_>>() {
             self.judge(service).await;
         }
@@ -248,7 +262,7 @@ impl<F: Fn(Observation)> Follower<F> {
     async fn judge(&mut self, service: String) {
         let Some(slices) = self.serving.get(&service) else { return };
         if !slices.is_empty() {
-            if self.down.remove(&service) {
+            if self.down.remove(&service) || self.never_up.remove(&service) {
                 (self.report)(Observation::Up { service });
             }
         } else if !self.down.contains(&service) {
@@ -294,7 +308,13 @@ mod tests {
         });
         let seen = Mutex::new(Vec::new());
         let report = |observation| seen.lock().expect("not poisoned").push(observation);
-        let mut follower = Follower { api, report, serving: HashMap::new(), down: BTreeSet::new() };
+        let mut follower = Follower {
+            api,
+            report,
+            serving: HashMap::new(),
+            down: BTreeSet::new(),
+            never_up: BTreeSet::new(),
+        };
         let (ready, ended) = (json!({"ready": true}), json!({"ready": false, "serving": false}));
         let ending = json!({"ready": false, "serving": true});
         let changes = [("broken", &ended), ("web", &ready), ("web", &ending)].into_iter();

@@ -18,16 +18,33 @@ pub struct Patience {
     /// States that were seen. One that returns is not progress, so a pod that keeps crashing ends the wait.
     seen: HashSet<String>,
     is_slow: bool,
+    /// Beginning of the work that has prolonged the wait since the last progress.
+    busy_since: Option<Instant>,
 }
 
 impl Patience {
     pub fn new(limit: Duration, extends: bool) -> Self {
-        Self { limit, extends, since: Instant::now(), seen: HashSet::new(), is_slow: false }
+        Self {
+            limit,
+            extends,
+            since: Instant::now(),
+            seen: HashSet::new(),
+            is_slow: false,
+            busy_since: None,
+        }
     }
 
     /// Records progress.
     pub fn advance(&mut self) {
         if self.extends {
+            self.since = Instant::now();
+            self.busy_since = None;
+        }
+    }
+
+    /// Records work that does not show how far it is, such as the pull of an image. It counts as progress for an hour.
+    pub fn prolong(&mut self) {
+        if self.extends && self.busy_since.get_or_insert_with(Instant::now).elapsed() < SLOW {
             self.since = Instant::now();
         }
     }

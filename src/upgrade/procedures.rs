@@ -30,6 +30,8 @@ pub(crate) struct Procedure {
     pub target: Option<(&'static str, &'static str)>,
     /// Whether the playbook takes the cluster lock, so that the command has `--break-lock`.
     pub locks: bool,
+    /// Whether findings can stop the playbook, so that the command has `--ignore`.
+    pub has_findings: bool,
     /// Part of `kup` that has the plan, if the procedure is a repair. Its command has the options of all repairs.
     pub plan: Option<&'static str>,
 }
@@ -77,7 +79,7 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
         "maintenance",
         "Updates the operating system of each node and reboots it if necessary, one after the other",
     )
-    .with_countdown("maintenance_confirm"),
+    .with_countdown("maintenance_confirm").with_findings(),
     Procedure::new("stop", "stop request", "Asks the run that is changing a cluster to stop before its next batch")
         .without_lock(),
     Procedure::new(
@@ -99,6 +101,7 @@ impl Procedure {
             prompts: false,
             target: None,
             locks: true,
+            has_findings: false,
             plan: None,
         }
     }
@@ -116,6 +119,10 @@ impl Procedure {
     /// Makes this a repair, whose plan is this part of `kup`.
     pub(crate) const fn with_plan(self, part: &'static str) -> Self {
         Self { plan: Some(part), section: Section::Repair, ..self }
+    }
+
+    const fn with_findings(self) -> Self {
+        Self { has_findings: true, ..self }
     }
 
     const fn in_section(self, section: Section) -> Self {

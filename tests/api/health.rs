@@ -3,6 +3,8 @@
 use serde_json::json;
 
 use crate::cluster::{App, Breakpoint, Cluster, Hold, Kind};
+use crate::generated::blueprint::{Blueprint, Controller, Trait, Workload};
+use crate::generated::objects::MONITORED;
 use crate::support::run::Output;
 
 /// Compares the health after a change with that before it.
@@ -83,4 +85,42 @@ fn job_that_fails_by_itself_is_only_listed() {
     });
 
     cluster.user().arg("verify").run().assert_message("jobs.batch/export: it failed");
+}
+
+#[test]
+fn workloads_may_be_deleted_or_scaled_but_must_not_lose_their_nodes() {
+    let cluster = Blueprint::new(&[
+        Workload::new("deleted", Controller::Deployment, &[]),
+        Workload::new("scaled", Controller::Deployment, &[Trait::Pinned, Trait::Large]),
+        Workload::new("paused", Controller::DaemonSet, &[]),
+        Workload::new("gpu", Controller::DaemonSet, &[]),
+    ])
+    .start();
+    let wait_for_nodes = |set, count: usize| {
+        cluster.wait_for(Kind::DAEMON_SET, set, |set| {
+            ["desiredNumberScheduled", "numberReady"]
+                .iter()
+                .all(|field| set["status"][field] == count)
+        });
+    };
+
+    compare(&cluster, 0, || {
+        cluster.delete(Kind::DEPLOYMENT, "deleted");
+        cluster.patch(Kind::DEPLOYMENT, "scaled", json!({"spec": {"replicas": 2}}));
+        cluster.patch(
+            Kind::DAEMON_SET,
+            "paused",
+            json!({"spec": {"template": {"spec": {"nodeSelector": {"run": "no"}}}}}),
+        );
+        cluster.patch(Kind::NODE, "w2", json!({"spec": {"taints": [{"key": "ToBeDeletedByClusterAutoscaler", "effect": "NoSchedule"}]}}));
+        cluster.wait_for_endpoints("deleted", 0);
+        wait_for_nodes("paused", 0);
+        wait_for_nodes("gpu", 1);
+    });
+
+    let output = compare(&cluster, 2, || {
+        cluster.patch(Kind::NODE, "w1", json!({"metadata": {"labels": {MONITORED: null}}}));
+        wait_for_nodes("gpu", 0);
+    });
+    output.assert_message("default/daemonsets.apps/gpu: it no longer runs on w1");
 }

@@ -2,6 +2,7 @@
 //!
 //! No test depends on the speed of the machine. It holds a state, waits until kup-play has reacted, and releases it.
 
+mod applications;
 mod budgets;
 mod cluster;
 mod conditions;
@@ -11,6 +12,7 @@ mod docs;
 mod drains;
 mod first_host;
 mod gates;
+mod generated;
 mod health;
 mod host_updates;
 mod kubeadm;
@@ -24,6 +26,7 @@ mod outages;
 mod parts;
 mod pools;
 mod precheck;
+mod progress;
 mod recreation;
 mod repairs;
 mod restore;

@@ -78,15 +78,49 @@ fn node_without_its_device_stays_cordoned_until_it_is_repaired() {
 }
 
 #[test]
-fn node_that_a_person_has_uncordoned_is_measured_again() {
+fn node_that_a_person_has_accepted_is_not_drained_again() {
     let cluster = Cluster::start();
+    cluster.deploy(App::new("db").with_service().pinned_to("w1"));
     let user = impatient(cluster.user());
     lose_gpu(&cluster, &user);
 
     cluster.patch(Kind::NODE, "w1", json!({"spec": {"unschedulable": null}}));
-    user.args("resume --yes").run();
+    cluster.wait_for_endpoints("db", 1);
+    cluster.wait_for(Kind::DEPLOYMENT, "db", |db| db["status"]["availableReplicas"] == 1);
+    let nodes = cluster.history(Kind::NODE);
+    let output = user.args("resume --yes").run();
 
+    assert_eq!(nodes.cordons(), ["w2"]);
+    output.assert_message("waived node test: w1 was accepted as it is");
+    output.assert_no_message("still had none");
     cluster.assert_restored();
+}
+
+#[test]
+fn daemon_set_may_leave_a_node_only_to_a_successor() {
+    let cluster = Cluster::start();
+    let set_kernel = |kernel: &str| {
+        cluster.patch(Kind::NODE, "w1", json!({"metadata": {"labels": {"kernel": kernel}}}))
+    };
+    set_kernel("old");
+    for kernel in ["old", "new"] {
+        let mut template = App::new(kernel).template();
+        template["spec"]["nodeSelector"] = json!({"kernel": kernel});
+        let spec = json!({"selector": {"matchLabels": {"app": kernel}}, "template": template});
+        cluster.apply(&json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": kernel}, "spec": spec}));
+    }
+    cluster.wait_for_daemons("old", 1);
+    let boot = |user: Test, kernel, code| {
+        let (run, drained) = start_until_drained(&user, "");
+        set_kernel(kernel);
+        drained.release();
+        run.exits_with(code)
+    };
+
+    boot(cluster.user(), "new", 0);
+    boot(impatient(cluster.user()), "other", 2)
+        .assert_message("DaemonSet default/new: the node has none");
+    assert_eq!(cluster.cordoned(), ["w1"]);
 }
 
 #[test]
@@ -219,6 +253,21 @@ fn upgrade_stops_at_the_node_whose_pods_reach_nothing() {
     user.file("repaired", "").args("resume --yes").run();
     assert!(hosts.is_upgraded());
     cluster.assert_restored();
+}
+
+#[test]
+fn uncordoned_node_is_drained_again_unless_its_steps_are_done() {
+    let cluster = Cluster::start();
+    let user = cluster.user();
+    let (mut run, drained) = start_until_drained(&user, "");
+    run.kill();
+    drained.release();
+    cluster.patch(Kind::NODE, "w1", json!({"spec": {"unschedulable": null}}));
+    let nodes = cluster.history(Kind::NODE);
+
+    user.args("resume --yes --in-doubt skip").run();
+
+    assert_eq!(nodes.cordons(), ["w1", "w2"]);
 }
 
 #[test]

@@ -77,6 +77,8 @@ fn precheck_finds_missing_objects_and_keys() {
     with_key("lacking", "password", false);
     start(&cluster, Kind::DEPLOYMENT, "mounting", |spec| {
         spec["template"]["spec"]["volumes"] = json!([{"name": "a", "configMap": {"name": "gone"}}]);
+        spec["template"]["spec"]["containers"][0]["volumeMounts"] =
+            json!([{"name": "a", "mountPath": "/a"}]);
     });
 
     let output = precheck(&cluster).args("--format json").code(2).run();

@@ -25,9 +25,15 @@
     - name: Compare the settings with those of the nodes
       cluster_settings: {state: planned, file: "{{ reconfigure_file }}", drop: "{{ drop_edits }}", patches: "{{ kubeadm_patches }}"}
 
+    - name: Plan the drains
+      drain_plan: {nodes: "{{ kup_planned }}", settle: "{{ precheck_settle }}"}
+      vars:
+        kup_planned: "{{ kup.reconfiguration.nodes | dict2items | selectattr('value.drain') | map(attribute='key') | list }}"
+      when: kup_planned | length > 0
+
     - name: Show the plan
       debug:
-        msg: "{{ kup.reconfiguration.lines }}"
+        msg: "{{ kup.reconfiguration.lines + kup.drains.lines }}"
       run_once: true
 
     - when: kup.reconfiguration.has_changes
@@ -84,11 +90,14 @@
           register: kup_restart
           when: kup.node.reconfiguration.kubelet or kup.node.reconfiguration.drain
 
+        - import_tasks: ../../tasks/optional-drain.yml
+          when: kup_restart.drain | default(false) and not kup.node.reconfiguration.drain
+
         - import_tasks: ../../tasks/node.yml
           vars:
             node_procedure: reconfigure
             node_steps: ../procedures/reconfigure/steps.yml
-            node_drain: "{{ kup_restart.drain | default(false) }}"
+            node_drain: "{{ kup_restart.drain | default(false) and inventory_hostname not in kup.drains.blocked }}"
             kup_previous_file: "{{ kup_previous_settings.path }}"
 
 - name: Store the settings

@@ -103,11 +103,14 @@
           register: kup_restart
           when: kup.node.has_api
 
+        - import_tasks: ../../tasks/optional-drain.yml
+          when: kup_restart.drain | default(false)
+
         - import_tasks: ../../tasks/node.yml
           vars:
             node_procedure: renew-certificates
             node_steps: ../procedures/renew-certificates/kubelet.yml
-            node_drain: "{{ kup_restart.drain | default(false) }}"
+            node_drain: "{{ kup_restart.drain | default(false) and inventory_hostname not in kup.drains.blocked }}"
             node_gate: "{{ 'drain' if kup_restart.drain | default(false) else 'data' }}"
 
 - name: Report the renewal

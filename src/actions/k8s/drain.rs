@@ -130,6 +130,7 @@ impl K8sDrain {
             timeout: options.wait_timeout.unwrap_or_default(),
             pod_selector: self.pod_selectors,
             disable_eviction: options.disable_eviction,
+            is_like_ansible: true,
             ..KubectlDrain::default()
         }
     }

@@ -6,7 +6,7 @@ use std::fmt::Display;
 use serde_json::json;
 
 use super::drain_results::{Evictions, Named, Remaining};
-use crate::actions::{Error, Failure, Milestone, Outcome};
+use crate::actions::{Error, Failure, Milestone, Outcome, node_test};
 use crate::kubernetes::drain::{DrainError, DrainResult, PodStatus, Survivor};
 use crate::kubernetes::recreation::FINDING;
 use kup_host::module_utils::Drained;
@@ -42,6 +42,13 @@ pub(super) fn skipped(name: &str, result: &DrainResult) -> Outcome {
         .with("msg", msg)
 }
 
+/// Returns the result for a node that a person has returned to service before it had passed its test.
+pub(super) fn accepted(name: &str) -> Outcome {
+    Outcome::from_output(&Named { name })
+        .with_output(&Evictions::new(&DrainResult::default(), true))
+        .with_milestones([node_test::waiver(format!("{name} was accepted as it is"))])
+}
+
 pub(super) fn undrained(name: &str, error: DrainError) -> Error {
     let (result, limit) = match error {
         DrainError::Api(error) => return error.into(),
@@ -53,9 +60,17 @@ pub(super) fn undrained(name: &str, error: DrainError) -> Error {
         DrainError::Timeout(result, limit) => (result, format!(" within {limit}")),
         DrainError::Skipped(result) => (result, String::new()),
     };
-    let msg = format!("cannot drain node {name}{limit}: {}", list(&result.left));
+    let mut msg = format!("cannot drain node {name}{limit}: {}", list(&result.left));
+    let mut refused = result.left.clone();
+    refused.retain(|_, status| *status == PodStatus::OneOff);
+    if !refused.is_empty() {
+        msg += "\nhint: to wait for such pods, list them in drain_wait_for and raise drain_timeout; to delete them, set drain_force";
+    }
+
     let milestones = [drained(name, &result)].into();
     let failure = Failure { msg, changed: true, milestones, ..Failure::default() };
+    let failure =
+        if refused.is_empty() { failure } else { failure.with("refused", json!(refused)) };
     let DrainResult { left, evicted, .. } = result;
     failure.with("left", json!(left)).with("evicted", json!(evicted)).into()
 }

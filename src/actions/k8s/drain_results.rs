@@ -15,7 +15,7 @@ pub(super) struct Named<'a> {
 
 #[derive(Serialize, JsonSchema)]
 pub(super) struct Evictions<'a> {
-    /// Whether the node was skipped and restored, as the policy of a budget demands.
+    /// Whether the node was skipped and restored, as the policy of a budget or `skip_accepted` demands.
     pub node_skipped: bool,
     /// Pods that were deleted in violation of their budgets.
     pub forced: &'a [String],

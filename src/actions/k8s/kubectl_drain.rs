@@ -46,6 +46,9 @@ pub(crate) struct KubectlDrain {
     /// The account has no right to the cluster lock; set by `k8s_drain`.
     #[serde(skip)]
     pub(crate) is_unlocked: bool,
+    /// Every pod without a controller is refused at once; set by `k8s_drain`.
+    #[serde(skip)]
+    pub(crate) is_like_ansible: bool,
     /// Ignore pods managed by a DaemonSet. If false, such pods make the drain fail. Default: true.
     #[serde(default = "Flag::yes")]
     pub(crate) ignore_daemonsets: Flag,
@@ -54,7 +57,7 @@ pub(crate) struct KubectlDrain {
     #[serde(default, alias = "delete_local_data")]
     pub(crate) delete_emptydir_data: Flag,
     /// Evict pods without a controller, which would not be recreated. If false, such pods make the
-    /// drain fail. Default: false.
+    /// drain fail; with a `timeout`, it first waits for those that can finish. Default: false.
     #[serde(default)]
     pub(crate) force: Flag,
     /// Grace period for each pod in seconds; -1 uses that of the pod. Default: -1.
@@ -72,7 +75,7 @@ pub(crate) struct KubectlDrain {
     #[serde(default = "Flag::yes")]
     pub(crate) replace_first: Flag,
     /// Seconds for which the last ready pod of a Service waits for another one, at most half of a `timeout` that is not
-    /// extended; 0 evicts all pods at once, also those that cannot come back. Default: 180.
+    /// extended. They count from the end of its pull or startup probe. 0 evicts all pods at once, also those that cannot come back. Default: 180.
     #[serde(default = "default_replacement_timeout")]
     pub(crate) replacement_timeout: Number,
     /// Operators of databases and storage, by name, in addition to the known ones. `force` does not delete their pods. Default:
@@ -99,7 +102,7 @@ pub(crate) struct KubectlDrain {
     #[serde(default)]
     pub(crate) budget_policies: BTreeMap<String, NamespacePolicy>,
     /// Pods that are evicted one group after another, such as `[{labels: {app: web}}, {max_priority: 1000}]`. Those in no
-    /// group are evicted last. Default: all at once.
+    /// group are evicted last. Default: one group.
     #[serde(default, deserialize_with = "pod_groups")]
     pub(crate) order: Vec<PodGroup>,
     /// Pods that are not evicted, such as running jobs: the drain begins when they have finished. Default: none.
@@ -122,6 +125,10 @@ pub(crate) struct KubectlDrain {
     /// The task belongs to a rollback, which evicts such pods with a warning. Default: whether the variable `node_procedure` is
     /// `rollback`.
     pub(crate) rollback: Option<Flag>,
+    /// In a resumed run, skip a node whose steps are done and that a person has uncordoned since (the result has `node_skipped:
+    /// true`). Default: false.
+    #[serde(default)]
+    pub(crate) skip_accepted: Flag,
 }
 
 /// Policy for the PodDisruptionBudgets of a namespace.
@@ -241,8 +248,7 @@ impl KubectlDrain {
         let seconds = |number: Number| Duration::from_secs(u64::try_from(number.0).unwrap_or(0));
         let timeout = Some(seconds(self.timeout)).filter(|time| !time.is_zero());
         // The drain has to have time left after a replacement that fails.
-        let half =
-            timeout.filter(|_| !self.extend_timeout.0).map_or(Duration::MAX, |time| time / 2);
+        let half = timeout.filter(|_| !self.extend_timeout.0).map(|time| time / 2);
         Options {
             ignore_daemonsets: self.ignore_daemonsets.0,
             delete_emptydir_data: self.delete_emptydir_data.0,
@@ -252,14 +258,19 @@ impl KubectlDrain {
             extends: self.extend_timeout.0,
             operators: self.operators.with_known(),
             handover: handover::Settings {
-                timeout: seconds(self.replacement_timeout).min(half),
+                timeout: seconds(self.replacement_timeout).min(half.unwrap_or(Duration::MAX)),
+                longest: half,
                 replaces: self.replace_first.0,
                 ..handover::Settings::default()
             },
             pod_selector: self.pod_selector.joined(),
             disable_eviction: self.disable_eviction.0,
             policies: policies(self.budget_policy, self.budget_timeout, &self.budget_policies),
-            order: Order { wait_for: self.wait_for.clone(), groups: self.order.clone() },
+            order: Order {
+                wait_for: self.wait_for.clone(),
+                waits_for_one_offs: !self.force.0 && timeout.is_some() && !self.is_like_ansible,
+                groups: self.order.clone(),
+            },
             volume_timeout: seconds(self.volume_timeout),
         }
     }
@@ -289,6 +300,15 @@ impl KubectlDrain {
         cluster: &str,
         context: &Context,
     ) -> Result<Outcome, Error> {
+        let place = context.session.turns.precedence.enter();
+        // The steps that are done are never those of a rollback that follows.
+        let is_done = context.session.guard.take_steps_done(name)
+            && !self.rollback.is_some_and(|flag| flag.0);
+        if is_done && self.skip_accepted.0 && !node::get(api, name).await?.is_cordoned() {
+            uncordon(api, name, cluster, context).await?;
+            return Ok(drain_outcomes::accepted(name));
+        }
+
         let mut options = self.options();
         options.handover.turns = context.session.turns.clone();
         options.handover.accepted = self.accepted(context);
@@ -318,7 +338,7 @@ impl KubectlDrain {
                 late.notify_one();
             }
         };
-        let drain = drain::drain(api, name, &options, &progress);
+        let drain = drain::drain(api, name, &options, place, &progress);
         let drain = Box::pin(with_companion(drain, restart_kubelet(context, &late)));
         let mut result = match without_released_pods(drain, api, name, context).await {
             Ok(result) => result,
@@ -424,7 +444,8 @@ fn report(context: &Context, node: &str, left: &BTreeMap<String, PodStatus>, las
     let mut last = last.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     if *last != text {
         // The reason for a blocked drain must be visible without -v.
-        match left.values().any(|why| *why != PodStatus::Terminating) {
+        match left.values().any(|why| !matches!(why, PodStatus::Terminating | PodStatus::Deferred))
+        {
             true => context.urgent(text.clone()),
             false => context.progress(text.clone()),
         }

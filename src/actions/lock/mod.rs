@@ -63,6 +63,8 @@ pub(crate) struct GuardedRun {
     pub journal: Option<Arc<Journal>>,
     /// Nodes that this run had left cordoned before it was resumed, by cluster and name.
     pub left: Vec<(String, String)>,
+    /// The nodes among them whose steps were done.
+    pub steps_done: Mutex<HashSet<String>>,
     pub break_lock: BreakLock,
     /// Clusters that this run had locked before it was resumed.
     pub had: Vec<Access>,
@@ -168,6 +170,11 @@ impl Guard {
             .keep(&record)
             .await
             .map_err(|error| Error::failed(format!("cannot write the journal of the run: {error}")))
+    }
+
+    /// Returns whether the steps on a node were done before the run was resumed. That holds for its next drain only.
+    pub(crate) fn take_steps_done(&self, node: &str) -> bool {
+        self.run.steps_done.lock().unwrap_or_else(PoisonError::into_inner).remove(node)
     }
 
     /// Records that the playbook has restored a node.

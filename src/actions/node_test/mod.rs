@@ -19,6 +19,7 @@ use super::{
 };
 use crate::kubernetes::node::{self, Stage, TEST_LABEL};
 use crate::kubernetes::node_test::{Measurement, Verdicts};
+use crate::kubernetes::patience::Patience;
 use crate::kubernetes::{Api, Node};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{SchemaOf, Unprotected, schema_of};
@@ -41,6 +42,9 @@ pub(crate) struct NodeTest {
     /// Seconds to wait for DaemonSet pods, devices and drivers. Default: 300.
     #[serde(default = "default_timeout")]
     timeout: Number,
+    /// Count `timeout` from the end of their pulls and startup probes. Default: false.
+    #[serde(default)]
+    extend_timeout: Flag,
     /// Patterns (`NAMESPACE/daemonsets.apps/NAME`) of DaemonSets that are not demanded. Default: none.
     #[serde(default)]
     ignore: TextList,
@@ -57,6 +61,8 @@ pub(crate) struct NodeTest {
 enum State {
     /// Returns what works now, or the measurement of a test that is still due.
     Measured,
+    /// Records that the steps on the drained node are done.
+    Due,
     /// Runs the test that a drain has made due, and fails if the node does.
     Passed,
     /// Does the same for a test that was deferred until the node is in service.
@@ -140,6 +146,11 @@ impl NodeTest {
             }
             (State::Measured, worked) => Ok(Outcome::from_output(&Measured { worked })),
             (_, None) => Ok(Outcome::default()),
+            (State::Due, _) => {
+                let done =
+                    node.is_held().then(|| Milestone::StepsDone { node: node.name().to_owned() });
+                Ok(Outcome::default().with_milestones(done))
+            }
             (State::Serving, _) if node.is_held() => Ok(Outcome::default()),
             (State::Passed | State::Serving, Some(worked)) => {
                 self.test(context, &tester, &node, &worked).await
@@ -160,7 +171,11 @@ impl NodeTest {
         worked: &Measurement,
     ) -> Result<Outcome, Error> {
         let limit = Duration::from_secs(self.timeout.0.try_into().unwrap_or(0));
-        let limit = if self.rollback.0 { limit.min(ROLLBACK_TIME) } else { limit };
+        let limit = if self.rollback.0 {
+            Patience::new(limit.min(ROLLBACK_TIME), false)
+        } else {
+            Patience::new(limit, self.extend_timeout.0)
+        };
         let progress = |text: String| context.progress(text);
         let verdicts = release::test(tester, node, worked, limit, &progress).await?;
 
@@ -190,9 +205,16 @@ async fn discard(api: &Api, node: &Node) -> Result<Outcome, Error> {
     if node.label(TEST_LABEL).is_some() {
         node::end_test(api, node.name()).await?;
     }
-    let (protection, reason) = (PROTECTION.to_owned(), "node_test is false".to_owned());
-    let waiver = Milestone::Unprotected(Unprotected { protection, is_waived: true, reason });
-    Ok(Outcome::default().with_milestones([waiver]))
+    Ok(Outcome::default().with_milestones([waiver("node_test is false".to_owned())]))
+}
+
+/// Returns the line for the summary of a run about a test that the user does without.
+pub(crate) fn waiver(reason: String) -> Milestone {
+    Milestone::Unprotected(Unprotected {
+        protection: PROTECTION.to_owned(),
+        is_waived: true,
+        reason,
+    })
 }
 
 /// Returns the lines for the summary of a run about the parts of the network that are not tested.

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::Tester;
 use crate::kubernetes::node::{self, Stage};
 use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts};
+use crate::kubernetes::patience::Patience;
 use crate::kubernetes::{ApiError, Node};
 
 /// Time for the test after a failure or an interruption.
@@ -26,7 +27,7 @@ pub(crate) async fn restore(tester: &Tester) -> Result<Release, ApiError> {
         && node.test_failure().is_none()
         && let Some(worked) = node.worked_before()?
     {
-        test(tester, &node, &worked, AFTER_FAILURE, &|_| {}).await?;
+        test(tester, &node, &worked, Patience::new(AFTER_FAILURE, false), &|_| {}).await?;
         node = node::get(api, name).await?;
     }
 
@@ -45,7 +46,7 @@ pub(super) async fn test(
     tester: &Tester,
     node: &Node,
     worked: &Measurement,
-    limit: Duration,
+    limit: Patience,
     progress: &(dyn Fn(String) + Sync),
 ) -> Result<Verdicts, ApiError> {
     let Tester { api, name, .. } = tester;
@@ -58,13 +59,14 @@ pub(super) async fn test(
 
     let mut verdicts = tester.test(worked, limit, !node.is_held(), progress).await?;
     let failures = verdicts.failures();
-    let is_open =
-        |check| matches!(verdicts.0.get(&check), Some(Verdict::Absent(_) | Verdict::NotChecked(_)));
+    let is_open = verdicts
+        .unchecked()
+        .any(|(check, _)| matches!(check, Check::Lookup | Check::Pod | Check::DaemonSet(_)));
     if !failures.is_empty() {
         let stage = if node.is_held() { Stage::Pending } else { Stage::Deferred };
         node::record_test(api, name, stage, Some(&failures.join("; "))).await?;
-    } else if node.is_held() && (is_open(Check::Lookup) || is_open(Check::Pod)) {
-        // The DNS, or a webhook for pods, may have no other node.
+    } else if node.is_held() && is_open {
+        // The DNS, a webhook for pods, or the backend of a DaemonSet may have no other node.
         node::record_test(api, name, Stage::Deferred, None).await?;
         verdicts.0.retain(|_, verdict| *verdict == Verdict::Works);
     } else {

@@ -13,8 +13,10 @@ use crate::actions::call::parse_response;
 use crate::actions::session::Session;
 use crate::actions::{Context, Error, Remote, cluster};
 use crate::journal::Access;
+use crate::kubernetes::drain::effects::Effects;
 use crate::kubernetes::node_test::equipment::Equipment;
 use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts, pod};
+use crate::kubernetes::patience::Patience;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, Node, node};
 use kup_host::agent::protocol::Request;
@@ -104,9 +106,11 @@ impl Tester {
             Err(reason) => verdicts.set(Check::Pod, Verdict::NotChecked(reason.clone())),
         }
 
+        let mut worked = Measurement::default();
         if extent == Extent::Whole {
             let equipment = self.equipment().await?;
-            self.judge_equipment(&equipment, &equipment.checks(), &mut verdicts).await?;
+            worked.daemon_sets = equipment.daemon_sets();
+            self.judge_equipment(&equipment, &equipment.checks(), &worked, &mut verdicts);
             // A kubelet in a container can have another ID than its host.
             if judge_boot(&kernel, &node) == Verdict::Works {
                 verdicts.set(Check::Boot, Verdict::Works);
@@ -118,7 +122,7 @@ impl Tester {
             image: image.ok(),
             peers,
             boot_id: kernel.map(|kernel| kernel.boot_id).unwrap_or_default(),
-            ..Measurement::default()
+            ..worked
         };
         Ok((verdicts, worked))
     }
@@ -169,13 +173,13 @@ impl Tester {
     pub(crate) async fn test(
         &self,
         worked: &Measurement,
-        limit: Duration,
+        mut limit: Patience,
         in_service: bool,
         progress: &(dyn Fn(String) + Sync),
     ) -> Result<Verdicts, ApiError> {
         let image = worked.image.as_deref().unwrap_or_default();
         let mut network = Network::new(self, image, &worked.peers);
-        let poll = Poll::new(limit, PAUSE);
+        let poll = Poll::unlimited(PAUSE);
         let mut of_network = Poll::new(NETWORK_TIME, PAUSE);
 
         self.with_cleanup(async {
@@ -188,16 +192,25 @@ impl Tester {
                     verdicts.set(Check::Lookup, Verdict::Fails(reason.clone()));
                     is_slow = true;
                 }
+                let mut startup = None;
                 if is_slow {
                     of_network = Poll::new(NETWORK_TIME, PAUSE);
+                    startup = self.equipment().await?.startup(&self.api).await?;
+                }
+                if !in_service {
+                    self.defer_daemon_sets(&mut verdicts).await?;
                 }
 
-                let failures = verdicts.failures();
-                if failures.is_empty() || poll.has_expired() || of_network.has_expired() {
+                let mut failures = verdicts.failures();
+                if let Some(startup) = startup.filter(|_| !failures.is_empty()) {
+                    limit.prolong();
+                    failures.push(startup.to_string());
+                }
+                if failures.is_empty() || limit.has_expired() || of_network.has_expired() {
                     return network.end().await.map(|()| verdicts);
                 }
                 progress(format!("testing node {}: {}", self.name, failures.join("; ")));
-                poll.pause().await;
+                poll.pause_before(limit.deadline()).await;
             }
         })
         .await
@@ -233,7 +246,7 @@ impl Tester {
         let mut verdicts = network.verdicts.clone();
         if checks.iter().any(|check| !check.is_of_network()) {
             let equipment = self.equipment().await?;
-            self.judge_equipment(&equipment, &checks, &mut verdicts).await?;
+            self.judge_equipment(&equipment, &checks, worked, &mut verdicts);
             if checks.contains(&Check::Boot) {
                 verdicts.set(Check::Boot, judge_boot(&kernel, equipment.node()));
             }
@@ -245,15 +258,40 @@ impl Tester {
         Equipment::read(&self.api, node::get(&self.api, &self.name).await?).await
     }
 
-    async fn judge_equipment(
+    fn judge_equipment(
         &self,
         equipment: &Equipment,
         checks: &[Check],
+        worked: &Measurement,
         verdicts: &mut Verdicts,
-    ) -> Result<(), ApiError> {
+    ) {
         for check in checks.iter().filter(|check| !self.ignores(check)) {
-            if let Some(verdict) = equipment.judge(&self.api, check).await? {
+            if let Some(verdict) = equipment.judge(check, worked) {
                 verdicts.set(check.clone(), verdict);
+            }
+        }
+    }
+
+    /// Leaves the DaemonSets unjudged that may only lack a pod which waits for the uncordon.
+    async fn defer_daemon_sets(&self, verdicts: &mut Verdicts) -> Result<(), ApiError> {
+        let failed = verdicts.failed().filter_map(|(check, _)| match check {
+            Check::DaemonSet(name) => Some(name.clone()),
+            _ => None,
+        });
+        let failed: Vec<_> = failed.collect();
+        if failed.is_empty() {
+            return Ok(());
+        }
+
+        let effects = Effects::read(&self.api, &self.batch).await?;
+        if effects.has_waiting_pods().await? {
+            for set in failed {
+                if effects.may_explain_daemon_set(&set, &self.name).await? {
+                    verdicts.set(
+                        Check::DaemonSet(set),
+                        Verdict::Absent("pods wait for the uncordon".to_owned()),
+                    );
+                }
             }
         }
         Ok(())

@@ -49,7 +49,7 @@ pub(super) fn run(options: Options) -> CommandResult {
             let plan = json!({"from": report.version, "to": report.target, "emulates": report.emulates, "steps": report.steps,
                 "edits": report.edits().collect::<Vec<_>>(), "renewed_keys": report.renewed_keys,
                 "outages": report.forecast.outages, "replaced": report.forecast.replaced,
-                "updates": report.updates, "left": report.left, "errors": report.errors, "last_upgrade": last});
+                "host_ports": report.host_ports(), "updates": report.updates, "left": report.left, "errors": report.errors, "last_upgrade": last});
             println!("{plan:#}");
         }
     }

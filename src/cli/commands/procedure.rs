@@ -5,6 +5,7 @@ use clap::{Arg, ArgAction, ArgMatches, Args, FromArgMatches};
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::LockOptions;
 use crate::cli::options::repair::RepairOptions;
+use crate::cli::options::target::IgnoreOptions;
 use crate::cli::runner::procedure::Invocation;
 use crate::upgrade::procedures::Procedure;
 
@@ -29,7 +30,12 @@ fn with_options(command: clap::Command, procedure: &Procedure) -> clap::Command 
         let help = if procedure.prompts { "Start without a prompt" } else { "Start at once" };
         Arg::new(YES).short('y').long(YES).action(ArgAction::SetTrue).help(help)
     });
-    let command = Common::augment_args(command.args(to).args(yes));
+    let command = command.args(to).args(yes);
+    let command = Common::augment_args(if procedure.has_findings {
+        IgnoreOptions::augment_args(command)
+    } else {
+        command
+    });
     if procedure.locks { LockOptions::augment_args(command) } else { command }
 }
 
@@ -49,5 +55,10 @@ pub(crate) fn parse(
         false => LockOptions::default(),
     };
     let common = Common::from_arg_matches(matches)?;
-    Ok(Invocation::from_procedure(procedure, to.map(String::as_str), yes, common, lock))
+    let invocation =
+        Invocation::from_procedure(procedure, to.map(String::as_str), yes, common, lock);
+    Ok(match procedure.has_findings {
+        true => invocation.ignoring(&IgnoreOptions::from_arg_matches(matches)?),
+        false => invocation,
+    })
 }

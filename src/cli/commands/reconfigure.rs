@@ -8,6 +8,7 @@ use clap::{Parser, ValueHint};
 
 use crate::cli::error::CommandResult;
 use crate::cli::options::repair::RepairOptions;
+use crate::cli::options::target::IgnoreOptions;
 use crate::cli::runner::question::{self, Question};
 use crate::upgrade::procedures::RECONFIGURE;
 use kup_host::module_utils::files::write_private;
@@ -36,6 +37,9 @@ pub(super) struct Options {
     pub export: bool,
 
     #[command(flatten)]
+    pub ignore: IgnoreOptions,
+
+    #[command(flatten)]
     pub repair: RepairOptions,
 }
 
@@ -44,9 +48,9 @@ struct Export {
     text: String,
 }
 
-pub(super) fn run(Options { file, export, repair }: Options) -> CommandResult {
+pub(super) fn run(Options { file, export, ignore, repair }: Options) -> CommandResult {
     if !export {
-        let invocation = repair.invocation(&RECONFIGURE);
+        let invocation = repair.invocation(&RECONFIGURE).ignoring(&ignore);
         return match file {
             Some(file) => invocation.with_input("FILE", "reconfigure_file", file).run(),
             None => invocation.run(),

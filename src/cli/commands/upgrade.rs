@@ -52,12 +52,10 @@ pub(super) fn run(options: Options) -> CommandResult {
     let mut invocation =
         Invocation::from_procedure(&UPGRADE, target.to.as_deref(), yes, common, lock);
     let step = target.step().map(|(option, step)| Assignment::new(option, "upgrade_step", step));
-    let ignore =
-        target.ignore.variable().map(|(name, value)| Assignment::new("--ignore", name, value));
     let updates =
         hosts.variable().map(|(name, value)| Assignment::new("--update-hosts", name, value));
     let asks =
         ask_before_batch.then(|| Assignment::new("--ask-before-batch", "ask_before_batch", true));
-    invocation.assignments.extend([step, ignore, updates, asks].into_iter().flatten());
-    invocation.run()
+    invocation.assignments.extend([step, updates, asks].into_iter().flatten());
+    invocation.ignoring(&target.ignore).run()
 }

@@ -10,6 +10,7 @@ use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::{LockOptions, Options};
 use crate::cli::options::repair::RepairOptions;
+use crate::cli::options::target::IgnoreOptions;
 use crate::cli::options::{Format, extra_vars};
 use crate::source::Node;
 use crate::upgrade::procedures::Procedure;
@@ -71,6 +72,14 @@ impl Invocation {
             ..Options::new(procedure.playbook().into(), common, lock)
         };
         Self::new(options, target.into_iter().chain(yes).collect())
+    }
+
+    /// Adds the findings of `--ignore`.
+    pub(crate) fn ignoring(mut self, findings: &IgnoreOptions) -> Self {
+        self.assignments.extend(
+            findings.variable().map(|(name, value)| Assignment::new("--ignore", name, value)),
+        );
+        self
     }
 
     /// Sets the command for reports, such as `etcd defragment`, if it is not the name of the playbook.

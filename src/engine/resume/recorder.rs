@@ -73,7 +73,15 @@ impl Recorder {
         let left = self.history.cordons.keys().cloned().collect();
         let had = self.history.locked.iter().cloned().collect();
         let clusters = self.history.clusters.clone();
-        lock::GuardedRun { journal: self.journal.clone(), left, break_lock, had, clusters }
+        let steps_done = Mutex::new(self.progress.steps_done().clone());
+        lock::GuardedRun {
+            journal: self.journal.clone(),
+            left,
+            steps_done,
+            break_lock,
+            had,
+            clusters,
+        }
     }
 
     /// Returns the hosts that were rebooting when the run stopped.

@@ -63,6 +63,10 @@ pub enum Milestone {
         /// The hosts among them whose node is not Ready.
         absent: Vec<String>,
     },
+    /// The steps on the drained node are done, and only its test remains.
+    StepsDone {
+        node: String,
+    },
     /// The node is in service again.
     NodeBack {
         node: String,

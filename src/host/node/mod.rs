@@ -7,6 +7,7 @@ pub mod certificate;
 pub mod changes;
 pub mod cluster_lock;
 pub mod containerd_change;
+pub mod directory_probe;
 pub mod edits;
 pub mod edits_host;
 pub mod emulation;
@@ -35,6 +36,7 @@ pub mod kubectl;
 mod kubelet;
 pub mod kubelet_status;
 pub mod layout;
+mod mount_table;
 pub mod new_kubeadm;
 pub mod node_certificates;
 mod node_files;
@@ -69,6 +71,7 @@ pub static MODULES: &[Spec<OnHost>] = &[
     spec::<changes::objects::ChangesHost>(),
     spec::<cluster_lock::ClusterLock>(),
     spec::<containerd_change::ContainerdChange>(),
+    spec::<directory_probe::DirectoryProbe>(),
     spec::<edits_host::EditsHost>(),
     spec::<etcd_downgrade::EtcdDowngrade>(),
     spec::<etcd_member::EtcdMember>(),

@@ -1,11 +1,15 @@
 //! PodDisruptionBudgets and the pods that they cover.
 
+use std::collections::HashMap;
+
 use serde::Serialize;
 use serde_json::Value as Json;
 
+use crate::api::unless_hidden;
 use crate::discovery::has_version;
 use crate::selector::matches;
-use crate::{Api, ApiError, CollectionPath, Pod, Query};
+use crate::startup::{self, Startup};
+use crate::{Api, ApiError, CollectionPath, Pod, Query, pod};
 
 /// A PodDisruptionBudget and its current status.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -15,7 +19,7 @@ pub struct Budget {
     pub disruptions_allowed: i64,
     pub current_healthy: i64,
     pub desired_healthy: i64,
-    /// Number of pods that it counts.
+    /// Number of pods that it counts; if it is exhausted, without finished ones.
     #[serde(skip)]
     pub expected_pods: i64,
     /// True if the budget always allows the eviction of unready pods.
@@ -66,6 +70,21 @@ impl Budget {
             && self.expected_pods <= 1
     }
 
+    /// Returns whether it allows no disruption, and would have more healthy pods if all were ready.
+    fn lacks_pods(&self) -> bool {
+        self.disruptions_allowed <= 0 && self.current_healthy < self.expected_pods
+    }
+
+    async fn startup(&self, api: &Api) -> Result<Option<Startup>, ApiError> {
+        if !self.lacks_pods() {
+            return Ok(None);
+        }
+        startup::find(api, &self.namespace, &Query::default(), |pod| {
+            matches(&self.selector, &pod.labels)
+        })
+        .await
+    }
+
     pub fn describe(&self) -> String {
         format!(
             "PodDisruptionBudget {}/{} allows {} disruptions ({} pods healthy, {} required)",
@@ -78,6 +97,34 @@ impl Budget {
     }
 }
 
+/// The present state of the budgets.
+pub(super) struct Budgets {
+    pub all: Vec<Budget>,
+    /// Starting pods that budgets wait for, by the name of the budget.
+    pub startups: HashMap<String, Startup>,
+}
+
+impl Budgets {
+    /// Reads all budgets, and finds out what those of these pods wait for.
+    pub(super) async fn read(api: &Api, pods: &[&Json]) -> Result<Self, ApiError> {
+        let budgets = all(api).await?;
+        let mut startups = HashMap::new();
+        for budget in &budgets {
+            if pods.iter().any(|pod| budget.covers(pod))
+                && let Some(startup) = budget.startup(api).await?
+            {
+                startups.insert(budget.full_name(), startup);
+            }
+        }
+        Ok(Self { all: budgets, startups })
+    }
+
+    /// Returns the starting pod that the budget of a pod waits for.
+    pub(super) fn startup(&self, pod: &Json) -> Option<&Startup> {
+        self.startups.get(&self.all.iter().find(|budget| budget.covers(pod))?.full_name())
+    }
+}
+
 /// Returns the path of all budgets. policy/v1 exists since Kubernetes 1.21, policy/v1beta1 until 1.24.
 pub(super) async fn path(api: &Api) -> Result<CollectionPath, ApiError> {
     let version = if has_version(api, "policy/v1").await? { "policy/v1" } else { "policy/v1beta1" };
@@ -87,7 +134,22 @@ pub(super) async fn path(api: &Api) -> Result<CollectionPath, ApiError> {
 /// Lists all budgets.
 pub async fn all(api: &Api) -> Result<Vec<Budget>, ApiError> {
     let path = path(api).await?;
-    Ok(api.list_brief(&path, &Query::default()).await?.iter().filter_map(read).collect())
+    let mut budgets: Vec<_> =
+        api.list_brief(&path, &Query::default()).await?.iter().filter_map(read).collect();
+
+    // With a number as `minAvailable`, Kubernetes also expects the pods that have finished.
+    let finished =
+        Query::default().with("fieldSelector", "status.phase!=Pending,status.phase!=Running");
+    for budget in &mut budgets {
+        if budget.lacks_pods() && !budget.is_relative {
+            let pods = unless_hidden(pod::in_namespace(api, &budget.namespace, &finished).await)?;
+            let own = pods
+                .iter()
+                .filter(|pod| pod.is_finished() && matches(&budget.selector, &pod.metadata.labels));
+            budget.expected_pods -= own.count() as i64;
+        }
+    }
+    Ok(budgets)
 }
 
 /// Parses a budget from an API object.

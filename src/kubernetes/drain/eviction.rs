@@ -1,5 +1,6 @@
 //! Evictions of single pods, with retries and the policies for budgets that block them.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value as Json, json};
@@ -8,6 +9,7 @@ use super::budget::Budget;
 use super::handover::Handovers;
 use super::openings::Openings;
 use super::policy::{self, BudgetAction};
+use super::precedence::Place;
 use super::refusals::Refusals;
 use super::survivors::Survivor;
 use super::{Options, pod};
@@ -84,17 +86,18 @@ impl Cover {
 
 /// Requests the eviction until it is granted, or until the policy of the budget demands another
 /// action.
-pub(super) async fn evict(
-    context: &EvictionContext<'_>,
-    pod: &Json,
+pub(super) async fn evict<'a>(
+    context: &EvictionContext<'a>,
+    pod: &'a Json,
     cover: Cover,
+    place: Arc<Place<'a>>,
 ) -> Result<Eviction, ApiError> {
     let EvictionContext { api, options, version, deadline, handovers, refusals, openings } =
         context;
     let (name, budget) = (pod::name(pod), cover.key);
     let (namespace, short) = name.split_once('/').unwrap_or(("", &name));
     let policy = options.policies.for_budget(namespace, &budget, cover.is_protected);
-    let mut handover = handovers.begin(pod)?;
+    let mut handover = handovers.begin(pod, place).await?;
     let mut delete = json!({"preconditions": {"uid": pod::uid(pod)}});
     if let Some(seconds) = options.grace_period {
         delete["gracePeriodSeconds"] = json!(seconds);

@@ -47,6 +47,7 @@ pub(super) async fn evictable(
         match classify(&Pod::read(&pod)?, rules) {
             Kind::Evictable => pods.push(pod),
             Kind::Ignored => {}
+            Kind::Refused { .. } if options.order.waits_for(&pod) => pods.push(pod),
             Kind::Refused { reason, option } => {
                 refused.insert(pod::name(&pod), format!("{reason} (set {option} to allow it)"));
             }

@@ -10,27 +10,35 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 use tokio::sync::{OwnedMutexGuard, RwLock};
 
+use super::PodStatus;
+use super::allowance::Allowance;
 use super::budget::Budget;
+use super::effects::Effects;
 use super::peers::{self, Peers, Wait};
+use super::precedence::{Place, Precedence, Stage};
 use super::release;
 use super::replacement::{self, Case, Deployment, Obstacle};
-use super::successor::{self, Failure, PAUSE};
+use super::successor::{self, Cause, Failure, PAUSE};
 use super::survivors::Survivor;
 use crate::poll::Poll;
 use crate::recreation::Accepted;
 use crate::service::{Service, Services};
-use crate::{Api, ApiError, ApiPath, CollectionPath, ObjectPath, Pod};
+use crate::{Api, ApiError, ApiPath, CollectionPath, ObjectPath, Pod, Query, placement, volume};
 use kup_host::deadline;
 use kup_host::version::Version;
 
 /// Time for which the eviction of a released pod can be refused although its replacement is ready.
 const REFUSED: Duration = Duration::from_secs(30);
 
+const WAITS: &str = "waits for its replacement to be ready";
+
 /// Options for keeping Services available.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
     /// Time to wait for another pod; zero evicts all pods at once.
     pub timeout: Duration,
+    /// Limit for waits that the drain can do without, such as that for a startup probe.
+    pub longest: Option<Duration>,
     /// Whether replacements are started before evictions.
     pub replaces: bool,
     /// Workloads whose last pod is evicted although it cannot come back.
@@ -43,6 +51,7 @@ pub struct Settings {
 /// Coordination of the drains of a run, which can have the pods of one Service.
 #[derive(Debug, Default)]
 pub struct Turns {
+    pub precedence: Precedence,
     services: Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>,
     /// Read while a pod is being released.
     releases: Arc<RwLock<()>>,
@@ -74,13 +83,15 @@ impl Turns {
 #[derive(Debug, Default)]
 pub(super) struct Notes {
     /// Reasons for which pods wait.
-    pub waiting: BTreeMap<String, String>,
+    pub waiting: BTreeMap<String, PodStatus>,
     /// Pods that were evicted after their replacement was ready.
     pub replaced: Vec<String>,
     /// Pods that were evicted although a Service needed them, with the reasons.
     pub unreplaced: BTreeMap<String, String>,
     /// Workloads and Services whose last pod was evicted for good.
     pub lost: BTreeSet<String>,
+    /// Evicted pods whose Service is down until they have started on another node, each with the query for its pods.
+    moving: BTreeMap<String, Query>,
 }
 
 /// The handovers of one drain.
@@ -98,8 +109,10 @@ pub(super) struct Handover<'a> {
     all: &'a Handovers<'a>,
     object: &'a Json,
     pod: Pod,
-    /// Time since which it waits for other pods of its Services.
-    waits_since: Option<Instant>,
+    place: Arc<Place<'a>>,
+    is_pinned: bool,
+    /// Its time for other pods of its Services, once it waits for them.
+    allowance: Option<Allowance>,
     /// Time at which its replacement was ready, or the reason why there is none; None before the attempt.
     replaced: Option<Result<Instant, Failure>>,
     /// Service that loses its last ready pod with the next eviction.
@@ -145,17 +158,42 @@ impl<'a> Handovers<'a> {
         lock(&self.notes)
     }
 
-    fn wait(&self) -> Wait {
-        Wait { limit: self.settings.timeout, elapsed: self.began.elapsed() }
+    fn allowance(&self, pod: &Pod) -> Allowance {
+        Allowance::new(&pod.metadata.namespace, self.settings.timeout, self.settings.longest)
     }
 
-    pub(super) fn begin(&'a self, object: &'a Json) -> Result<Handover<'a>, ApiError> {
+    /// Returns a future that holds back the pods that stay until an evicted pod has started elsewhere, or fails to. It may
+    /// need them for that.
+    pub(super) fn follow_move(&'a self, object: &'a Json) -> Option<impl Future<Output = ()> + 'a> {
+        let pod = Pod::read(object).ok()?;
+        let query = self.notes().moving.remove(&pod.name())?;
+        let place = self.settings.turns.precedence.enter();
+        place.move_to(Stage::MovesWithOutage);
+
+        Some(async move {
+            let arrival = successor::wait_for_move(self.api, object, &query, self.allowance(&pod));
+            // The check of health after the node judges the result.
+            let _ =
+                tokio::time::timeout(self.settings.longest.unwrap_or(Duration::MAX), arrival).await;
+            drop(place);
+        })
+    }
+
+    pub(super) async fn begin(
+        &'a self,
+        object: &'a Json,
+        place: Arc<Place<'a>>,
+    ) -> Result<Handover<'a>, ApiError> {
         let pod = Pod::read(object)?;
+        let is_pinned = !self.settings.timeout.is_zero()
+            && placement::is_pinned(&pod, &volume::for_pod(self.api, &pod).await?);
         Ok(Handover {
             all: self,
             object,
             pod,
-            waits_since: None,
+            place,
+            is_pinned,
+            allowance: None,
             replaced: None,
             exposed: None,
             min_ready: None,
@@ -184,53 +222,116 @@ impl Handover<'_> {
         loop {
             let turns = all.settings.turns.take(&services).await;
             let exposed = self.exposed(&services).await?;
-            self.exposed = exposed.as_ref().map(|(service, _)| service.clone());
+            self.exposed = exposed.as_ref().map(|(service, _)| service.name());
+            let failure = exposed
+                .as_ref()
+                .and_then(|(_, peers)| Failure::from_peers(peers))
+                .filter(Failure::is_lasting);
             if let Some((service, peers)) = &exposed {
                 if *peers >= Peers::Starting {
                     coming = Some(Instant::now());
                 }
-                let since = *self.waits_since.get_or_insert_with(Instant::now);
-                let doubt = successor::doubt(matches!(peers, Peers::Failing(_)));
-                if coming.is_some_and(|seen| seen.elapsed() < doubt)
-                    && since.elapsed() < all.settings.timeout
-                {
+                let is_coming =
+                    coming.is_some_and(|seen| seen.elapsed() < successor::doubt(failure.is_some()));
+                if is_coming && self.has_time_for(service).await? {
                     drop(turns);
-                    self.note(Some(format!(
-                        "is the last ready pod of Service {service}, and waits for another"
-                    )));
-                    tokio::time::sleep(deadline::pause(since, PAUSE)).await;
+                    tokio::time::sleep(deadline::pause(all.began, PAUSE)).await;
                     continue;
                 }
             }
 
-            let is_required = self.budgets().iter().any(|budget| budget.requires_its_only_pod());
-            if exposed.is_none() && !is_required || self.replaced.is_some() {
+            let is_needed = exposed.is_some()
+                || self.budgets().iter().any(|budget| budget.requires_its_only_pod());
+            if is_needed && self.replaced.is_none() {
+                drop(turns);
+                self.replaced = Some(match failure {
+                    Some(failure) => Err(failure.of_replacement()),
+                    None => self.replace(&services).await?,
+                });
+                self.excuse_crash().await?;
+                continue;
+            }
+            let survivor = self.survivor().filter(|_| is_needed);
+            if let Some(kept) = survivor.filter(|one| !all.settings.accepted.has(&one.workload)) {
+                return Ok(Err(kept));
+            }
+
+            let precedence = &all.settings.turns.precedence;
+            self.place.move_to(self.stage());
+            let time =
+                all.settings.longest.unwrap_or(Duration::MAX).saturating_sub(all.began.elapsed());
+            if precedence.is_due(self.stage()) || time.is_zero() {
                 self.note(None);
-                let survivor = self.survivor().filter(|_| exposed.is_some() || is_required);
-                let kept = survivor.filter(|one| !all.settings.accepted.has(&one.workload));
-                return Ok(kept.map_or(Ok(turns), Err));
+                return Ok(Ok(turns));
             }
             drop(turns);
-            self.replaced = Some(match exposed {
-                Some((_, Peers::Failing(reason))) => {
-                    Err(Failure::lasting(&reason).of_replacement())
-                }
-                _ => self.replace(&services).await?,
-            });
+            self.note(Some(PodStatus::Deferred));
+            let _ = tokio::time::timeout(time, precedence.wait_for(self.stage())).await;
         }
+    }
+
+    /// Returns whether the pod keeps waiting for another pod of a Service.
+    async fn has_time_for(&mut self, service: &Service) -> Result<bool, ApiError> {
+        let allowance = self.allowance.get_or_insert_with(|| self.all.allowance(&self.pod));
+        allowance.update(self.all.api, &service.query()).await?;
+
+        let has_time = !allowance.has_expired();
+        let reason = allowance.explain(&format!(
+            "is the last ready pod of Service {}, and waits for another",
+            service.name()
+        ));
+        self.note(Some(PodStatus::Needed(reason)));
+        Ok(has_time)
+    }
+
+    fn stage(&self) -> Stage {
+        let has_no_node = matches!(self.replaced, Some(Err(Failure { cause: Cause::NoNode, .. })));
+        match (self.is_pinned || has_no_node, self.exposed.is_some()) {
+            (false, false) => Stage::Moves,
+            (false, true) => Stage::MovesWithOutage,
+            (true, false) => Stage::Stays,
+            (true, true) => Stage::StaysWithOutage,
+        }
+    }
+
+    /// A replacement that crashes while the drains keep another Service down may only lack that Service.
+    async fn excuse_crash(&mut self) -> Result<(), ApiError> {
+        let Some(Err(failure @ Failure { cause: Cause::Crash, .. })) = &mut self.replaced else {
+            return Ok(());
+        };
+        let mut nodes = self.all.settings.batch.clone();
+        nodes.push(self.pod.spec.node_name.clone());
+
+        let effects = Effects::read(self.all.api, &nodes).await?;
+        if let Some(service) = effects.interrupted_service(&self.pod).await? {
+            *failure =
+                Failure::passing(&format!("{} while Service {service} is down", failure.reason));
+        }
+        Ok(())
     }
 
     /// Returns the pod with the reason, if its replacement has failed in a way that its eviction does not change.
     fn survivor(&self) -> Option<Survivor> {
         let failure =
-            self.replaced.as_ref()?.as_ref().err().filter(|failure| failure.is_lasting)?;
+            self.replaced.as_ref()?.as_ref().err().filter(|failure| failure.is_lasting())?;
         let reason = failure.reason.replacen("whose", "its", 1);
         Some(Survivor { pod: self.pod.name(), workload: self.pod.workload()?, reason })
     }
 
     /// Records that the pod was evicted.
     pub(super) fn finish(self) {
+        match self.stage() {
+            // The outage of a pod that stays lasts until the drain is complete, so it begins when this pod has terminated.
+            Stage::Moves | Stage::MovesWithOutage => self.place.move_to(Stage::MovesWithOutage),
+            Stage::Stays | Stage::StaysWithOutage => self.place.leave(),
+        }
+
         let mut notes = self.all.notes();
+        if self.stage() == Stage::MovesWithOutage {
+            let mut services = self.all.services.selecting(&self.pod).into_iter();
+            let exposed = services.find(|service| Some(service.name()) == self.exposed);
+            notes.moving.extend(exposed.map(|service| (self.pod.name(), service.query())));
+        }
         notes.lost.extend(self.survivor().map(|survivor| survivor.workload));
         if self.pod.metadata.controller().is_none() && self.exposed.is_some() {
             let services = self.all.services.selecting(&self.pod).into_iter();
@@ -249,10 +350,10 @@ impl Handover<'_> {
         }
     }
 
-    fn note(&self, waiting: Option<String>) {
+    fn note(&self, waiting: Option<PodStatus>) {
         let mut notes = self.all.notes();
         match waiting {
-            Some(text) => notes.waiting.insert(self.pod.name(), text),
+            Some(status) => notes.waiting.insert(self.pod.name(), status),
             None => notes.waiting.remove(&self.pod.name()),
         };
     }
@@ -262,17 +363,20 @@ impl Handover<'_> {
     }
 
     /// Returns a Service whose last ready pod this is, with the state of its other pods; first one that will have another.
-    async fn exposed(
+    async fn exposed<'s>(
         &mut self,
-        services: &[&Service],
-    ) -> Result<Option<(String, Peers)>, ApiError> {
+        services: &[&'s Service],
+    ) -> Result<Option<(&'s Service, Peers)>, ApiError> {
         let all = self.all;
+        let limit = self.allowance.as_ref().map_or(all.settings.timeout, Allowance::limit);
+        let wait = Wait { limit, elapsed: all.began.elapsed() };
+
         let mut exposed = Vec::new();
         for service in services {
-            match peers::look(all.api, self.object, &service.query(), all.wait()).await? {
+            match peers::look(all.api, self.object, &service.query(), wait).await? {
                 (false, _) => {}
                 (true, Peers::Ready(seconds)) if self.has_settled(seconds).await? => {}
-                (true, peers) => exposed.push((service.name(), peers)),
+                (true, peers) => exposed.push((*service, peers)),
             }
         }
         Ok(exposed.into_iter().max_by(|(_, a), (_, b)| a.cmp(b)))
@@ -281,7 +385,7 @@ impl Handover<'_> {
     /// Returns whether another pod has been ready for as long as a rollout of the controller would wait, or the time is up.
     async fn has_settled(&mut self, seconds: u64) -> Result<bool, ApiError> {
         let limit = self.all.settings.timeout;
-        let is_late = self.waits_since.is_some_and(|since| since.elapsed() >= limit);
+        let is_late = self.allowance.as_ref().is_some_and(Allowance::has_expired);
         if seconds >= limit.as_secs() || is_late || matches!(self.replaced, Some(Ok(_))) {
             return Ok(true);
         }
@@ -299,7 +403,7 @@ impl Handover<'_> {
                 Ok(found) => found,
                 Err(obstacle) => return Ok(Err(Failure::passing(&obstacle.to_string()))),
             };
-            self.note(Some("waits for its replacement to be ready".to_owned()));
+            self.note(Some(PodStatus::Needed(WAITS.to_owned())));
             self.release(Arc::new(deployment)).await.map(|()| Ok(set))
         };
         let set = match released.await {
@@ -313,8 +417,19 @@ impl Handover<'_> {
             Err(error) => return Err(error),
         };
 
-        let has_claims = !self.pod.claims().is_empty();
-        match successor::wait(self.all.api, self.object, &set, self.all.wait(), has_claims).await? {
+        let has_claims = self.pod.claims().next().is_some();
+        let note =
+            |allowance: &Allowance| self.note(Some(PodStatus::Needed(allowance.explain(WAITS))));
+        match successor::wait(
+            self.all.api,
+            self.object,
+            &set,
+            self.all.allowance(&self.pod),
+            has_claims,
+            note,
+        )
+        .await?
+        {
             Ok(()) => Ok(Ok(Instant::now())),
             Err(failure) => self.restore().await.map(|()| Err(failure.of_replacement())),
         }

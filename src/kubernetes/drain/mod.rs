@@ -1,7 +1,9 @@
 //! Drains a node: evicts its pods concurrently, retries while a PodDisruptionBudget blocks them,
 //! and reports the pods that remain.
 
+mod allowance;
 pub mod budget;
+pub mod effects;
 pub mod eviction;
 pub mod filters;
 pub mod handover;
@@ -10,6 +12,7 @@ pub mod order;
 mod peers;
 pub mod pod;
 pub mod policy;
+pub mod precedence;
 mod refusals;
 pub mod release;
 pub mod replacement;
@@ -33,7 +36,7 @@ use tokio::time::{sleep_until, timeout_at};
 use super::operators::Operators;
 use super::patience::Patience;
 use super::{Api, ApiError, Pod};
-use budget::Budget;
+use budget::{Budget, Budgets};
 use eviction::{Cover, Eviction, EvictionContext};
 use handover::Handovers;
 use kup_host::deadline;
@@ -41,6 +44,7 @@ use kup_host::module_utils::Origin;
 use openings::Openings;
 use order::{Order, has_finished};
 use policy::Policies;
+use precedence::Place;
 use refusals::Refusals;
 use state::State;
 pub use status::PodStatus;
@@ -182,11 +186,12 @@ async fn doomed(api: &Api, pods: &[Json], options: &Options) -> Result<Vec<Survi
 }
 
 /// Evicts the pods of a node and waits until they are gone. Calls `progress` with the remaining
-/// pods and the reasons.
+/// pods and the reasons. `place` stands for its pods in the batch until the first of them are due.
 pub async fn drain(
     api: &Api,
     node: &str,
     options: &Options,
+    place: Place<'_>,
     progress: &(dyn Fn(&BTreeMap<String, PodStatus>) + Sync),
 ) -> Result<DrainResult, DrainError> {
     let mut patience = Patience::new(options.timeout.unwrap_or(Duration::MAX), options.extends);
@@ -212,15 +217,22 @@ pub async fn drain(
     let mut state = State::new(&context, &pods, budgets, remaining);
     progress(&state.left);
     let mut requests = FuturesUnordered::new();
-    let mut status = std::pin::pin!(next_status(api, FIRST_STATUS, true));
+    let mut moves = FuturesUnordered::new();
+    let mut status = std::pin::pin!(next_status(api, FIRST_STATUS, state.unsent()));
     while !state.left.is_empty() {
         for pod in state.queue.due(&state.left) {
-            requests.push(eviction::evict(&context, pod, Cover::new(&state.budgets, options, pod)));
+            let cover = Cover::new(&state.budgets.all, options, pod);
+            requests.push(eviction::evict(&context, pod, cover, state.enter(pod)));
+            place.leave();
         }
         let deadline = patience.deadline().into();
         tokio::select! {
             Some(done) = requests.next() => match done? {
-                Eviction::Granted(name) => { state.sent.insert(name); }
+                Eviction::Granted(name) => {
+                    let pod = pods.iter().find(|pod| pod::name(pod) == name);
+                    moves.extend(pod.and_then(|pod| handovers.follow_move(pod)));
+                    state.sent.insert(name);
+                }
                 Eviction::Forced(name) => {
                     state.forced.push(name.clone());
                     state.sent.insert(name);
@@ -232,7 +244,7 @@ pub async fn drain(
                 Eviction::GivenUp => {
                     // Read the current status of the budgets for the message before the node is
                     // skipped.
-                    let now = timeout_at(deadline, next_status(api, Duration::ZERO, true)).await;
+                    let now = timeout_at(deadline, next_status(api, Duration::ZERO, state.unsent())).await;
                     state.explain(now.ok().flatten());
                     state.left.retain(|name, _| !state.sent.contains(name));
                     return Err(DrainError::Skipped(state.result()));
@@ -245,12 +257,14 @@ pub async fn drain(
                     progress(&state.left);
                 }
             }
+            Some(()) = moves.next() => {}
             never = &mut follower => match never {},
             now = &mut status => {
                 state.explain(now);
+                state.pass_stalled();
                 state.record_progress(&mut patience);
                 progress(&state.left);
-                status.set(next_status(api, STATUS_INTERVAL, state.sent.len() < pods.len()));
+                status.set(next_status(api, STATUS_INTERVAL, state.unsent()));
             }
             () = sleep_until(deadline) => {
                 state.explain(None);
@@ -258,6 +272,7 @@ pub async fn drain(
             }
         }
     }
+    drop((place, moves));
     progress(&state.left);
     let attached = match options.volume_timeout.is_zero() {
         true => BTreeMap::new(),
@@ -279,12 +294,12 @@ pub async fn drain(
     })
 }
 
-/// Waits until the next status update; returns the budgets if `asks` is set and the API responds.
-async fn next_status(api: &Api, after: Duration, asks: bool) -> Option<Vec<Budget>> {
+/// Waits until the next status update; returns the budgets if pods remain to be evicted and the API responds.
+async fn next_status(api: &Api, after: Duration, pods: Vec<&Json>) -> Option<Budgets> {
     tokio::time::sleep(after).await;
-    if !asks {
+    if pods.is_empty() {
         return None;
     }
     // Limit the retries, because the next update follows soon.
-    budget::all(&api.clone().with_patience(STATUS_INTERVAL)).await.ok()
+    Budgets::read(&api.clone().with_patience(STATUS_INTERVAL), &pods).await.ok()
 }

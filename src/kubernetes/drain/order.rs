@@ -42,6 +42,8 @@ impl PodGroup {
 pub struct Order {
     /// Pods that are not evicted: the drain begins when they have finished.
     pub wait_for: Vec<PodGroup>,
+    /// Whether it also waits for pods without a controller that can finish.
+    pub waits_for_one_offs: bool,
     /// Groups that are evicted one after another. Pods in none of them are evicted last.
     pub groups: Vec<PodGroup>,
 }
@@ -50,17 +52,18 @@ pub struct Order {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Turn {
     Finishes,
+    OneOff,
     Evicted(usize),
 }
 
 impl Order {
     fn turn(&self, pod: &Json) -> Turn {
-        if self.wait_for.is_empty() && self.groups.is_empty() {
-            return Turn::Evicted(0);
-        }
         let pod = &Pod::read(pod).unwrap_or_default();
         if self.wait_for.iter().any(|group| group.contains(pod)) {
             return Turn::Finishes;
+        }
+        if self.waits_for_one_offs && pod.is_one_off() {
+            return Turn::OneOff;
         }
         let group = self.groups.iter().position(|group| group.contains(pod));
         Turn::Evicted(group.unwrap_or(self.groups.len()))
@@ -68,7 +71,7 @@ impl Order {
 
     /// Returns whether the drain only waits for this pod.
     pub fn waits_for(&self, pod: &Json) -> bool {
-        self.turn(pod) == Turn::Finishes
+        !matches!(self.turn(pod), Turn::Evicted(_))
     }
 }
 
@@ -104,9 +107,12 @@ impl<'a> Queue<'a> {
     /// Sets the status of pods that have to wait.
     pub(super) fn explain(&self, left: &mut BTreeMap<String, PodStatus>) {
         for name in self.waiting.iter().map(|pod| pod::name(pod)) {
-            let finishes = self.turns.get(&name) == Some(&Turn::Finishes);
             if let Some(status) = left.get_mut(&name) {
-                *status = if finishes { PodStatus::Finishing } else { PodStatus::Queued };
+                *status = match self.turns.get(&name) {
+                    Some(Turn::Finishes) => PodStatus::Finishing,
+                    Some(Turn::OneOff) => PodStatus::OneOff,
+                    _ => PodStatus::Queued,
+                };
             }
         }
     }
@@ -137,7 +143,8 @@ mod tests {
             pod("job", "job", 0),
         ];
         let low = PodGroup { max_priority: Some(-1), ..PodGroup::default() };
-        let order = Order { wait_for: vec![app("job")], groups: vec![low, app("web")] };
+        let order =
+            Order { wait_for: vec![app("job")], groups: vec![low, app("web")], ..Order::default() };
         let mut queue = Queue::new(&pods, &order);
         let mut left: BTreeMap<_, _> =
             pods.iter().map(|pod| (pod::name(pod), PodStatus::Terminating)).collect();

@@ -8,9 +8,10 @@ use serde::Deserialize;
 use super::pod;
 use crate::{Api, ApiError, CollectionPath, Query};
 
+const CRASH_LOOP: &str = "CrashLoopBackOff";
 /// Reasons of waiting containers that do not pass by themselves, nor with the eviction of another pod.
 const FAILURES: [&str; 8] = [
-    "CrashLoopBackOff",
+    CRASH_LOOP,
     "ErrImagePull",
     "ImagePullBackOff",
     "ErrImageNeverPull",
@@ -28,8 +29,12 @@ pub(super) enum Peers {
     None,
     /// None becomes ready, for this reason, which an eviction may remove.
     Stuck(String),
+    /// The scheduler has no node for one.
+    Unschedulable(String),
     /// A new pod of the same controller fails, for this reason, as the next one would.
     Failing(String),
+    /// It crash-loops, which can be the fault of another workload.
+    Crashing(String),
     /// One has not started a container yet.
     Starting,
     /// One runs, or is being replaced.
@@ -139,9 +144,14 @@ impl Peer {
             Peers::Ready(since.map_or(u64::MAX, |time| age(time)))
         } else if let Some(Condition { message, .. }) = unschedulable {
             let cause = message.split(". ").next().unwrap_or(message);
-            Peers::Stuck(format!("finds no node ({cause})"))
-        } else if let Some(reason) = failure {
-            if is_next { Peers::Failing(reason) } else { Peers::Stuck(reason) }
+            Peers::Unschedulable(format!("finds no node ({cause})"))
+        } else if let Some(failure) = failure {
+            match failure {
+                Peers::Failing(reason) | Peers::Crashing(reason) if !is_next => {
+                    Peers::Stuck(reason)
+                }
+                failure => failure,
+            }
         } else if age(creation_timestamp) > wait.limit.as_secs() {
             Peers::Stuck(format!("is not ready after {} seconds", wait.limit.as_secs()))
         } else if has_started {
@@ -153,15 +163,16 @@ impl Peer {
 }
 
 impl Container {
-    fn failure(&self) -> Option<String> {
+    fn failure(&self) -> Option<Peers> {
         let waiting = &self.state["waiting"];
         let reason = waiting["reason"].as_str().filter(|reason| FAILURES.contains(reason))?;
         let message = waiting["message"].as_str().map(|text| format!(": {text}"));
-        Some(format!(
+        let kind = if reason == CRASH_LOOP { Peers::Crashing } else { Peers::Failing };
+        Some(kind(format!(
             "does not start ({reason} with {}{})",
             self.image,
             message.unwrap_or_default()
-        ))
+        )))
     }
 }
 
@@ -178,11 +189,30 @@ pub(super) async fn look(
     query: &Query,
     wait: Wait,
 ) -> Result<(bool, Peers), ApiError> {
-    let path = CollectionPath::new("v1", pod["metadata"]["namespace"].as_str(), "pods")?;
-    let (uid, all) = (pod::uid(pod), api.list_as::<Peer>(&path, query).await?);
+    let (uid, all) = (pod::uid(pod), list(api, pod, query).await?);
     let (own, others): (Vec<_>, Vec<_>) = all.iter().partition(|peer| peer.metadata.uid == uid);
 
     let controller = pod::origin(pod).map(|origin| origin.controller);
     let best = others.iter().map(|peer| peer.state(wait, controller.as_deref())).max();
     Ok((own.iter().any(|own| own.is_ready()), best.unwrap_or(Peers::None)))
+}
+
+/// Returns the state of the pods that a query selects in the namespace of a pod, including that one.
+pub(super) async fn look_at_all(
+    api: &Api,
+    pod: &serde_json::Value,
+    query: &Query,
+    wait: Wait,
+) -> Result<Peers, ApiError> {
+    Ok(list(api, pod, query)
+        .await?
+        .iter()
+        .map(|peer| peer.state(wait, None))
+        .max()
+        .unwrap_or(Peers::None))
+}
+
+async fn list(api: &Api, pod: &serde_json::Value, query: &Query) -> Result<Vec<Peer>, ApiError> {
+    let path = CollectionPath::new("v1", pod["metadata"]["namespace"].as_str(), "pods")?;
+    api.list_as(&path, query).await
 }

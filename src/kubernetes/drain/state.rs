@@ -1,28 +1,35 @@
 //! The pods that a drain has not removed yet, and whether it makes progress with them.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Instant;
 
 use serde_json::Value as Json;
 
-use super::budget::Budget;
+use super::budget::{Budget, Budgets};
 use super::eviction::{Cover, EvictionContext};
 use super::order::{Queue, has_finished};
+use super::precedence::Place;
 use super::status::{blocked_reason, overdue};
 use super::tracker::Tracker;
-use super::{DrainResult, PodStatus, pod};
+use super::{DrainResult, PodStatus, pod, successor};
+use crate::Pod;
 use crate::patience::Patience;
 
 /// State of a drain. Pods are given by namespace and name.
 pub(super) struct State<'a> {
     context: &'a EvictionContext<'a>,
     pods: &'a [Json],
-    pub budgets: Vec<Budget>,
+    pub budgets: Budgets,
     pub remaining: Tracker<'a>,
     pub queue: Queue<'a>,
     pub left: BTreeMap<String, PodStatus>,
     /// Pods whose eviction was granted.
     pub sent: HashSet<String>,
     pub forced: Vec<String>,
+    places: HashMap<String, Arc<Place<'a>>>,
+    /// Times since which evictions are refused, and no other pod has ended.
+    refused: HashMap<String, Instant>,
 }
 
 impl<'a> State<'a> {
@@ -34,8 +41,55 @@ impl<'a> State<'a> {
     ) -> Self {
         let left = pods.iter().map(|pod| (pod::name(pod), PodStatus::Terminating)).collect();
         let queue = Queue::new(pods, &context.options.order);
-        let (sent, forced) = Default::default();
-        Self { context, pods, budgets, remaining, queue, left, sent, forced }
+        let (sent, forced, places, refused, startups) = Default::default();
+        let budgets = Budgets { all: budgets, startups };
+        Self { context, pods, budgets, remaining, queue, left, sent, forced, places, refused }
+    }
+
+    /// Gives a pod whose eviction begins its place among those of the batch.
+    pub(super) fn enter(&mut self, pod: &Json) -> Arc<Place<'a>> {
+        let place = Arc::new(self.context.options.handover.turns.precedence.enter());
+        if self.left.contains_key(&pod::name(pod)) {
+            self.places.insert(pod::name(pod), place.clone());
+        }
+        place
+    }
+
+    /// Lets other evictions overtake those that make no progress. They may be what these wait for, as a storage system waits for
+    /// the users of its volumes.
+    pub(super) fn pass_stalled(&mut self) {
+        for pod in self.pods {
+            let name = pod::name(pod);
+            let budget = self.budgets.all.iter().find(|budget| budget.covers(pod));
+            let may_recover = budget
+                .is_some_and(|budget| budget.desired_healthy < budget.expected_pods)
+                && !Cover::new(&self.budgets.all, self.context.options, pod).is_protected;
+            let limit = match self.left.get(&name) {
+                Some(PodStatus::Blocked(_)) if self.budgets.startup(pod).is_some() => None,
+                Some(PodStatus::Blocked(_)) if may_recover => {
+                    Some(self.context.options.handover.timeout)
+                }
+                Some(PodStatus::Blocked(_) | PodStatus::Stuck(_) | PodStatus::Unconfirmed(_)) => {
+                    Some(successor::doubt(false))
+                }
+                _ => None,
+            };
+
+            let Some(limit) = limit else {
+                self.refused.remove(&name);
+                continue;
+            };
+            if self.refused.entry(name.clone()).or_insert_with(Instant::now).elapsed() >= limit
+                && let Some(place) = self.places.remove(&name)
+            {
+                place.leave();
+            }
+        }
+    }
+
+    /// Returns the pods whose eviction has not been granted.
+    pub(super) fn unsent(&self) -> Vec<&'a Json> {
+        self.pods.iter().filter(|pod| !self.sent.contains(&pod::name(pod))).collect()
     }
 
     /// Removes the pods that have ended; returns whether there were any.
@@ -47,13 +101,17 @@ impl<'a> State<'a> {
         };
         for name in self.pods.iter().filter(is_done).map(pod::name) {
             self.left.remove(&name);
+            if let Some(place) = self.places.remove(&name) {
+                place.leave();
+                self.refused.clear();
+            }
             self.context.refusals.record_removal(&name);
         }
         self.left.len() != before
     }
 
     /// Sets the reason for each pod that remains, with newer budgets if there are any.
-    pub(super) fn explain(&mut self, budgets: Option<Vec<Budget>>) {
+    pub(super) fn explain(&mut self, budgets: Option<Budgets>) {
         if let Some(budgets) = budgets {
             self.budgets = budgets;
         }
@@ -62,11 +120,16 @@ impl<'a> State<'a> {
             let name = pod::name(pod);
             let Some(status) = self.left.get_mut(&name) else { continue };
             let found = match notes.waiting.get(&name) {
-                Some(reason) => Some(PodStatus::Needed(reason.clone())),
+                Some(status) => Some(status.clone()),
                 None if self.sent.contains(&name) => self.remaining.get(pod).and_then(overdue),
-                None => blocked_reason(pod, &self.budgets, self.context.refusals.last(&name)),
+                None => blocked_reason(pod, &self.budgets.all, self.context.refusals.last(&name)),
             };
             *status = found.unwrap_or(PodStatus::Terminating);
+            if let PodStatus::Blocked(reason) = status
+                && let Some(startup) = self.budgets.startup(pod)
+            {
+                *reason += &format!(": {startup}");
+            }
         }
         self.queue.explain(&mut self.left);
     }
@@ -78,16 +141,25 @@ impl<'a> State<'a> {
             let is_ending = |now: &Json| now["metadata"].get("deletionTimestamp").is_some();
             match self.left.get(&pod::name(pod)) {
                 Some(PodStatus::Needed(_)) => patience.advance(),
+                // The pods before it may be on another node.
+                Some(PodStatus::Deferred) => patience.prolong(),
+                Some(PodStatus::OneOff) => {
+                    is_slow |= Pod::read(pod).is_ok_and(|pod| pod.will_finish())
+                }
                 Some(PodStatus::Terminating) if self.remaining.get(pod).is_some_and(is_ending) => {
                     patience.advance();
                 }
                 Some(PodStatus::Blocked(_) | PodStatus::Stuck(_)) => {
-                    is_slow |= Cover::new(&self.budgets, self.context.options, pod).is_protected;
-                    let budgets = self.budgets.iter().filter(|budget| budget.covers(pod));
+                    is_slow |=
+                        Cover::new(&self.budgets.all, self.context.options, pod).is_protected;
+                    let budgets = self.budgets.all.iter().filter(|budget| budget.covers(pod));
                     patience.observe(budgets.map(Budget::describe));
                 }
                 _ => {}
             }
+        }
+        if !self.budgets.startups.is_empty() {
+            patience.prolong();
         }
         patience.set_slow(is_slow);
     }

@@ -26,6 +26,10 @@ pub enum PodStatus {
     Queued,
     /// The drain begins when it has finished.
     Finishing,
+    /// It does so too for a pod without a controller that ends by itself.
+    OneOff,
+    /// It cannot be replaced, and is evicted after those that can.
+    Deferred,
 }
 
 impl fmt::Display for PodStatus {
@@ -34,6 +38,8 @@ impl fmt::Display for PodStatus {
             Self::Terminating => "is terminating",
             Self::Queued => "is evicted after the pods before it (drain_order)",
             Self::Finishing => "has to finish first (drain_wait_for)",
+            Self::OneOff => "has no controller that would recreate it, and has to finish first",
+            Self::Deferred => "is evicted after the pods that can be replaced",
             Self::Blocked(reason)
             | Self::Stuck(reason)
             | Self::Unconfirmed(reason)

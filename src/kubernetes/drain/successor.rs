@@ -4,7 +4,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
 
+use super::allowance::Allowance;
 use super::peers::{self, Peers, Wait};
+use crate::poll::Poll;
 use crate::recreation::refuses_for_quota;
 use crate::{Api, ApiError, CollectionPath, ObjectPath, Pod, Query};
 use kup_host::deadline;
@@ -18,17 +20,40 @@ const CREATION: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(super) struct Failure {
     pub reason: String,
-    /// Whether the eviction of the pod would not change that.
-    pub is_lasting: bool,
+    pub cause: Cause,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Cause {
+    /// The eviction of the pod may remove it.
+    Passing,
+    /// The uncordon does.
+    NoNode,
+    Lasting,
+    /// It lasts, unless the pod needs a Service that is down.
+    Crash,
 }
 
 impl Failure {
     pub(super) fn passing(reason: &str) -> Self {
-        Self { reason: reason.to_owned(), is_lasting: false }
+        Self { reason: reason.to_owned(), cause: Cause::Passing }
     }
 
-    pub(super) fn lasting(reason: &str) -> Self {
-        Self { reason: reason.to_owned(), is_lasting: true }
+    /// Returns the failure that other pods show.
+    pub(super) fn from_peers(peers: &Peers) -> Option<Self> {
+        let (reason, cause) = match peers {
+            Peers::Stuck(reason) => (reason, Cause::Passing),
+            Peers::Unschedulable(reason) => (reason, Cause::NoNode),
+            Peers::Failing(reason) => (reason, Cause::Lasting),
+            Peers::Crashing(reason) => (reason, Cause::Crash),
+            Peers::None | Peers::Starting | Peers::Coming | Peers::Ready(_) => return None,
+        };
+        Some(Self { reason: reason.clone(), cause })
+    }
+
+    /// Returns whether the eviction of the pod would not change it.
+    pub(super) fn is_lasting(&self) -> bool {
+        !matches!(self.cause, Cause::Passing | Cause::NoNode)
     }
 
     /// Turns a statement about the replacement into one about the pod.
@@ -68,8 +93,9 @@ pub(super) async fn wait(
     api: &Api,
     pod: &Json,
     set: &ObjectPath,
-    wait: Wait,
+    mut allowance: Allowance,
     has_claims: bool,
+    note: impl Fn(&Allowance),
 ) -> Result<Result<(), Failure>, ApiError> {
     let (began, mut coming) = (Instant::now(), Instant::now());
     let mut is_starting = false;
@@ -77,9 +103,11 @@ pub(super) async fn wait(
         let Some(set) = api.get_opt(set).await? else {
             return Ok(Err(Failure::passing("was not created")));
         };
-        let now = Wait { elapsed: began.elapsed(), ..wait };
+        allowance.update(api, &query_for(&set)).await?;
+        note(&allowance);
+        let now = Wait { elapsed: began.elapsed(), limit: allowance.limit() };
         let peers = peers::look(api, pod, &query_for(&set), now).await?.1;
-        let is_late = began.elapsed() >= wait.limit;
+        let is_late = allowance.has_expired();
         if let Peers::Ready(seconds) = peers
             && (seconds >= min_ready_of(&set) || is_late)
         {
@@ -90,23 +118,52 @@ pub(super) async fn wait(
         }
 
         match failure(&set, peers, began.elapsed()) {
-            Some(failure) if coming.elapsed() >= doubt(failure.is_lasting) => {
+            Some(failure) if coming.elapsed() >= doubt(failure.is_lasting()) => {
                 return Ok(Err(failure));
             }
-            Some(failure) if is_late && failure.is_lasting => return Ok(Err(failure)),
+            Some(failure) if is_late && failure.is_lasting() => return Ok(Err(failure)),
             Some(_) => {}
             None => coming = Instant::now(),
         }
         if is_late {
-            let seconds = wait.limit.as_secs();
+            let seconds = now.limit.as_secs();
             // One that runs may wait for a lock of the old pod, and one with a claim for its volume.
             return Ok(Err(match is_starting && !has_claims {
-                true => Failure::lasting(&format!("has not started after {seconds} seconds")),
+                true => Failure {
+                    reason: format!(
+                        "has not started after {seconds} seconds (drain_replacement_timeout)"
+                    ),
+                    cause: Cause::Lasting,
+                },
                 false => Failure::passing(&format!("is not ready after {seconds} seconds")),
             }));
         }
         tokio::time::sleep(deadline::pause(began, PAUSE)).await;
     }
+}
+
+/// Waits until a Service has a ready pod in the place of an evicted one, or none is coming.
+pub(super) async fn wait_for_move(
+    api: &Api,
+    pod: &Json,
+    query: &Query,
+    mut allowance: Allowance,
+) -> Result<(), ApiError> {
+    let poll = Poll::unlimited(PAUSE).with_backoff();
+    let mut coming = Instant::now();
+    while !allowance.has_expired() && coming.elapsed() < doubt(false) {
+        poll.pause().await;
+        allowance.update(api, query).await?;
+
+        // A StatefulSet creates the next pod when the evicted one has terminated.
+        let wait = Wait { limit: allowance.limit(), elapsed: poll.elapsed() };
+        match peers::look_at_all(api, pod, query, wait).await? {
+            Peers::Ready(_) | Peers::Unschedulable(_) => break,
+            Peers::Starting | Peers::Coming => coming = Instant::now(),
+            _ => {}
+        }
+    }
+    Ok(())
 }
 
 fn query_for(set: &Json) -> Query {
@@ -122,16 +179,14 @@ fn failure(set: &Json, peers: Peers, elapsed: Duration) -> Option<Failure> {
     let refusal = refusal.map(|refusal| refusal["message"].as_str().unwrap_or_default());
 
     match (peers, refusal) {
-        (Peers::Failing(reason), _) => Some(Failure::lasting(&reason)),
-        (Peers::Stuck(reason), _) => Some(Failure::passing(&reason)),
-        (Peers::Starting | Peers::Coming | Peers::Ready(_), _) => None,
         // This drain may have evicted the webhook.
         (Peers::None, Some(message)) if message.contains("failed calling webhook") => None,
         (Peers::None, Some(message)) => Some(Failure {
             reason: format!("cannot be created ({message})"),
-            is_lasting: !refuses_for_quota(message),
+            cause: if refuses_for_quota(message) { Cause::Passing } else { Cause::Lasting },
         }),
         (Peers::None, None) => (elapsed > CREATION || set["spec"]["replicas"] == 0)
             .then(|| Failure::passing("was not created")),
+        (peers, _) => Failure::from_peers(&peers),
     }
 }

@@ -22,6 +22,16 @@ struct Requests {
     allowed: u32,
 }
 
+/// Drains a node that is alone in its batch.
+async fn drain(
+    api: &Api,
+    node: &str,
+    options: &Options,
+    progress: &(dyn Fn(&BTreeMap<String, PodStatus>) + Sync),
+) -> Result<DrainResult, DrainError> {
+    super::drain(api, node, options, options.handover.turns.precedence.enter(), progress).await
+}
+
 /// Returns the node n1 with these pods, which share one budget. `eviction` answers by the name
 /// of the pod and the number of the request for it.
 fn cluster(

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::tracker::Tracker;
-use crate::{Api, ApiError, CollectionPath, Query};
+use crate::{Api, ApiError, CollectionPath, Query, volume};
 
 static ATTACHMENTS: CollectionPath =
     CollectionPath::fixed("/apis/storage.k8s.io/v1/volumeattachments");
@@ -21,12 +21,8 @@ pub(super) async fn wait(
 ) -> Result<BTreeMap<String, String>, ApiError> {
     let mut claims = BTreeMap::new();
     for (namespace, name) in pods.iter().flat_map(claims_of) {
-        let path = CollectionPath::new("v1", Some(&namespace), "persistentvolumeclaims")?;
-        let path = path.object(&name)?;
-        let claim = api.get_opt(&path).await?;
-        let volume = claim.as_ref().and_then(|claim| claim.pointer("/spec/volumeName")?.as_str());
-        if let Some(volume) = volume {
-            claims.insert(volume.to_owned(), format!("{namespace}/{name}"));
+        if let Some(volume) = volume::name_for_claim(api, &namespace, &name).await? {
+            claims.insert(volume, format!("{namespace}/{name}"));
         }
     }
     let mut attached = claims;

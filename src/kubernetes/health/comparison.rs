@@ -10,7 +10,7 @@ impl Health {
         let began = before.at.parse::<Timestamp>().ok();
         let is_broken = |one: &&Unhealthy| {
             let existed = one.created.zip(began).is_none_or(|(created, began)| created <= began);
-            existed && !one.is_final && !before.excuses(one)
+            one.has_lost_nodes || existed && !one.is_final && !before.excuses(one)
         };
         self.unhealthy.iter().filter(is_broken).cloned().collect()
     }
@@ -22,7 +22,8 @@ impl Health {
             && now.workloads.iter().all(|(workload, wanted)| {
                 self.lost.contains(workload) || self.unstable.get(workload) >= Some(wanted)
             });
-        if self.lost.contains(&name) || has_no_basis {
+        let is_intended = self.census.as_ref().is_some_and(|census| census.explains(now));
+        if self.lost.contains(&name) || has_no_basis || is_intended {
             return true;
         }
 

@@ -1,5 +1,6 @@
 //! Health of everything that applications consist of: workloads, Services, volumes, webhooks, APIs.
 
+mod census;
 mod comparison;
 mod pods;
 mod services;
@@ -13,11 +14,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use self::census::Census;
 use self::services::Services;
 pub(crate) use self::services::wants_no_pods;
 use super::catalog::Catalog;
 use super::ready::ExpectedState;
-use super::{Api, ApiError};
+use super::startup::{self, Startup};
+use super::{Api, ApiError, Query};
 use kup_host::module_utils::glob;
 
 /// Resources that are read, in the version that the cluster prefers.
@@ -59,6 +62,12 @@ pub struct Unhealthy {
     /// Workloads behind the Services that it lacks, as `NAMESPACE/NAME`, each with its number of replicas.
     #[serde(skip)]
     workloads: BTreeMap<String, i64>,
+    /// These Services, for a Service or an Ingress. A webhook or an API without its workload hinders others.
+    #[serde(skip)]
+    services: Vec<String>,
+    /// True for a DaemonSet that no longer selects some nodes.
+    #[serde(skip)]
+    has_lost_nodes: bool,
 }
 
 /// Numbers of the pods of a workload. A DaemonSet wants none on a dead node.
@@ -113,6 +122,10 @@ pub struct Health {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     #[schemars(skip)]
     pub lost: BTreeSet<String>,
+    /// Only a baseline has it, and not one of an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    census: Option<Census>,
 }
 
 impl Health {
@@ -125,11 +138,29 @@ impl Health {
     /// Reads the health with which later ones are compared.
     pub async fn read_baseline(api: &Api) -> Result<Self, ApiError> {
         let unstable = pods::unstable(api).await?;
-        Ok(Self { unstable, ..Self::read(api).await? })
+        let objects = Self::list(api).await?;
+        let census = Some(Census::read(api, &objects).await?);
+        Ok(Self { unstable, census, ..Self::from_objects(&objects, Timestamp::now()) })
+    }
+
+    /// Reads the health, including what has disappeared since an earlier time.
+    pub async fn read_since(api: &Api, before: &Self) -> Result<Self, ApiError> {
+        let mut health = Self::read(api).await?;
+        if let Some(census) = &before.census {
+            let losses = census.losses(api).await?;
+            health.unhealthy.retain(|one| losses.iter().all(|loss| loss.object != one.object));
+            health.unhealthy.extend(losses);
+        }
+        Ok(health)
     }
 
     /// Reads all objects and checks them.
     pub async fn read(api: &Api) -> Result<Self, ApiError> {
+        Ok(Self::from_objects(&Self::list(api).await?, Timestamp::now()))
+    }
+
+    /// Returns all objects, each with its name.
+    async fn list(api: &Api) -> Result<Vec<(String, Json)>, ApiError> {
         let mut catalog = Catalog::new(api);
         let mut resources = Vec::new();
         for (group, kind) in KINDS {
@@ -150,7 +181,7 @@ impl Health {
                 leave_out_nodes(set, dead.get(&short_name(set)).copied().unwrap_or(0));
             }
         }
-        Ok(Self::from_objects(&objects, Timestamp::now()))
+        Ok(objects)
     }
 
     fn from_objects(objects: &[(String, Json)], now: Timestamp) -> Self {
@@ -159,9 +190,10 @@ impl Health {
         for (name, object) in objects.iter().filter(|(_, object)| kind(object) != "EndpointSlice") {
             health.checked += 1;
             let Some(reason) = problem(object, &services) else { continue };
-            let is_workload = matches!(kind(object), "DaemonSet" | "Deployment" | "StatefulSet");
+            let is_entry = matches!(kind(object), "Service" | "Ingress");
             health.unhealthy.push(Unhealthy {
-                pods: is_workload.then(|| count_pods(object)),
+                services: if is_entry { services.lacked_by(object) } else { Vec::new() },
+                pods: is_workload(object).then(|| count_pods(object)),
                 rolled_out: rolled_out(object),
                 created: text(object, "/metadata/creationTimestamp").parse().ok(),
                 is_final: kind(object) == "Job",
@@ -179,6 +211,18 @@ impl Health {
         self.unhealthy.retain(|one| !patterns.iter().any(|it| glob::matches(it, &one.object)));
         self
     }
+}
+
+/// Returns a pod of these objects that is still starting.
+pub async fn startup(api: &Api, objects: &[Unhealthy]) -> Result<Option<Startup>, ApiError> {
+    let workloads: Vec<_> =
+        objects.iter().filter(|one| one.pods.is_some()).map(Unhealthy::short_name).collect();
+    startup::find_in_workloads(api, &workloads, &Query::default().with("resourceVersion", "0"))
+        .await
+}
+
+fn is_workload(object: &Json) -> bool {
+    matches!(kind(object), "DaemonSet" | "Deployment" | "StatefulSet")
 }
 
 /// Corrects the status of a DaemonSet for this number of dead nodes. Their pods never become ready, and stop its rollouts.

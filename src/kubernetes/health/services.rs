@@ -20,7 +20,9 @@ type Key<'a> = (&'a str, &'a str);
 
 /// The Services of a cluster.
 pub(super) struct Services<'a> {
-    known: BTreeSet<Key<'a>>,
+    known: BTreeMap<Key<'a>, &'a Json>,
+    /// By namespace.
+    workloads: BTreeMap<&'a str, Vec<&'a Json>>,
     /// Services without a ready pod, each with the workloads that it selects.
     down: BTreeMap<Key<'a>, Vec<&'a Json>>,
 }
@@ -50,7 +52,24 @@ impl<'a> Services<'a> {
                 let near = workloads.get(key(service).0).into_iter().flatten().copied();
                 (key(service), selected(service, near))
             });
-        Self { known: of_kind("Service").map(key).collect(), down: down.collect() }
+        let known = of_kind("Service").map(|service| (key(service), service)).collect();
+        Self { known, down: down.collect(), workloads }
+    }
+
+    /// Returns the Services that select a workload, as `NAMESPACE/NAME`.
+    pub(super) fn with_workloads(&self) -> BTreeSet<String> {
+        let selecting = self.known.iter().filter(|((namespace, _), service)| {
+            let near = self.workloads.get(namespace).into_iter().flatten().copied();
+            service.pointer("/spec/selector").is_some() && !selected(service, near).is_empty()
+        });
+        selecting.map(|(_, service)| short_name(service)).collect()
+    }
+
+    /// Returns the Services of an object that do not answer, as `NAMESPACE/NAME`.
+    pub(super) fn lacked_by(&self, object: &'a Json) -> Vec<String> {
+        let lacking =
+            used_by(object).into_iter().filter(|service| self.problem(*service).is_some());
+        lacking.map(|(namespace, name)| format!("{namespace}/{name}")).collect()
     }
 
     /// Returns whether a Service has no ready pod because its workloads want none.
@@ -61,7 +80,7 @@ impl<'a> Services<'a> {
     /// Returns the reason why a Service that something depends on does not answer.
     pub(super) fn problem(&self, service: Key<'a>) -> Option<String> {
         let (namespace, name) = service;
-        match (self.known.contains(&service), self.down.contains_key(&service)) {
+        match (self.known.contains_key(&service), self.down.contains_key(&service)) {
             (false, _) => Some(format!("its Service {namespace}/{name} does not exist")),
             (true, true) => Some(format!("its Service {namespace}/{name} has no ready pod")),
             (true, false) => None,

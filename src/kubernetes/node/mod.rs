@@ -202,6 +202,11 @@ impl Node {
             && hard.any(|taint| taint.key.starts_with("node-role.kubernetes.io/"))
     }
 
+    /// Returns its taints, except those that Kubernetes sets for the state of a node.
+    pub(crate) fn lasting_taints(&self) -> impl Iterator<Item = &Taint> {
+        self.spec.taints.iter().filter(|taint| !taint.key.starts_with("node.kubernetes.io/"))
+    }
+
     pub fn is_cordoned(&self) -> bool {
         self.spec.unschedulable
     }

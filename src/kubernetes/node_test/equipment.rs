@@ -5,9 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use serde::Deserialize;
 
-use super::{Check, Verdict};
+use super::{Check, Measurement, Verdict};
+use crate::api::unless_hidden;
 use crate::catalog::Catalog;
+use crate::daemon_sets::{Assignment, DaemonSets, Fate};
 use crate::path::field_is;
+use crate::startup::{self, Startup};
 use crate::{Api, ApiError, CollectionPath, Node, Pod, Query, pod};
 
 static CSI_NODES: CollectionPath = CollectionPath::fixed("/apis/storage.k8s.io/v1/csinodes");
@@ -15,6 +18,8 @@ static CSI_NODES: CollectionPath = CollectionPath::fixed("/apis/storage.k8s.io/v
 /// The present equipment of a node.
 pub struct Equipment {
     node: Node,
+    /// None if the account must not see them.
+    sets: Option<DaemonSets>,
     /// Its pods by DaemonSet, given as `NAMESPACE/NAME`.
     daemons: BTreeMap<String, Vec<Pod>>,
     csi_drivers: BTreeSet<String>,
@@ -36,7 +41,8 @@ struct SliceSpec {
 impl Equipment {
     pub async fn read(api: &Api, node: Node) -> Result<Self, ApiError> {
         let name = node.name();
-        let (pods, csi_drivers, device_drivers) = tokio::join!(
+        let (sets, pods, csi_drivers, device_drivers) = tokio::join!(
+            DaemonSets::read(api),
             pod::on_node(api, name),
             csi_drivers(api, name),
             device_drivers(api, name)
@@ -48,6 +54,7 @@ impl Equipment {
         }
         Ok(Self {
             daemons,
+            sets: unless_hidden(sets.map(Some))?,
             csi_drivers: unless_hidden(csi_drivers)?,
             device_drivers: unless_hidden(device_drivers)?,
             node,
@@ -81,13 +88,13 @@ impl Equipment {
     }
 
     /// Returns the verdict for a check, or None if it is not about equipment.
-    pub async fn judge(&self, api: &Api, check: &Check) -> Result<Option<Verdict>, ApiError> {
+    pub fn judge(&self, check: &Check, worked: &Measurement) -> Option<Verdict> {
         let registered = |drivers: &BTreeSet<String>, name: &String| {
             (!drivers.contains(name)).then(|| "the driver has not registered".to_owned())
         };
         let problem = match check {
             Check::Ready => self.node.unreadiness(),
-            Check::DaemonSet(name) => self.daemon_problem(api, name).await?,
+            Check::DaemonSet(name) => self.daemon_problem(name, worked),
             Check::Resource { name, amount } => {
                 let now = self.amount(name);
                 (now < *amount)
@@ -95,9 +102,9 @@ impl Equipment {
             }
             Check::CsiDriver(name) => registered(&self.csi_drivers, name),
             Check::DeviceDriver(name) => registered(&self.device_drivers, name),
-            _ => return Ok(None),
+            _ => return None,
         };
-        Ok(Some(problem.map_or(Verdict::Works, Verdict::Fails)))
+        Some(problem.map_or(Verdict::Works, Verdict::Fails))
     }
 
     /// Returns how much of a resource the node offers. `allocatable` follows `capacity` only with the kubelet's next report.
@@ -107,21 +114,32 @@ impl Equipment {
         amounts.map(|all| all.others.get(resource).copied().unwrap_or(0)).min().unwrap_or(0)
     }
 
-    async fn daemon_problem(&self, api: &Api, set: &str) -> Result<Option<String>, ApiError> {
-        if let Some(pods) = self.daemons.get(set) {
-            let unready = pods.first().filter(|_| !pods.iter().any(Pod::is_available));
-            return Ok(unready.map(|pod| format!("{} is not ready", pod.metadata.name)));
-        }
+    fn daemon_problem(&self, set: &str, worked: &Measurement) -> Option<String> {
+        let fate = self.sets.as_ref().map(|sets| sets.fate(set, &self.node, &worked.daemon_sets));
+        let set = match fate.unwrap_or(Fate::Served(set)) {
+            Fate::Served(set) => set,
+            Fate::Retired => return None,
+            Fate::Lost => {
+                return Some("the node has none: its labels or taints have changed".to_owned());
+            }
+        };
 
-        // A DaemonSet that somebody has deleted is not a fault of the node.
-        let (namespace, name) = set.split_once('/').unwrap_or_default();
-        let path = CollectionPath::new("apps/v1", Some(namespace), "daemonsets")?.object(name)?;
-        Ok(api.get_opt(&path).await?.map(|_| "the node has none".to_owned()))
+        let Some(pods) = self.daemons.get(set) else { return Some("the node has none".to_owned()) };
+        let unready = pods.first().filter(|_| !pods.iter().any(Pod::is_available));
+        unready.map(|pod| format!("{} is not ready", pod.metadata.name))
     }
-}
 
-fn unless_hidden<T: Default>(read: Result<T, ApiError>) -> Result<T, ApiError> {
-    read.or_else(|error| if error.is_hidden() { Ok(T::default()) } else { Err(error) })
+    /// Returns the DaemonSets that select the node, for a [`Measurement`].
+    pub fn daemon_sets(&self) -> Assignment {
+        self.sets.iter().flat_map(|sets| sets.assignment(&self.node)).collect()
+    }
+
+    /// Returns a pod of a DaemonSet that is still starting. Devices and drivers can depend on any of them.
+    pub async fn startup(&self, api: &Api) -> Result<Option<Startup>, ApiError> {
+        let unready = self.daemons.iter().filter(|(_, pods)| !pods.iter().any(Pod::is_available));
+        let sets: Vec<_> = unready.map(|(name, _)| name.clone()).collect();
+        startup::find_in_workloads(api, &sets, &pod::query_for_node(self.node.name())?).await
+    }
 }
 
 async fn csi_drivers(api: &Api, node: &str) -> Result<BTreeSet<String>, ApiError> {

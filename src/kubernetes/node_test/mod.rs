@@ -9,6 +9,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::daemon_sets::Assignment;
 use kup_host::format::Format;
 
 /// A part of the test.
@@ -130,4 +131,6 @@ pub struct Measurement {
     /// Services whose pods were reached, as `NAMESPACE/NAME`. A policy can forbid connections to others.
     pub peers: BTreeSet<String>,
     pub boot_id: String,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub daemon_sets: Assignment,
 }

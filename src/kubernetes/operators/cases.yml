@@ -45,6 +45,28 @@ Longhorn:
   hangs: ["single: it has one replica", last, "daemon: a pod of a DaemonSet", manual]
   wait_for: ["rebuilt: it is degraded; *42"]
 
+Longhorn on two nodes:
+  objects:
+    nodes.longhorn.io: [{spec: {allowScheduling: true}}, {spec: {allowScheduling: true}}, {spec: {allowScheduling: false}}]
+    settings.longhorn.io: [{metadata: {name: node-drain-policy}, value: block-for-eviction}]
+    volumes.longhorn.io:
+      - {metadata: {name: complete}, spec: {numberOfReplicas: 3}, status: {state: attached, robustness: degraded}}
+      - {metadata: {name: rebuilt}, spec: {numberOfReplicas: 3}, status: {state: attached, robustness: degraded}}
+    replicas.longhorn.io: &two
+      - {spec: {volumeName: complete, healthyAt: today}}
+      - {spec: {volumeName: complete, healthyAt: today}}
+      - {spec: {volumeName: complete, healthyAt: ""}}
+      - {spec: {volumeName: rebuilt, healthyAt: today}}
+      - {spec: {volumeName: rebuilt, healthyAt: today, failedAt: today}}
+  wait_for: ["rebuilt: it is degraded"]
+
+Longhorn on three nodes:
+  objects:
+    nodes.longhorn.io: [{spec: {allowScheduling: true}}, {spec: {allowScheduling: true}}, {spec: {allowScheduling: true}}]
+    volumes.longhorn.io: [{metadata: {name: complete}, spec: {numberOfReplicas: 3}, status: {state: attached, robustness: degraded}}]
+    replicas.longhorn.io: *two
+  wait_for: ["complete: it is degraded"]
+
 Longhorn moves last replicas:
   objects:
     volumes.longhorn.io: [{metadata: {name: single}, spec: {numberOfReplicas: 1}}]

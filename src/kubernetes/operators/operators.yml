@@ -69,8 +69,16 @@ Longhorn:
     - kind: volumes.longhorn.io
       with:
         engines: {kind: engines.longhorn.io, by: spec.volumeName}
+        replicas: {kind: replicas.longhorn.io, by: spec.volumeName}
+        nodes: {kind: nodes.longhorn.io}
       when: status.state | default('attached') == 'attached' and status.robustness is defined
-      until: status.robustness == 'healthy'
+      # With fewer nodes than replicas it is always degraded, and is complete with a replica on each node.
+      until: >-
+        status.robustness == 'healthy' or status.robustness == 'degraded' and
+        [2, nodes | map(attribute='spec.allowScheduling', default=true) | select | list | length or spec.numberOfReplicas] | max
+        <= replicas | map(attribute='spec.healthyAt', default='') | zip(replicas | map(attribute='spec.failedAt', default=''))
+           | selectattr('0') | rejectattr('1') | list | length
+        < spec.numberOfReplicas
       reason: it is {status.robustness}
       progress: engines | map(attribute='status.rebuildStatus', default={}) | to_json
       fix: wait until Longhorn has rebuilt it, or lower its numberOfReplicas to the number of nodes that can have one

@@ -91,6 +91,7 @@ struct Spec {
 struct Container {
     env: Vec<Variable>,
     env_from: Vec<Source>,
+    volume_mounts: Vec<Reference>,
 }
 
 #[derive(Default, Deserialize)]
@@ -103,6 +104,8 @@ struct Variable {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Source {
+    /// Name of a volume.
+    name: String,
     #[serde(alias = "configMapRef", alias = "configMapKeyRef")]
     config_map: Option<Reference>,
     #[serde(alias = "secretRef", alias = "secretKeyRef")]
@@ -131,13 +134,20 @@ impl Spec {
     /// Returns the objects that are not optional, each with the keys that it has to have.
     fn required(&self) -> BTreeMap<(Kind, String), BTreeSet<String>> {
         let containers = self.containers.iter().chain(&self.init_containers);
-        let of_variables = containers.flat_map(|container| {
+        let of_variables = containers.clone().flat_map(|container| {
             container.env.iter().map(|variable| &variable.value_from).chain(&container.env_from)
         });
-        let projected = self.volumes.iter().flat_map(|volume| &volume.projected.sources);
+
+        // The kubelet skips a volume that nothing mounts, but the scheduler needs each claim.
+        let mounts: Vec<_> = containers.flat_map(|container| &container.volume_mounts).collect();
+        let volumes = self.volumes.iter().filter(|volume| {
+            volume.persistent_volume_claim.is_some()
+                || mounts.iter().any(|mount| mount.name == volume.name)
+        });
+        let projected = volumes.clone().flat_map(|volume| &volume.projected.sources);
 
         let mut required: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        for source in self.volumes.iter().chain(projected).chain(of_variables) {
+        for source in volumes.chain(projected).chain(of_variables) {
             for (kind, reference) in [
                 (Kind::ConfigMap, &source.config_map),
                 (Kind::Secret, &source.secret),
@@ -160,14 +170,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn references_are_required_unless_they_are_optional() {
+    fn references_are_required_unless_they_are_optional_or_unused() {
         let spec = "
             volumes:
-              - secret: {secretName: tls, items: [{key: crt, path: a}]}
-              - configMap: {name: extra, optional: true}
+              - {name: a, secret: {secretName: tls, items: [{key: crt, path: a}]}}
+              - {name: unused, secret: {secretName: unused}}
+              - {name: b, configMap: {name: extra, optional: true}}
               - persistentVolumeClaim: {claimName: data}
-              - projected: {sources: [{configMap: {name: ca}}]}
-            initContainers: [{envFrom: [{secretRef: {name: login}}]}]
+              - {name: c, projected: {sources: [{configMap: {name: ca}}]}}
+            initContainers: [{envFrom: [{secretRef: {name: login}}], volumeMounts: [{name: a}, {name: b}, {name: c}]}]
             containers: [{env: [{value: a}, {valueFrom: {secretKeyRef: {name: tls, key: key}}}]}]";
 
         let required = serde_yaml::from_str::<Spec>(spec).expect("a spec").required();

@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::text::duration;
 use super::{Node, Phase, Span};
 use crate::kubernetes::availability::Observation;
+use crate::kubernetes::host_ports::HostPort;
 
 /// Number of hosts up to which a phase counts as work on these nodes.
 const NAMED_HOSTS: usize = 3;
@@ -23,9 +24,26 @@ pub(crate) struct Services {
     pub unknown: Vec<Span>,
     /// True if etcd was restored. The EndpointSlices of a snapshot list pods as ready that have ended, so outages can be missing.
     pub is_etcd_restored: bool,
+    /// Host ports that a drained node served at the start, and does not at the end.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub moved_ports: Vec<MovedPort>,
+    /// The host ports at the beginning and the end of each watch.
+    #[serde(skip)]
+    ports: Vec<BTreeSet<HostPort>>,
+    /// Whether a watch has ended, and the next one has not seen the Services yet.
+    #[serde(skip)]
+    is_between_watches: bool,
     /// Start of the current time without the API.
     #[serde(skip)]
     away_since: Option<f64>,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct MovedPort {
+    #[serde(flatten)]
+    pub from: HostPort,
+    /// Nodes that serve it instead.
+    pub to: Vec<String>,
 }
 
 /// A time in which a Service had no ready pod.
@@ -41,6 +59,9 @@ pub(crate) struct Outage {
     pub has_ended: bool,
     #[serde(skip)]
     is_open: bool,
+    /// Whether a watch has ended during it, and nothing has shown its end since.
+    #[serde(skip)]
+    was_cut_off: bool,
 }
 
 impl Services {
@@ -49,7 +70,14 @@ impl Services {
             Observation::Interrupted => self.away_since = self.away_since.or(Some(now)),
             Observation::Watching => {
                 self.unknown.extend(self.away_since.take().map(|from| Span { from, to: now }));
+                // The new watch reports the outages that still last.
+                if std::mem::take(&mut self.is_between_watches) {
+                    self.outages
+                        .iter_mut()
+                        .for_each(|outage| outage.has_ended |= outage.was_cut_off);
+                }
             }
+            Observation::HostPorts { ports } => self.ports.push(ports.clone()),
             Observation::Down { service } => self.outages.push(Outage {
                 service: service.clone(),
                 span: Span { from: now, to: now },
@@ -57,19 +85,22 @@ impl Services {
                 nodes: Vec::new(),
                 has_ended: false,
                 is_open: true,
+                was_cut_off: false,
             }),
             // A resumed run finds the outages of its earlier sessions again.
             Observation::AlreadyDown { service } => {
-                if self.outages.iter().all(|outage| outage.service != *service) {
-                    self.already_down.insert(service.clone());
+                match self.outages.iter_mut().rfind(|outage| outage.service == *service) {
+                    Some(outage) => outage.has_ended &= !outage.was_cut_off,
+                    None => self.already_down.extend([service.clone()]),
                 }
             }
             Observation::Up { service } => {
-                let mut outages = self.outages.iter_mut().rev();
-                if let Some(outage) = outages.find(|it| it.is_open && it.service == *service) {
+                if let Some(outage) = self.outages.iter_mut().rfind(|outage| {
+                    (outage.is_open || outage.was_cut_off) && outage.service == *service
+                }) {
                     // It may have ended at any time while the API was away.
                     outage.span.to = self.away_since.unwrap_or(now).max(outage.span.from);
-                    (outage.has_ended, outage.is_open) = (true, false);
+                    (outage.has_ended, outage.is_open, outage.was_cut_off) = (true, false, false);
                 }
             }
         }
@@ -80,12 +111,21 @@ impl Services {
         for outage in self.outages.iter_mut().filter(|outage| outage.is_open) {
             outage.span.to = self.away_since.unwrap_or(now).max(outage.span.from);
             outage.is_open = false;
+            outage.was_cut_off = true;
         }
-        self.observed(&Observation::Watching, now);
+        self.unknown.extend(self.away_since.take().map(|from| Span { from, to: now }));
+        self.is_between_watches = true;
     }
 
     pub(super) fn finish(&mut self, now: f64, nodes: &[Node], phases: &[Phase]) {
         self.end_watch(now);
+        if let [first, .., last] = &self.ports[..] {
+            let left = first
+                .difference(last)
+                .filter(|port| nodes.iter().any(|node| node.name == port.node));
+            self.moved_ports =
+                left.map(|port| MovedPort::new(port, last.difference(first))).collect();
+        }
         for outage in &mut self.outages {
             let has = |span: &Span| (span.from..=span.to).contains(&outage.span.from);
             let cordoned = nodes.iter().filter(|node| node.cordoned.iter().any(has));
@@ -133,6 +173,7 @@ impl Services {
             }
             _ => {}
         }
+        lines.extend(self.moved_ports.iter().map(MovedPort::describe));
         let unknown: f64 = self.unknown.iter().map(|span| span.seconds()).sum();
         if !self.unknown.is_empty() {
             lines.push(format!(
@@ -147,6 +188,25 @@ impl Services {
             lines.push("unknown while the run was interrupted".to_owned());
         }
         lines
+    }
+}
+
+impl MovedPort {
+    fn new<'a>(from: &HostPort, new: impl Iterator<Item = &'a HostPort>) -> Self {
+        let same = new.filter(|new| {
+            new.workload == from.workload && new.port == from.port && !new.node.is_empty()
+        });
+        Self { from: from.clone(), to: same.map(|new| new.node.clone()).collect() }
+    }
+
+    fn describe(&self) -> String {
+        let HostPort { node, port, workload } = &self.from;
+        let text = format!("{node} no longer serves port {port} of {workload}");
+        if self.to.is_empty() {
+            text
+        } else {
+            format!("{text}, which has moved to {}", self.to.join(", "))
+        }
     }
 }
 
@@ -169,4 +229,32 @@ fn describe(service: &str, outages: &[&Outage]) -> String {
         text += ", and still had none";
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn outage_of_an_interrupted_run_lasts_only_if_the_next_watch_finds_it() {
+        let service = || "shop/db".to_owned();
+        let has_ended = |later: &[Observation]| {
+            let mut services = Services::default();
+            services.observed(&Observation::Down { service: service() }, 1.0);
+            services.end_watch(2.0);
+            later.iter().for_each(|observation| services.observed(observation, 3.0));
+            services.finish(4.0, &[], &[]);
+            services.outages[0].has_ended
+        };
+        let later = [
+            Observation::Watching,
+            Observation::AlreadyDown { service: service() },
+            Observation::Up { service: service() },
+        ];
+
+        assert_eq!(
+            [0, 1, 2, 3].map(|count| has_ended(&later[..count])),
+            [false, true, false, true]
+        );
+    }
 }

@@ -13,6 +13,8 @@ pub(super) enum Kind {
     Safety,
     /// An object that was healthy.
     Health,
+    /// The pull or the startup probe of one of its pods.
+    Startup,
     /// An add-on that was not, and may never be.
     OldFault,
     /// A database, storage, or a condition of the user.
@@ -70,6 +72,9 @@ impl Limits {
         let is_old = |reason: &Reason| reason.kind == Kind::OldFault;
         let count = |kind: Kind| reasons.iter().filter(|reason| reason.kind == kind).count();
         let counts = format!("{:?}", [Kind::Safety, Kind::Health, Kind::Data].map(count));
+        if count(Kind::Startup) > 0 {
+            self.all.prolong();
+        }
         self.all.set_slow(count(Kind::Data) > 0);
         self.all.observe(reasons.iter().filter_map(|reason| reason.state.clone()).chain([counts]));
         self.old_faults.observe(reasons.iter().filter(|it| is_old(it)).map(|it| it.text.clone()));
@@ -82,7 +87,8 @@ impl Limits {
     pub(super) fn expired(&self, reasons: &[Reason]) -> Option<String> {
         let limit = |reason: &Reason| match &self.health {
             Some(own)
-                if reason.kind == Kind::Health && !(self.is_hard && self.all.has_expired()) =>
+                if matches!(reason.kind, Kind::Health | Kind::Startup)
+                    && !(self.is_hard && self.all.has_expired()) =>
             {
                 own
             }

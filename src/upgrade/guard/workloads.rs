@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 
 use super::reason::{Kind, Reason};
 use crate::actions::Error;
-use crate::kubernetes::health::{Health, Unhealthy};
+use crate::kubernetes::health::{self, Health, Unhealthy};
 use crate::kubernetes::{Api, ApiError};
 
 /// Reads a registered result of `k8s_health`. A task that was skipped has registered no health.
@@ -28,5 +28,13 @@ pub(super) async fn reasons(
         text: format!("{} was healthy before: {}", one.object, one.reason),
         state: Some(one.state()),
     };
-    Ok(Health::read(api).await?.without(ignored).broken_since(before).iter().map(reason).collect())
+
+    let broken = Health::read_since(api, before).await?.without(ignored).broken_since(before);
+    let startup = health::startup(api, &broken).await?;
+    let startup = startup.map(|startup| Reason {
+        kind: Kind::Startup,
+        text: startup.to_string(),
+        state: None,
+    });
+    Ok(broken.iter().map(reason).chain(startup).collect())
 }

@@ -9,11 +9,13 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::drains::settings::DrainSettings;
+use super::drains::{self, batches, pools};
 use super::host_work::HostsWork;
 use super::{
     Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, Ignore, LeftOut, Plan, Report, World,
 };
-use super::{PoolSetting, batches, conditions, evictions, kubeadm, pools, recreation, stateful};
+use super::{PoolSetting, conditions, kubeadm};
 use crate::actions::call::{on_hosts, parse_response};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
@@ -238,7 +240,7 @@ impl Action for Precheck {
         let reviewed = selections.review(context).await?;
         let (hosts, (cluster, edits)) = join(
             self.hosts(context, &names, self.package(target)),
-            self.cluster_for(context, &plan, target, Some((&names, &settings))),
+            self.cluster(context, target, Some((&names, &settings))),
         )
         .await;
         let mut world = World { target, plan, cluster, hosts, edits, now: Timestamp::now() };
@@ -269,7 +271,7 @@ impl Action for Precheck {
             context.progress("waiting for nodes and pods to recover");
             poll.pause().await;
             let unread = world.edits.is_none().then_some((names.as_slice(), &settings));
-            let (cluster, edits) = self.cluster_for(context, &world.plan, target, unread).await;
+            let (cluster, edits) = self.cluster(context, target, unread).await;
             (world.cluster, world.edits) = (cluster, world.edits.or(edits));
             self.arrange(&mut world);
             examine_workloads(context, &mut world).await;
@@ -391,16 +393,20 @@ impl Precheck {
             unselected: BTreeSet::new(),
             host_work: self.host_work.clone(),
             names: names.clone(),
-            force: self.force.0,
-            delete_emptydir_data: self.delete_emptydir_data.0,
             stepwise: self.stepwise.0,
             kubelets: self.kubelets.0 && self.step != Step::Soak,
             step: self.step,
             last: None,
-            policies: policies(self.budget_policy, Number(0), &self.budget_policies),
-            operators: self.operators.with_known(),
-            replaces: self.replace_first.0 && self.replacement_timeout != Some(Number(0)),
-            wait_for: self.wait_for.clone(),
+            drain: DrainSettings {
+                force: self.force.0,
+                delete_emptydir_data: self.delete_emptydir_data.0,
+                policies: policies(self.budget_policy, Number(0), &self.budget_policies),
+                operators: self.operators.with_known(),
+                replaces: self.replace_first.0 && self.replacement_timeout != Some(Number(0)),
+                wait_for: self.wait_for.clone(),
+                hands_over: self.replacement_timeout != Some(Number(0)),
+                health_ignore: self.health_ignore.0.clone(),
+            },
             drained: None,
             certificate_days: self.certificate_days.0,
             renews_key: self.renew_repository_key.0,
@@ -458,24 +464,6 @@ impl Precheck {
         on_hosts(asked.collect()).await.into_iter().collect()
     }
 
-    /// Reads the cluster like [`Self::cluster`], and asks its operators and webhooks about the planned drains.
-    async fn cluster_for(
-        &self,
-        context: &Context,
-        plan: &Plan,
-        target: Version,
-        edits: Option<(&[String], &edits::Settings)>,
-    ) -> (Result<Cluster, String>, Option<Result<edits::Plan, String>>) {
-        let (mut cluster, edits) = self.cluster(context, target, edits).await;
-        if let Ok(cluster) = &mut cluster
-            && let Ok(api) = cluster::api(context).await
-        {
-            stateful::collect(context, &api, &plan.operators, &self.health_ignore.0, cluster).await;
-            evictions::collect(&api, plan, cluster).await;
-        }
-        (cluster, edits)
-    }
-
     /// Reads the cluster, and the edits of these hosts.
     async fn cluster(
         &self,
@@ -501,13 +489,13 @@ impl Precheck {
     }
 }
 
-/// Finds the workloads whose pods would not come back after the planned drains, and whether kubeadm's own would start.
+/// Examines the planned drains, and whether kubeadm's own pod would start.
 async fn examine_workloads(context: &Context, world: &mut World) {
     let reached: Vec<_> = world.facts().map(|(host, _)| host.to_owned()).collect();
     if world.cluster.is_ok()
         && let Ok(api) = cluster::api(context).await
     {
-        recreation::collect(context, &api, world, &reached).await;
+        drains::collect(context, &api, world, &reached).await;
         kubeadm::collect(&api, world).await;
     }
 }

@@ -5,22 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::future::join_all;
 use serde_json::Value as Json;
 
+use super::drains::webhooks::{self, Webhook};
 use super::input::{Cluster, list, text};
 use super::releases::apis::{self, Removal};
 use super::removed_apis::{self, HELM_SELECTOR, Written};
-use super::webhooks::{self, Webhook};
 use crate::kubernetes::drain::budget;
 use crate::kubernetes::drain::replacement::{self, Deployment};
 use crate::kubernetes::service::Services;
 use crate::kubernetes::{
-    Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, emulation, node, pod,
+    Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, emulation, node, pod, volume,
 };
 use crate::upgrade::plan::cluster_configuration;
 use kup_host::node::precheck_host::feature_gate_option;
 use kup_host::version::Version;
 
 static NAMESPACES: CollectionPath = CollectionPath::fixed("/api/v1/namespaces");
-static VOLUMES: CollectionPath = CollectionPath::fixed("/api/v1/persistentvolumes");
 static DEPLOYMENTS: CollectionPath = CollectionPath::fixed("/apis/apps/v1/deployments");
 static JOBS: CollectionPath = CollectionPath::fixed("/apis/batch/v1/jobs");
 static SECRETS: CollectionPath = CollectionPath::fixed("/api/v1/secrets");
@@ -46,9 +45,6 @@ pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, Api
     let metrics = api.text(&ApiPath::fixed("/metrics"), &Query::default()).await;
     let mut cluster = workloads(api).await?;
     let (all, mut unread) = (Query::default(), Unread(std::mem::take(&mut cluster.unread)));
-    let namespaces = unread.or_none("Namespace", api.list(&NAMESPACES, &all).await);
-    cluster.namespaces = webhooks::labels(&namespaces);
-    cluster.webhooks = read_webhooks(api, &mut unread).await;
     match metrics {
         Ok(page) => cluster.requested = removed_apis::requested(&page),
         Err(error) => unread.note("metrics of the API server", &error.to_string()),
@@ -90,7 +86,7 @@ pub(super) async fn workloads(api: &Api) -> Result<Cluster, ApiError> {
         let path = CollectionPath::new("apps/v1", None, plural)?;
         cluster.controllers.add(kind, unread.or_none(kind, api.list_as(&path, &all).await));
     }
-    cluster.add_volumes(unread.or_none("PersistentVolume", api.list_brief(&VOLUMES, &all).await));
+    cluster.add_volumes(unread.or_none("PersistentVolume", volume::all(api).await));
     let deployments =
         unread.or_none("Deployment", api.list_as::<Deployment>(&DEPLOYMENTS, &all).await);
     let key =
@@ -100,6 +96,9 @@ pub(super) async fn workloads(api: &Api) -> Result<Cluster, ApiError> {
     cluster.services = Services::new(unread.or_none("Service", Services::list(api, None).await));
     cluster.hash_policies =
         unread.or_none("NetworkPolicy", replacement::hash_policies(api, None).await);
+    let namespaces = unread.or_none("Namespace", api.list(&NAMESPACES, &all).await);
+    cluster.namespaces = webhooks::labels(&namespaces);
+    cluster.webhooks = read_webhooks(api, &mut unread).await;
     cluster.unread = unread.0;
     Ok(cluster)
 }

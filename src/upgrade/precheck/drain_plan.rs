@@ -1,4 +1,4 @@
-//! Module `drain_plan`: the part of the precheck that a maintenance and a rollback need too.
+//! Module `drain_plan`: the part of the precheck that every procedure with drains needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,9 +7,14 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::drains::evicted::drained_pods;
+use super::drains::settings::DrainSettings;
+use super::drains::{self, batches, pools, stateful};
+use super::finding::{Id, Severity};
 use super::host_work::{self, HostsWork};
-use super::{FINDINGS_WIDTH, Finding, Ignore, Plan, Report, World, batches, collect};
-use super::{PoolSetting, conditions, jobs, node_managers, pools, recreation, stateful};
+use super::{
+    FINDINGS_WIDTH, Finding, Ignore, Plan, PoolSetting, Report, World, collect, conditions,
+};
 use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, Roles, cluster,
@@ -30,8 +35,7 @@ use kup_host::version::Version;
 const PAUSE: Duration = Duration::from_secs(5);
 
 /// Plans the drains of some nodes of the play. The result has the order of the `workers`, the sizes of their batches for the
-/// keyword `serial`, and `lines` about Services that will be down. Fails if an operator would never let a node go, if data lack
-/// copies, or if a workload would lose its last pod for good.
+/// keyword `serial`, and `lines` about Services that will be down. Fails for the same obstacles to drains as `precheck`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DrainPlan {
@@ -50,6 +54,11 @@ pub(crate) struct DrainPlan {
     /// The drains repair the cluster: workers that are not Ready come first, and nothing is refused. Default: false.
     #[serde(default)]
     repair: Flag,
+    /// Pods without a controller are evicted, as in kubectl_drain. Default: the variable `drain_force`.
+    force: Option<Flag>,
+    /// Pods with emptyDir volumes are evicted, as in kubectl_drain. Default: true.
+    #[serde(default = "Flag::yes")]
+    delete_emptydir_data: Flag,
     /// Drains start the replacement of a pod first, as in kubectl_drain. Default: true.
     #[serde(default = "Flag::yes")]
     replace_first: Flag,
@@ -79,7 +88,7 @@ pub(crate) struct DrainPlan {
     /// Patterns of objects whose health does not matter, as in `upgrade_guard`. Default: none.
     #[serde(default)]
     health_ignore: TextList,
-    /// Time in seconds for data to recover before they are reported. Default: 0.
+    /// Time in seconds for pods and data to recover before they are reported. Default: 0.
     #[serde(default)]
     settle: Number,
 }
@@ -104,14 +113,15 @@ impl Action for DrainPlan {
         };
         let reviewed = selections.review(context).await?;
         let poll = Poll::from_seconds(self.settle.0, PAUSE);
+        let now = Timestamp::now();
         let (world, report) = loop {
-            let (world, mut findings) = self.examine(context, &api, &of_play).await?;
+            let (world, mut findings) = self.examine(context, &api, &of_play, now).await?;
             findings.extend(reviewed.findings.clone());
             let report = Report::from_world(&world, findings, &ignore);
             if self.repair.0 || !report.may_heal() || poll.has_expired() {
                 break (world, report);
             }
-            context.progress("waiting for data to recover");
+            context.progress("waiting for pods and data to recover");
             poll.pause().await;
         };
         if report.errors > 0 && !self.repair.0 {
@@ -123,7 +133,9 @@ impl Action for DrainPlan {
         }
         let line = |finding: &Finding| {
             // Only a repair gets here with errors, and they do not stop it.
-            let line = finding.clone().error_if(false).line();
+            let line =
+                Finding { severity: finding.severity.max(Severity::Warning), ..finding.clone() }
+                    .line();
             if finding.fix.is_empty() { line } else { format!("{line}; {}", finding.fix) }
         };
         let lines = report.findings.iter().map(line).chain(report.forecast.lines());
@@ -131,7 +143,9 @@ impl Action for DrainPlan {
         let serial = world.plan.serial();
         let lost = Lost { lost: report.lost(&world) };
         let workers = world.plan.names.hosts(&world.plan.workers);
-        let drains = Drains { nodes: self.nodes.0, workers, serial, absent: world.absent(), lines };
+        let blocked = if report.errors > 0 { self.nodes.0.clone() } else { Vec::new() };
+        let drains =
+            Drains { blocked, nodes: self.nodes.0, workers, serial, absent: world.absent(), lines };
         Ok(output::outcome(&drains)?.with_output(&lost))
     }
 }
@@ -148,6 +162,9 @@ pub(crate) struct Drains {
     /// Workers that the run leaves out, and that were not Ready when it began.
     #[serde(default)]
     pub absent: Vec<String>,
+    /// The drained nodes, if a repair has found an obstacle that would stop another run.
+    #[serde(default)]
+    pub blocked: Vec<String>,
     /// The plan, as it is shown.
     pub lines: Vec<String>,
 }
@@ -159,17 +176,39 @@ struct Lost {
 }
 
 impl DrainPlan {
+    fn settings(&self, context: &Context) -> DrainSettings {
+        // Copies of earlier playbooks pass only the variable.
+        let force = self.force.map_or_else(
+            || {
+                context
+                    .templar
+                    .evaluate("drain_force | default(false) | bool", None, &context.scope)
+                    .is_ok_and(|value| value.is_true())
+            },
+            |flag| flag.0,
+        );
+        DrainSettings {
+            force,
+            delete_emptydir_data: self.delete_emptydir_data.0,
+            policies: policies(self.budget_policy, Number(0), &self.budget_policies),
+            operators: self.operators.with_known(),
+            replaces: self.replace_first.0 && self.replacement_timeout != Some(Number(0)),
+            wait_for: self.wait_for.clone(),
+            hands_over: self.replacement_timeout != Some(Number(0)),
+            health_ignore: self.health_ignore.0.clone(),
+        }
+    }
+
     async fn examine(
         &self,
         context: &Context,
         api: &Api,
         of_play: &[String],
+        now: Timestamp,
     ) -> Result<(World, Vec<Finding>), Error> {
         let names = context.node_names().await;
         let Roles { control_planes, mut workers } = names.roles(&usual_roles(context));
-        let operators = self.operators.with_known();
-        let mut cluster = collect::workloads(api).await?;
-        stateful::collect(context, api, &operators, &self.health_ignore.0, &mut cluster).await;
+        let cluster = collect::workloads(api).await?;
         if self.repair.0 {
             // Data that have a copy there cannot recover before.
             workers.sort_by_cached_key(|host| {
@@ -179,10 +218,7 @@ impl DrainPlan {
         let mut plan = Plan {
             control_planes,
             workers,
-            operators,
-            replaces: self.replace_first.0 && self.replacement_timeout != Some(Number(0)),
-            policies: policies(self.budget_policy, Number(0), &self.budget_policies),
-            wait_for: self.wait_for.clone(),
+            drain: self.settings(context),
             drained: Some(names.nodes(&self.nodes.0)),
             pools: pools::resolve(context, &names, &self.pools)?,
             names,
@@ -192,21 +228,25 @@ impl DrainPlan {
         let target = Version::parse(&cluster.version).ok_or_else(|| {
             Error::failed(format!("cannot read the cluster's version '{}'", cluster.version))
         })?;
-        let (hosts, now) = (BTreeMap::new(), Timestamp::now());
+        let hosts = BTreeMap::new();
         let mut world = World { target, plan, cluster: Ok(cluster), hosts, edits: None, now };
         batches::arrange(&mut world, &self.serial.0);
         // A repair does not wait for hosts that may be down.
-        recreation::collect(context, api, &mut world, if self.repair.0 { &[] } else { of_play })
-            .await;
+        drains::collect(context, api, &mut world, if self.repair.0 { &[] } else { of_play }).await;
 
         let mut findings = Vec::new();
-        if let Ok(cluster) = &world.cluster {
-            findings = stateful::check(&world, cluster);
-            if !self.repair.0 && !self.nodes.0.is_empty() {
-                findings.extend(stateful::manual_checks(&world, cluster));
-                findings.extend(node_managers::check(&world, cluster));
+        if let Ok(cluster) = &world.cluster
+            && !self.nodes.0.is_empty()
+        {
+            findings = drains::check(&world, cluster);
+            findings.extend(cluster.unread_finding());
+            if drained_pods(&world, cluster).is_empty() {
+                // The webhook may wait for the node that this run repairs.
+                findings.retain(|finding| finding.id != Id::WebhookBlocksPods);
             }
-            findings.extend(jobs::check(&world, cluster));
+            if !self.repair.0 {
+                findings.extend(stateful::manual_checks(&world, cluster));
+            }
         }
         findings.extend(host_work::findings(&self.host_work));
         Ok((world, findings))

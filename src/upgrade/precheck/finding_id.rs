@@ -118,7 +118,7 @@ pub(crate) enum Id {
     /// into kubelet.conf.
     KubeletThroughBalancer,
     /// PodDisruptionBudgets, with the drains simulated in the order of the batches; owner and replicas are named. Not
-    /// a single replica that is [replaced first](guard.md#the-last-pod-of-a-service).
+    /// a single replica that is [replaced first](drains.md#the-last-pod-of-a-service).
     /// Severity: error; warning if the drain policy resolves it.
     /// Fix: one replica more, or a budget that allows one disruption.
     BudgetBlocksDrain,
@@ -126,15 +126,15 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: narrow the selectors.
     BudgetsOverlap,
-    /// Pods without a controller.
-    /// Severity: error; warning with `drain_force`.
-    /// Fix: delete them, or create them by a controller.
+    /// Pods without a controller, except those of `drain_wait_for`.
+    /// Severity: error; warning with `drain_force`, and for [pods that end by themselves](drains.md#pods-without-a-controller).
+    /// Fix: delete them, create them by a controller, or let them finish with `drain_wait_for`.
     BarePod,
     /// Pods that are Terminating a minute after their grace period with finalizers, or five minutes without.
     /// Severity: error.
     /// Fix: repair the controller, or remove its finalizer.
     PodStuck,
-    /// Workloads whose evicted pods [would not come back](guard.md#pods-that-cannot-come-back): a dry run through admission,
+    /// Workloads whose evicted pods [would not come back](drains.md#pods-that-cannot-come-back): a dry run through admission,
     /// the objects that they refer to, and their images.
     /// Severity: error if a workload would certainly lose its last working pod, otherwise warning.
     /// Fix: repair it; ignoring the finding accepts the outage, also in the drain.
@@ -147,10 +147,18 @@ pub(crate) enum Id {
     /// Severity: info; error without `drain_delete_emptydir_data`.
     /// Fix: save the data.
     PodEmptyDir,
-    /// Pods bound to a node by a volume: local, hostPath, or with an affinity to one node.
+    /// Pods bound to a node by the affinity of a volume.
     /// Severity: warning.
     /// Fix: plan for their absence.
     PodLocalVolume,
+    /// Pods that a drain could move away from [their data in a directory of the node](drains.md#data-and-ports-of-a-node).
+    /// Severity: error for a claim and for a single replica; otherwise, and if it cannot be told, warning.
+    /// Fix: pin the volume or the workload with the command in the finding; ignoring the finding accepts the move.
+    PodLeavesData,
+    /// Pods with a host port that a drain moves to another node.
+    /// Severity: warning.
+    /// Fix: pin the workload if clients use the node's address.
+    HostPortMoves,
     /// Pods that no other node accepts while theirs is drained (taints, selectors, cordons).
     /// Severity: warning.
     /// Fix: add or uncordon a node.
@@ -162,7 +170,7 @@ pub(crate) enum Id {
     PodNoRoom,
     /// Admission webhooks for pods with `failurePolicy: Fail` that no pod serves, or whose pods a drain evicts all at
     /// once.
-    /// Severity: error; warning if pods can be created again as soon as the webhook has moved.
+    /// Severity: error; warning if the webhook can return by itself.
     /// Fix: more replicas on different nodes, a `namespaceSelector` without its own namespace, or `failurePolicy:
     /// Ignore` during the upgrade.
     WebhookBlocksPods,

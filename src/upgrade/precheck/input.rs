@@ -7,20 +7,19 @@ use jiff::Timestamp;
 use serde_json::Value as Json;
 
 use super::addons::Addons;
-use super::finding::Finding;
+use super::drains::jobs::Job;
+use super::drains::owner::Controllers;
+use super::drains::pools::Pool;
+use super::drains::settings::DrainSettings;
+use super::drains::webhooks::Webhook;
+use super::finding::{Finding, Id, few};
 use super::host_work::{self, HostsWork};
-use super::jobs::Job;
-use super::owner::Controllers;
-use super::pools::Pool;
 use super::removed_apis::{Release, Requested, Written};
-use super::webhooks::Webhook;
 use crate::actions::{NodeNames, Roles};
 use crate::kubernetes::drain::budget::Budget;
-use crate::kubernetes::drain::order::PodGroup;
-use crate::kubernetes::drain::policy::Policies;
 use crate::kubernetes::drain::replacement::{Deployment, Obstacle};
-use crate::kubernetes::operators::Operators;
 use crate::kubernetes::service::Services;
+use crate::kubernetes::volume::Volume;
 use crate::kubernetes::{Node, Pod};
 use crate::upgrade::plan::{self, Access, ApiView, Observed, Request};
 use kup_host::node::emulation::Step;
@@ -63,10 +62,7 @@ pub(crate) struct Plan {
     pub step: Step,
     /// Last version of an upgrade over several minor versions.
     pub last: Option<Version>,
-    /// Evict pods without a controller.
-    pub force: bool,
-    /// Evict pods with data in emptyDir volumes.
-    pub delete_emptydir_data: bool,
+    pub drain: DrainSettings,
     /// The upgrade takes one minor version at a time by itself.
     pub stepwise: bool,
     /// Version of containerd that the upgrade installs.
@@ -75,14 +71,6 @@ pub(crate) struct Plan {
     pub containerd_text: String,
     /// Additions to the known add-ons.
     pub addons: Addons,
-    /// Policies for budgets that block a drain.
-    pub policies: Policies,
-    /// Operators of databases and storage.
-    pub operators: Operators,
-    /// Drains start the replacements of pods first.
-    pub replaces: bool,
-    /// Pods that the drains wait for instead of evicting them.
-    pub wait_for: Vec<PodGroup>,
     /// Nodes that are drained, if not those whose kubelet lacks the target version.
     pub drained: Option<BTreeSet<String>>,
     /// Minimum remaining validity of certificates in days.
@@ -170,8 +158,8 @@ pub(crate) struct Cluster {
     /// Namespaces in which a NetworkPolicy selects by the hash of pod templates.
     pub hash_policies: Vec<String>,
     /// Bound volumes by the namespace and the name of their claim.
-    pub volumes: BTreeMap<(String, String), Json>,
-    /// Findings about the objects of operators, webhooks that refuse evictions, and pods that cannot come back.
+    pub volumes: BTreeMap<(String, String), Volume>,
+    /// Findings about the objects of operators, webhooks that refuse evictions, data on nodes, and pods that cannot come back.
     pub found: Vec<Finding>,
     /// Labels of the namespaces, by name.
     pub namespaces: BTreeMap<String, Json>,
@@ -192,10 +180,18 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
+    /// Reports the resources about which the checks know nothing.
+    pub(super) fn unread_finding(&self) -> Option<Finding> {
+        let evidence = format!("some resources could not be read: {}", few(&self.unread));
+        let finding = Finding::warning(Id::ApiNotRead, "cluster", evidence)
+            .fix("use a kubeconfig that has the cluster-admin role");
+        (!self.unread.is_empty()).then_some(finding)
+    }
+
     /// Returns the volumes of a pod's claims.
-    pub(super) fn volumes_of<'a>(&'a self, pod: &'a Pod) -> impl Iterator<Item = &'a Json> {
-        let key = |claim: &String| (pod.metadata.namespace.clone(), claim.clone());
-        pod.claims().iter().filter_map(move |claim| self.volumes.get(&key(claim)))
+    pub(super) fn volumes_of<'a>(&'a self, pod: &'a Pod) -> impl Iterator<Item = &'a Volume> {
+        let key = |claim: &str| (pod.metadata.namespace.clone(), claim.to_owned());
+        pod.claims().filter_map(move |claim| self.volumes.get(&key(claim)))
     }
 
     /// Returns the obstacle that a dry run has shown for the workload of a pod.
@@ -204,11 +200,8 @@ impl Cluster {
     }
 
     /// Adds the volumes that are bound to a claim.
-    pub(super) fn add_volumes(&mut self, volumes: Vec<Json>) {
-        self.volumes.extend(volumes.into_iter().map(|volume| {
-            let claim = |key: &str| text(&volume["spec"]["claimRef"], key).to_owned();
-            ((claim("/namespace"), claim("/name")), volume)
-        }));
+    pub(super) fn add_volumes(&mut self, volumes: Vec<Volume>) {
+        self.volumes.extend(volumes.into_iter().map(|volume| (volume.claim(), volume)));
     }
 
     /// Returns whether the cluster runs kube-proxy. Others, such as Cilium's, can replace it.

@@ -3,56 +3,43 @@
 
 pub(super) mod action;
 mod addons;
-mod batches;
 pub(crate) mod boot;
-mod budgets;
 mod certificates;
 mod collect;
 mod conditions;
 pub(super) mod convert;
 mod disk;
 pub(super) mod drain_plan;
+mod drains;
 mod edits;
 mod emulation;
 mod etcd;
-mod evictions;
 mod finding;
 mod finding_id;
 pub(crate) mod host_work;
 mod ignore;
 mod images;
 mod input;
-mod jobs;
 mod kubeadm;
 mod load_balancer;
-mod node_managers;
 mod nodes;
-mod outages;
-mod owner;
 mod packages;
-mod pods;
-mod pools;
-mod recreation;
 mod releases;
 mod removed_apis;
 mod removed_settings;
 mod report;
-mod room;
 mod runtime;
-mod scheduling;
 mod split;
-mod standby;
-mod stateful;
-mod steps;
 mod system;
 #[cfg(test)]
 mod testing;
 mod trial;
 mod versions;
-mod webhooks;
 
 pub(crate) use addons::{Addons, unmatched as unmatched_addons};
 pub(crate) use collect::collect;
+pub(crate) use drains::pools::PoolSetting;
+pub(crate) use drains::room::sort as sort_by_room;
 pub(crate) use edits::check as edit_findings;
 pub(crate) use etcd::slow_writes;
 pub(crate) use finding::{Finding, Found, Id, few};
@@ -60,13 +47,11 @@ pub(crate) use ignore::{Ignore, Tolerated};
 pub(crate) use images::missing as missing_images;
 pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
 pub(crate) use kubeadm::ignoring_check;
-pub(crate) use pools::PoolSetting;
 pub(crate) use removed_apis::{
     Outdated, Unread, check_manifest, find_manifests, find_references, list_files,
     removed_version_in,
 };
 pub(crate) use report::{FINDINGS_WIDTH, Report};
-pub(crate) use room::sort as sort_by_room;
 pub(crate) use split::Split;
 pub(crate) use trial::{Examination, examine, read_all, refused};
 
@@ -93,13 +78,7 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
                 nodes::check,
                 kubeadm::check,
                 runtime::check,
-                budgets::check,
-                stateful::check,
-                pods::check,
-                jobs::check,
-                node_managers::check,
-                room::check,
-                webhooks::check,
+                drains::check,
                 removed_apis::check,
                 removed_settings::check,
                 addons::check,

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::drains::outages::{self, Forecast};
+use super::drains::steps::{self, Step};
 use super::finding::{Finding, Id, Severity, few};
 use super::ignore::Ignore;
 use super::input::World;
-use super::outages::{self, Forecast};
-use super::steps::{self, Step};
 use super::{host_work, packages};
 use crate::kubernetes::drain::replacement::Obstacle;
 use crate::terminal::lines_and_commands;
@@ -208,7 +208,7 @@ impl Report {
         [self.forecast.lines(), self.remarks()].concat()
     }
 
-    /// Returns the sentences about hosts, conditions, add-ons, later parts, and a rollback that will not be possible.
+    /// Returns the sentences about hosts, conditions, ports, add-ons, later parts, and a rollback that will not be possible.
     pub(crate) fn remarks(&self) -> Vec<String> {
         let addons = self
             .findings
@@ -218,7 +218,15 @@ impl Report {
         let left =
             (!self.left.is_empty()).then(|| format!("Left for a later part: {}.", few(&self.left)));
         let given = self.updates.iter().chain(&self.conditions).cloned();
-        given.chain(addons).chain(left).chain(self.no_rollback()).collect()
+        given.chain(self.host_ports()).chain(addons).chain(left).chain(self.no_rollback()).collect()
+    }
+
+    /// Returns the sentences about host ports that move.
+    pub(crate) fn host_ports(&self) -> Vec<String> {
+        let moving = self.findings.iter().filter(|finding| finding.id == Id::HostPortMoves);
+        moving
+            .map(|Finding { object, evidence, fix, .. }| format!("{object}: {evidence}; {fix}"))
+            .collect()
     }
 
     /// Returns the sentence about a rollback that will not be possible.

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde_json::{Value as Json, json};
 
+use super::drains::settings::DrainSettings;
 use super::finding::{Finding, Id};
 use super::input::{Cluster, Host, Plan, World};
 use crate::kubernetes::node::Address;
+use crate::kubernetes::volume::Volume;
 use crate::kubernetes::{Node, Pod};
 use kup_host::node::precheck_host::Facts;
 use kup_host::version::Version;
@@ -23,7 +25,11 @@ pub(crate) fn world(target: &str, control_planes: &[&str], workers: &[&str]) -> 
             workers,
             batches,
             kubelets: true,
-            delete_emptydir_data: true,
+            drain: DrainSettings {
+                delete_emptydir_data: true,
+                hands_over: true,
+                ..DrainSettings::default()
+            },
             certificate_days: 30,
             ..Plan::default()
         },
@@ -94,11 +100,11 @@ pub(crate) fn typed(pod: &Json) -> Pod {
 }
 
 /// Returns a volume of a CSI driver for a claim, which only one node can use.
-pub(crate) fn bound_volume(claim: &str, node: &str) -> Json {
+pub(crate) fn bound_volume(claim: &str, node: &str) -> Volume {
     let term = json!({"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]});
-    json!({
+    part(json!({
         "metadata": {"name": format!("pv-{claim}")},
         "spec": {"csi": {}, "claimRef": {"namespace": "default", "name": claim},
             "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}},
-    })
+    }))
 }

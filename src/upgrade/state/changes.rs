@@ -137,7 +137,7 @@ fn checked(output: precheck::action::Output) -> Vec<Change> {
 
     let mut changes = vec![
         Change::Checked { findings: lines, missing_images },
-        Change::Drains(Drains { nodes, workers, serial, absent, lines: plan }),
+        Change::Drains(Drains { nodes, workers, serial, absent, blocked: Vec::new(), lines: plan }),
     ];
     changes.extend(upgrade.map(Change::Plan));
     changes

@@ -12,6 +12,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts};
+use crate::kubernetes::patience::Patience;
 use crate::kubernetes::{Api, ApiError, Node, ObjectPath, node};
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
@@ -139,7 +140,9 @@ impl ClusterTest {
         let tests = testers.iter().filter_map(|tester| {
             let (worked, progress) = (self.sample.get(&tester.name)?, &progress);
             Some(async move {
-                let verdicts = Box::pin(tester.test(worked, limit, true, progress)).await?;
+                let verdicts =
+                    Box::pin(tester.test(worked, Patience::new(limit, false), true, progress))
+                        .await?;
                 if verdicts.failed().next().is_none() {
                     return Ok(None);
                 }

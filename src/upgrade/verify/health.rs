@@ -11,7 +11,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
 };
 use crate::events::UNHEALTHY;
-use crate::kubernetes::health::{Health, Unhealthy};
+use crate::kubernetes::health::{self, Health, Unhealthy};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::poll::Poll;
 use crate::upgrade::guard::workloads::baseline;
@@ -66,8 +66,9 @@ impl Action for K8sHealth {
         let mut rollouts = Rollouts::default();
         let poll = Poll::unlimited(PAUSE).with_backoff();
         loop {
-            let health = match self.before {
-                Some(_) => Health::read(&api).await?,
+            let health = match &before {
+                Some(before) => Health::read_since(&api, before).await?,
+                None if self.before.is_some() => Health::read(&api).await?,
                 None => Health::read_baseline(&api).await?,
             };
             let health = health.without(&self.ignore.0);
@@ -81,12 +82,17 @@ impl Action for K8sHealth {
             if self.accept_rollouts.0 {
                 broken.retain(|one| !rollouts.is_advancing(one));
             }
+            let startup = health::startup(&api, &broken).await?;
+            if startup.is_some() {
+                patience.prolong();
+            }
             if broken.is_empty() || patience.has_expired() {
                 let outcome = outcome(&health, &broken, before.as_ref())?;
                 let lines: Vec<_> = health.unhealthy.iter().map(Unhealthy::line).collect();
                 return Ok(if self.report.0 { outcome.with(UNHEALTHY, lines) } else { outcome });
             }
-            context.progress(format!("waiting for {}", named(&broken)));
+            let cause = startup.map(|startup| format!("; {startup}")).unwrap_or_default();
+            context.progress(format!("waiting for {}{cause}", named(&broken)));
             poll.pause_before(patience.deadline()).await;
         }
     }

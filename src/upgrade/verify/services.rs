@@ -1,6 +1,7 @@
 //! Module `watch_services`: records in the journal when a Service has no ready pod.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -14,6 +15,7 @@ use crate::actions::{
 };
 use crate::journal::{self, Record};
 use crate::kubernetes::availability::{self, Observation};
+use crate::kubernetes::host_ports;
 
 /// Name of the watch among the things that end with the run.
 const WATCH: &str = "the watch of the Services";
@@ -21,7 +23,7 @@ const WATCH: &str = "the watch of the Services";
 const START: Duration = Duration::from_secs(10);
 
 /// Watches the cluster's EndpointSlices until the run ends. The summary and the report then name each Service that was without
-/// a ready pod. It also starts while the API is unavailable, and does nothing in check mode.
+/// a ready pod, and each host port that has moved. It also starts while the API is unavailable, and does nothing in check mode.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WatchServices {}
@@ -43,7 +45,6 @@ impl Action for WatchServices {
         let api = cluster::persistent_api(context).await;
         let observed = Arc::new(Notify::new());
         let first = observed.clone();
-        let initial = journal.clone();
         let record = move |observation| {
             journal.put(&Record::Services { at: journal::now(), observation });
             observed.notify_one();
@@ -53,10 +54,21 @@ impl Action for WatchServices {
             record(Observation::Interrupted);
             return Ok(Outcome::default());
         };
-        let watch = tokio::spawn(availability::follow(api.clone(), record));
+        let watch = tokio::spawn(availability::follow(api.clone(), record.clone()));
+        let has_ports = Arc::new(AtomicBool::new(false));
+        let at_end = (api.clone(), record.clone(), has_ports.clone());
         undo.register_temporary(WATCH, move || {
+            let (api, record, has_ports) = at_end;
             watch.abort();
-            async { Ok(()) }.boxed()
+            async move {
+                if has_ports.load(Ordering::Relaxed)
+                    && let Ok(Ok(ports)) = timeout(START, host_ports::all(&api)).await
+                {
+                    record(Observation::HostPorts { ports });
+                }
+                Ok(())
+            }
+            .boxed()
         });
 
         // Without the API, the watch records that the state is unknown.
@@ -65,9 +77,16 @@ impl Action for WatchServices {
             availability::down(&api).await
         };
         let (_, down) = tokio::join!(timeout(START, first.notified()), timeout(START, down));
-        for service in down.into_iter().flatten().flatten() {
-            let observation = Observation::AlreadyDown { service };
-            initial.put(&Record::Services { at: journal::now(), observation });
+        let Ok(Ok(down)) = down else { return Ok(Outcome::default()) };
+        for service in down {
+            record(Observation::AlreadyDown { service });
+        }
+
+        if let Ok(Ok(ports)) = timeout(START, host_ports::all(&api)).await
+            && !ports.is_empty()
+        {
+            has_ports.store(true, Ordering::Relaxed);
+            record(Observation::HostPorts { ports });
         }
         Ok(Outcome::default())
     }

@@ -1,11 +1,17 @@
 //! Requests to the API server. They do not use kup-play's client, which is under test.
 
+use futures::StreamExt;
+use futures::stream::BoxStream;
 use http::{Method, Request, header};
 use http_body_util::BodyExt;
+use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
 use kube::client::Body;
 use kube::config::{KubeConfigOptions, Kubeconfig};
+use kube::runtime::{WatchStreamExt, watcher};
 use serde_json::Value as Json;
 use tokio::runtime::Handle;
+
+use super::Kind;
 
 pub(super) const APPLY: &str = "application/apply-patch+yaml";
 pub(super) const JSON: &str = "application/json";
@@ -40,6 +46,18 @@ impl Client {
             kube::Client::try_from(config).expect("cannot create a client")
         });
         Self { kube, runtime: runtime.clone() }
+    }
+
+    /// Follows the objects of a kind that match a field selector.
+    pub(super) fn watch(
+        &self,
+        kind: Kind,
+        fields: &str,
+    ) -> BoxStream<'static, watcher::Result<watcher::Event<DynamicObject>>> {
+        let (group, version) = kind.0.split_once('/').unwrap_or(("", kind.0));
+        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind.1));
+        let api = Api::all_with(self.kube.clone(), &resource);
+        watcher(api, watcher::Config::default().fields(fields)).default_backoff().boxed()
     }
 
     pub(super) fn try_get(&self, path: &str) -> Result<Json, Error> {

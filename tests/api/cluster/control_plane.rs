@@ -112,7 +112,7 @@ impl ControlPlane {
         self.processes.push(Process::start("kube-scheduler", path, options));
     }
 
-    /// Returns the directory that has `tls.crt` and `tls.key` for 127.0.0.1.
+    /// Returns the directory that has `tls.crt` and `tls.key` for 127.0.0.1 and the Services in `default`.
     pub(super) fn directory(&self) -> &Path {
         self.directory.path()
     }
@@ -123,7 +123,7 @@ fn create_certificate(directory: &Path) {
     // The system's configuration would make it a CA, which rustls refuses for a server.
     write(directory, "openssl.cnf", "[req]\ndistinguished_name = name\n[name]\n");
     let options = "req -config openssl.cnf -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes
-        -subj /CN=kubernetes -addext subjectAltName=IP:127.0.0.1 -keyout tls.key -out tls.crt";
+        -subj /CN=kubernetes -addext subjectAltName=IP:127.0.0.1,DNS:*.default.svc -keyout tls.key -out tls.crt";
     let output =
         Command::new("openssl").args(options.split_whitespace()).current_dir(directory).output();
     let output = output.expect("cannot run openssl");

@@ -1,5 +1,7 @@
 //! States in which a test holds the pods of an app, including those that are created later.
 
+use std::time::Duration;
+
 use super::{Cluster, Pod};
 
 /// A state that a kubelet does not leave by itself.
@@ -17,6 +19,18 @@ pub(crate) enum Hold {
     GracePeriod,
     /// The pod's containers have exited successfully.
     Finished,
+    /// They have exited with an error.
+    Failed,
+    /// The kubelet pulls the image of a new pod.
+    Pulling,
+    /// It does so for this time, once on each node.
+    PullingFor(Duration),
+    /// The pod runs, and has not passed its startup probe.
+    Starting,
+    /// A new pod crash-loops until this app has a ready pod.
+    NeedsToStart(&'static str),
+    /// The pod is ready only while this app has a ready pod.
+    NeedsToWork(&'static str),
 }
 
 #[derive(Clone, Debug)]
@@ -33,11 +47,14 @@ pub(super) struct Holds(Vec<Rule>);
 
 impl Holds {
     pub(super) fn has(&self, pod: &Pod, hold: Hold) -> bool {
-        self.0.iter().any(|rule| {
-            rule.hold == hold
-                && rule.app == pod.app
-                && rule.node.as_ref().is_none_or(|node| *node == pod.node)
-        })
+        self.for_pod(pod).any(|own| own == hold)
+    }
+
+    pub(super) fn for_pod(&self, pod: &Pod) -> impl Iterator<Item = Hold> {
+        let rules = self.0.iter().filter(|rule| {
+            rule.app == pod.app && rule.node.as_ref().is_none_or(|node| *node == pod.node)
+        });
+        rules.map(|rule| rule.hold)
     }
 }
 

@@ -6,18 +6,18 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use http::Method;
-use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
-use kube::runtime::WatchStreamExt;
-use kube::runtime::watcher::{self, Event};
+use kube::api::DynamicObject;
+use kube::runtime::watcher::Event;
 use serde_json::{Value as Json, json};
 use tokio::sync::watch;
 
 use super::client::{Client, JSON, MERGE};
+use super::containers::{Containers, State};
 use super::holds::{Hold, Holds};
 use super::nodes::now;
 use super::{Kind, Pod};
 
-/// Interval between renewals of the Leases, and between retries of failed requests.
+/// Interval between renewals of the Leases.
 const PERIOD: Duration = Duration::from_secs(1);
 const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 244, 0, 1);
 /// Conditions are merged by their type, so that those of the scheduler remain.
@@ -26,7 +26,12 @@ const STRATEGIC: &str = "application/strategic-merge-patch+json";
 /// Starts the kubelets of all nodes. They stop with the client's runtime.
 pub(super) fn start(client: &Client, nodes: Vec<String>, holds: watch::Receiver<Holds>) {
     client.runtime.spawn(renew_leases(client.clone(), nodes));
-    let kubelets = Kubelets { client: client.clone(), pods: HashMap::new(), started: 0 };
+    let kubelets = Kubelets {
+        client: client.clone(),
+        pods: HashMap::new(),
+        containers: Containers::default(),
+        started: 0,
+    };
     client.runtime.spawn(kubelets.run(holds));
 }
 
@@ -48,25 +53,23 @@ struct Kubelets {
     client: Client,
     /// Scheduled pods, by their UID.
     pods: HashMap<String, Pod>,
+    containers: Containers,
     /// Number of addresses that pods have got.
     started: u32,
 }
 
 impl Kubelets {
     async fn run(mut self, mut holds: watch::Receiver<Holds>) {
-        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", "Pod"));
-        let api = Api::<DynamicObject>::all_with(self.client.kube.clone(), &resource);
-        let config = watcher::Config::default().fields("spec.nodeName!=");
-        let mut events = watcher::watcher(api, config).default_backoff().boxed();
+        let mut events = self.client.watch(Kind::POD, "spec.nodeName!=");
 
         loop {
             tokio::select! {
                 Some(Ok(event)) = events.next() => self.record(event),
                 Ok(()) = holds.changed() => {}
-                () = tokio::time::sleep(PERIOD) => {}
+                () = tokio::time::sleep(PERIOD / 4) => {}
             }
             for pod in std::mem::take(&mut self.pods).into_values() {
-                let change = Change::needed(&pod, &holds.borrow());
+                let change = Change::needed(&pod, &holds.borrow(), &mut self.containers);
                 // After a change, and after a conflict, the watch brings the pod again.
                 if !self.make(change, &pod).await {
                     self.pods.insert(pod.uid.clone(), pod);
@@ -81,7 +84,11 @@ impl Kubelets {
                 let pod = Pod::new(json!(object));
                 self.pods.insert(pod.uid.clone(), pod);
             }
-            Event::Delete(object) => drop(self.pods.remove(&Pod::new(json!(object)).uid)),
+            Event::Delete(object) => {
+                let pod = Pod::new(json!(object));
+                self.pods.remove(&pod.uid);
+                self.containers.remove(&pod);
+            }
             Event::Init => self.pods.clear(),
             Event::InitDone => {}
         }
@@ -102,7 +109,15 @@ impl Kubelets {
             }
             Some(Change::Report(state)) => {
                 let patch = json!({"metadata": version, "status": self.status(pod, state)});
-                self.client.send(Method::PATCH, &format!("{path}/status"), STRATEGIC, &patch).await
+                let result = self
+                    .client
+                    .send(Method::PATCH, &format!("{path}/status"), STRATEGIC, &patch)
+                    .await;
+                if result.is_ok() {
+                    self.report_pull(pod, state).await;
+                    self.containers.record(pod, state);
+                }
+                result
             }
         };
         match result {
@@ -114,6 +129,27 @@ impl Kubelets {
         }
     }
 
+    /// Creates the Event for the beginning or the end of a pull.
+    async fn report_pull(&self, pod: &Pod, state: State) {
+        let reason = match (
+            self.containers.reported(pod) == Some(State::Pulling),
+            state == State::Pulling,
+        ) {
+            (false, true) => "Pulling",
+            (true, false) => "Pulled",
+            _ => return,
+        };
+        let event = json!({
+            "metadata": {"generateName": "pull-"}, "reason": reason, "lastTimestamp": jiff::Timestamp::now(),
+            "involvedObject": {
+                "kind": "Pod", "namespace": "default", "name": pod.name, "uid": pod.uid, "fieldPath": "spec.containers{main}",
+            },
+        });
+        let created =
+            self.client.send(Method::POST, "/api/v1/namespaces/default/events", JSON, &event).await;
+        created.expect("cannot create an Event");
+    }
+
     fn status(&mut self, pod: &Pod, state: State) -> Json {
         let time = jiff::Timestamp::now().strftime("%FT%TZ").to_string();
         let is_ready = state == State::Ready;
@@ -121,18 +157,11 @@ impl Kubelets {
             let status = if is_ready { "True" } else { "False" };
             json!({"type": name, "status": status, "lastTransitionTime": time})
         });
-        let container_state = match state {
-            State::Finished => json!({"running": null, "terminated": {"exitCode": 0}}),
-            State::WithoutImage => {
-                json!({"waiting": {"reason": "ImagePullBackOff", "message": "not found"}})
-            }
-            State::Ready | State::Unready => json!({"running": {"startedAt": time}}),
-        };
         let containers = pod.object["spec"]["containers"].as_array().into_iter().flatten();
         let containers = containers.map(|container| {
             json!({
                 "name": container["name"], "image": container["image"],
-                "ready": is_ready, "state": container_state,
+                "ready": is_ready, "started": state.has_started(), "state": state.to_json(&time),
             })
         });
 
@@ -152,25 +181,6 @@ impl Kubelets {
     }
 }
 
-/// The state of a pod's containers.
-#[derive(Clone, Copy, PartialEq)]
-enum State {
-    Ready,
-    Unready,
-    WithoutImage,
-    Finished,
-}
-
-impl State {
-    fn phase(self) -> &'static str {
-        match self {
-            Self::Ready | Self::Unready => "Running",
-            Self::WithoutImage => "Pending",
-            Self::Finished => "Succeeded",
-        }
-    }
-}
-
 /// A request of a kubelet about a pod.
 enum Change {
     Report(State),
@@ -178,7 +188,7 @@ enum Change {
 }
 
 impl Change {
-    fn needed(pod: &Pod, holds: &Holds) -> Option<Self> {
+    fn needed(pod: &Pod, holds: &Holds, containers: &mut Containers) -> Option<Self> {
         if pod.is_terminating {
             // Only finalizers keep a pod without a grace period.
             let is_removed = pod.object["metadata"]["deletionGracePeriodSeconds"] == 0;
@@ -195,16 +205,9 @@ impl Change {
         }
 
         let phase = &pod.object["status"]["phase"];
-        let state = if phase == State::Finished.phase() || holds.has(pod, Hold::Finished) {
-            State::Finished
-        } else if holds.has(pod, Hold::WithoutImage) {
-            State::WithoutImage
-        } else if holds.has(pod, Hold::Unready) {
-            State::Unready
-        } else {
-            State::Ready
-        };
-        let is_reported = phase == state.phase()
+        let state = containers.state(pod, holds);
+        let is_reported = containers.reported(pod) == Some(state)
+            && phase == state.phase()
             && pod.object["status"]["podIP"].is_string()
             && pod.is_ready == (state == State::Ready);
         (!is_reported).then_some(Self::Report(state))

@@ -3,6 +3,7 @@
 mod app;
 mod breakpoint;
 mod client;
+mod containers;
 mod control_plane;
 mod history;
 mod holds;
@@ -12,6 +13,7 @@ pub(crate) mod kubeadm_node;
 mod kubelets;
 mod nodes;
 mod objects;
+mod observer;
 mod pods;
 mod port;
 mod process;
@@ -32,6 +34,7 @@ use holds::Holds;
 pub(crate) use hosts::{Call, Fault, Hosts, number};
 pub(crate) use kind::Kind;
 pub(crate) use nodes::{CORDONED_BEFORE, LOCK};
+pub(crate) use observer::Observations;
 pub(crate) use pods::Pod;
 pub(crate) use proxy::Mode;
 

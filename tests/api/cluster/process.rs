@@ -28,6 +28,8 @@ impl Process {
             .env("PATH", std::env::var_os("PATH").expect("PATH is not set"))
             // Less garbage collection saves a third of the time for the start.
             .env("GOGC", "400")
+            // Threads of one process then neither spin nor race with each other.
+            .env("GOMAXPROCS", "1")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(File::create(&log).expect("cannot create a log"))
@@ -47,7 +49,12 @@ impl Drop for Process {
         if std::thread::panicking() {
             let log = fs::read_to_string(&self.log).unwrap_or_default();
             let lines: Vec<_> = log.lines().collect();
-            let end = lines[lines.len().saturating_sub(LOG_LINES)..].join("\n");
+            // Thousands of lines follow the cause of a crash.
+            let crash = lines
+                .iter()
+                .position(|line| line.starts_with("fatal error:") || line.starts_with("panic:"));
+            let first = crash.unwrap_or(lines.len().saturating_sub(LOG_LINES));
+            let end = lines[first..lines.len().min(first + LOG_LINES)].join("\n");
             eprintln!("--- end of {}\n{end}", self.log.display());
         }
 
@@ -67,7 +74,7 @@ fn binaries() -> PathBuf {
 }
 
 /// Returns the path of etcd, or of a component of the old version.
-fn binary(name: &str) -> PathBuf {
+pub(super) fn binary(name: &str) -> PathBuf {
     let root = binaries();
     let is_wanted = |directory: &&PathBuf| {
         let version = directory.file_name().unwrap_or_default().to_string_lossy();

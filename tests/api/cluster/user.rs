@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{Cluster, wait};
+use super::{Cluster, process, wait};
 use crate::support::run::{Output, Run};
 use crate::support::test::Test;
 
@@ -26,14 +26,22 @@ maintenance_reboot=never
 impl Cluster {
     /// Returns a new user, who has the inventory, a kubeconfig, and journals of their own.
     pub(crate) fn user(&self) -> Test {
+        let binary = std::env::var_os("KUP_TEST_BINARY")
+            .unwrap_or_else(|| env!("CARGO_BIN_EXE_kup-play").into());
         let test = Test::new().file("inventory", INVENTORY);
         test.file("kubeconfig", &self.control_plane.kubeconfig)
             .program(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/api/cluster/unprivileged"))
-            .env("TEST_BINARY", env!("CARGO_BIN_EXE_kup-play"))
+            .env("TEST_BINARY", binary)
             .env("TEST_DIRECTORY", test.directory().parent().expect("a temporary directory"))
             .env("ANSIBLE_INVENTORY", test.path("inventory"))
             .env("ANSIBLE_GATHERING", "explicit")
             .env("K8S_AUTH_KUBECONFIG", test.path("kubeconfig"))
+    }
+
+    /// Returns the real kubectl, for this cluster.
+    pub(crate) fn kubectl(&self) -> Test {
+        let test = Test::new().file("kubeconfig", &self.control_plane.kubeconfig);
+        test.program(process::binary("kubectl")).env("KUBECONFIG", test.path("kubeconfig"))
     }
 
     /// Returns the command with which a new user runs these tasks on some hosts.

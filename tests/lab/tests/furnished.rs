@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value as Json, json};
 
 use crate::harness::furniture::{self, TRAITS};
-use crate::harness::{Findings, Lab, assert_has};
+use crate::harness::{Findings, Lab, assert_has, wiki};
 use crate::support::apiserver::Apiserver;
 use crate::support::hooks::of_nodes;
 use crate::support::versions::{minor, minor_number, new};
@@ -182,5 +182,10 @@ fn refused_run_changes_nothing() {
 
 #[test]
 fn upgrade_and_rollback_keep_the_edits() {
-    furniture::upgrade_and_roll_back(&cluster());
+    let lab = cluster();
+    wiki::start(&lab);
+
+    furniture::upgrade_and_roll_back(&lab);
+
+    wiki::assert_works(&lab);
 }

@@ -4,25 +4,17 @@ use std::path::{Path, PathBuf};
 
 use super::fstab::{self, Entry, FSTAB};
 use super::{Host, Obstacle, Subject, code, read};
+use crate::node::mount_table::{self, Mount};
 
 /// Mount points that the initramfs or systemd finds without an entry.
 const DISCOVERED: [&str; 4] = ["/", "/var", "/etc", "/usr"];
-
-/// A line of `/proc/self/mountinfo`.
-struct Mount<'a> {
-    /// Directory of the file system that is mounted, which is not its root in a bind mount.
-    root: &'a str,
-    target: &'a str,
-    kind: &'a str,
-    source: &'a str,
-}
 
 /// `data` has the directories that the node needs.
 pub(super) fn check(host: &Host, data: &[PathBuf]) -> Vec<Obstacle> {
     if host.is_container() {
         return Vec::new();
     }
-    let table = host.read("/proc/self/mountinfo");
+    let table = host.read(mount_table::PATH);
     let mounts: Vec<_> = table.lines().filter_map(Mount::parse).collect();
     let entries = fstab::entries(host);
 
@@ -66,18 +58,7 @@ fn returns(host: &Host, entries: &[Entry], mount: &Mount) -> bool {
         || host.files("/etc/systemd/system/*/*.mount").iter().any(|unit| is_of_unit(unit))
 }
 
-impl<'a> Mount<'a> {
-    fn parse(line: &'a str) -> Option<Self> {
-        let (first, last) = line.split_once(" - ")?;
-        let (mut first, mut last) = (first.split(' ').skip(3), last.split(' '));
-        Some(Self {
-            root: first.next()?,
-            target: first.next()?,
-            kind: last.next()?,
-            source: last.next()?,
-        })
-    }
-
+impl Mount<'_> {
     fn obstacle(&self, host: &Host) -> Obstacle {
         let Self { root, target, kind, source } = self;
         let entry = match *root {

@@ -12,7 +12,7 @@ mod references;
 mod scalars;
 mod template;
 
-use super::finding::{Finding, Id, few};
+use super::finding::Finding;
 use super::input::{Cluster, World};
 use kup_host::version::Version;
 
@@ -29,12 +29,6 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut found = objects::check(&cluster.written);
     found.extend(metric::check(from, to, &cluster.requested));
     found.extend(helm::check(from, to, &cluster.releases));
-    if !cluster.unread.is_empty() {
-        let evidence = format!("some resources could not be read: {}", few(&cluster.unread));
-        found.push(
-            Finding::warning(Id::ApiNotRead, "cluster", evidence)
-                .fix("run the precheck with a kubeconfig that has the cluster-admin role"),
-        );
-    }
+    found.extend(cluster.unread_finding());
     found
 }

@@ -18,6 +18,7 @@ use super::{Fault, Host, Script, System, number};
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::files::digest_of;
 use kup_host::module_utils::{Failure, Milestone, Outcome, Reply};
+use kup_host::node::directory_probe::{Directories, Storage};
 use kup_host::node::edits::survey::Survey;
 use kup_host::node::etcd_snapshot::Snapshot;
 use kup_host::node::host_state::{Listed, Now, Versions};
@@ -145,7 +146,10 @@ impl Script {
             }
             "settings_host" => {
                 let change = |component| {
-                    let path = ["spec", "containers", component, "flags", "a"];
+                    let path = match component {
+                        "kubelet" => vec!["clusterDNS"],
+                        _ => vec!["spec", "containers", component, "flags", "a"],
+                    };
                     json!({"edit": {"component": component, "path": path, "value": ["1"]}})
                 };
                 json!({"changes": Vec::from_iter(host.reconfigured.map(change)), "names": {"added": [], "removed": []}})
@@ -180,6 +184,13 @@ impl Script {
             }
             "node_certificates" | "kubelet_certificates" => json!({}),
             "preflight_host" => json!(Checked::default()),
+            "directory_probe" => {
+                let paths =
+                    arguments["paths"].as_array().into_iter().flatten().filter_map(Json::as_str);
+                json!(Directories {
+                    storage: paths.map(|path| (path.to_owned(), Storage::Local)).collect()
+                })
+            }
             "image_probe" => json!(Unavailable::default()),
             "image_pull" => json!(Pulled::default()),
             "slurp" if arguments["src"] == ADMIN_CONF && !is_wiped => {

@@ -14,6 +14,7 @@ pub(crate) mod requests;
 pub(crate) mod rollbacks;
 pub(crate) mod settings;
 mod users;
+pub(crate) mod wiki;
 mod writer;
 
 pub(crate) use applications::{BREAK_APP, SERVE, deployment};

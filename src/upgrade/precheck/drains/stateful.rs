@@ -2,9 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::budgets::drained;
-use super::finding::{Finding, Id};
-use super::input::{Cluster, World};
+use super::evicted::drained;
 use super::standby;
 use crate::actions::Context;
 use crate::kubernetes::Api;
@@ -12,6 +10,8 @@ use crate::kubernetes::catalog::Catalog;
 use crate::kubernetes::conditions::Evaluator;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::{Answer, Operators, Question};
+use crate::upgrade::precheck::finding::{Finding, Id};
+use crate::upgrade::precheck::input::{Cluster, World};
 use kup_host::module_utils::glob;
 
 /// Evaluates the conditions of the operators, and adds the findings to the cluster's data.
@@ -53,16 +53,18 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         cluster.found.iter().filter(|_| drains).cloned().chain(standby::check(world, cluster));
     let with_policy = |finding: Finding| {
         let namespace = finding.object.split('/').next().unwrap_or_default();
-        let skips = world.plan.policies.for_namespace(namespace).then == BudgetAction::Skip;
+        let skips = world.plan.drain.policies.for_namespace(namespace).then == BudgetAction::Skip;
         if finding.id == Id::OperatorBlocksDrain { finding.error_if(!skips) } else { finding }
     };
     found.map(with_policy).collect()
 }
 
 /// Warns about storage that a drain leaves running, and whose recovery from a reboot no object shows.
-pub(super) fn manual_checks(world: &World, cluster: &Cluster) -> Vec<Finding> {
-    let operators =
-        cluster.pods.iter().filter_map(|pod| world.plan.operators.managing(&pod.metadata.labels));
+pub(crate) fn manual_checks(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let operators = cluster
+        .pods
+        .iter()
+        .filter_map(|pod| world.plan.drain.operators.managing(&pod.metadata.labels));
     let checks: BTreeSet<_> =
         operators.filter_map(|(name, it)| Some((name, it.manual_check.as_ref()?))).collect();
     let finding = |(name, check): (&str, &String)| {

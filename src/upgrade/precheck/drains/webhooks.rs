@@ -4,11 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 
-use super::budgets::drained;
-use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World, list, name, text};
+use super::budgets::Budgets;
+use super::evicted::drained;
+use super::outages::Drain;
+use super::room::Room;
 use super::scheduling::{Places, Scheduler};
 use crate::kubernetes::{Pod, selector};
+use crate::upgrade::precheck::finding::{Finding, Id, few};
+use crate::upgrade::precheck::input::{Cluster, World, list, name, text};
 
 /// A webhook in the cluster that refuses pods while it does not respond.
 #[derive(Clone, Debug, Default)]
@@ -26,7 +29,7 @@ pub(crate) struct Webhook {
 
 /// Returns the webhooks of a configuration of this kind that refuse new pods while they do not respond, each with the
 /// namespace and name of its service. Webhooks outside of the cluster do not depend on a drain.
-pub(super) fn read(kind: &str, configuration: &Json) -> Vec<(String, String, Webhook)> {
+pub(crate) fn read(kind: &str, configuration: &Json) -> Vec<(String, String, Webhook)> {
     let webhooks = list(configuration, "/webhooks").filter(|webhook| {
         text(webhook, "/failurePolicy") == "Fail" && list(webhook, "/rules").any(covers_new_pods)
     });
@@ -61,7 +64,7 @@ fn covers_new_pods(rule: &Json) -> bool {
 
 impl Webhook {
     /// Returns the webhook, served by pods with these labels.
-    pub(super) fn with_labels(self, labels: &Json) -> Self {
+    pub(crate) fn with_labels(self, labels: &Json) -> Self {
         Self { selector: serde_json::json!({"matchLabels": labels}), ..self }
     }
 
@@ -86,6 +89,8 @@ impl Webhook {
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut found = Vec::new();
     let scheduler = Scheduler::new(cluster);
+    let budgets = Budgets::new(cluster);
+    let room = Room::new(cluster);
     for webhook in &cluster.webhooks {
         let covered = cluster.pods.iter().filter(|pod| webhook.covers(cluster, pod));
         let namespaces: BTreeSet<_> = covered.map(|pod| pod.metadata.namespace.as_str()).collect();
@@ -103,10 +108,17 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
             let evicted = scheduler.evicted(drained);
             serving.iter().all(|pod| evicted.iter().any(|evicted| std::ptr::eq(*evicted, *pod)))
         });
-        found.extend(first.map(|drained| {
-            let places = scheduler.places(&drained);
-            finding(cluster, webhook, &drained, &places, &serving, &namespaces)
-        }));
+        let Some(drained) = first else { continue };
+        let drain = Drain {
+            world,
+            cluster,
+            budgets: &budgets,
+            room: &room,
+            places: scheduler.places(&drained),
+        };
+        if drain.cause(&serving).is_some() {
+            found.push(finding(cluster, webhook, &drained, &drain.places, &serving, &namespaces));
+        }
     }
     found
 }
@@ -148,7 +160,8 @@ fn finding(
     if webhook.is_conditional {
         evidence += "; its matchConditions were not evaluated";
     }
-    let lasts = (needs_itself || has_no_place) && !webhook.is_conditional;
+    // One without another node is evicted last, when the pods that can move have been created.
+    let lasts = needs_itself && !webhook.is_conditional;
     let mut fix = "run more replicas, on different nodes".to_owned();
     if needs_itself {
         fix +=
@@ -161,7 +174,7 @@ fn finding(
 }
 
 /// Returns the labels of each namespace.
-pub(super) fn labels(namespaces: &[Json]) -> BTreeMap<String, Json> {
+pub(crate) fn labels(namespaces: &[Json]) -> BTreeMap<String, Json> {
     let labels = |namespace: &Json| {
         let labels = namespace.pointer("/metadata/labels").cloned().unwrap_or(Json::Null);
         (name(namespace).to_owned(), labels)
@@ -229,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn webhook_that_can_move_is_a_warning() {
+    fn webhook_that_can_return_is_a_warning() {
         let without_itself = |webhook: &mut Json| {
             let other = json!({"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["policy"]});
             webhook["namespaceSelector"] = json!({"matchExpressions": [other]});
@@ -239,10 +252,8 @@ mod tests {
         assert!(moves[0].evidence.ends_with("until they have started on another node"));
         let mut cluster = with_webhook(&["w1"], without_itself);
         cluster.nodes[1].spec.unschedulable = true;
-        assert!(
-            check(&world("1.21.2", &[], &["w1", "w2"]), &cluster)[0].stops(),
-            "it has no other node"
-        );
+        let stays = &check(&world("1.21.2", &[], &["w1", "w2"]), &cluster)[0];
+        assert!(!stays.stops() && stays.evidence.contains("no other node"), "{stays:?}");
     }
 
     #[test]

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde::Deserialize;
 
-use super::budgets::drained_pods;
-use super::finding::{Finding, Id};
-use super::input::{Cluster, World};
+use super::evicted::drained_pods;
 use crate::kubernetes::health::UPGRADE_LABEL;
 use crate::kubernetes::pod::Metadata;
+use crate::upgrade::precheck::finding::{Finding, Id};
+use crate::upgrade::precheck::input::{Cluster, World};
 
 /// A Job with the fields that decide about its failure.
 #[derive(Debug, Default, Deserialize)]

@@ -1,10 +1,14 @@
 //! Pods, with the fields that drains and checks use.
 
+mod volumes;
+
 use jiff::{SignedDuration, Timestamp};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+pub use self::volumes::Writable;
+use self::volumes::{Mounts, Volumes};
 use super::node::Taint;
 use super::path::field_is;
 use super::resources::Amounts;
@@ -15,6 +19,15 @@ pub(crate) const HASH: &str = "pod-template-hash";
 /// A container is unstable after this many restarts, until it has run for as long as the kubelet needs to forget them.
 const RESTARTS: u32 = 3;
 const STABLE: SignedDuration = SignedDuration::from_mins(10);
+/// Labels that GitLab's runner, Jenkins, Woodpecker, Airflow and Spark give the pods of their jobs.
+const JOB_LABELS: [&str; 6] = [
+    "job.runner.gitlab.com/pod",
+    "jenkins/label",
+    "woodpecker-ci.org/step",
+    "airflow-worker",
+    "kubernetes_pod_operator",
+    "spark-role",
+];
 pub(crate) static ALL: CollectionPath = CollectionPath::fixed("/api/v1/pods");
 
 /// A pod without most of its fields: tens of thousands of complete pods need gigabytes.
@@ -34,6 +47,7 @@ pub struct Metadata {
     pub labels: Json,
     annotations: Annotations,
     owner_references: Vec<Owner>,
+    pub creation_timestamp: Option<Timestamp>,
     /// Time at which its grace period ends.
     pub deletion_timestamp: Option<String>,
     pub finalizers: Vec<String>,
@@ -42,6 +56,14 @@ pub struct Metadata {
 impl Metadata {
     pub fn controller(&self) -> Option<&Owner> {
         self.owner_references.iter().find(|owner| owner.controller)
+    }
+
+    /// Returns `namespace/name` of its controller; for a ReplicaSet of a Deployment, that of the Deployment.
+    pub(crate) fn workload(&self) -> Option<String> {
+        let owner = self.controller()?;
+        let hash = self.labels[HASH].as_str().filter(|_| owner.kind == "ReplicaSet");
+        let above = hash.and_then(|hash| owner.name.strip_suffix(hash)?.strip_suffix('-'));
+        Some(format!("{}/{}", self.namespace, above.unwrap_or(&owner.name)))
     }
 
     /// Returns whether an annotation forbids starting a replacement of a pod before its eviction.
@@ -100,6 +122,8 @@ pub struct Spec {
     pub init_containers: Vec<Container>,
     pub priority: i64,
     host_network: bool,
+    restart_policy: Option<Box<str>>,
+    active_deadline_seconds: Option<i64>,
     volumes: Volumes,
     /// Requests of the whole pod.
     pub resources: Resources,
@@ -122,6 +146,7 @@ pub struct Container {
     pub resources: Resources,
     pub restart_policy: Option<String>,
     ports: Ports,
+    volume_mounts: Mounts,
     readiness_probe: Option<IgnoredAny>,
 }
 
@@ -129,67 +154,27 @@ pub struct Container {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(from = "Vec<Port>")]
 struct Ports {
-    has_host_port: bool,
+    of_host: Box<[u16]>,
 }
 
 impl From<Vec<Port>> for Ports {
     fn from(ports: Vec<Port>) -> Self {
-        Self { has_host_port: ports.iter().any(|port| port.host_port != 0) }
+        Self {
+            of_host: ports.iter().map(|port| port.host_port).filter(|port| *port != 0).collect(),
+        }
     }
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Port {
-    host_port: u32,
+    host_port: u16,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Resources {
     pub requests: Amounts,
-}
-
-/// Facts about the volumes of a pod that drains need.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(from = "Vec<Volume>")]
-struct Volumes {
-    has_empty_dir: bool,
-    has_host_path: bool,
-    has_writable: bool,
-    claims: Vec<String>,
-}
-
-impl From<Vec<Volume>> for Volumes {
-    fn from(volumes: Vec<Volume>) -> Self {
-        let has_empty_dir = volumes.iter().any(|volume| volume.empty_dir.is_some());
-        let has_host_path = volumes.iter().any(|volume| volume.host_path.is_some());
-        let stores: Vec<_> = volumes.into_iter().filter_map(|volume| volume.store).collect();
-        let has_writable = stores.iter().any(|store| !store.read_only);
-        let claims = stores.into_iter().filter_map(|store| store.claim_name).collect();
-        Self { has_empty_dir, has_host_path, has_writable, claims }
-    }
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Volume {
-    empty_dir: Option<IgnoredAny>,
-    host_path: Option<IgnoredAny>,
-    #[serde(rename = "persistentVolumeClaim", alias = "nfs", alias = "iscsi", alias = "fc")]
-    #[serde(alias = "rbd", alias = "cephfs", alias = "glusterfs", alias = "csi", alias = "cinder")]
-    #[serde(alias = "flexVolume", alias = "awsElasticBlockStore", alias = "gcePersistentDisk")]
-    #[serde(alias = "azureDisk", alias = "azureFile", alias = "vsphereVolume")]
-    #[serde(alias = "portworxVolume")]
-    store: Option<Store>,
-}
-
-/// A volume whose data outlive the pod.
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Store {
-    claim_name: Option<String>,
-    read_only: bool,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -246,18 +231,24 @@ struct Terminated {
 #[serde(from = "Vec<Condition>")]
 struct Conditions {
     is_ready: bool,
+    /// Time at which its readiness has last changed.
+    since: Option<Timestamp>,
 }
 
 impl From<Vec<Condition>> for Conditions {
     fn from(conditions: Vec<Condition>) -> Self {
         let ready = conditions.iter().find(|condition| condition.kind == "Ready");
-        Self { is_ready: ready.is_some_and(|condition| condition.status == "True") }
+        Self {
+            is_ready: ready.is_some_and(|condition| condition.status == "True"),
+            since: ready.and_then(|condition| condition.last_transition_time),
+        }
     }
 }
 
 #[derive(Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 struct Condition {
+    last_transition_time: Option<Timestamp>,
     #[serde(rename = "type")]
     kind: String,
     status: String,
@@ -266,6 +257,15 @@ struct Condition {
 /// Lists the pods of all namespaces.
 pub async fn all(api: &Api) -> Result<Vec<Pod>, ApiError> {
     api.list_as(&ALL, &Query::default()).await
+}
+
+/// Lists the pods of a namespace that a query selects.
+pub(crate) async fn in_namespace(
+    api: &Api,
+    namespace: &str,
+    query: &Query,
+) -> Result<Vec<Pod>, ApiError> {
+    api.list_as(&CollectionPath::new("v1", Some(namespace), "pods")?, query).await
 }
 
 /// Lists the pods of a node from the API server's cache, which has an index for that.
@@ -290,12 +290,9 @@ impl Pod {
         format!("{}/{}", self.metadata.namespace, self.metadata.name)
     }
 
-    /// Returns `namespace/name` of its controller; for a ReplicaSet of a Deployment, that of the Deployment.
+    /// Returns `namespace/name` of its Deployment, or of another controller.
     pub fn workload(&self) -> Option<String> {
-        let owner = self.metadata.controller()?;
-        let hash = self.metadata.labels[HASH].as_str().filter(|_| owner.kind == "ReplicaSet");
-        let above = hash.and_then(|hash| owner.name.strip_suffix(hash)?.strip_suffix('-'));
-        Some(format!("{}/{}", self.metadata.namespace, above.unwrap_or(&owner.name)))
+        self.metadata.workload()
     }
 
     pub fn is_of_daemon_set(&self) -> bool {
@@ -348,36 +345,50 @@ impl Pod {
         self.status.conditions.is_ready
     }
 
-    pub fn has_empty_dir(&self) -> bool {
-        self.spec.volumes.has_empty_dir
-    }
-
-    pub fn has_host_path(&self) -> bool {
-        self.spec.volumes.has_host_path
-    }
-
-    /// Returns whether it can write to a claim, or to another volume that outlives it.
-    pub fn has_writable_volume(&self) -> bool {
-        self.spec.volumes.has_writable
-    }
-
     pub fn has_readiness_probe(&self) -> bool {
         self.spec.containers.iter().any(|container| container.readiness_probe.is_some())
     }
 
     pub fn has_host_port(&self) -> bool {
-        let mut containers = self.spec.containers.iter().chain(&self.spec.init_containers);
-        self.spec.host_network || containers.any(|container| container.ports.has_host_port)
+        self.spec.host_network || self.host_ports().next().is_some()
+    }
+
+    /// Returns the ports that it declares on its node's address.
+    pub fn host_ports(&self) -> impl Iterator<Item = u16> {
+        self.containers().flat_map(|container| &container.ports.of_host).copied()
+    }
+
+    fn containers(&self) -> impl Iterator<Item = &Container> {
+        self.spec.containers.iter().chain(&self.spec.init_containers)
+    }
+
+    /// Returns whether it has no controller, and finishes when its containers have succeeded.
+    pub fn is_one_off(&self) -> bool {
+        let can_finish = matches!(self.spec.restart_policy.as_deref(), Some("Never" | "OnFailure"));
+        can_finish
+            && self.metadata.controller().is_none()
+            && !self.is_finished()
+            && !self.is_ending()
+    }
+
+    /// Returns whether it is a one-off pod that is known to finish, unlike a shell that somebody has forgotten.
+    pub fn will_finish(&self) -> bool {
+        let is_job = JOB_LABELS.iter().any(|label| self.metadata.labels.get(label).is_some());
+        self.is_one_off() && (is_job || self.spec.active_deadline_seconds.is_some())
+    }
+
+    pub fn is_created_since(&self, time: Timestamp) -> bool {
+        self.metadata.creation_timestamp >= Some(time)
+    }
+
+    /// Returns whether it is not ready, and has become so at this time or later.
+    pub fn has_failed_since(&self, time: Timestamp) -> bool {
+        !self.is_ready() && self.status.conditions.since >= Some(time)
     }
 
     /// Returns whether it is ready, and is not ending.
     pub fn is_available(&self) -> bool {
         self.is_ready() && !self.is_ending() && !self.is_finished()
-    }
-
-    /// Returns the names of the claims that the pod uses.
-    pub fn claims(&self) -> &[String] {
-        &self.spec.volumes.claims
     }
 
     /// Returns what the scheduler reserves for the pod.

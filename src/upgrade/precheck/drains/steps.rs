@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::budgets::drained;
-use super::finding::few;
-use super::input::World;
+use super::evicted::drained;
 use super::jobs;
 use super::room::{Load, Room};
 use super::scheduling::{Places, Scheduler};
 use crate::kubernetes::{self, Pod};
+use crate::upgrade::precheck::finding::few;
+use crate::upgrade::precheck::input::World;
 
 /// Minutes that an upgrade takes, from the figures in docs/versions.md.
 const MINUTES_PER_CONTROL_PLANE: usize = 3;
@@ -55,14 +55,14 @@ const NAMED_OF_MORE: usize = 3;
 const NAMED_LOADS: usize = 8;
 
 /// Returns the steps of the upgrade, without nodes that already run the target version.
-pub(super) fn from_world(world: &World) -> Vec<Step> {
+pub(crate) fn from_world(world: &World) -> Vec<Step> {
     let Ok(cluster) = &world.cluster else { return Vec::new() };
     let room = Room::new(cluster);
     let scheduler = Scheduler::new(cluster);
     let ended = jobs::ended(world, cluster);
     let moves = |pod: &&Pod| {
         pod.workload().is_some_and(|workload| !ended.contains_key(&workload))
-            && !world.plan.wait_for.iter().any(|group| group.contains(pod))
+            && !world.plan.drain.waits_for(pod)
     };
     let steps = world.plan.batches.iter().map(|batch| {
         let drained = drained(world, cluster, batch);
@@ -132,7 +132,7 @@ impl Step {
 
 /// Formats the steps, one line each, after a line with the versions and the expected time. If the nodes are drained
 /// later, `later` has a remark about the control plane, and the occasion.
-pub(super) fn lines(
+pub(crate) fn lines(
     from: &str,
     target: &str,
     steps: &[Step],

@@ -49,7 +49,7 @@ pub(crate) struct Pool {
 }
 
 /// Finds the nodes of each pool.
-pub(super) fn resolve(
+pub(crate) fn resolve(
     context: &Context,
     names: &NodeNames,
     settings: &[PoolSetting],

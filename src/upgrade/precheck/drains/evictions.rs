@@ -5,12 +5,12 @@ use std::collections::HashSet;
 use futures::stream::{self, StreamExt};
 use serde_json::Value as Json;
 
-use super::finding::{Finding, Id};
-use super::input::{Cluster, Plan, list};
+use super::evicted::drained_pods;
 use super::owner;
 use crate::kubernetes::drain::eviction;
-use crate::kubernetes::drain::filters::{self, Kind, Rules};
 use crate::kubernetes::{Api, ApiError, CollectionPath, Pod, Query};
+use crate::upgrade::precheck::finding::{Finding, Id};
+use crate::upgrade::precheck::input::{Cluster, Plan, World, list};
 
 static WEBHOOKS: [CollectionPath; 2] = [
     CollectionPath::fixed("/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"),
@@ -20,33 +20,30 @@ static WEBHOOKS: [CollectionPath; 2] = [
 const CONCURRENCY: usize = 16;
 
 /// Asks for the eviction of one pod of each controller, if a webhook decides about evictions.
-pub(super) async fn collect(api: &Api, plan: &Plan, cluster: &mut Cluster) {
+pub(super) async fn examine(api: &Api, world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut has_webhook = false;
     for path in &WEBHOOKS {
         let configurations = api.list_brief(path, &Query::default()).await.unwrap_or_default();
         has_webhook |= configurations.iter().any(covers_evictions);
     }
     if !has_webhook {
-        return;
+        return Vec::new();
     }
-    let Ok(version) = eviction::api_version(api).await else { return };
-    let rules = Rules { ignore_daemonsets: true, delete_emptydir_data: true, force: true };
+    let Ok(version) = eviction::api_version(api).await else { return Vec::new() };
     let mut owners = HashSet::new();
     let mut asked = Vec::new();
-    for pod in cluster.pods.iter().filter(|pod| pod.is_available()) {
-        let is_evicted =
-            filters::classify(pod, rules) == Kind::Evictable && plan.is_known(&pod.spec.node_name);
-        if is_evicted && owners.insert(owner::describe(cluster, pod)) {
+    for pod in drained_pods(world, cluster).into_iter().filter(|pod| pod.is_available()) {
+        if owners.insert(owner::describe(cluster, pod)) {
             let version = &version;
             asked.push(async move {
                 let refusal =
                     eviction::dry_run(api, version, &pod.metadata.namespace, &pod.metadata.name);
-                finding(plan, pod, &refusal.await?)
+                finding(&world.plan, pod, &refusal.await?)
             });
         }
     }
     let found: Vec<_> = stream::iter(asked).buffer_unordered(CONCURRENCY).collect().await;
-    cluster.found.extend(found.into_iter().flatten());
+    found.into_iter().flatten().collect()
 }
 
 fn covers_evictions(configuration: &Json) -> bool {
@@ -63,7 +60,7 @@ fn finding(plan: &Plan, pod: &Pod, refusal: &ApiError) -> Option<Finding> {
     let is_down = message.contains("failed calling webhook");
     let is_delay = matches!(code, 429 | 500) && !is_down;
     // The entry of an operator knows whether it moves the pod.
-    if is_delay && plan.operators.managing(&pod.metadata.labels).is_some() {
+    if is_delay && plan.drain.operators.managing(&pod.metadata.labels).is_some() {
         return None;
     }
     let (effect, fix) = match is_delay {

@@ -1,4 +1,4 @@
-//! Scheduling of evicted pods on other nodes, by taints, node selectors, and the required affinity of pods and volumes.
+//! Scheduling of evicted pods on other nodes, by taints, node selectors, host ports, and the required affinity of pods and volumes.
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
@@ -6,10 +6,13 @@ use std::rc::Rc;
 
 use serde_json::{Value as Json, json};
 
-use super::input::{Cluster, list, text, value};
+use super::owner;
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
+use crate::kubernetes::placement::{self, HOSTNAME, REQUIRED};
 use crate::kubernetes::selector;
+use crate::kubernetes::volume::Volume;
 use crate::kubernetes::{Node, Pod};
+use crate::upgrade::precheck::input::{Cluster, list, text};
 
 /// Scheduler for the pods of all drains. It remembers what does not depend on the drained nodes, because an upgrade of
 /// a large cluster has thousands of drains.
@@ -24,7 +27,7 @@ pub(super) struct Scheduler<'a> {
 /// Nodes that can run a pod, as positions in the list of nodes.
 struct Suitable {
     nodes: Vec<usize>,
-    /// Nodes with pods that the required anti-affinity excludes, with the key of the node labels in question.
+    /// Nodes with pods that the required anti-affinity or a host port excludes, with the key of the node labels in question.
     repelled: Vec<(String, Vec<usize>)>,
 }
 
@@ -65,6 +68,30 @@ impl<'a> Scheduler<'a> {
         Places { scheduler: self, is_drained: is_drained.collect(), known: RefCell::default() }
     }
 
+    /// Returns the other nodes to which a pod can move.
+    pub(super) fn destinations(&self, pod: &Pod) -> Vec<&'a str> {
+        let follows_pinned_pod = needs_neighbour(pod)
+            && !self.places(&[pod.spec.node_name.clone()].into()).has_node_for(pod);
+        if follows_pinned_pod || owner::names_node(self.cluster, pod) {
+            return Vec::new();
+        }
+
+        // Pods of other workloads that keep it from a node now can move before it does.
+        let suitable = self.suitable(pod, &constraints(self.cluster, pod));
+        let is_taken = |position: &usize| {
+            let mut neighbours = self.pods_on(self.cluster.nodes[*position].name()).iter();
+            suitable.repelled.iter().any(|(_, nodes)| nodes.contains(position))
+                && neighbours
+                    .any(|other| !other.is_finished() && other.workload() == pod.workload())
+        };
+        let own = &pod.spec.node_name;
+        let nodes = suitable.nodes.iter().filter(|position| !is_taken(position));
+        nodes
+            .map(|position| self.cluster.nodes[*position].name())
+            .filter(|node| node != own)
+            .collect()
+    }
+
     fn suitable(&self, pod: &Pod, constraints: &str) -> Rc<Suitable> {
         if let Some(known) = self.known.borrow().get(constraints) {
             return Rc::clone(known);
@@ -82,16 +109,28 @@ impl<'a> Scheduler<'a> {
     }
 
     fn repelled(&self, pod: &Pod) -> Vec<(String, Vec<usize>)> {
-        let terms = anti_affinity(pod).map(|term| {
-            let has_repelled = |node: &Node| {
-                let mut others = self.pods.get(node.name()).into_iter().flatten();
-                others.any(|other| !other.is_finished() && is_repelled_by(term, pod, other))
-            };
-            let nodes = self.cluster.nodes.iter().enumerate();
-            let nodes = nodes.filter(|(_, node)| has_repelled(node));
-            (text(term, "/topologyKey").to_owned(), nodes.map(|(position, _)| position).collect())
+        let of_terms = terms(pod, "podAntiAffinity").map(|term| {
+            (
+                text(term, "/topologyKey").to_owned(),
+                self.nodes_with(|other| is_meant(term, pod, other)),
+            )
         });
-        terms.collect()
+        let of_ports = pod.host_ports().map(|port| {
+            (
+                HOSTNAME.to_owned(),
+                self.nodes_with(|other| other.host_ports().any(|taken| taken == port)),
+            )
+        });
+        of_terms.chain(of_ports).collect()
+    }
+
+    /// Returns the positions of the nodes on which such a pod runs.
+    fn nodes_with(&self, is_wanted: impl Fn(&Pod) -> bool) -> Vec<usize> {
+        let nodes = self.cluster.nodes.iter().enumerate();
+        let nodes = nodes.filter(|(_, node)| {
+            self.pods_on(node.name()).iter().any(|pod| !pod.is_finished() && is_wanted(pod))
+        });
+        nodes.map(|(position, _)| position).collect()
     }
 }
 
@@ -131,9 +170,39 @@ impl<'a> Places<'a, '_> {
         };
         let found = suitable.nodes.iter().copied();
         let found = found.filter(|position| !self.is_drained[*position] && !is_repelled(*position));
-        let found: Rc<[usize]> = found.collect();
+        let mut found: Rc<[usize]> = found.collect();
+
+        for term in terms(pod, "podAffinity") {
+            // Pods can require each other.
+            self.known.borrow_mut().insert(constraints.clone(), Rc::clone(&found));
+            let key = text(term, "/topologyKey");
+            let near: BTreeSet<_> = self
+                .neighbours(term, pod)
+                .into_iter()
+                .filter_map(|position| nodes[position].label(key))
+                .collect();
+            let is_near = |position: &usize| {
+                nodes[*position].label(key).is_some_and(|value| near.contains(value))
+            };
+            found = found.iter().copied().filter(is_near).collect();
+        }
         self.known.borrow_mut().insert(constraints, Rc::clone(&found));
         found
+    }
+
+    /// Returns the nodes that have a pod which a term of an affinity requires, or that can get one.
+    fn neighbours(&self, term: &Json, pod: &Pod) -> Vec<usize> {
+        let mut positions = self.scheduler.nodes_with(|other| is_meant(term, pod, other));
+        let drained: Vec<_> =
+            positions.extract_if(.., |position| self.is_drained[*position]).collect();
+        for position in drained {
+            let others =
+                self.scheduler.pods_on(self.scheduler.cluster.nodes[position].name()).iter();
+            for other in others.filter(|other| !other.is_finished() && is_meant(term, pod, other)) {
+                positions.extend(self.positions_for(other).iter());
+            }
+        }
+        positions
     }
 }
 
@@ -142,17 +211,24 @@ fn constraints(cluster: &Cluster, pod: &Pod) -> String {
     let spec = &pod.spec;
     // Anti-affinity is about the pods in the same namespace.
     let namespace = (!spec.affinity.is_null()).then_some(&pod.metadata.namespace);
-    let required: Vec<_> = required_nodes(cluster, pod).collect();
-    json!([namespace, spec.node_selector, spec.affinity, spec.tolerations, required]).to_string()
+    let required: Vec<_> = placement::required_nodes(pod, cluster.volumes_of(pod)).collect();
+    let ports: Vec<_> = pod.host_ports().collect();
+    json!([namespace, spec.node_selector, spec.affinity, spec.tolerations, required, ports])
+        .to_string()
 }
 
-/// Returns the terms of the pod's required anti-affinity.
-fn anti_affinity(pod: &Pod) -> impl Iterator<Item = &Json> {
-    list(&pod.spec.affinity, "/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution")
+/// Returns the required terms of the pod's `podAffinity` or `podAntiAffinity`.
+fn terms<'a>(pod: &'a Pod, kind: &str) -> impl Iterator<Item = &'a Json> {
+    pod.spec.affinity[kind][REQUIRED].as_array().into_iter().flatten()
 }
 
-/// Returns whether a term of the pod's anti-affinity means the other pod.
-fn is_repelled_by(term: &Json, pod: &Pod, other: &Pod) -> bool {
+/// Returns whether a pod can start only next to certain others.
+pub(super) fn needs_neighbour(pod: &Pod) -> bool {
+    terms(pod, "podAffinity").next().is_some()
+}
+
+/// Returns whether a term of the pod's affinity or anti-affinity means the other pod.
+fn is_meant(term: &Json, pod: &Pod, other: &Pod) -> bool {
     let namespace = &other.metadata.namespace;
     let mut named = list(term, "/namespaces").peekable();
     let is_near = match named.peek() {
@@ -165,47 +241,13 @@ fn is_repelled_by(term: &Json, pod: &Pod, other: &Pod) -> bool {
 
 /// Returns whether a node accepts a pod while it is in service.
 pub(super) fn fits(cluster: &Cluster, pod: &Pod, node: &Node) -> bool {
-    // Kubernetes sets these taints for the state of a node.
-    let mut lasting =
-        node.spec.taints.iter().filter(|taint| !taint.key.starts_with("node.kubernetes.io/"));
-    matches_node_selector(pod, node)
-        && required_nodes(cluster, pod).all(|required| has_node(required, node))
-        && lasting.all(|taint| pod.tolerates(taint))
-}
-
-fn matches_node_selector(pod: &Pod, node: &Node) -> bool {
-    let mut wanted = pod.spec.node_selector.as_object().into_iter().flatten();
-    wanted.all(|(key, value)| node.metadata.labels.get(key) == Some(value))
-}
-
-/// Returns the node selectors in the affinities of a pod and of its volumes.
-fn required_nodes<'a>(cluster: &'a Cluster, pod: &'a Pod) -> impl Iterator<Item = &'a Json> {
-    const REQUIRED: &str = "/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution";
-    let of_volumes =
-        cluster.volumes_of(pod).filter_map(|it| value(it, "/spec/nodeAffinity/required"));
-    value(&pod.spec.affinity, REQUIRED).into_iter().chain(of_volumes)
+    placement::accepts(node, pod, cluster.volumes_of(pod))
 }
 
 /// Returns whether a volume can be used on one node only.
-pub(super) fn is_local(cluster: &Cluster, volume: &Json) -> bool {
-    let required = value(volume, "/spec/nodeAffinity/required");
-    let nodes =
-        |required| cluster.nodes.iter().filter(|node| has_node(required, node)).take(2).count();
-    ["local", "hostPath"].iter().any(|kind| volume["spec"].get(kind).is_some())
-        || required.is_some_and(|required| nodes(required) < 2)
-}
-
-fn has_node(required: &Json, node: &Node) -> bool {
-    let labels = &node.metadata.labels;
-    // One of the terms is sufficient. Their only field is the node's name.
-    let has_fields = |fields: &Json| {
-        selector::matches(
-            &json!({"matchExpressions": fields}),
-            &json!({"metadata.name": node.name()}),
-        )
-    };
-    list(required, "/nodeSelectorTerms").any(|term| {
-        selector::matches(term, labels) && term.get("matchFields").is_none_or(has_fields)
+pub(super) fn is_local(cluster: &Cluster, volume: &Volume) -> bool {
+    volume.required_nodes().is_some_and(|required| {
+        cluster.nodes.iter().filter(|node| placement::has_node(required, node)).nth(1).is_none()
     })
 }
 

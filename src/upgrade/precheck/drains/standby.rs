@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::budgets::{Budgets, drained_pods};
-use super::finding::{Finding, Id};
-use super::input::{Cluster, World};
+use super::budgets::Budgets;
+use super::evicted::drained_pods;
 use super::scheduling::{Places, Scheduler};
 use crate::kubernetes::Pod;
+use crate::upgrade::precheck::finding::{Finding, Id};
+use crate::upgrade::precheck::input::{Cluster, World};
 
 /// Returns the operator of a pod and the label of its group, if the operator needs a standby.
 fn group<'a>(world: &'a World, pod: &'a Pod) -> Option<(&'a str, &'a str)> {
-    let (name, operator) = world.plan.operators.managing(&pod.metadata.labels)?;
+    let (name, operator) = world.plan.drain.operators.managing(&pod.metadata.labels)?;
     let label = operator.apart.as_ref().filter(|_| operator.needs_standby)?.group.as_ref()?;
     Some((name, pod.metadata.labels[label].as_str()?))
 }
@@ -44,7 +45,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         budgets
             .covering(pod)
             .iter()
-            .any(|(_, budget)| world.plan.operators.opening(budget).is_some())
+            .any(|(_, budget)| world.plan.drain.operators.opening(budget).is_some())
     };
 
     let findings = drained_pods(world, cluster).into_iter().filter_map(|pod| {

@@ -4,12 +4,12 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::budgets::Budgets;
-use super::input::{Cluster, Plan, World, text};
 use super::outages::ready_pods;
 use super::pools;
 use super::scheduling::Scheduler;
 use crate::kubernetes::{Node, Pod};
 use crate::playbook::serial;
+use crate::upgrade::precheck::input::{Cluster, Plan, World, text};
 
 /// Something of which the nodes of one batch share a limited amount.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -57,7 +57,7 @@ impl<'a> Shares<'a> {
 }
 
 /// Sets the batches of the plan, and gives its workers their order. Those that `--limit` leaves out come last.
-pub(super) fn arrange(world: &mut World, sizes: &[String]) {
+pub(crate) fn arrange(world: &mut World, sizes: &[String]) {
     let (cluster, plan) = (world.cluster.as_ref().ok(), &world.plan);
     let (others, mut selected): (Vec<_>, Vec<_>) =
         plan.workers.iter().cloned().partition(|host| plan.unselected.contains(host));
@@ -95,7 +95,7 @@ pub(super) fn arrange(world: &mut World, sizes: &[String]) {
 
 impl Plan {
     /// Returns the sizes of the batches of the selected workers, for the keyword `serial`.
-    pub(super) fn serial(&self) -> Vec<usize> {
+    pub(crate) fn serial(&self) -> Vec<usize> {
         let of_workers = self.batches.iter().skip(self.control_planes.len());
         of_workers
             .filter(|batch| batch.iter().any(|host| !self.unselected.contains(host)))
@@ -147,7 +147,9 @@ fn shares<'a>(cluster: &'a Cluster, plan: &'a Plan, workers: &'a [String]) -> Ve
         for pod in scheduler.evicted(&drained).into_iter().filter(|pod| !places.has_node_for(pod)) {
             let one_of = |allowed: i64| Share::Pods { count: 1, allowed };
             let covering = budgets.covering(pod).into_iter();
-            for (index, budget) in covering.filter(|(_, it)| plan.operators.opening(it).is_none()) {
+            for (index, budget) in
+                covering.filter(|(_, it)| plan.drain.operators.opening(it).is_none())
+            {
                 shares.add(Limit::Budget(index), one_of(budget.disruptions_allowed));
             }
             for name in cluster.services.selecting(pod).iter().map(|service| service.name()) {
@@ -164,7 +166,7 @@ fn shares<'a>(cluster: &'a Cluster, plan: &'a Plan, workers: &'a [String]) -> Ve
 
 /// Returns the data of which an operator's pod has a copy, and its failure domain if that is not its node.
 fn copy<'a>(plan: &'a Plan, pod: &'a Pod) -> Option<(Limit<'a>, Option<&'a str>)> {
-    let (name, operator) = plan.operators.managing(&pod.metadata.labels)?;
+    let (name, operator) = plan.drain.operators.managing(&pod.metadata.labels)?;
     let apart = operator.apart.as_ref().filter(|_| !pod.is_finished())?;
     let label = |key: &Option<String>| Some(text(pod.metadata.labels.get(key.as_ref()?)?, ""));
     let group = label(&apart.group).unwrap_or_default();
@@ -194,7 +196,8 @@ mod tests {
             cluster.pods.push(typed(&pod));
         }
         prepare(&mut cluster);
-        let plan = Plan { operators: Operators::default().with_known(), ..Plan::default() };
+        let mut plan = Plan::default();
+        plan.drain.operators = Operators::default().with_known();
         let batches = divide(Some(&cluster), &plan, &workers(), &[1, 2]);
         batches.iter().map(|batch| batch.join("+")).collect::<Vec<_>>().join(" ")
     }

@@ -7,15 +7,15 @@ use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 
-use super::budgets::drained_pods;
-use super::finding::{Finding, Id};
-use super::input::{Cluster, World};
+use super::evicted::drained_pods;
 use super::owner;
 use super::scheduling::{Scheduler, fits};
 use crate::actions::Context;
 use crate::kubernetes::drain::replacement::Obstacle;
 use crate::kubernetes::recreation::{self, Controller, FINDING, Hindrance, Objects, Outlook};
 use crate::kubernetes::{Api, ApiError, Pod};
+use crate::upgrade::precheck::finding::{Finding, Id};
+use crate::upgrade::precheck::input::{Cluster, World};
 use kup_host::deadline;
 
 /// Number of workloads that are examined at the same time.
@@ -109,9 +109,15 @@ async fn examine_all(api: &Api, workloads: &mut [Workload<'_>]) -> Option<String
 /// Finds pods that no node accepts any more, not even their own: its labels or taints have changed since their start.
 fn examine_places(cluster: &Cluster, workloads: &mut [Workload<'_>]) {
     for workload in workloads.iter_mut().filter(|workload| !workload.outlook.is_pinned) {
-        if !cluster.nodes.iter().any(|node| fits(cluster, workload.pod, node)) {
+        let mut fitting =
+            cluster.nodes.iter().filter(|node| fits(cluster, workload.pod, node)).peekable();
+        if fitting.peek().is_none() {
             let reason =
                 "no node matches its selector, affinity and tolerations any more".to_owned();
+            workload.outlook.hindrance.get_or_insert(Hindrance { reason, is_certain: false });
+        } else if fitting.all(|node| node.is_cordoned() && !node.is_cordoned_by_run()) {
+            let reason =
+                "all nodes that accept it were cordoned before the run, and stay so".to_owned();
             workload.outlook.hindrance.get_or_insert(Hindrance { reason, is_certain: false });
         }
     }
@@ -122,8 +128,7 @@ fn destinations<'a>(cluster: &'a Cluster, workloads: &[Workload<'a>]) -> Vec<Vec
     let scheduler = Scheduler::new(cluster);
     let of_workload = |workload: &Workload<'a>| {
         let own = workload.pod.spec.node_name.as_str();
-        let others: Vec<_> =
-            scheduler.places(&[own.to_owned()].into()).nodes_for(workload.pod).collect();
+        let others = scheduler.destinations(workload.pod);
         if workload.outlook.is_pinned || others.is_empty() { vec![own] } else { others }
     };
     workloads.iter().map(of_workload).collect()

@@ -5,14 +5,16 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::budgets::{Budgets, drained, obstacle};
-use super::finding::few;
-use super::input::{Cluster, World, list};
+use super::budgets::{Budgets, obstacle};
+use super::evicted::drained;
 use super::jobs;
 use super::room::Room;
-use super::scheduling::{Places, Scheduler, is_local};
+use super::scheduling::{Places, Scheduler, is_local, needs_neighbour};
 use crate::kubernetes::Pod;
 use crate::kubernetes::drain::replacement::Obstacle;
+use crate::kubernetes::volume::Volume;
+use crate::upgrade::precheck::finding::few;
+use crate::upgrade::precheck::input::{Cluster, World};
 
 /// Number of Services that a plan names.
 const SHOWN: usize = 15;
@@ -21,7 +23,7 @@ const ONE_NODE: &str = "with a volume that only one node can use";
 /// Expected effects of the drains.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Forecast {
-    /// Sentences about the Services that will be down.
+    /// Sentences about the Services that will or may be down.
     pub outages: Vec<String>,
     /// Pods whose replacement is started before their eviction.
     pub replaced: Vec<String>,
@@ -74,20 +76,21 @@ pub(super) fn ready_pods(cluster: &Cluster) -> HashMap<String, usize> {
 }
 
 /// The drain of one batch.
-struct Drain<'a> {
-    world: &'a World,
-    cluster: &'a Cluster,
-    budgets: &'a Budgets<'a>,
-    room: &'a Room<'a>,
-    places: Places<'a, 'a>,
+pub(super) struct Drain<'a> {
+    pub world: &'a World,
+    pub cluster: &'a Cluster,
+    pub budgets: &'a Budgets<'a>,
+    pub room: &'a Room<'a>,
+    pub places: Places<'a, 'a>,
 }
 
-pub(super) fn forecast(world: &World) -> Forecast {
+pub(crate) fn forecast(world: &World) -> Forecast {
     let Ok(cluster) = &world.cluster else { return Forecast::default() };
     let (scheduler, budgets, room) =
         (Scheduler::new(cluster), Budgets::new(cluster), Room::new(cluster));
     let ready = ready_pods(cluster);
-    let (mut outages, mut replaced) = (BTreeMap::new(), BTreeSet::new());
+    let (mut outages, mut risks, mut replaced) =
+        (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
     for batch in &world.plan.batches {
         let nodes = drained(world, cluster, batch);
         let drain = Drain {
@@ -97,6 +100,8 @@ pub(super) fn forecast(world: &World) -> Forecast {
             room: &room,
             places: scheduler.places(&nodes),
         };
+        let pending = room.place(&drain.places, &scheduler.evicted(&nodes)).pending;
+        let is_crowded = pending.iter().any(|pod| !room.is_lacking(&drain.places, pod));
         let mut services: BTreeMap<String, Vec<&Pod>> = BTreeMap::new();
         for pod in scheduler.evicted(&nodes).into_iter().filter(|pod| pod.is_available()) {
             for service in cluster.services.selecting(pod) {
@@ -109,6 +114,19 @@ pub(super) fn forecast(world: &World) -> Forecast {
             }
         }
         for (service, pods) in services.iter().filter(|(name, pods)| ready[*name] == pods.len()) {
+            if pods.iter().all(|pod| needs_neighbour(pod)) {
+                risks.insert(
+                    service.clone(),
+                    "its pods can start only next to others, which may have to move first",
+                );
+            } else if is_crowded
+                && pods.iter().all(|pod| pod.requests() != Pod::default().requests())
+            {
+                risks.insert(
+                    service.clone(),
+                    "the other nodes do not have room for all evicted pods",
+                );
+            }
             match (drain.cause(pods), &pods[..]) {
                 (Some(cause), _) => drop(outages.entry(service.clone()).or_insert(cause)),
                 (None, [pod]) => drop(replaced.insert(pod.name())),
@@ -116,10 +134,12 @@ pub(super) fn forecast(world: &World) -> Forecast {
             }
         }
     }
+    risks.retain(|service, _| !outages.contains_key(service));
+    let risks = risks.into_iter().map(|(service, cause)| format!("{service} may be down: {cause}"));
     let outages =
         outages.into_iter().map(|(service, cause)| format!("{service} will be down: {cause}"));
     Forecast {
-        outages: outages.collect(),
+        outages: outages.chain(risks).collect(),
         replaced: replaced.into_iter().collect(),
         ended_jobs: jobs::ended(world, cluster).into_keys().collect(),
     }
@@ -127,11 +147,17 @@ pub(super) fn forecast(world: &World) -> Forecast {
 
 impl Drain<'_> {
     /// Returns the reason why a Service is down if these are all of its ready pods.
-    fn cause(&self, pods: &[&Pod]) -> Option<String> {
+    pub(super) fn cause(&self, pods: &[&Pod]) -> Option<String> {
         if pods.iter().all(|pod| self.cluster.obstacle_of(pod) == Some(Obstacle::CannotReturn)) {
             return Some("its pods cannot be created again".to_owned());
         }
         let [pod] = pods else {
+            if !self.world.plan.drain.hands_over {
+                return Some(format!(
+                    "{} replicas on the drained nodes, which are evicted at once",
+                    pods.len()
+                ));
+            }
             // They go one after the other.
             let reasons: Option<Vec<_>> = pods.iter().map(|pod| self.why_stuck(pod)).collect();
             return Some(format!(
@@ -140,13 +166,20 @@ impl Drain<'_> {
                 reasons?.first()?
             ));
         };
-        if let Some((operator, _)) = self.world.plan.operators.managing(&pod.metadata.labels) {
+        if let Some((operator, _)) = self.world.plan.drain.operators.managing(&pod.metadata.labels)
+        {
             return Some(format!("one pod, which {operator} manages"));
         }
-        let is_shared =
-            |volume| list(volume, "/spec/accessModes").any(|mode| mode == "ReadWriteMany");
+        let volumes: Vec<_> = self.cluster.volumes_of(pod).collect();
+        let is_unpinned =
+            |volume: &&Volume| volume.host_path().is_some() && !is_local(self.cluster, volume);
         let reason = match obstacle(self.world, self.cluster, self.budgets, pod) {
-            Some(Obstacle::WritableVolume) if !self.cluster.volumes_of(pod).all(is_shared) => {
+            Some(Obstacle::WritableVolume) if volumes.iter().any(is_unpinned) => {
+                Obstacle::HostPath.to_string()
+            }
+            Some(Obstacle::WritableVolume)
+                if !volumes.iter().all(|volume| volume.has_many_writers()) =>
+            {
                 ONE_NODE.to_owned()
             }
             Some(obstacle) => obstacle.to_string(),
@@ -158,8 +191,10 @@ impl Drain<'_> {
     /// Returns the reason why a pod cannot start on another node.
     fn why_stuck(&self, pod: &Pod) -> Option<&'static str> {
         if self.places.has_node_for(pod) {
-            let is_pending = !self.room.place(&self.places, &[pod]).pending.is_empty();
-            return is_pending.then_some("without room on another node");
+            return self
+                .room
+                .is_lacking(&self.places, pod)
+                .then_some("without room on another node");
         }
         let is_bound = self.cluster.volumes_of(pod).any(|volume| is_local(self.cluster, volume));
         Some(if is_bound { ONE_NODE } else { "without another node that can run it" })
@@ -173,8 +208,9 @@ mod tests {
     use super::*;
     use crate::kubernetes::drain::budget;
     use crate::kubernetes::service::Services;
+    use crate::upgrade::precheck::Id;
+    use crate::upgrade::precheck::drains::budgets;
     use crate::upgrade::precheck::testing::{bound_volume, cluster, ids, node, pod, typed, world};
-    use crate::upgrade::precheck::{Id, budgets};
 
     /// Returns two workers, with these pods of a Deployment and its Service.
     fn with_pods(pods: &[Json]) -> World {
@@ -198,7 +234,7 @@ mod tests {
         cluster.services = Services::new(vec![read(service)]);
         cluster.add_volumes(vec![bound_volume("data", "w1")]);
         let mut world = world("1.33.4", &[], &["w1", "w2"]);
-        (world.cluster, world.plan.replaces) = (Ok(cluster), true);
+        (world.cluster, world.plan.drain.replaces) = (Ok(cluster), true);
         world
     }
 
@@ -239,7 +275,7 @@ mod tests {
         let found =
             |world: &World| ids(&budgets::check(world, world.cluster.as_ref().expect("a cluster")));
         assert_eq!(found(&world), []);
-        world.plan.replaces = false;
+        world.plan.drain.replaces = false;
         assert_eq!(found(&world), [Id::BudgetBlocksDrain]);
         assert!(forecast(&world).outages[0].ends_with("whose replacement is switched off"));
     }

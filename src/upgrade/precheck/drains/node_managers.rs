@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::finding::{Finding, Id};
-use super::input::{Cluster, World};
 use crate::kubernetes::kured;
+use crate::upgrade::precheck::finding::{Finding, Id};
+use crate::upgrade::precheck::input::{Cluster, World};
 
 /// The last part of the name of an image, the program, and what it does.
 const KNOWN: [(&str, &str, &str); 9] = [

@@ -5,12 +5,12 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::budgets::drained;
-use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World};
+use super::evicted::drained;
 use super::scheduling::{Places, Scheduler};
 use crate::kubernetes::resources::Amounts;
 use crate::kubernetes::{Node, Pod};
+use crate::upgrade::precheck::finding::{Finding, Id, few};
+use crate::upgrade::precheck::input::{Cluster, World};
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let room = Room::new(cluster);
@@ -83,6 +83,17 @@ impl<'a> Room<'a> {
         }
         let capacity = cluster.nodes.iter().map(|node| node.status.allocatable.clone()).collect();
         Self { names, capacity, used }
+    }
+
+    /// Returns whether the nodes that accept a pod have no room for it, even without other evicted pods.
+    pub(super) fn is_lacking(&self, places: &Places<'_, '_>, pod: &Pod) -> bool {
+        let (wanted, suitable) = (pod.requests(), places.positions_for(pod));
+        let is_full = |node: &usize| {
+            self.capacity[*node]
+                .as_ref()
+                .is_some_and(|size| !size.has_room(&self.used[*node], &wanted))
+        };
+        !suitable.is_empty() && suitable.iter().all(is_full)
     }
 
     /// Finds a place for each pod, as the scheduler would: the largest first, on the node that has most left. Pods

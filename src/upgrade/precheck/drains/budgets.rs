@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::finding::{Finding, Id, few};
-use super::input::{Cluster, World};
+use super::evicted::drained;
 use super::owner;
+use super::room::Room;
 use super::scheduling::{Scheduler, is_local};
 use super::standby;
 use crate::kubernetes::drain::budget::Budget;
@@ -13,11 +13,14 @@ use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::drain::replacement::{Case, Obstacle};
 use crate::kubernetes::pod::Metadata;
 use crate::kubernetes::{Node, Pod};
+use crate::upgrade::precheck::finding::{Finding, Id, few};
+use crate::upgrade::precheck::input::{Cluster, World};
 use kup_host::version::Version;
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let scheduler = Scheduler::new(cluster);
     let index = Budgets::new(cluster);
+    let room = Room::new(cluster);
     let mut blocked = BTreeMap::new();
     let mut overlapping = BTreeMap::new();
     let mut nowhere = Vec::new();
@@ -36,13 +39,14 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
                 stuck.push(pod);
             }
             let budgets = index.covering(pod);
+            let is_stuck = is_stuck || !budgets.is_empty() && room.is_lacking(&places, pod);
             let is_replaced = |budget: &Budget| {
                 budget.requires_its_only_pod()
                     && !is_stuck
                     && obstacle(world, cluster, &index, pod).is_none()
             };
             for (index, budget) in budgets.iter().filter(|(_, budget)| !is_replaced(budget)) {
-                if let Some(operator) = world.plan.operators.opening(budget) {
+                if let Some(operator) = world.plan.drain.operators.opening(budget) {
                     if !standby::is_missing(world, cluster, &places, pod) {
                         opened.entry(operator).or_default().insert(budget.full_name());
                     }
@@ -129,7 +133,7 @@ pub(super) fn obstacle(
         // The control plane is upgraded before the first drain.
         minor: world.target.minor.max(Version::parse(&cluster.version).map_or(0, |it| it.minor)),
     };
-    let switched_off = (!world.plan.replaces).then_some(Obstacle::SwitchedOff);
+    let switched_off = (!world.plan.drain.replaces).then_some(Obstacle::SwitchedOff);
     case.obstacle().or(switched_off).or_else(|| cluster.obstacle_of(pod))
 }
 
@@ -145,8 +149,10 @@ struct BlockingBudget<'a> {
 impl BlockingBudget<'_> {
     fn finding(&self, world: &World, cluster: &Cluster, budget: &Budget) -> Finding {
         let object = budget.full_name();
-        let operator =
-            self.pods.iter().find_map(|pod| world.plan.operators.managing(&pod.metadata.labels));
+        let operator = self
+            .pods
+            .iter()
+            .find_map(|pod| world.plan.drain.operators.managing(&pod.metadata.labels));
         let owners: BTreeSet<_> =
             self.pods.iter().map(|pod| owner::describe(cluster, pod)).collect();
         let mut evidence = format!(
@@ -185,8 +191,12 @@ impl BlockingBudget<'_> {
                 budget.name
             )
         };
-        let policy =
-            world.plan.policies.for_budget(&budget.namespace, &object, operator.is_some()).then;
+        let policy = world
+            .plan
+            .drain
+            .policies
+            .for_budget(&budget.namespace, &object, operator.is_some())
+            .then;
         match policy {
             BudgetAction::Wait => {}
             BudgetAction::Skip => evidence += "; the drain policy is to skip the node",
@@ -199,27 +209,6 @@ impl BlockingBudget<'_> {
             .may_heal_if(is_starting)
             .fix(fix)
     }
-}
-
-/// Returns the nodes of a batch that are drained; nodes that already run the target version are
-/// not.
-pub(super) fn drained(world: &World, cluster: &Cluster, batch: &[String]) -> BTreeSet<String> {
-    if let Some(drained) = &world.plan.drained {
-        return batch.iter().filter(|host| drained.contains(*host)).cloned().collect();
-    }
-    let target = format!("v{}", world.target);
-    let nodes = cluster.nodes.iter().filter(|node| {
-        batch.iter().any(|host| host == node.name()) && node.kubelet_version() != target
-    });
-    nodes.map(|node| node.name().to_owned()).collect()
-}
-
-/// Returns the pods that all drains together evict.
-pub(super) fn drained_pods<'a>(world: &World, cluster: &'a Cluster) -> Vec<&'a Pod> {
-    let nodes = drained(world, cluster, &world.plan.batches.concat());
-    let mut pods = Scheduler::new(cluster).evicted(&nodes);
-    pods.retain(|pod| !world.plan.wait_for.iter().any(|group| group.contains(pod)));
-    pods
 }
 
 fn unschedulable(drained: &BTreeSet<String>, pods: &[&Pod]) -> Finding {
@@ -344,7 +333,7 @@ mod tests {
     #[test]
     fn blocking_budget_is_warning_when_drain_policy_handles_it() {
         let mut world = world("1.21.2", &["cp1"], &["w1", "w2"]);
-        world.plan.policies.default.then = BudgetAction::Skip;
+        world.plan.drain.policies.default.then = BudgetAction::Skip;
         let found = check(&world, &three_nodes(vec![budget("app", 0, 3, 3)]));
         assert!(ids(&found) == [Id::BudgetBlocksDrain] && !found[0].stops());
     }

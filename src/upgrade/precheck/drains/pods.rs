@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use super::finding::{Finding, Id, Severity, few};
-use super::input::{Cluster, World, name};
+use super::evicted::drained;
 use super::scheduling::is_local;
+use crate::kubernetes::Pod;
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
-use crate::kubernetes::{Node, Pod};
+use crate::kubernetes::volume::Volume;
+use crate::upgrade::precheck::finding::{Finding, Id, Severity, few};
+use crate::upgrade::precheck::input::{Cluster, World};
 
 /// Seconds after its grace period from which a pod is stuck. A kubelet can need minutes to unmount volumes.
 const STUCK: i64 = 300;
@@ -22,14 +24,14 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         let node = pod.spec.node_name.as_str();
         found.extend(stuck(world, pod));
         if needs_option(pod, "force") {
-            found.push(bare_pod(world, &object, node));
+            found.push(bare_pod(world, pod));
         }
         if needs_option(pod, "delete_emptydir_data") {
             data.entry(node).or_default().push(object.clone());
         }
         let volumes = cluster.volumes_of(pod).filter(|volume| is_local(cluster, volume));
-        let volumes: BTreeSet<_> = volumes.map(name).collect();
-        if !volumes.is_empty() {
+        let volumes: BTreeSet<_> = volumes.map(Volume::name).collect();
+        if !volumes.is_empty() && !pod.is_finished() {
             let evidence = format!(
                 "its volume {} exists only on node {node}: the pod stays Pending until the node is uncordoned",
                 few(volumes)
@@ -46,15 +48,11 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
 
 /// Returns the pods on nodes that will be drained.
 fn pods_to_drain<'a>(world: &'a World, cluster: &'a Cluster) -> impl Iterator<Item = &'a Pod> {
-    let target = format!("v{}", world.target);
-    let nodes: BTreeSet<_> = cluster
-        .nodes
+    let nodes = drained(world, cluster, &world.plan.batches.concat());
+    cluster
+        .pods
         .iter()
-        .filter(|node| node.kubelet_version() != target)
-        .map(Node::name)
-        .filter(|node| world.plan.is_known(node))
-        .collect();
-    cluster.pods.iter().filter(move |pod| nodes.contains(pod.spec.node_name.as_str()))
+        .filter(move |pod| nodes.contains(&pod.spec.node_name) && !world.plan.drain.waits_for(pod))
 }
 
 /// Returns true if the missing option is the only reason why a drain refuses the pod.
@@ -97,23 +95,35 @@ fn stuck(world: &World, pod: &Pod) -> Option<Finding> {
     Some(Finding::error(Id::PodStuck, pod.name(), evidence).fix(fix).may_heal_if(seconds < STUCK))
 }
 
-fn bare_pod(world: &World, pod: &str, node: &str) -> Finding {
-    let forced = world.plan.force;
-    let what = match forced {
-        true => "the drain deletes it permanently (drain_force)",
-        false => "the drain refuses to evict it",
+fn bare_pod(world: &World, pod: &Pod) -> Finding {
+    // A busy CI system starts new pods while the precheck waits for the others.
+    let is_awaited = pod.will_finish() || pod.is_one_off() && pod.is_created_since(world.now);
+    let (effect, stops) = match world.plan.drain.force {
+        true => ("the drain deletes it permanently (drain_force)", false),
+        false if is_awaited => ("the drain waits until it has finished", false),
+        false if pod.is_one_off() => ("the drain fails unless it finishes", true),
+        false => ("the drain refuses to evict it", true),
     };
-    let evidence = format!("on node {node}, with no controller that would recreate it: {what}");
-    Finding::warning(Id::BarePod, pod, evidence)
-        .error_if(!forced)
-        .fix("delete the pod, or manage it with a Deployment or Job; drain_force: true evicts all such pods")
+    let fix = match pod.is_one_off() {
+        true => "list the pod in drain_wait_for if it ends by itself, or else delete it",
+        false => "delete the pod, or manage it with a Deployment or Job",
+    };
+
+    let evidence = format!(
+        "on node {}, with no controller that would recreate it: {effect}",
+        pod.spec.node_name
+    );
+    Finding::warning(Id::BarePod, pod.name(), evidence)
+        .error_if(stops)
+        .may_heal_if(pod.is_one_off())
+        .fix(format!("{fix}; drain_force: true evicts all such pods"))
 }
 
 fn empty_dirs(world: &World, node: &str, pods: &[String]) -> Finding {
     let evidence =
         format!("the data in emptyDir volumes of {} is lost when they are evicted", few(pods));
     let finding = Finding::info(Id::PodEmptyDir, node, evidence);
-    match world.plan.delete_emptydir_data {
+    match world.plan.drain.delete_emptydir_data {
         true => finding.fix("back up the data first, unless it is only a cache"),
         false => Finding { severity: Severity::Error, ..finding }.fix(
             "set drain_delete_emptydir_data or delete the pods: the drain refuses to evict them",
@@ -124,7 +134,7 @@ fn empty_dirs(world: &World, node: &str, pods: &[String]) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upgrade::precheck::testing::{cluster, ids, node, pod, typed, world};
+    use crate::upgrade::precheck::testing::{bound_volume, cluster, ids, node, pod, typed, world};
     use serde_json::{Value as Json, json};
 
     fn with(change: impl Fn(&mut Json)) -> Cluster {
@@ -156,7 +166,7 @@ mod tests {
         let mut world = world("1.21.2", &[], &["w1"]);
         let found = check(&world, &cluster);
         assert!(ids(&found) == [Id::BarePod] && found[0].stops());
-        world.plan.force = true;
+        world.plan.drain.force = true;
         assert!(!check(&world, &cluster)[0].stops());
     }
 
@@ -166,7 +176,7 @@ mod tests {
         let mut world = world("1.21.2", &[], &["w1"]);
         let found = check(&world, &cluster);
         assert_eq!((ids(&found), found[0].severity), (vec![Id::PodEmptyDir], Severity::Info));
-        world.plan.delete_emptydir_data = false;
+        world.plan.drain.delete_emptydir_data = false;
         assert!(check(&world, &cluster)[0].stops());
     }
 
@@ -175,11 +185,10 @@ mod tests {
         let mut cluster = with(|pod| {
             pod["spec"]["volumes"] = json!([{"persistentVolumeClaim": {"claimName": "data"}}]);
         });
-        cluster.add_volumes(vec![json!({"metadata": {"name": "pv1"}, "spec": {
-            "local": {"path": "/x"}, "claimRef": {"namespace": "default", "name": "data"}}})]);
+        cluster.add_volumes(vec![bound_volume("data", "w1")]);
         let found = check(&world("1.21.2", &[], &["w1"]), &cluster);
         assert_eq!(ids(&found), [Id::PodLocalVolume]);
-        assert!(found[0].evidence.contains("pv1"));
+        assert!(found[0].evidence.contains("pv-data"));
     }
 
     #[test]
@@ -187,5 +196,22 @@ mod tests {
         let mut cluster = with(|pod| pod["metadata"]["ownerReferences"] = json!([]));
         cluster.nodes = vec![node("w1", "v1.21.2")];
         assert_eq!(check(&world("1.21.2", &[], &["w1"]), &cluster), []);
+    }
+
+    #[test]
+    fn one_off_pod_stops_the_run_unless_it_is_known_to_finish() {
+        let stops = |change: fn(&mut Json)| {
+            let cluster = with(|pod| {
+                pod["metadata"]["ownerReferences"] = json!([]);
+                pod["spec"]["restartPolicy"] = json!("Never");
+                change(pod);
+            });
+            check(&world("1.21.2", &[], &["w1"]), &cluster)[0].stops()
+        };
+
+        assert!(stops(|_| {}));
+        assert!(!stops(|pod| pod["metadata"]["labels"]["jenkins/label"] = json!("build")));
+        assert!(!stops(|pod| pod["spec"]["activeDeadlineSeconds"] = json!(600)));
+        assert!(!stops(|pod| pod["metadata"]["creationTimestamp"] = json!("2026-01-01T00:00:09Z")));
     }
 }

@@ -1,0 +1,25 @@
+//! The kernel's table of mounted file systems.
+
+pub(crate) const PATH: &str = "/proc/self/mountinfo";
+
+/// A line of the table.
+pub(crate) struct Mount<'a> {
+    /// Directory of the file system that is mounted, which is not its root in a bind mount.
+    pub root: &'a str,
+    pub target: &'a str,
+    pub kind: &'a str,
+    pub source: &'a str,
+}
+
+impl<'a> Mount<'a> {
+    pub(crate) fn parse(line: &'a str) -> Option<Self> {
+        let (first, last) = line.split_once(" - ")?;
+        let (mut first, mut last) = (first.split(' ').skip(3), last.split(' '));
+        Some(Self {
+            root: first.next()?,
+            target: first.next()?,
+            kind: last.next()?,
+            source: last.next()?,
+        })
+    }
+}

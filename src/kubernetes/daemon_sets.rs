@@ -1,0 +1,93 @@
+//! The DaemonSets that select a node. One that stops doing so has no pod there, and lacks none.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+use crate::{Api, ApiError, CollectionPath, Node, Pod, Query, placement};
+
+static ALL: CollectionPath = CollectionPath::fixed("/apis/apps/v1/daemonsets");
+
+/// The generations of the DaemonSets that select a node, by `NAMESPACE/NAME`.
+pub(crate) type Assignment = BTreeMap<String, i64>;
+
+/// The DaemonSets of a cluster, by `NAMESPACE/NAME`.
+#[derive(Default)]
+pub(crate) struct DaemonSets(BTreeMap<String, DaemonSet>);
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct DaemonSet {
+    metadata: Metadata,
+    spec: Spec,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Metadata {
+    namespace: String,
+    name: String,
+    generation: i64,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Spec {
+    template: Pod,
+}
+
+/// The present relation of a DaemonSet to a node on which it has run.
+#[derive(Debug, PartialEq)]
+pub(crate) enum Fate<'a> {
+    /// This DaemonSet has to run there: the same one, or one that has taken its place, such as the driver for a new kernel.
+    Served(&'a str),
+    /// Somebody has deleted or changed it.
+    Retired,
+    /// The node's labels or taints have changed.
+    Lost,
+}
+
+impl DaemonSets {
+    pub(crate) async fn read(api: &Api) -> Result<Self, ApiError> {
+        let all: Vec<DaemonSet> = api.list_as(&ALL, &Query::default()).await?;
+        Ok(Self(
+            all.into_iter()
+                .map(|set| (format!("{}/{}", set.metadata.namespace, set.metadata.name), set))
+                .collect(),
+        ))
+    }
+
+    pub(crate) fn assignment(&self, node: &Node) -> Assignment {
+        let selecting =
+            self.0.iter().filter(|(_, set)| placement::accepts(node, &set.spec.template, []));
+        selecting.map(|(name, set)| (name.clone(), set.metadata.generation)).collect()
+    }
+
+    pub(crate) fn fate<'a>(&'a self, name: &'a str, node: &Node, before: &Assignment) -> Fate<'a> {
+        let Some(set) = self.0.get(name) else { return Fate::Retired };
+        let Some(generation) = before.get(name).filter(|_| !set.stays_on(node)) else {
+            return Fate::Served(name);
+        };
+        if *generation != set.metadata.generation {
+            return Fate::Retired;
+        }
+
+        let mut new = self.0.iter().filter(|(name, _)| !before.contains_key(*name));
+        let successor = new.find(|(_, other)| {
+            other.metadata.namespace == set.metadata.namespace
+                && placement::accepts(node, &other.spec.template, [])
+        });
+        successor.map_or(Fate::Lost, |(name, _)| Fate::Served(name))
+    }
+}
+
+impl DaemonSet {
+    /// Returns whether it keeps a pod that it has on a node.
+    fn stays_on(&self, node: &Node) -> bool {
+        let pod = &self.spec.template;
+        placement::selects(pod, [], node)
+            && node
+                .lasting_taints()
+                .all(|taint| taint.effect != "NoExecute" || pod.tolerates(taint))
+    }
+}

@@ -1,0 +1,112 @@
+//! The volumes of a pod.
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use super::Pod;
+use crate::volume::HostPath;
+
+/// The volumes that matter to a drain.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(from = "Vec<Volume>")]
+pub(super) struct Volumes {
+    has_empty_dir: bool,
+    /// The volumes whose data outlive the pod.
+    lasting: Box<[Volume]>,
+}
+
+impl From<Vec<Volume>> for Volumes {
+    fn from(mut volumes: Vec<Volume>) -> Self {
+        let has_empty_dir = volumes.iter().any(|volume| volume.empty_dir.is_some());
+        volumes.retain(|volume| volume.host_path.is_some() || volume.store.is_some());
+        Self { has_empty_dir, lasting: volumes.into() }
+    }
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Volume {
+    name: String,
+    empty_dir: Option<IgnoredAny>,
+    host_path: Option<HostPath>,
+    #[serde(rename = "persistentVolumeClaim", alias = "nfs", alias = "iscsi", alias = "fc")]
+    #[serde(alias = "rbd", alias = "cephfs", alias = "glusterfs", alias = "csi", alias = "cinder")]
+    #[serde(alias = "flexVolume", alias = "awsElasticBlockStore", alias = "gcePersistentDisk")]
+    #[serde(alias = "azureDisk", alias = "azureFile", alias = "vsphereVolume")]
+    #[serde(alias = "portworxVolume")]
+    store: Option<Store>,
+}
+
+/// A claim, or a network volume.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Store {
+    claim_name: Option<String>,
+    read_only: bool,
+}
+
+/// The writable mounts of a container.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(from = "Vec<Mount>")]
+pub(super) struct Mounts(Box<[Mount]>);
+
+impl From<Vec<Mount>> for Mounts {
+    fn from(mounts: Vec<Mount>) -> Self {
+        Self(mounts.into_iter().filter(|mount| !mount.read_only).collect())
+    }
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Mount {
+    name: String,
+    mount_path: String,
+    read_only: bool,
+}
+
+/// A volume to which a container can write.
+#[derive(Clone, Copy, Debug)]
+pub enum Writable<'a> {
+    Claim(&'a str),
+    HostPath(&'a HostPath),
+}
+
+impl Pod {
+    pub fn has_empty_dir(&self) -> bool {
+        self.spec.volumes.has_empty_dir
+    }
+
+    pub fn has_host_path(&self) -> bool {
+        self.spec.volumes.lasting.iter().any(|volume| volume.host_path.is_some())
+    }
+
+    /// Returns whether it can write to a claim, or to another volume that outlives it.
+    pub fn has_writable_volume(&self) -> bool {
+        self.stores().any(|store| !store.read_only)
+    }
+
+    /// Returns the names of the claims that the pod uses.
+    pub fn claims(&self) -> impl Iterator<Item = &str> {
+        self.stores().filter_map(|store| store.claim_name.as_deref())
+    }
+
+    /// Returns its writable mounts of claims and of paths of its node, each with the path in the container.
+    pub fn writable_mounts(&self) -> impl Iterator<Item = (Writable<'_>, &str)> {
+        let mounts = self.containers().flat_map(|container| &container.volume_mounts.0);
+        mounts.filter_map(|mount| {
+            let volume =
+                self.spec.volumes.lasting.iter().find(|volume| volume.name == mount.name)?;
+            let source = match &volume.store {
+                Some(store) => {
+                    Writable::Claim(store.claim_name.as_deref().filter(|_| !store.read_only)?)
+                }
+                None => Writable::HostPath(volume.host_path.as_ref()?),
+            };
+            Some((source, mount.mount_path.as_str()))
+        })
+    }
+
+    fn stores(&self) -> impl Iterator<Item = &Store> {
+        self.spec.volumes.lasting.iter().filter_map(|volume| volume.store.as_ref())
+    }
+}

@@ -1,0 +1,98 @@
+//! PersistentVolumes, with the fields that tell where their data are.
+
+use serde::Deserialize;
+use serde_json::Value as Json;
+
+use crate::api::unless_hidden;
+use crate::pod::Metadata;
+use crate::{Api, ApiError, CollectionPath, Pod, Query};
+
+static ALL: CollectionPath = CollectionPath::fixed("/api/v1/persistentvolumes");
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Volume {
+    metadata: Metadata,
+    spec: Spec,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Spec {
+    access_modes: Vec<String>,
+    claim_ref: Metadata,
+    #[serde(alias = "local")]
+    host_path: Option<HostPath>,
+    node_affinity: NodeAffinity,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+struct NodeAffinity {
+    required: Option<Json>,
+}
+
+/// A path of the node on which a pod runs.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct HostPath {
+    pub path: String,
+    /// Kind of file, such as `Socket`; empty for any.
+    #[serde(rename = "type")]
+    pub kind: String,
+}
+
+impl Volume {
+    pub fn name(&self) -> &str {
+        &self.metadata.name
+    }
+
+    /// Returns the namespace and the name of its claim.
+    pub fn claim(&self) -> (String, String) {
+        (self.spec.claim_ref.namespace.clone(), self.spec.claim_ref.name.clone())
+    }
+
+    /// Returns the path of a `hostPath` or `local` volume.
+    pub fn host_path(&self) -> Option<&HostPath> {
+        self.spec.host_path.as_ref()
+    }
+
+    /// Returns the node selector of its affinity. Nothing else keeps its pods on a node.
+    pub fn required_nodes(&self) -> Option<&Json> {
+        self.spec.node_affinity.required.as_ref()
+    }
+
+    pub fn has_many_writers(&self) -> bool {
+        self.spec.access_modes.iter().any(|mode| mode == "ReadWriteMany")
+    }
+}
+
+pub async fn all(api: &Api) -> Result<Vec<Volume>, ApiError> {
+    api.list_as(&ALL, &Query::default()).await
+}
+
+/// Returns the name of the volume to which a claim is bound.
+pub(crate) async fn name_for_claim(
+    api: &Api,
+    namespace: &str,
+    claim: &str,
+) -> Result<Option<String>, ApiError> {
+    let path =
+        CollectionPath::new("v1", Some(namespace), "persistentvolumeclaims")?.object(claim)?;
+    let claim = api.get_opt(&path).await?;
+    Ok(claim.and_then(|claim| Some(claim.pointer("/spec/volumeName")?.as_str()?.to_owned())))
+}
+
+/// Reads the volumes of a pod's claims, as far as the account may see them.
+pub(crate) async fn for_pod(api: &Api, pod: &Pod) -> Result<Vec<Volume>, ApiError> {
+    let mut volumes = Vec::new();
+    let read = async {
+        for claim in pod.claims().collect::<Vec<_>>() {
+            if let Some(name) = name_for_claim(api, &pod.metadata.namespace, claim).await? {
+                volumes.extend(Volume::deserialize(api.get(&*ALL.object(&name)?).await?));
+            }
+        }
+        Ok(())
+    };
+    unless_hidden(read.await).map(|()| volumes)
+}

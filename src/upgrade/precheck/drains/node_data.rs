@@ -1,0 +1,250 @@
+//! Pods that a drain could move away from a directory with their data. They would start with an empty one, and be ready.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::time::Duration;
+
+use super::evicted::drained_pods;
+use super::scheduling::Scheduler;
+use super::{owner, pinning};
+use crate::actions::Context;
+use crate::actions::call::on_hosts;
+use crate::kubernetes::Pod;
+use crate::kubernetes::pod::Writable;
+use crate::kubernetes::volume::{HostPath, Volume};
+use crate::upgrade::precheck::finding::{Finding, Id, few};
+use crate::upgrade::precheck::input::{Cluster, World};
+use kup_host::node::directory_probe::{DirectoryProbe, Storage};
+
+/// Directories that belong to the system or to Kubernetes, with everything in them.
+const SYSTEM: &str = "/bin /boot /dev /etc /lib /lib64 /opt/cni /proc /run /sbin /sys /tmp/.X11-unix /usr/bin /usr/lib /usr/lib64 \
+    /usr/libexec /usr/local/bin /usr/local/share/ca-certificates /usr/sbin /usr/share /usr/src /var/cache /var/lib/calico /var/lib/cni \
+    /var/lib/containerd /var/lib/containers /var/lib/docker/containers /var/lib/kubelet /var/lock /var/log /var/run";
+/// Directories of the system in which people also create their own.
+const PARENTS: &str = "/ /tmp /usr /var /var/lib /var/lib/docker /var/tmp";
+/// Directories in which even a claim has no data.
+const VOLATILE: &str = "/dev /proc /sys /var/log";
+/// Time for a host to answer. A file system whose server is gone never does.
+const ANSWER: Duration = Duration::from_secs(30);
+
+/// A directory of its node to which a pod can write.
+struct Directory<'a> {
+    pod: &'a Pod,
+    path: &'a str,
+    /// None if the pod mounts it without a claim.
+    volume: Option<&'a Volume>,
+    /// Nodes to which the pod can move.
+    destinations: Vec<&'a str>,
+}
+
+/// The answers of the hosts, by node and path.
+#[derive(Default)]
+struct Answers(BTreeMap<String, BTreeMap<String, Storage>>);
+
+/// Finds such directories, and asks the hosts whether they share them.
+pub(super) async fn examine(context: &Context, world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let directories = find(world, cluster);
+    let mut answers = Answers::default();
+    let own = directories.iter().map(|directory| (directory.node(), directory.path)).collect();
+    answers.ask(context, own).await;
+
+    let mut others = Vec::new();
+    for directory in &directories {
+        if let Some(Storage::External(_)) = answers.get(directory.node(), directory.path) {
+            others.extend(directory.destinations.iter().map(|node| (*node, directory.path)));
+        }
+    }
+    answers.ask(context, others).await;
+
+    directories.iter().filter_map(|directory| directory.finding(cluster, &answers)).collect()
+}
+
+fn find<'a>(world: &World, cluster: &'a Cluster) -> Vec<Directory<'a>> {
+    let scheduler = Scheduler::new(cluster);
+    let mut found = Vec::new();
+    for pod in drained_pods(world, cluster) {
+        for (source, target) in pod.writable_mounts() {
+            let (path, volume) = match source {
+                Writable::Claim(claim) => {
+                    let volume =
+                        cluster.volumes.get(&(pod.metadata.namespace.clone(), claim.to_owned()));
+                    (volume.and_then(Volume::host_path).filter(|path| can_have_data(path)), volume)
+                }
+                // An operator of storage knows the node of each of its pods.
+                Writable::HostPath(_)
+                    if world.plan.drain.operators.managing(&pod.metadata.labels).is_some() =>
+                {
+                    continue;
+                }
+                Writable::HostPath(path) => {
+                    (Some(path).filter(|path| is_of_application(path, target)), None)
+                }
+            };
+            found.extend(path.map(|HostPath { path, .. }| Directory {
+                pod,
+                path,
+                volume,
+                destinations: scheduler.destinations(pod),
+            }));
+        }
+    }
+    found.retain(|directory| !directory.destinations.is_empty());
+    found
+}
+
+fn can_have_data(HostPath { path, kind }: &HostPath) -> bool {
+    let is_special =
+        matches!(kind.as_str(), "Socket" | "CharDevice" | "BlockDevice") || path.ends_with(".sock");
+    !is_special && !is_within(path, VOLATILE)
+}
+
+/// Returns whether a path that a pod mounts at `target` is neither one of the system nor one for logs.
+fn is_of_application(source: &HostPath, target: &str) -> bool {
+    let path = Path::new(&source.path);
+    let is_of_system = is_within(&source.path, SYSTEM)
+        || PARENTS.split(' ').any(|parent| path == Path::new(parent));
+    let has_logs = is_within(target, "/var/log")
+        || source.path.ends_with(".log")
+        || path.iter().any(|name| name == "log" || name == "logs");
+    can_have_data(source) && !is_of_system && !has_logs
+}
+
+fn is_within(path: &str, directories: &str) -> bool {
+    directories.split(' ').any(|directory| Path::new(path).starts_with(directory))
+}
+
+impl Answers {
+    /// Asks for paths, each on a node. A host that fails gives no answer.
+    async fn ask(&mut self, context: &Context, questions: Vec<(&str, &str)>) {
+        let mut paths: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for (node, path) in questions {
+            paths.entry(node.to_owned()).or_default().insert(path.to_owned());
+        }
+
+        let calls = paths.into_iter().map(|(node, paths)| async move {
+            let answer =
+                tokio::time::timeout(ANSWER, context.call(&node, DirectoryProbe::call(paths)))
+                    .await;
+            Some((node, answer.ok()?.ok()?.storage))
+        });
+        for (node, storage) in on_hosts(calls.collect()).await.into_iter().flatten() {
+            self.0.entry(node).or_default().extend(storage);
+        }
+    }
+
+    fn get(&self, node: &str, path: &str) -> Option<&Storage> {
+        self.0.get(node)?.get(path)
+    }
+}
+
+impl Directory<'_> {
+    fn node(&self) -> &str {
+        &self.pod.spec.node_name
+    }
+
+    /// Returns whether it is certain that a destination lacks the data, and the evidence. None if all have them.
+    fn judge(&self, answers: &Answers) -> Option<(bool, String)> {
+        let lacking = |nodes: &[&str]| {
+            (true, format!("on {}, it would start without these data", few(nodes)))
+        };
+        let unknown = |reason: &str| {
+            (false, format!("cannot tell whether other nodes have these data: {reason}"))
+        };
+        let own = match answers.get(self.node(), self.path) {
+            None => return Some(unknown("its host does not answer")),
+            Some(Storage::Unknown(reason)) => return Some(unknown(reason)),
+            Some(Storage::Special) => return None,
+            Some(Storage::Local) => return Some(lacking(&self.destinations)),
+            own @ Some(Storage::External(_)) => own,
+        };
+
+        let differing = self.destinations.iter().filter(|node| answers.get(node, self.path) != own);
+        let (silent, others): (Vec<&str>, Vec<&str>) = differing.partition(|node| {
+            matches!(answers.get(node, self.path), None | Some(Storage::Unknown(_)))
+        });
+        match others.is_empty() {
+            false => Some(lacking(&others)),
+            true => {
+                (!silent.is_empty()).then(|| unknown(&format!("no answer from {}", few(silent))))
+            }
+        }
+    }
+
+    fn finding(&self, cluster: &Cluster, answers: &Answers) -> Option<Finding> {
+        let Self { pod, path, volume, .. } = self;
+        let workload = pod.workload()?;
+        let (is_certain, effect) = self.judge(answers)?;
+
+        // For several replicas and for Jobs, it is often a cache.
+        let has_data = volume.is_some() || owner::topmost(cluster, pod)?.1 == Some(1);
+        let evidence =
+            format!("it writes to {path} on {}, and nothing keeps it there; {effect}", self.node());
+        let pin = volume.map_or_else(
+            || pinning::for_workload(cluster, pod),
+            |volume| pinning::for_volume(cluster, pod, volume),
+        );
+        let fix =
+            format!("accept the move with --ignore {}:{workload}, or {pin}", Id::PodLeavesData);
+        Some(
+            Finding::warning(Id::PodLeavesData, workload, evidence)
+                .error_if(is_certain && has_data)
+                .fix(fix),
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::upgrade::precheck::testing::{pod, typed};
+
+    #[test]
+    fn sockets_logs_and_system_directories_are_not_data() {
+        let is_data = |path: &str, target| {
+            is_of_application(&HostPath { path: path.to_owned(), kind: String::new() }, target)
+        };
+
+        for path in [
+            "/mnt/data",
+            "/tmp/db",
+            "/var/lib/mysql/",
+            "/srv/blog",
+            "/library",
+            "/var/lib/docker/volumes/db",
+        ] {
+            assert!(is_data(path, "/data"), "{path}");
+        }
+        for path in [
+            "/",
+            "/tmp/",
+            "/etc/localtime",
+            "/dev/dri",
+            "/opt/agent.sock",
+            "/var/log/app",
+            "/data/logs/app",
+        ] {
+            assert!(!is_data(path, "/data"), "{path}");
+        }
+        assert!(!is_data("/srv/nginx", "/var/log/nginx"));
+    }
+
+    #[test]
+    fn directory_is_shared_only_if_each_destination_has_it() {
+        let pod = typed(&pod("db", "w1"));
+        let directory =
+            Directory { pod: &pod, path: "/srv", volume: None, destinations: vec!["w2", "w3"] };
+        let is_certain = |storage: &[&Storage]| {
+            let paths = storage.iter().map(|own| [("/srv".to_owned(), (*own).clone())].into());
+            let answers =
+                Answers(["w1", "w2", "w3"].map(str::to_owned).into_iter().zip(paths).collect());
+            directory.judge(&answers).map(|(is_certain, _)| is_certain)
+        };
+        let [nas, other] = &["nas", "other"].map(|name| Storage::External(name.to_owned()));
+
+        assert_eq!([is_certain(&[nas, nas, nas]), is_certain(&[&Storage::Special])], [None; 2]);
+        assert_eq!([is_certain(&[nas, nas]), is_certain(&[])], [Some(false); 2]);
+        for storage in [&[&Storage::Local][..], &[nas, other], &[nas, nas, &Storage::Local]] {
+            assert_eq!(is_certain(storage), Some(true), "{storage:?}");
+        }
+    }
+}

@@ -1,0 +1,208 @@
+//! The rules that kup-play has to keep on each cluster.
+
+use std::collections::BTreeMap;
+
+use super::blueprint::{Blueprint, Controller, Trait, Workload};
+use super::runs::{self, Maintenance};
+use crate::cluster::{Cluster, Observations, wait};
+
+/// Findings for which kup-play refuses a cluster although kubectl has got through, each with the reason.
+const REFUSALS: [(&str, &str); 1] = [(
+    "pod-leaves-data",
+    "only the lack of room on other nodes keeps the pod with its data, and that can change",
+)];
+/// Seconds by which the summary may differ from the test's watch.
+const TOLERANCE: f64 = 5.0;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Rule {
+    /// If kubectl ends with a healthy cluster and all data, so does kup-play.
+    NeverWorse,
+    /// Otherwise it succeeds, or refuses before the first change.
+    NeverHalfway,
+    /// Exit status 0 means that all nodes were maintained, and that the cluster is healthy and has its data.
+    FinishedIsTrue,
+    /// The plan has each outage, and each port that moves.
+    Announced,
+    /// The summary agrees with the test's watch.
+    Reported,
+    /// After a node has broken, no other is touched.
+    OneBrokenNode,
+}
+
+pub(super) struct Violation {
+    pub(super) rule: Rule,
+    pub(super) evidence: String,
+}
+
+/// The result of a cluster on which all rules hold.
+#[derive(Debug)]
+pub(super) enum Verdict {
+    /// Seconds of downtime of all Services.
+    BothFinish {
+        kubectl: f64,
+        kup_play: f64,
+    },
+    OnlyKupPlayFinishes,
+    NeitherFinishes,
+    RefusedOnPurpose,
+}
+
+/// Takes one copy of a cluster through kubectl's loop, and another through a maintenance.
+pub(super) fn check(blueprint: &Blueprint) -> Result<Verdict, Violation> {
+    let by_hand = downtime_by_hand(blueprint);
+
+    let cluster = blueprint.start();
+    let seen = cluster.observe();
+    let run = runs::maintain(blueprint, &cluster, None);
+    if !run.output.is_success() {
+        return judge_failure(&run, by_hand.is_some());
+    }
+
+    check_end(blueprint, &cluster, &run)?;
+    wait::until("the watch", || seen.borrow().down_since.is_empty());
+    let seen = seen.borrow().clone();
+    run.require(
+        Rule::FinishedIsTrue,
+        has_all_data(blueprint, &seen),
+        "an app has served without its data",
+    )?;
+    check_outages(blueprint, &run, &seen)?;
+    check_ports(blueprint, &cluster, &run)?;
+
+    if blueprint.damage.is_some() {
+        let run = runs::maintain(blueprint, &cluster, blueprint.damage);
+        let has_stopped = !run.output.is_success() && run.cordons.last() == run.broken.as_ref();
+        run.require(
+            Rule::OneBrokenNode,
+            run.broken.is_none() || has_stopped,
+            "the run has continued",
+        )?;
+    }
+    let kup_play = seen.downtime.values().sum();
+    Ok(by_hand
+        .map_or(Verdict::OnlyKupPlayFinishes, |kubectl| Verdict::BothFinish { kubectl, kup_play }))
+}
+
+/// Returns None if the loop is stuck, or loses data.
+fn downtime_by_hand(blueprint: &Blueprint) -> Option<f64> {
+    let cluster = blueprint.start();
+    let seen = cluster.observe();
+    if !runs::by_hand(blueprint, &cluster) {
+        return None;
+    }
+
+    wait::until("the watch", || seen.borrow().down_since.is_empty());
+    let seen = seen.borrow();
+    has_all_data(blueprint, &seen).then(|| seen.downtime.values().sum())
+}
+
+fn has_all_data(blueprint: &Blueprint, seen: &Observations) -> bool {
+    blueprint.apps.iter().all(|app| !app.has_data_on_node() || seen.nodes[app.name].len() == 1)
+}
+
+fn judge_failure(run: &Maintenance, works_by_hand: bool) -> Result<Verdict, Violation> {
+    let rule = if works_by_hand { Rule::NeverWorse } else { Rule::NeverHalfway };
+    run.require(rule, run.cordons.is_empty(), "the run has stopped after its first change")?;
+
+    let text = run.output.unwrapped();
+    let findings: Vec<_> =
+        text.split(" ERROR ").skip(1).filter_map(|rest| rest.split(':').next()).collect();
+    run.require(rule, !findings.is_empty(), "the run has failed without a finding")?;
+    if !works_by_hand {
+        return Ok(Verdict::NeitherFinishes);
+    }
+
+    let is_listed = findings.iter().all(|finding| REFUSALS.iter().any(|(id, _)| id == finding));
+    run.require(rule, is_listed, "the run has refused the cluster")?;
+    Ok(Verdict::RefusedOnPurpose)
+}
+
+fn check_end(blueprint: &Blueprint, cluster: &Cluster, run: &Maintenance) -> Result<(), Violation> {
+    let rule = Rule::FinishedIsTrue;
+    for app in blueprint.apps.iter().filter(|app| app.controller != Controller::Job) {
+        run.require(rule, app.has_all_pods(cluster), &format!("{} lacks pods", app.name))?;
+    }
+    run.require(
+        rule,
+        run.cordons.len() == blueprint.nodes.len(),
+        "not each node was drained once",
+    )?;
+    run.require(rule, cluster.cordoned().is_empty(), "a node is still cordoned")?;
+    run.require(rule, !run.has_killed_ci_pod, "the pod of the CI system was evicted")
+}
+
+fn check_outages(
+    blueprint: &Blueprint,
+    run: &Maintenance,
+    seen: &Observations,
+) -> Result<(), Violation> {
+    let report = run.user.args("report --format json").run().json();
+    let mut reported: BTreeMap<&str, f64> = BTreeMap::new();
+    for outage in report["services"]["outages"].as_array().into_iter().flatten() {
+        let name = outage["service"].as_str().expect("a name").trim_start_matches("default/");
+        *reported.entry(name).or_default() += outage["seconds"].as_f64().expect("a number");
+        run.require(
+            Rule::Reported,
+            outage["has_ended"] == true,
+            &format!("{name} is reported as still down"),
+        )?;
+    }
+
+    for app in &blueprint.apps {
+        let seconds = (seen.downtime.get(app.name), reported.get(app.name));
+        let evidence =
+            format!("{}: the seconds that were seen and reported are {seconds:?}", app.name);
+        run.require(
+            Rule::Announced,
+            seconds.0.is_none() || is_announced(blueprint, run, app),
+            &evidence,
+        )?;
+        let agrees = match seconds {
+            (Some(seen), Some(reported)) => (seen - reported).abs() < TOLERANCE,
+            (seen, reported) => seen == reported,
+        };
+        run.require(Rule::Reported, agrees, &evidence)?;
+    }
+    Ok(())
+}
+
+/// Returns whether the plan has the outage of an app, or that of one that it needs.
+fn is_announced(blueprint: &Blueprint, run: &Maintenance, app: &Workload) -> bool {
+    let mut causes = blueprint.needed_by(app).into_iter().chain([app.name]);
+    causes.any(|name| {
+        ["will", "may"].iter().any(|verb| run.says(&format!("default/{name} {verb} be down")))
+    })
+}
+
+fn check_ports(
+    blueprint: &Blueprint,
+    cluster: &Cluster,
+    run: &Maintenance,
+) -> Result<(), Violation> {
+    for app in blueprint.apps.iter().filter(|app| app.has(Trait::HostPort)) {
+        let pods = cluster.pods(app.name);
+        for home in &app.homes {
+            let has_moved = !pods.iter().any(|pod| pod.node == *home && pod.is_available());
+            let evidence = format!("the port of {} on {home}", app.name);
+            let is_planned = run.says(&format!("host-port-moves default/{}", app.name));
+            run.require(Rule::Announced, !has_moved || is_planned, &evidence)?;
+            let is_reported =
+                run.says(&format!("{home} no longer serves port 80 of default/{}", app.name));
+            run.require(Rule::Reported, has_moved == is_reported, &evidence)?;
+        }
+    }
+    Ok(())
+}
+
+impl Maintenance {
+    fn says(&self, text: &str) -> bool {
+        self.output.unwrapped().contains(text)
+    }
+
+    fn require(&self, rule: Rule, holds: bool, otherwise: &str) -> Result<(), Violation> {
+        holds
+            .then_some(())
+            .ok_or_else(|| Violation { rule, evidence: format!("{otherwise}\n{}", self.output) })
+    }
+}
