@@ -7,7 +7,7 @@ use crate::{Node, Pod, selector};
 
 pub const HOSTNAME: &str = "kubernetes.io/hostname";
 /// The field of an affinity that binds the scheduler.
-pub const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
+const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
 
 /// Returns whether a node accepts a pod while it is in service.
 pub fn accepts<'a>(
@@ -64,6 +64,16 @@ pub(crate) fn is_pinned(pod: &Pod, volumes: &[Volume]) -> bool {
     pod.spec.node_selector.get(HOSTNAME).is_some()
         || required_nodes(pod, volumes)
             .any(|required| items(required, "nodeSelectorTerms").all(names_node))
+}
+
+/// Returns the required terms of the pod's `podAffinity` or `podAntiAffinity`.
+pub fn terms<'a>(pod: &'a Pod, kind: &str) -> impl Iterator<Item = &'a Json> {
+    pod.spec.affinity[kind][REQUIRED].as_array().into_iter().flatten()
+}
+
+/// Returns whether a pod can start only next to certain others.
+pub fn needs_neighbour(pod: &Pod) -> bool {
+    terms(pod, "podAffinity").next().is_some()
 }
 
 fn items<'a>(object: &'a Json, field: &str) -> impl Iterator<Item = &'a Json> {

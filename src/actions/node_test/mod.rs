@@ -117,7 +117,7 @@ impl Action for NodeTest {
         if context.check {
             return Ok(Outcome::default());
         }
-        match self.perform(context).await {
+        match Box::pin(self.perform(context)).await {
             Err(error) if self.rollback.0 => {
                 let warning = format!("cannot test node {}: {}", context.host, error.message());
                 Ok(Outcome::default().with("warnings", [warning]))

@@ -111,6 +111,8 @@ pub(super) struct Handover<'a> {
     pod: Pod,
     place: Arc<Place<'a>>,
     is_pinned: bool,
+    /// Whether its replacement gets a second attempt when the other pods have moved.
+    may_follow: bool,
     /// Its time for other pods of its Services, once it waits for them.
     allowance: Option<Allowance>,
     /// Time at which its replacement was ready, or the reason why there is none; None before the attempt.
@@ -189,6 +191,7 @@ impl<'a> Handovers<'a> {
             && placement::is_pinned(&pod, &volume::for_pod(self.api, &pod).await?);
         Ok(Handover {
             all: self,
+            may_follow: !is_pinned && placement::needs_neighbour(&pod),
             object,
             pod,
             place,
@@ -267,6 +270,12 @@ impl Handover<'_> {
             drop(turns);
             self.note(Some(PodStatus::Deferred));
             let _ = tokio::time::timeout(time, precedence.wait_for(self.stage())).await;
+
+            // The pod that it needs next to it may have moved meanwhile.
+            if self.may_follow && self.stage() >= Stage::Stays {
+                self.may_follow = false;
+                self.replaced.take_if(|replaced| replaced.is_err());
+            }
         }
     }
 

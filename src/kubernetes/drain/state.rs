@@ -144,7 +144,7 @@ impl<'a> State<'a> {
                 // The pods before it may be on another node.
                 Some(PodStatus::Deferred) => patience.prolong(),
                 Some(PodStatus::OneOff) => {
-                    is_slow |= Pod::read(pod).is_ok_and(|pod| pod.will_finish())
+                    is_slow |= Pod::read(pod).is_ok_and(|pod| pod.will_finish());
                 }
                 Some(PodStatus::Terminating) if self.remaining.get(pod).is_some_and(is_ending) => {
                     patience.advance();

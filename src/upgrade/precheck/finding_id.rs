@@ -159,6 +159,10 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: pin the workload if clients use the node's address.
     HostPortMoves,
+    /// Pods with a required affinity to others, which can move to nodes where they cannot follow.
+    /// Severity: error.
+    /// Fix: limit both workloads to the same nodes, or make the affinity a preference.
+    PodLosesNeighbour,
     /// Pods that no other node accepts while theirs is drained (taints, selectors, cordons).
     /// Severity: warning.
     /// Fix: add or uncordon a node.

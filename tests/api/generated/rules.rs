@@ -7,10 +7,10 @@ use super::runs::{self, Maintenance};
 use crate::cluster::{Cluster, Observations, wait};
 
 /// Findings for which kup-play refuses a cluster although kubectl has got through, each with the reason.
-const REFUSALS: [(&str, &str); 1] = [(
-    "pod-leaves-data",
-    "only the lack of room on other nodes keeps the pod with its data, and that can change",
-)];
+const REFUSALS: [(&str, &str); 2] = [
+    ("pod-leaves-data", "only other pods keep it from nodes without its data, and those can move"),
+    ("pod-loses-neighbour", "only the scheduler's choice keeps the two pods together"),
+];
 /// Seconds by which the summary may differ from the test's watch.
 const TOLERANCE: f64 = 5.0;
 

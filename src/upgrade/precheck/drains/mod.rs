@@ -6,6 +6,7 @@ pub(super) mod evicted;
 mod evictions;
 mod host_ports;
 pub(super) mod jobs;
+mod neighbours;
 mod node_data;
 mod node_managers;
 pub(super) mod outages;
@@ -52,6 +53,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         pods::check,
         jobs::check,
         host_ports::check,
+        neighbours::check,
         node_managers::check,
         room::check,
         webhooks::check,

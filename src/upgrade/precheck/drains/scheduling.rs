@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::owner;
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
-use crate::kubernetes::placement::{self, HOSTNAME, REQUIRED};
+use crate::kubernetes::placement::{self, HOSTNAME, needs_neighbour, terms};
 use crate::kubernetes::selector;
 use crate::kubernetes::volume::Volume;
 use crate::kubernetes::{Node, Pod};
@@ -217,18 +217,8 @@ fn constraints(cluster: &Cluster, pod: &Pod) -> String {
         .to_string()
 }
 
-/// Returns the required terms of the pod's `podAffinity` or `podAntiAffinity`.
-fn terms<'a>(pod: &'a Pod, kind: &str) -> impl Iterator<Item = &'a Json> {
-    pod.spec.affinity[kind][REQUIRED].as_array().into_iter().flatten()
-}
-
-/// Returns whether a pod can start only next to certain others.
-pub(super) fn needs_neighbour(pod: &Pod) -> bool {
-    terms(pod, "podAffinity").next().is_some()
-}
-
 /// Returns whether a term of the pod's affinity or anti-affinity means the other pod.
-fn is_meant(term: &Json, pod: &Pod, other: &Pod) -> bool {
+pub(super) fn is_meant(term: &Json, pod: &Pod, other: &Pod) -> bool {
     let namespace = &other.metadata.namespace;
     let mut named = list(term, "/namespaces").peekable();
     let is_near = match named.peek() {
