@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
+use crate::fingerprint::Fingerprint;
 use crate::{Api, ApiError, CollectionPath, Node, Pod, Query, placement};
 
 static ALL: CollectionPath = CollectionPath::fixed("/apis/apps/v1/daemonsets");
 
 /// The generations of the DaemonSets that select a node, by `NAMESPACE/NAME`.
-pub(crate) type Assignment = BTreeMap<String, i64>;
+pub(crate) type Assignment = BTreeMap<Fingerprint, i64>;
 
 /// The DaemonSets of a cluster, by `NAMESPACE/NAME`.
 #[derive(Default)]
@@ -57,22 +58,28 @@ impl DaemonSets {
         ))
     }
 
+    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
+        self.0.keys()
+    }
+
     pub(crate) fn assignment(&self, node: &Node) -> Assignment {
         let selecting =
             self.0.iter().filter(|(_, set)| placement::accepts(node, &set.spec.template, []));
-        selecting.map(|(name, set)| (name.clone(), set.metadata.generation)).collect()
+        selecting.map(|(name, set)| (Fingerprint::new(name), set.metadata.generation)).collect()
     }
 
     pub(crate) fn fate<'a>(&'a self, name: &'a str, node: &Node, before: &Assignment) -> Fate<'a> {
         let Some(set) = self.0.get(name) else { return Fate::Retired };
-        let Some(generation) = before.get(name).filter(|_| !set.stays_on(node)) else {
+        let Some(generation) = before.get(&Fingerprint::new(name)).filter(|_| !set.stays_on(node))
+        else {
             return Fate::Served(name);
         };
         if *generation != set.metadata.generation {
             return Fate::Retired;
         }
 
-        let mut new = self.0.iter().filter(|(name, _)| !before.contains_key(*name));
+        let mut new =
+            self.0.iter().filter(|(name, _)| !before.contains_key(&Fingerprint::new(name)));
         let successor = new.find(|(_, other)| {
             other.metadata.namespace == set.metadata.namespace
                 && placement::accepts(node, &other.spec.template, [])

@@ -14,6 +14,7 @@ pub mod discovery;
 pub mod drain;
 pub mod emulation;
 pub mod export;
+mod fingerprint;
 pub mod health;
 pub mod helm;
 pub mod host_ports;

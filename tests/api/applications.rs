@@ -211,3 +211,21 @@ fn each_procedure_finds_each_obstacle_before_its_first_drain() {
     }
     assert_eq!(nodes.cordons(), [""; 0]);
 }
+
+#[test]
+fn renewal_does_without_a_drain_that_would_leave_data_behind() {
+    let cluster = Blueprint::new(&[Workload::new("notes", Deployment, &[Trait::HostPath])]).start();
+    let hosts = cluster.hosts();
+    // The renewal would wait for the clients of an API server that has just started.
+    let name = "kube-system/kube-apiserver-cp1";
+    let mut server = cluster.wait_for(Kind::POD, name, |pod| pod["status"]["phase"] == "Running");
+    server["status"]["containerStatuses"][0]["state"]["running"]["startedAt"] =
+        json!("2020-01-01T00:00:00Z");
+    cluster.patch_status(Kind::POD, name, server["status"].take());
+
+    let output = hosts.user(&cluster).args("renew-certificates --yes -l w1").run();
+
+    output.assert_message("warning pod-leaves-data default/notes");
+    output.assert_message("The kubelet restarts without a drain");
+    assert_eq!(cluster.pod("notes").node, "w1");
+}

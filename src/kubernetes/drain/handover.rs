@@ -331,7 +331,7 @@ impl Handover<'_> {
     pub(super) fn finish(self) {
         match self.stage() {
             // The outage of a pod that stays lasts until the drain is complete, so it begins when this pod has terminated.
-            Stage::Moves | Stage::MovesWithOutage => self.place.move_to(Stage::MovesWithOutage),
+            Stage::Moves | Stage::MovesWithOutage => self.place.move_to(Stage::Stays),
             Stage::Stays | Stage::StaysWithOutage => self.place.leave(),
         }
 

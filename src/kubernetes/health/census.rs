@@ -11,6 +11,7 @@ use super::services::Services;
 use super::{Unhealthy, is_workload, short_name, wanted_pods};
 use crate::api::unless_hidden;
 use crate::daemon_sets::{Assignment, DaemonSets, Fate};
+use crate::fingerprint::Fingerprint;
 use crate::{Api, ApiError, node};
 
 /// Number of nodes that a reason lists.
@@ -21,9 +22,9 @@ const LISTED: usize = 5;
 #[serde(default)]
 pub(super) struct Census {
     /// Number of pods that each workload wants.
-    replicas: BTreeMap<String, i64>,
+    replicas: BTreeMap<Fingerprint, i64>,
     /// Services that select a workload.
-    services: BTreeSet<String>,
+    services: BTreeSet<Fingerprint>,
     /// Nodes, grouped by their DaemonSets.
     nodes: Vec<(Assignment, BTreeSet<String>)>,
 }
@@ -32,7 +33,8 @@ impl Census {
     pub(super) async fn read(api: &Api, objects: &[(String, Json)]) -> Result<Self, ApiError> {
         let mut replicas = BTreeMap::new();
         for (_, workload) in objects.iter().filter(|(_, object)| is_workload(object)) {
-            *replicas.entry(short_name(workload)).or_default() += wanted_pods(workload);
+            *replicas.entry(Fingerprint::new(&short_name(workload))).or_default() +=
+                wanted_pods(workload);
         }
 
         let sets = unless_hidden(DaemonSets::read(api).await)?;
@@ -44,7 +46,11 @@ impl Census {
 
         Ok(Self {
             replicas,
-            services: Services::new(objects).with_workloads(),
+            services: Services::new(objects)
+                .with_workloads()
+                .iter()
+                .map(|name| Fingerprint::new(name))
+                .collect(),
             nodes: nodes.into_iter().collect(),
         })
     }
@@ -63,7 +69,7 @@ impl Census {
             else {
                 continue;
             };
-            for set in before.keys().filter(|set| sets.fate(set, node, before) == Fate::Lost) {
+            for set in sets.names().filter(|set| sets.fate(set, node, before) == Fate::Lost) {
                 lost.entry(set).or_default().push(node.name());
             }
         }
@@ -84,16 +90,15 @@ impl Census {
     /// Returns whether an object is unhealthy only because workloads were deleted or scaled up since then.
     pub(super) fn explains(&self, now: &Unhealthy) -> bool {
         if let Some(pods) = now.pods {
-            let then = self.replicas.get(&now.short_name());
+            let then = self.replicas.get(&Fingerprint::new(&now.short_name()));
             return now.rolled_out.is_none()
                 && then.is_some_and(|then| pods.wanted > *then && pods.ready >= *then);
         }
 
         !now.services.is_empty()
-            && now.services.iter().all(|service| self.services.contains(service))
-            && now
-                .workloads
-                .keys()
-                .all(|workload| self.replicas.get(workload).is_none_or(|then| *then == 0))
+            && now.services.iter().all(|service| self.services.contains(&Fingerprint::new(service)))
+            && now.workloads.keys().all(|workload| {
+                self.replicas.get(&Fingerprint::new(workload)).is_none_or(|then| *then == 0)
+            })
     }
 }

@@ -96,7 +96,8 @@ impl Workload {
     }
 
     fn pod_spec(&self) -> Json {
-        let mut container = json!({"name": "main", "image": "app:1", "startupProbe": {"tcpSocket": {"port": 80}, "failureThreshold": 120}});
+        let probe = json!({"tcpSocket": {"port": 80}, "failureThreshold": 120});
+        let mut container = json!({"name": "main", "image": "app:1", "startupProbe": probe, "readinessProbe": probe});
         let mut spec = json!({"terminationGracePeriodSeconds": 600});
         if !self.has(Trait::Indifferent) {
             let ranks = self.ranking.iter().enumerate();
