@@ -20,11 +20,12 @@ fn wiki() -> Workload {
 
 /// Maintains w1, and calls a function while it is drained. Its test then has this many seconds.
 fn maintain_w1(cluster: &Cluster, seconds: u32, code: i32, while_drained: impl Fn()) -> Output {
-    let user = cluster.user();
+    let user = cluster
+        .user()
+        .hook("before_uncordon", &format!("- set_fact: {{ready_timeout: {seconds}}}\n"));
     let drained = Breakpoint::new(&user);
-    let tasks = format!("{}- set_fact: {{ready_timeout: {seconds}}}\n", drained.task());
 
-    let mut run = user.maintenance(&tasks).args("-l w1").start();
+    let mut run = user.maintenance(&drained.task()).using_hooks().args("-l w1").start();
     drained.wait(&mut run);
     while_drained();
     drained.release();
@@ -105,6 +106,20 @@ fn crash_counts_unless_the_drain_keeps_another_service_down() {
         .arg("-v")
         .run()
         .assert_message("while Service default/db is down");
+}
+
+#[test]
+fn pod_under_a_budget_goes_before_its_database_makes_it_unready() {
+    let cluster = Blueprint::new(&[
+        Workload::new("db", StatefulSet, &[Trait::NetworkVolume]),
+        Workload::new("shop", Deployment, &[Trait::MaxUnavailable(1), Trait::NeedsToWork("db")]),
+    ])
+    .start();
+    cluster.cordon("w2");
+
+    cluster.play("w1", &DRAIN.replace("drained", "drained, timeout: 120")).run();
+
+    cluster.wait_for_pods("shop", 1);
 }
 
 /// Storage systems hold their own pod until the users of their volumes have left.

@@ -272,7 +272,7 @@ impl Handover<'_> {
             let _ = tokio::time::timeout(time, precedence.wait_for(self.stage())).await;
 
             // The pod that it needs next to it may have moved meanwhile.
-            if self.may_follow && self.stage() >= Stage::Stays {
+            if self.may_follow && self.stays() {
                 self.may_follow = false;
                 self.replaced.take_if(|replaced| replaced.is_err());
             }
@@ -293,10 +293,17 @@ impl Handover<'_> {
         Ok(has_time)
     }
 
+    /// Returns whether the next pod waits for the uncordon.
+    fn stays(&self) -> bool {
+        self.is_pinned || matches!(self.replaced, Some(Err(Failure { cause: Cause::NoNode, .. })))
+    }
+
     fn stage(&self) -> Stage {
-        let has_no_node = matches!(self.replaced, Some(Err(Failure { cause: Cause::NoNode, .. })));
-        match (self.is_pinned || has_no_node, self.exposed.is_some()) {
+        let has_budget = !self.budgets().is_empty();
+        match (self.stays(), self.exposed.is_some()) {
             (false, false) => Stage::Moves,
+            (true, false) if has_budget => Stage::StaysUnderBudget,
+            (_, true) if has_budget => Stage::OutageUnderBudget,
             (false, true) => Stage::MovesWithOutage,
             (true, false) => Stage::Stays,
             (true, true) => Stage::StaysWithOutage,
@@ -329,14 +336,14 @@ impl Handover<'_> {
 
     /// Records that the pod was evicted.
     pub(super) fn finish(self) {
-        match self.stage() {
+        match self.stays() {
             // The outage of a pod that stays lasts until the drain is complete, so it begins when this pod has terminated.
-            Stage::Moves | Stage::MovesWithOutage => self.place.move_to(Stage::Stays),
-            Stage::Stays | Stage::StaysWithOutage => self.place.leave(),
+            false => self.place.move_to(Stage::Stays),
+            true => self.place.leave(),
         }
 
         let mut notes = self.all.notes();
-        if self.stage() == Stage::MovesWithOutage {
+        if !self.stays() {
             let mut services = self.all.services.selecting(&self.pod).into_iter();
             let exposed = services.find(|service| Some(service.name()) == self.exposed);
             notes.moving.extend(exposed.map(|service| (self.pod.name(), service.query())));

@@ -10,6 +10,9 @@ use tokio::sync::watch;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
     Moves,
+    /// A budget refuses a pod that is not ready, so its pods go before any outage that could make them so.
+    StaysUnderBudget,
+    OutageUnderBudget,
     MovesWithOutage,
     /// The pod cannot leave its node.
     Stays,

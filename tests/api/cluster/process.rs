@@ -28,8 +28,8 @@ impl Process {
             .env("PATH", std::env::var_os("PATH").expect("PATH is not set"))
             // Less garbage collection saves a third of the time for the start.
             .env("GOGC", "400")
-            // Threads of one process then neither spin nor race with each other.
-            .env("GOMAXPROCS", "1")
+            // One thread is enough for a small cluster, and makes races within the API server unlikely.
+            .env("GOMAXPROCS", std::env::var_os("GOMAXPROCS").unwrap_or_else(|| "1".into()))
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(File::create(&log).expect("cannot create a log"))

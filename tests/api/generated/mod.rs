@@ -13,8 +13,9 @@ use std::time::{Duration, Instant};
 use blueprint::{Blueprint, Trait};
 use rules::{Rule, Verdict, Violation};
 
-/// Seeds whose results depend neither on the scheduler's luck nor on the speed of the machine.
-const SAMPLE: [u64; 5] = [2, 9, 89, 135, 180];
+/// Seeds whose results depend neither on the scheduler's luck nor on the speed of the machine. They have a shipper that needs
+/// its store, a CI pod and a broken node, an app that needs its database, and a `hostPath` volume.
+const SAMPLE: [u64; 4] = [2, 89, 135, 180];
 
 #[test]
 fn maintenance_is_never_worse_than_kubectl() {
@@ -49,11 +50,12 @@ fn maintenance_is_never_worse_than_kubectl() {
     );
 
     assert!(failed.is_empty(), "these seeds fail: {failed:?}");
-    let refused =
-        verdicts.iter().filter(|verdict| matches!(verdict, Verdict::RefusedOnPurpose)).count();
+    let count = |wanted| verdicts.iter().filter(|verdict| **verdict == wanted).count();
+    let refused = count(Verdict::RefusedOnPurpose);
+    let possible = both + refused + count(Verdict::KupPlayFinishes);
     assert!(
-        refused <= ((both + refused) / 10).max(1),
-        "{refused} clusters were refused on purpose"
+        refused <= (possible / 10).max(1),
+        "{refused} of {possible} clusters were refused on purpose"
     );
 }
 

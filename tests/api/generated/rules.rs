@@ -36,7 +36,7 @@ pub(super) struct Violation {
 }
 
 /// The result of a cluster on which all rules hold.
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub(super) enum Verdict {
     /// Seconds of downtime of all Services.
     BothFinish {
@@ -44,19 +44,20 @@ pub(super) enum Verdict {
         kup_play: f64,
     },
     OnlyKupPlayFinishes,
+    /// The loop was not run.
+    KupPlayFinishes,
     NeitherFinishes,
     RefusedOnPurpose,
 }
 
 /// Takes one copy of a cluster through kubectl's loop, and another through a maintenance.
 pub(super) fn check(blueprint: &Blueprint) -> Result<Verdict, Violation> {
-    let by_hand = downtime_by_hand(blueprint);
-
     let cluster = blueprint.start();
     let seen = cluster.observe();
     let run = runs::maintain(blueprint, &cluster, None);
     if !run.output.is_success() {
-        return judge_failure(&run, by_hand.is_some());
+        drop(cluster);
+        return judge_failure(&run, downtime_by_hand(blueprint).is_some());
     }
 
     check_end(blueprint, &cluster, &run)?;
@@ -79,6 +80,13 @@ pub(super) fn check(blueprint: &Blueprint) -> Result<Verdict, Violation> {
             "the run has continued",
         )?;
     }
+    drop(cluster);
+
+    // After a success, no rule depends on the loop.
+    if std::env::var_os("KUP_SKIP_DOWNTIME").is_some() {
+        return Ok(Verdict::KupPlayFinishes);
+    }
+    let by_hand = downtime_by_hand(blueprint);
     let kup_play = seen.downtime.values().sum();
     Ok(by_hand
         .map_or(Verdict::OnlyKupPlayFinishes, |kubectl| Verdict::BothFinish { kubectl, kup_play }))

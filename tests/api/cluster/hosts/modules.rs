@@ -183,6 +183,7 @@ impl Script {
                 json!({"certificates": Vec::from_iter(host.expires().map(entry))})
             }
             "node_certificates" | "kubelet_certificates" => json!({}),
+            "kubelet_host" => json!({"is_renewed": false}),
             "preflight_host" => json!(Checked::default()),
             "directory_probe" => {
                 let paths =
@@ -209,7 +210,8 @@ impl Script {
             | "kubeadm"
             | "ping"
             | "setup"
-            | "stored_files" => json!({}),
+            | "stored_files"
+            | "wait_for" => json!({}),
             _ => {
                 return Err(Failure::new(format!(
                     "scripted hosts have no module {module}: {arguments}"
