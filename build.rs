@@ -13,7 +13,6 @@ fn main() -> io::Result<()> {
     list_playbooks()?;
     println!("cargo:rustc-check-cfg=cfg(compiled_agent)");
     println!("cargo:rerun-if-env-changed=KUP_PLAY_AGENT");
-    println!("cargo:rerun-if-changed=src/host");
     let is_release = env::var("PROFILE").is_ok_and(|profile| profile == "release");
     match env::var("KUP_PLAY_AGENT").as_deref() {
         _ if !is_release => return Ok(()),
@@ -27,6 +26,8 @@ fn main() -> io::Result<()> {
         }
         Err(_) => {}
     }
+    println!("cargo:rerun-if-changed=src/host");
+    println!("cargo:rerun-if-changed=src/node");
     match compile() {
         Ok(()) => println!("cargo:rustc-cfg=compiled_agent"),
         Err(error) => println!("cargo:warning=the program has no separate agent: {error}"),
@@ -81,10 +82,10 @@ fn compile() -> Result<(), String> {
     }
     let project = PathBuf::from(variable("CARGO_MANIFEST_DIR")?);
     // Next to this package if both come from a registry.
-    let registry = project.with_file_name(format!("kup-host-{}", variable("CARGO_PKG_VERSION")?));
-    let sources = [project.join("src/host"), registry];
+    let registry = project.with_file_name(format!("kup-node-{}", variable("CARGO_PKG_VERSION")?));
+    let sources = [project.join("src/node"), registry];
     let source = sources.iter().find(|path| path.join("Cargo.toml").is_file());
-    let source = source.ok_or("cannot find the sources of kup-host")?;
+    let source = source.ok_or("cannot find the sources of kup-node")?;
     let directory = out.join("target");
     run(Command::new(variable("CARGO")?)
         .args(["build", "--release", "--bin", "kup-play-agent", "--target", &target])

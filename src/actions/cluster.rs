@@ -1,7 +1,7 @@
 //! Connection to the cluster on which Kubernetes actions operate.
 
-use kup_host::node::layout::ADMIN_CONF;
 use kup_host::paths;
+use kup_node::layout::ADMIN_CONF;
 use std::time::Duration;
 
 use base64::Engine;

@@ -335,6 +335,6 @@ impl Remote {
 
 /// Returns the user whom a request removes, according to its module.
 fn removed_user(request: &Request) -> Option<&str> {
-    let module = kup_host::modules::find(&request.module)?;
+    let module = kup_node::HOST_MODULES.find(&request.module)?;
     (module.removed_user)(&request.arguments)
 }

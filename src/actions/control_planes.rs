@@ -7,8 +7,8 @@ use jiff::Timestamp;
 
 use super::{Context, Error, Remote, cluster};
 use crate::secret::Secret;
-use kup_host::node::layout::ADMIN_CONF;
-use kup_host::node::{certificate, kubeconfig};
+use kup_node::layout::ADMIN_CONF;
+use kup_node::{certificate, kubeconfig};
 
 /// Control plane nodes that have not answered in this run. They are tried last, because each attempt takes seconds.
 #[derive(Debug, Default)]

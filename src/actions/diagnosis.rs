@@ -5,9 +5,9 @@ use std::fmt::{self, Display};
 use jiff::Timestamp;
 
 use super::Context;
-use kup_host::node::certificate;
-use kup_host::node::etcd_status::EtcdStatus;
-use kup_host::node::node_certificates::{Entry, NodeCertificates, OF_SERVERS};
+use kup_node::certificate;
+use kup_node::etcd_status::EtcdStatus;
+use kup_node::node_certificates::{Entry, NodeCertificates, OF_SERVERS};
 
 /// A reason why the control plane of a host does not work.
 #[derive(Clone, Copy, Debug, PartialEq)]

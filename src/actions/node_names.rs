@@ -9,7 +9,7 @@ use super::{Context, Roles, cluster};
 use crate::inventory::WORKERS;
 use crate::journal::Access;
 use crate::kubernetes::{Node, node};
-use kup_host::node::kubelet_status::KubeletStatus;
+use kup_node::kubelet_status::KubeletStatus;
 
 /// Time for an answer of the API, and of a host. Both may be down in a rollback.
 const PATIENCE: Duration = Duration::from_secs(15);

@@ -147,12 +147,13 @@ pub(super) const fn sender<S: Sends>() -> Spec<OnController> {
 #[derive(Clone, Copy)]
 pub struct Registry {
     pub(crate) actions: &'static [&'static [Spec<OnController>]],
-    pub(crate) on_hosts: &'static [&'static [Spec<modules::OnHost>]],
+    pub(crate) on_hosts: modules::Modules,
 }
 
 impl Default for Registry {
     fn default() -> Self {
-        static DEFAULT: Registry = Registry { actions: &[ACTIONS], on_hosts: modules::ALL };
+        static DEFAULT: Registry =
+            Registry { actions: &[ACTIONS], on_hosts: kup_node::HOST_MODULES };
         DEFAULT
     }
 }
@@ -169,7 +170,7 @@ impl Registry {
     }
 
     fn on_hosts(&self) -> impl Iterator<Item = &'static Spec<modules::OnHost>> {
-        self.on_hosts.iter().copied().flatten()
+        self.on_hosts.specs()
     }
 
     /// Finds a module, or a statement that the engine implements.

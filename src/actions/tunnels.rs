@@ -12,7 +12,7 @@ use super::diagnosis::Diagnosis;
 use super::{Context, Error, Remote, control_planes};
 use crate::kubernetes::{Api, ApiError, Reconnect, Source, client, server_of};
 use crate::secret::Secret;
-use kup_host::node::layout::ADMIN_CONF;
+use kup_node::layout::ADMIN_CONF;
 
 /// Time limit for establishing and testing a tunnel.
 const PATIENCE: Duration = Duration::from_secs(20);

@@ -19,7 +19,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use crate::transport::askpass;
-use kup_host::agent;
+use kup_node::agent;
 
 /// Runs the command that the arguments name.
 pub fn main() -> ExitCode {

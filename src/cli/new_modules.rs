@@ -64,7 +64,7 @@ impl Action for PodMove {
 
 const REGISTRY: Registry = Registry {
     actions: &[&[actions::spec::<PodMove>()]],
-    on_hosts: &[&[modules::spec::<KubeletSwap>()]],
+    on_hosts: modules::Modules(&[&[modules::spec::<KubeletSwap>()]]),
 };
 
 impl Names for Registry {
@@ -118,7 +118,7 @@ fn module_defaults_of_groups_reach_new_modules() {
 
 #[test]
 fn reports_show_what_new_modules_have_reached() {
-    let swap = REGISTRY.on_hosts[0][0];
+    let swap = REGISTRY.on_hosts.0[0][0];
     let outcome =
         (swap.run)(json!({"version": "1.35.6-1"}), &Context::default()).expect("an outcome");
     let ended = |second: u32, module: &Declaration, milestones: &[Milestone]| {

@@ -1,16 +1,14 @@
-//! The part of kup-play that runs on managed hosts: the agent and its modules.
+//! The part of kup-play that runs on managed hosts: the agent's server and Ansible's modules.
 
 pub mod agent;
 pub mod boolean;
 pub mod credentials;
 pub mod deadline;
 pub mod debug_log;
-pub mod deletion;
 pub mod format;
 pub mod limits;
 pub mod module_utils;
 pub mod modules;
-pub mod node;
 pub mod paths;
 pub mod python_regex;
 pub mod python_text;

@@ -12,9 +12,9 @@ use sha2::{Digest, Sha256};
 use super::record::{FileHash, Record, Start};
 use super::writer::sync_directory;
 use super::{History, Journal, Progress, Recording};
-use kup_host::deletion::Stored;
 use kup_host::format::Newer;
 use kup_host::module_utils::users::{self, Database};
+use kup_node::deletion::Stored;
 
 const FILE: &str = "journal.jsonl";
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use jiff::civil::Date;
-use kup_host::node::emulation;
 use kup_host::version::Version;
+use kup_node::emulation;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 

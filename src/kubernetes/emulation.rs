@@ -6,8 +6,8 @@ use serde_json::Value as Json;
 
 use super::drain::pod;
 use super::{Api, ApiError};
-use kup_host::node::emulation;
 use kup_host::version::Version;
+use kup_node::emulation;
 
 /// Returns the version that a static pod emulates, with the patch version 0.
 pub fn of_pod(pod: &Json) -> Option<Version> {

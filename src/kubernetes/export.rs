@@ -13,9 +13,9 @@ use sha2::{Digest, Sha256};
 use super::cluster::{CLUSTER, Cluster, FORMAT};
 use super::discovery::{self, Resource};
 use super::{Api, ApiError, Query};
-use kup_host::deletion::{EXPORT_BEGUN, Stored};
 use kup_host::format::Unreadable;
 use kup_host::yaml;
+use kup_node::deletion::{EXPORT_BEGUN, Stored};
 
 /// Number of resources listed in parallel.
 const CONCURRENCY: usize = 8;

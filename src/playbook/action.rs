@@ -9,7 +9,7 @@ use super::{Statement, collections, key_value, module_groups, routing};
 use crate::source::{Error, Node, Yaml, suggest};
 use kup_host::boolean;
 use kup_host::module_utils::{Declaration, Spec};
-use kup_host::modules;
+use kup_node::HOST_MODULES;
 
 /// Collections whose modules are known by their short names.
 const COLLECTIONS: &[&str] = &[
@@ -81,7 +81,7 @@ pub(crate) struct Action {
 pub fn normalise(name: &str) -> String {
     let short = COLLECTIONS.iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or(name);
     let name = short.replace('-', "_");
-    modules::name_of_alias(&name).map_or(name, str::to_owned)
+    HOST_MODULES.name_of_alias(&name).map_or(name, str::to_owned)
 }
 
 impl Loader<'_> {

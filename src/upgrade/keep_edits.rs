@@ -17,9 +17,9 @@ use crate::kubernetes::Api;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{Quirks, SchemaOf, schema_of};
-use kup_host::node::edits_host::EditsHost;
-use kup_host::node::emulation::Step;
 use kup_host::version::Version;
+use kup_node::edits_host::EditsHost;
+use kup_node::emulation::Step;
 
 /// Keeps manual edits in what an upgrade writes anew on the hosts of the play. Edits of all nodes go into the cluster's
 /// configuration, the others into patches on the hosts. Add-ons that are absent, switched off or managed by something else

@@ -1,5 +1,5 @@
 //! The upgrade of a cluster and the other procedures: their playbooks, settings and actions. The host modules
-//! that they call are in `kup_host::node`.
+//! that they call are in `kup_node`.
 //!
 //! Imports go one way: `settings`, `state`, `playbooks`, `procedures`, the phases, `precheck`, `edits`, `plan`.
 
@@ -26,7 +26,7 @@ use kup_host::module_utils::Spec;
 
 /// All built-in modules.
 pub(crate) static MODULES: Registry =
-    Registry { actions: &[actions::ACTIONS, ACTIONS], on_hosts: kup_host::modules::ALL };
+    Registry { actions: &[actions::ACTIONS, ACTIONS], on_hosts: kup_node::HOST_MODULES };
 
 /// The actions of the upgrade. To add an action, add it here.
 static ACTIONS: &[Spec<OnController>] = &[
@@ -95,7 +95,7 @@ mod tests {
     #[test]
     fn action_has_the_declaration_of_its_host_module() {
         let both = MODULES.actions.iter().copied().flatten().filter_map(|spec| {
-            let on_host = kup_host::modules::find(spec.declaration.name)?;
+            let on_host = kup_node::HOST_MODULES.find(spec.declaration.name)?;
             Some((spec.declaration, on_host.declaration))
         });
         let both: Vec<_> = both.collect();

@@ -15,9 +15,9 @@ use crate::kubernetes::Api;
 use kup_host::module_utils::args::{Text, TextList};
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::kubeadm::{PreflightHost, Refusal};
-use kup_host::node::new_kubeadm::Packages;
 use kup_host::version::Version;
+use kup_node::kubeadm::{PreflightHost, Refusal};
+use kup_node::new_kubeadm::Packages;
 
 /// Runs the preflight checks of the target's kubeadm on hosts as a dry run, and fails if it would refuse one of them. kubeadm
 /// is downloaded for that, but not installed.

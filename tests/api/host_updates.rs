@@ -3,8 +3,8 @@
 use crate::cluster::{Cluster, Hosts, Kind, number};
 use crate::support::test::Test;
 use crate::support::versions::new;
-use kup_host::node::boot_host::{Obstacle, Subject};
-use kup_host::node::host_updates::Updates;
+use kup_node::boot_host::{Obstacle, Subject};
+use kup_node::host_updates::Updates;
 
 fn upgrade(user: &Test) -> Test {
     user.args("upgrade --yes --update-hosts --to").arg(number(new()))

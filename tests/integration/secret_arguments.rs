@@ -6,7 +6,7 @@ use crate::support::test::Test;
 
 #[test]
 fn each_name_of_a_secret_argument_is_secret() {
-    for spec in kup_host::modules::ALL.iter().copied().flatten() {
+    for spec in kup_node::HOST_MODULES.specs() {
         let module = spec.declaration.name;
         for name in (spec.arguments)().iter().filter(|name| !spec.secrets.contains(name)) {
             for secret in spec.secrets {

@@ -12,8 +12,8 @@ use kup_host::module_utils::args::Text;
 use kup_host::module_utils::k8s::{
     Connection, KubeconfigArgument, Library, Problem, Target, Variables,
 };
-use kup_host::node::k8s_target::{Found, K8sTarget};
-use kup_host::node::layout::ADMIN_CONF;
+use kup_node::k8s_target::{Found, K8sTarget};
+use kup_node::layout::ADMIN_CONF;
 
 /// A task of kubernetes.core.
 pub(super) struct Task<'a> {

@@ -15,7 +15,7 @@ use crate::kubernetes::Api;
 pub(crate) use arguments::find_local_kubeconfig;
 use kup_host::module_utils::k8s::Connection;
 use kup_host::module_utils::{Declaration, args};
-use kup_host::node::layout::ADMIN_CONF;
+use kup_node::layout::ADMIN_CONF;
 
 /// The cluster of a task.
 #[derive(Clone, Default)]

@@ -5,8 +5,8 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use kube::config::Kubeconfig;
-use kup_host::node::layout::ADMIN_CONF;
 use kup_host::paths;
+use kup_node::layout::ADMIN_CONF;
 
 use super::warn;
 use crate::actions::cluster::{self, GROUP, is_node};

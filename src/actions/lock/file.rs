@@ -6,7 +6,7 @@ use crate::actions::{Error, Outcome, Remote};
 use crate::kubernetes::lease::{Acquisition, Heartbeat, Holder};
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::Call;
-use kup_host::node::cluster_lock::{self, ClusterLock, Status};
+use kup_node::cluster_lock::{self, ClusterLock, Status};
 
 /// Location of the lock file.
 #[derive(Clone)]

@@ -16,7 +16,7 @@ use crate::kubernetes::lease::{
     self, Acquisition, CLUSTER_LOCK, Heartbeat, Holder, Observer, Renewed,
 };
 use crate::kubernetes::{Api, ApiError};
-use kup_host::node::cluster_lock::NEWER;
+use kup_node::cluster_lock::NEWER;
 
 /// Interval between renewals; the lock expires after 30 seconds.
 const HEARTBEAT: Duration = Duration::from_secs(5);

@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 use crate::actions::{Context, Error, Remote, cluster};
 use crate::journal::Access;
 use crate::kubernetes::{Api, ObjectPath};
-use kup_host::node::{certificate, layout};
+use kup_node::{certificate, layout};
 
 /// Certificate authorities of the cluster, as every pod gets them. Other than those in a kubeconfig, they
 /// do not depend on a load balancer with a certificate of its own.

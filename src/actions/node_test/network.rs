@@ -9,7 +9,7 @@ use crate::kubernetes::node_test::targets::{Peer, Targets};
 use crate::kubernetes::node_test::{Check, Verdict, Verdicts};
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{ApiError, Node};
-use kup_host::node::node_probe::{self, Answers, NodeProbe};
+use kup_node::node_probe::{self, Answers, NodeProbe};
 
 /// Interval between looks at a starting pod. Its node is out of service meanwhile.
 const PAUSE: Duration = Duration::from_millis(100);

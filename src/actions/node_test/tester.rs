@@ -21,7 +21,7 @@ use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, Node, node};
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::{Call, glob};
-use kup_host::node::node_probe::{Kernel, NodeProbe};
+use kup_node::node_probe::{Kernel, NodeProbe};
 
 /// Time for the pod of a measurement to start.
 const START: Duration = Duration::from_secs(30);

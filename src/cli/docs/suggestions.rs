@@ -16,7 +16,7 @@ const PROCEDURES: [&str; 7] = [
     "src/actions/node_test",
     "src/host/module_utils/dpkg.rs",
     "src/host/module_utils/packages",
-    "src/host/node",
+    "src/node",
     "src/kubernetes",
     "src/upgrade",
 ];

@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use super::trimmed_parser::TrimmedParser;
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::precheck::{Id, Ignore};
-use kup_host::node::emulation::Step;
+use kup_node::emulation::Step;
 
 /// Target of an upgrade.
 #[derive(Clone, Debug, Args)]

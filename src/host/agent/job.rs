@@ -16,7 +16,7 @@ use super::protocol::{Job, Request};
 use super::scratch::private_file;
 use super::{external, task};
 use crate::module_utils::{Failure, Outcome, Progress, Reply, ansible_result, tasks};
-use crate::modules::async_status;
+use crate::modules::{Modules, async_status};
 
 /// The argument that starts the program as a job.
 pub const COMMAND: &str = "agent-job";
@@ -72,18 +72,18 @@ fn new_id() -> String {
 }
 
 /// Runs a job in its own process and returns the exit code.
-pub fn run(dir: &Path) -> i32 {
+pub(super) fn run(dir: &Path, modules: Modules) -> i32 {
     // The job must survive the end of the connection and of the agent.
     if rustix::process::setsid().is_err() {
         return 1;
     }
-    match finish(dir) {
+    match finish(dir, modules) {
         Ok(()) => 0,
         Err(_) => 1,
     }
 }
 
-fn finish(dir: &Path) -> io::Result<()> {
+fn finish(dir: &Path, modules: Modules) -> io::Result<()> {
     let path = dir.join("request");
     let mut request: Request = serde_json::from_slice(&fs::read(&path)?)?;
     if request.module == external::NAME {
@@ -98,7 +98,7 @@ fn finish(dir: &Path) -> io::Result<()> {
     thread::spawn(move || {
         let request = Request { job: None, ..request };
         // The receiver is gone if the time limit has expired.
-        let reply = tasks::in_task(0, || task::run(request, scratch, Progress::default()));
+        let reply = tasks::in_task(0, || task::run(modules, request, scratch, Progress::default()));
         let milestones = match &reply {
             Ok(outcome) => json!(outcome.milestones),
             Err(failure) => json!(failure.milestones),

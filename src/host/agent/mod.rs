@@ -13,21 +13,16 @@ mod task;
 
 use std::ffi::OsString;
 use std::path::Path;
-use std::process::ExitCode;
 
-use crate::node::trial_host;
+use crate::modules::Modules;
 
-pub use server::{serve, serve_stdio};
-
-/// Runs the host side of the program if the arguments ask for it: `agent [DIRECTORY]`, `agent-job
-/// DIRECTORY` or `agent-trial`.
-pub fn main(arguments: &[OsString]) -> Option<ExitCode> {
+/// Runs the host side of the program if the arguments ask for it: `agent [DIRECTORY]` or `agent-job
+/// DIRECTORY`. Returns the exit code.
+pub fn main(arguments: &[OsString], modules: Modules) -> Option<i32> {
     let dir = arguments.get(2).map(Path::new);
-    let code = match arguments.get(1)?.to_str()? {
-        "agent" => serve_stdio(dir),
-        trial_host::COMMAND => trial_host::run(dir),
-        job::COMMAND => job::run(dir.unwrap_or(Path::new(""))),
-        _ => return None,
-    };
-    Some(ExitCode::from(u8::try_from(code).unwrap_or(1)))
+    match arguments.get(1)?.to_str()? {
+        "agent" => Some(server::serve_stdio(dir, modules)),
+        job::COMMAND => Some(job::run(dir.unwrap_or(Path::new("")), modules)),
+        _ => None,
+    }
 }

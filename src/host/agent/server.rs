@@ -23,12 +23,13 @@ use super::{system_log, task};
 use crate::debug_log;
 use crate::limits::MAX_DATA;
 use crate::module_utils::{Failure, Outcome, Progress, Reply, tasks};
+use crate::modules::Modules;
 
 /// Serves requests on the process's standard streams and returns the exit code.
-pub fn serve_stdio(base: Option<&Path>) -> i32 {
+pub(super) fn serve_stdio(base: Option<&Path>, modules: Modules) -> i32 {
     // `Stdout` would scan the data for line ends.
     match io::stdout().as_fd().try_clone_to_owned() {
-        Ok(output) => serve(io::stdin().lock(), File::from(output), base),
+        Ok(output) => serve(io::stdin().lock(), File::from(output), base, modules),
         Err(error) => {
             eprintln!("kup-play agent: cannot open standard output: {error}");
             1
@@ -40,10 +41,11 @@ pub fn serve_stdio(base: Option<&Path>) -> i32 {
 /// removes all stored files. The scratch directory is created in `base`.
 ///
 /// Returns the exit code: 0 for an orderly end, 1 if the agent could not work.
-pub fn serve(
+fn serve(
     mut input: impl Read,
     output: impl Write + Send + 'static,
     base: Option<&Path>,
+    modules: Modules,
 ) -> i32 {
     // A panic in a module is reported as its result. The default hook would also print it to
     // stderr, which nobody reads.
@@ -61,6 +63,7 @@ pub fn serve(
         stopped: Mutex::default(),
         last_request: Mutex::new(Instant::now()),
         dirs: Dirs::new(&scratch),
+        modules,
     });
     if let Err(error) = agent.greet(scratch.path()) {
         eprintln!("kup-play agent: {error}");
@@ -87,6 +90,7 @@ struct Agent {
     stopped: Mutex<HashSet<u64>>,
     last_request: Mutex<Instant>,
     dirs: Dirs,
+    modules: Modules,
 }
 
 impl Agent {
@@ -320,7 +324,14 @@ impl Incoming {
                 let result = tasks::in_task(id, || {
                     let stopped = sequence.is_some_and(|id| lock(&agent.stopped).contains(&id));
                     let wanted = !stopped && lock(&agent.active).contains(&id);
-                    wanted.then(|| task::run(request, dir.clone(), progress(Arc::clone(agent), id)))
+                    wanted.then(|| {
+                        task::run(
+                            agent.modules,
+                            request,
+                            dir.clone(),
+                            progress(Arc::clone(agent), id),
+                        )
+                    })
                 });
                 // Done before the response, so that nothing is left when the controller continues.
                 agent.dirs.release(dir);

@@ -8,13 +8,19 @@ use serde_json::Value as Json;
 
 use super::protocol::Request;
 use super::{external, job};
+use crate::format;
 use crate::module_utils::{Context, Failure, Progress, Reply, ansible_result};
-use crate::{format, modules};
+use crate::modules::Modules;
 
 /// Runs the request's module. A panic becomes a failure.
-pub(super) fn run(request: Request, scratch: PathBuf, progress: Progress) -> Reply {
+pub(super) fn run(
+    modules: Modules,
+    request: Request,
+    scratch: PathBuf,
+    progress: Progress,
+) -> Reply {
     let module = request.module.clone();
-    catch_unwind(AssertUnwindSafe(|| dispatch(request, scratch, progress))).unwrap_or_else(
+    catch_unwind(AssertUnwindSafe(|| dispatch(modules, request, scratch, progress))).unwrap_or_else(
         |panic| {
             Err(Failure::new(format!(
                 "MODULE FAILURE: {module} panicked: {}. This is a bug in kup-play.",
@@ -24,7 +30,7 @@ pub(super) fn run(request: Request, scratch: PathBuf, progress: Progress) -> Rep
     )
 }
 
-fn dispatch(request: Request, scratch: PathBuf, progress: Progress) -> Reply {
+fn dispatch(modules: Modules, request: Request, scratch: PathBuf, progress: Progress) -> Reply {
     if let Some(job) = request.job.clone() {
         return job::start(request, &job, &scratch);
     }
@@ -40,7 +46,7 @@ fn dispatch(request: Request, scratch: PathBuf, progress: Progress) -> Reply {
     if request.module == external::NAME {
         return external::run(arguments, &context).and_then(ansible_result::parse);
     }
-    match modules::find(&request.module) {
+    match modules.find(&request.module) {
         Some(spec) => with_warnings((spec.run)(arguments, &context)),
         None => Err(Failure::new(format!("this agent has no module {}", request.module))),
     }
@@ -78,7 +84,8 @@ mod tests {
     #[test]
     fn unknown_module_fails() {
         let request = Request { module: "nosuch".to_owned(), ..Request::default() };
-        let failure = run(request, PathBuf::new(), Progress::default()).expect_err("there is none");
+        let failure = run(Modules(&[]), request, PathBuf::new(), Progress::default())
+            .expect_err("there is none");
         assert_eq!(failure.msg, "this agent has no module nosuch");
     }
 }

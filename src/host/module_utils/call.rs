@@ -16,12 +16,12 @@ pub struct Call<T = ()> {
 }
 
 impl<T> Call<T> {
-    pub(crate) fn new<M: Module + Serialize>(arguments: &M) -> Self {
+    pub fn new<M: Module + Serialize>(arguments: &M) -> Self {
         Self::from_arguments::<M>(fields(arguments))
     }
 
     /// Creates a call with arguments that playbooks pass to the module too.
-    pub(crate) fn from_arguments<M: Module>(arguments: Map<String, Json>) -> Self {
+    pub fn from_arguments<M: Module>(arguments: Map<String, Json>) -> Self {
         Self { module: M::DECLARATION.name, arguments, output: PhantomData }
     }
 }

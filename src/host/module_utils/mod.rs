@@ -2,7 +2,6 @@
 
 pub mod ansible_result;
 pub mod args;
-pub mod bolt;
 pub mod bounded_output;
 mod call;
 pub mod certificate;
@@ -26,6 +25,7 @@ pub mod module;
 pub mod openpgp;
 pub mod os_release;
 pub mod packages;
+pub mod preflight;
 pub mod process;
 pub mod processes;
 pub mod programs;
@@ -37,7 +37,7 @@ pub mod selinux;
 pub mod shell_words;
 pub mod spec;
 pub mod tasks;
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod testing;
 pub mod text_file;
 pub mod times;

@@ -96,7 +96,7 @@ pub(crate) fn in_task<R>(id: u64, work: impl FnOnce() -> R) -> R {
 }
 
 /// Does the same work for a few items at once, as a part of this thread's task. Returns the results in their order.
-pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+pub fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let (task, work) = (TASK.get(), &work);
     thread::scope(|scope| {
         let start = |item| {

@@ -19,23 +19,15 @@ pub fn edited<M: Module>(before: &str, mut arguments: Json) -> (String, Outcome)
     (std::fs::read_to_string(&path).expect("read"), outcome)
 }
 
-/// Returns a snapshot of an etcd with the member cp1 and a learner, taken with etcd 3.4.23.
-pub fn etcd_snapshot() -> tempfile::NamedTempFile {
-    let packed = include_bytes!("../../../tests/data/etcd/snapshot.db.gz");
-    let mut file = tempfile::NamedTempFile::new().expect("create temporary file");
-    let mut unpacked = flate2::read::GzDecoder::new(packed.as_slice());
-    std::io::copy(&mut unpacked, file.as_file_mut()).expect("unpack");
-    file
-}
-
 /// A host with programs that log their arguments, and no others except `cat`, `rm` and `sleep`.
-pub(crate) struct FakeHost {
+pub struct FakeHost {
     directory: tempfile::TempDir,
-    pub(crate) context: Context,
+    pub context: Context,
 }
 
 impl FakeHost {
-    pub(crate) fn new() -> Self {
+    #[expect(clippy::new_without_default, reason = "it creates files")]
+    pub fn new() -> Self {
         let directory = tempfile::tempdir().expect("create temporary directory");
         for program in ["cat", "rm", "sleep"] {
             symlink(Path::new("/bin").join(program), directory.path().join(program)).expect("link");
@@ -47,7 +39,7 @@ impl FakeHost {
     }
 
     /// Adds a program with this shell script.
-    pub(crate) fn program(self, name: &str, script: &str) -> Self {
+    pub fn program(self, name: &str, script: &str) -> Self {
         let path = self.path(name);
         let log = self.path("log");
         let text = format!("#!/bin/sh\necho {name} \"$@\" >> {}\n{script}\n", log.display());
@@ -56,12 +48,12 @@ impl FakeHost {
         self
     }
 
-    pub(crate) fn path(&self, name: &str) -> PathBuf {
+    pub fn path(&self, name: &str) -> PathBuf {
         self.directory.path().join(name)
     }
 
     /// Returns the commands that were run, each with its arguments.
-    pub(crate) fn log(&self) -> Vec<String> {
+    pub fn log(&self) -> Vec<String> {
         let text = fs::read_to_string(self.path("log")).unwrap_or_default();
         // An argument may end with a newline.
         text.replace("\n ", " ").lines().map(str::to_owned).collect()

@@ -11,12 +11,12 @@ use serde_json::{Map, Value as Json, json};
 
 use crate::module_utils::coerce;
 use crate::module_utils::glob::files_matching;
+use crate::module_utils::preflight;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::shell_words::{expand_user, expand_variables, split};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Quirks, Repeat,
 };
-use crate::node::kubeadm::health_checks;
 
 /// Runs a command without a shell. Pipes, redirections, `&&` and other shell syntax are not
 /// available; use `shell` for them.
@@ -169,7 +169,7 @@ impl Invocation {
         }
         let start = ZonedDateTime::now();
         let output = match self.is_kubeadm() {
-            true => health_checks::run(&process),
+            true => preflight::run(&process),
             false => process.run(),
         };
         let end = ZonedDateTime::now();

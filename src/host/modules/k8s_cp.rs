@@ -9,12 +9,12 @@ use serde_json::Value as Json;
 
 use crate::module_utils::args::{Flag, HostPath, Text};
 use crate::module_utils::k8s::Library;
+use crate::module_utils::k8s::kubectl;
 use crate::module_utils::process::{Output, Process};
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Group, Locking, Module, Outcome, Repeat,
     commands, file_diff, files,
 };
-use crate::node::kubectl;
 
 /// Copies files or directories to a container, or from it. Needs the program `kubectl` on the host, and `tar` in the
 /// container that gets files.

@@ -5,11 +5,11 @@ use serde::Deserialize;
 
 use crate::module_utils::args::Text;
 use crate::module_utils::k8s::Library;
+use crate::module_utils::k8s::kubectl;
 use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Group, Locking, Module, Outcome, Repeat,
     commands, shell_words,
 };
-use crate::node::kubectl;
 
 /// Start of the line that kubectl prints if the command fails.
 const EXIT: &str = "command terminated with exit code ";

@@ -39,7 +39,7 @@ mod locale_gen;
 mod lvg;
 mod lvol;
 mod modprobe;
-pub(crate) mod mount;
+pub mod mount;
 mod openssl;
 mod package;
 mod package_facts;
@@ -73,13 +73,10 @@ mod yum_repository;
 mod zypper;
 
 use crate::module_utils::Spec;
-pub use registry::{
-    OnHost, argument_defaults, argument_names, argument_names_with, find, name_of_alias, names,
-    spec,
-};
+pub use registry::{Modules, OnHost, argument_defaults, argument_names, argument_names_with, spec};
 
 /// The host modules of Ansible. To add a module, declare it above and add it here.
-static MODULES: &[Spec<OnHost>] = &[
+pub static MODULES: &[Spec<OnHost>] = &[
     spec::<acl::Acl>(),
     spec::<alternatives::Alternatives>(),
     spec::<apt::Apt>(),
@@ -156,6 +153,3 @@ static MODULES: &[Spec<OnHost>] = &[
     spec::<yum_repository::YumRepository>(),
     spec::<zypper::Zypper>(),
 ];
-
-/// All host modules.
-pub static ALL: &[&[Spec<OnHost>]] = &[MODULES, crate::node::MODULES];

@@ -10,6 +10,9 @@ use crate::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Quirks, Repeat,
 };
 
+/// The modules among which `use` chooses.
+static MANAGERS: super::Modules = super::Modules(&[super::MODULES]);
+
 /// Installs, upgrades and removes packages with the module of the host's package manager.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub(super) struct Package {
@@ -57,8 +60,8 @@ impl Module for Package {
             })?,
             name => name,
         };
-        let name = super::name_of_alias(manager).unwrap_or(manager);
-        let module = super::find(name).filter(|_| MODULES.contains(&name)).ok_or_else(|| {
+        let name = MANAGERS.name_of_alias(manager).unwrap_or(manager);
+        let module = MANAGERS.find(name).filter(|_| MODULES.contains(&name)).ok_or_else(|| {
             Failure::new(format!(
                 "Could not find a matching action for the \"{manager}\" package manager.\n\
                  hint: use one of: {}",

@@ -7,13 +7,33 @@ use serde::de::value::Error as FieldsError;
 use serde::de::{self, Deserializer, Visitor};
 use serde_json::{Map, Value as Json};
 
-use super::ALL;
 use crate::module_utils::coerce::coerced;
 use crate::module_utils::k8s::Connection;
 use crate::module_utils::{Context, Failure, Module, Outcome, Spec, args, file_args};
 
 /// Runs a module on the host.
 pub type OnHost = fn(Json, &Context) -> Result<Outcome, Failure>;
+
+/// Lists of host modules.
+#[derive(Clone, Copy)]
+pub struct Modules(pub &'static [&'static [Spec<OnHost>]]);
+
+impl Modules {
+    pub fn specs(self) -> impl Iterator<Item = &'static Spec<OnHost>> {
+        self.0.iter().copied().flatten()
+    }
+
+    /// Returns the module with the given short name (`_` between words).
+    pub fn find(self, name: &str) -> Option<&'static Spec<OnHost>> {
+        self.specs().find(|spec| spec.declaration.name == name)
+    }
+
+    /// Returns the name of the module with this alias.
+    pub fn name_of_alias(self, alias: &str) -> Option<&'static str> {
+        let mut declarations = self.specs().map(|spec| &spec.declaration);
+        declarations.find(|module| module.aliases.contains(&alias)).map(|module| module.name)
+    }
+}
 
 /// Describes a module.
 pub const fn spec<M: Module>() -> Spec<OnHost> {
@@ -120,21 +140,6 @@ fn for_each_string(value: &mut Json, change: &impl Fn(&mut String)) {
         Json::Object(map) => map.values_mut().for_each(|item| for_each_string(item, change)),
         Json::Null | Json::Bool(_) | Json::Number(_) => {}
     }
-}
-
-/// Returns the module with the given short name (`_` between words).
-pub fn find(name: &str) -> Option<&'static Spec<OnHost>> {
-    ALL.iter().copied().flatten().find(|spec| spec.declaration.name == name)
-}
-
-/// Returns the name of the module with this alias.
-pub fn name_of_alias(alias: &str) -> Option<&'static str> {
-    let is_alias = |spec: &&Spec<OnHost>| spec.declaration.aliases.contains(&alias);
-    ALL.iter().copied().flatten().find(is_alias).map(|spec| spec.declaration.name)
-}
-
-pub fn names() -> impl Iterator<Item = &'static str> {
-    ALL.iter().copied().flatten().map(|spec| spec.declaration.name)
 }
 
 fn module_arguments<M: Module>() -> &'static [&'static str] {

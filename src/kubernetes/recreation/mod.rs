@@ -6,7 +6,7 @@ mod controller;
 mod references;
 
 use kup_host::module_utils::glob;
-use kup_host::node::image_probe::{PullPolicy, Use};
+use kup_node::image_probe::{PullPolicy, Use};
 use serde::Deserialize;
 use serde_json::Value as Json;
 

@@ -5,9 +5,9 @@ use std::io;
 use std::path::Path;
 
 use flate2::read::GzDecoder;
-use kup_host::deletion::BACKUP_BEGUN;
 use kup_host::module_utils::files::digest_of;
 use kup_host::paths;
+use kup_node::deletion::BACKUP_BEGUN;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;

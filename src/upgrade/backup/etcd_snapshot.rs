@@ -1,7 +1,6 @@
 //! Module `etcd_snapshot`: takes a snapshot on the host and optionally copies it to this machine,
 //! or restores one on the host.
 
-use kup_host::node;
 use kup_host::paths;
 use std::path::Path;
 
@@ -16,7 +15,7 @@ use crate::actions::{
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::files::digest_of;
 use kup_host::module_utils::{Module, SchemaOf};
-use kup_host::node::etcd_snapshot::Snapshot;
+use kup_node::etcd_snapshot::Snapshot;
 
 /// Takes, verifies, copies and restores snapshots of etcd.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -69,8 +68,8 @@ enum State {
 }
 
 impl Action for EtcdSnapshot {
-    const DECLARATION: Declaration = node::etcd_snapshot::EtcdSnapshot::DECLARATION;
-    const RESULTS: &'static [SchemaOf] = node::etcd_snapshot::EtcdSnapshot::RESULTS;
+    const DECLARATION: Declaration = kup_node::etcd_snapshot::EtcdSnapshot::DECLARATION;
+    const RESULTS: &'static [SchemaOf] = kup_node::etcd_snapshot::EtcdSnapshot::RESULTS;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let dest = match (self.state, &self.dest) {

@@ -15,8 +15,8 @@ use crate::actions::{
 };
 use kup_host::module_utils::args::TextList;
 use kup_host::module_utils::files::{cannot, write_private};
-use kup_host::node::recovery_host::{Packed, RecoveryHost};
 use kup_host::paths;
+use kup_node::recovery_host::{Packed, RecoveryHost};
 
 /// Copies the files with which a new installation becomes this node again to this machine, as `files.tar.gz`, and describes the
 /// host's versions in `host.json`. Fails on a host that is not a node.

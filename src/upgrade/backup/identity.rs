@@ -6,8 +6,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use flate2::read::GzDecoder;
-use kup_host::node::layout;
 use kup_host::paths;
+use kup_node::layout;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;

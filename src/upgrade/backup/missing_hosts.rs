@@ -4,8 +4,8 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use kup_host::deletion::MISSING_HOSTS;
 use kup_host::paths;
+use kup_node::deletion::MISSING_HOSTS;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

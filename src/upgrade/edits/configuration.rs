@@ -2,12 +2,12 @@
 
 use serde_json::{Value as Json, json};
 
-use kup_host::node::edits::document::{self, ETCD_VOLUME};
-use kup_host::node::edits::render::Configuration;
-use kup_host::node::edits::survey::Change;
-use kup_host::node::edits::{ETCD, Edit, KUBELET, addons, flags, section};
-use kup_host::node::{emulation, layout};
 use kup_host::version::Version;
+use kup_node::edits::document::{self, ETCD_VOLUME};
+use kup_node::edits::render::Configuration;
+use kup_node::edits::survey::Change;
+use kup_node::edits::{ETCD, Edit, KUBELET, addons, flags, section};
+use kup_node::{emulation, layout};
 
 pub(crate) const CLUSTER_MAP: &str = "kubeadm-config";
 const CLUSTER_KEY: &str = "ClusterConfiguration";

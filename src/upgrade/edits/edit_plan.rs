@@ -13,11 +13,11 @@ use crate::kubernetes::{Api, ApiError, CollectionPath, ObjectPath, node};
 use kup_host::module_utils::Call;
 use kup_host::module_utils::args::{Flag, HostPath, Text, TextList};
 use kup_host::module_utils::programs::Source;
-use kup_host::node::edits_host::{Answer, EditsHost};
-use kup_host::node::emulation::Step;
-use kup_host::node::layout;
-use kup_host::node::new_kubeadm::Packages;
 use kup_host::version::Version;
+use kup_node::edits_host::{Answer, EditsHost};
+use kup_node::emulation::Step;
+use kup_node::layout;
+use kup_node::new_kubeadm::Packages;
 
 /// Returns the settings from the arguments of a module.
 pub(crate) fn settings(

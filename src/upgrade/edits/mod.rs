@@ -1,5 +1,5 @@
 //! Decides where the edits of a cluster are kept: what all nodes have in common in the cluster's configuration, the rest
-//! in patches. The hosts find the edits and check the result (`kup_host::node::edits`).
+//! in patches. The hosts find the edits and check the result (`kup_node::edits`).
 
 mod addons;
 mod configuration;

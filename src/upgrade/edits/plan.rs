@@ -9,12 +9,12 @@ use super::LeftAlone;
 use super::addons::is_dns_managed;
 use super::configuration::{self, Maps};
 use kup_host::module_utils::glob;
-use kup_host::node::edits::keeping::{Keeping, Wanted};
-use kup_host::node::edits::render::Configuration;
-use kup_host::node::edits::survey::{Difference, Origin, Question, Survey};
-use kup_host::node::edits::{API_SERVER, Edit, KUBELET, addons, coredns, is_file};
-use kup_host::node::emulation::{self, Step};
 use kup_host::version::Version;
+use kup_node::edits::keeping::{Keeping, Wanted};
+use kup_node::edits::render::Configuration;
+use kup_node::edits::survey::{Difference, Origin, Question, Survey};
+use kup_node::edits::{API_SERVER, Edit, KUBELET, addons, coredns, is_file};
+use kup_node::emulation::{self, Step};
 
 /// The user's settings about edits.
 #[derive(Clone, Debug, Default)]

@@ -6,9 +6,9 @@ use crate::actions::{Context, Error, Failure, cluster};
 use crate::kubernetes::drain::pod;
 use crate::kubernetes::{Api, emulation};
 use crate::upgrade::precheck;
-use kup_host::node::etcd_status::Etcd;
-use kup_host::node::etcd_status::EtcdStatus;
 use kup_host::version::Version;
+use kup_node::etcd_status::Etcd;
+use kup_node::etcd_status::EtcdStatus;
 
 const ADDRESS: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 
@@ -120,7 +120,7 @@ pub(super) async fn outdated_apiservers(api: &Api, kubelet: Version) -> Vec<Stri
 fn is_older(pod: &Json, kubelet: Version) -> Option<String> {
     if let Some(emulated) = emulation::of_pod(pod).filter(|emulated| emulated.minor < kubelet.minor)
     {
-        let (node, emulated) = (node_of(pod)?, kup_host::node::emulation::text(emulated));
+        let (node, emulated) = (node_of(pod)?, kup_node::emulation::text(emulated));
         return Some(format!(
             "the API server on {node} emulates {emulated}, and a kubelet must not be newer"
         ));
@@ -154,7 +154,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use kup_host::node::etcd_status::Member;
+    use kup_node::etcd_status::Member;
 
     #[test]
     fn unhealthy_etcd_member_blocks_control_planes() {

@@ -11,7 +11,7 @@ use crate::upgrade::precheck::host_work::RebootPolicy;
 use crate::upgrade::precheck::{FINDINGS_WIDTH, Ignore, Report, boot};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::node_probe::NodeProbe;
+use kup_node::node_probe::NodeProbe;
 
 /// Reboots the host, unless it has booted since `boot_id` was read. Fails instead if its node would certainly not work
 /// afterwards.

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use futures::future::join_all;
 
 use crate::actions::{Context, Error};
-use kup_host::node::kubelet_status::KubeletStatus;
-use kup_host::node::kubelet_status::SETTLED;
+use kup_node::kubelet_status::KubeletStatus;
+use kup_node::kubelet_status::SETTLED;
 
 /// Seconds during which the restarted pods may not be ready yet.
 const RECENT: u64 = 120;

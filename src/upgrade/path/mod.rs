@@ -21,9 +21,9 @@ use crate::kubernetes::{self, Api, ApiPath, Node, node};
 use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::emulation::{self, Step};
-use kup_host::node::kube_versions::KubeVersions;
 use kup_host::version::Version;
+use kup_node::emulation::{self, Step};
+use kup_node::kube_versions::KubeVersions;
 
 /// Finds the next version to upgrade to, and sets `kube_version` to it for the rest of the run, or until
 /// the playbook is repeated, even if the command line sets it. `kube_target_version` is the last one. Upgrades go one minor version at a time;

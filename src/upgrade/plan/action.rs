@@ -17,9 +17,9 @@ use crate::actions::{
 use crate::kubernetes::{emulation, node};
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::emulation::Step;
-use kup_host::node::host_state::HostState;
 use kup_host::version::Version;
+use kup_node::emulation::Step;
+use kup_node::host_state::HostState;
 
 /// Plans the upgrade of the play's hosts as `precheck` does, without its checks. Fails only if the versions do not allow the
 /// upgrade. The result has the fields of [`kup.plan`](run-state.md).

@@ -21,8 +21,8 @@ use self::observed::{Node, Role};
 pub(crate) use self::refusal::{Refusal, refusals};
 pub(crate) use self::skew::kubeadm_skew;
 use crate::actions::NodeNames;
-use kup_host::node::emulation::Step;
 use kup_host::version::Version;
+use kup_node::emulation::Step;
 
 /// An upgrade that the user has asked for, to one version.
 #[derive(Clone, Debug)]

@@ -7,10 +7,10 @@ use serde_json::Value as Json;
 use crate::actions::{Context, Roles};
 use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::{self, Api, ApiError, CollectionPath, ObjectPath, Pod, Query};
-use kup_host::node::emulation;
-use kup_host::node::host_state::Versions;
-use kup_host::node::layout::COMPONENTS;
 use kup_host::version::Version;
+use kup_node::emulation;
+use kup_node::host_state::Versions;
+use kup_node::layout::COMPONENTS;
 
 static SYSTEM_PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 static KUBEADM_CONFIG: ObjectPath =
@@ -270,7 +270,7 @@ fn image_version(pod: &Pod) -> Option<Version> {
 pub(super) mod testing {
     use super::*;
     use crate::upgrade::plan::Request;
-    use kup_host::node::emulation::Step;
+    use kup_node::emulation::Step;
 
     pub(crate) fn version(text: &str) -> Version {
         Version::parse(text).expect("a version")

@@ -11,8 +11,8 @@ use super::observed::testing::cluster;
 use super::observed::{Access, Node, Observed, Role};
 use super::skew::kubelet_skew;
 use super::{Plan, Request, refusals};
-use kup_host::node::emulation::Step;
 use kup_host::version::Version;
+use kup_node::emulation::Step;
 
 const CLUSTERS: u64 = 20_000;
 

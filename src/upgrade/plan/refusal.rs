@@ -3,8 +3,8 @@
 use super::observed::{Access, Node, Observed, Role};
 use super::skew::kubelet_skew;
 use super::{Plan, Request, needs_components};
-use kup_host::node::emulation::{self, Step};
 use kup_host::version::Version;
+use kup_node::emulation::{self, Step};
 
 /// A reason why an upgrade would fail, or violate the version skew policy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -13,8 +13,8 @@ use super::{copies, variables_file};
 use crate::engine::FormerNames;
 use crate::journal;
 use crate::upgrade::procedures::Procedure;
-use kup_host::deletion::Stored;
 use kup_host::version::Version;
+use kup_node::deletion::Stored;
 
 /// A file, by its path below the directory of the playbooks.
 pub(crate) struct File {

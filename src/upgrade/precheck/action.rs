@@ -36,11 +36,11 @@ use kup_host::module_utils::Call;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::programs::{SAVED_STATES, Source};
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::emulation::Step;
-use kup_host::node::image_pull::{ImagePull, Pulled};
-use kup_host::node::precheck_host::disk;
-use kup_host::node::precheck_host::{Facts, PrecheckHost};
 use kup_host::version::Version;
+use kup_node::emulation::Step;
+use kup_node::image_pull::{ImagePull, Pulled};
+use kup_node::precheck_host::disk;
+use kup_node::precheck_host::{Facts, PrecheckHost};
 
 /// Interval between checks while temporary problems may resolve themselves.
 const PAUSE: Duration = Duration::from_secs(5);

@@ -3,7 +3,7 @@
 use super::finding::{Finding, Id};
 use crate::actions::{Context, Error};
 use crate::terminal::AS_ROOT;
-use kup_host::node::boot_host::{BootHost, Obstacle, Subject};
+use kup_node::boot_host::{BootHost, Obstacle, Subject};
 
 /// Checks the task's host. `gets_kernel` if a kernel is installed before the reboot.
 pub(crate) async fn check(context: &Context, gets_kernel: bool) -> Result<Vec<Finding>, Error> {

@@ -2,9 +2,9 @@
 
 use super::finding::{Finding, Id};
 use super::input::World;
-use kup_host::node::certificate::{Parsed, minute};
-use kup_host::node::layout;
-use kup_host::node::precheck_host::Certificate;
+use kup_node::certificate::{Parsed, minute};
+use kup_node::layout;
+use kup_node::precheck_host::Certificate;
 
 /// Files whose certificates `kubeadm upgrade` renews, below /etc/kubernetes.
 const RENEWED: [&str; 11] = [
@@ -113,7 +113,7 @@ mod tests {
 
     use super::*;
     use crate::upgrade::precheck::testing::{ids, world_with};
-    use kup_host::node::precheck_host::Facts;
+    use kup_node::precheck_host::Facts;
 
     /// A certificate created by kubeadm on 2026-11-23.
     const APISERVER: &str = include_str!("../../../tests/data/kubeadm/apiserver.crt");

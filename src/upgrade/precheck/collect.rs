@@ -16,8 +16,8 @@ use crate::kubernetes::{
     Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, emulation, node, pod, volume,
 };
 use crate::upgrade::plan::cluster_configuration;
-use kup_host::node::precheck_host::feature_gate_option;
 use kup_host::version::Version;
+use kup_node::precheck_host::feature_gate_option;
 
 static NAMESPACES: CollectionPath = CollectionPath::fixed("/api/v1/namespaces");
 static DEPLOYMENTS: CollectionPath = CollectionPath::fixed("/apis/apps/v1/deployments");

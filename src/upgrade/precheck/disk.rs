@@ -6,9 +6,9 @@ use std::path::Path;
 
 use super::finding::{Finding, Id};
 use super::input::World;
-use kup_host::node::layout::KUBEADM_BACKUPS;
-use kup_host::node::layout::MANIFESTS;
-use kup_host::node::precheck_host::{Disk, Facts};
+use kup_node::layout::KUBEADM_BACKUPS;
+use kup_node::layout::MANIFESTS;
+use kup_node::precheck_host::{Disk, Facts};
 
 const VAR: &str = "/var";
 /// Space for packages and the images of the target version.
@@ -141,8 +141,8 @@ fn separate_tmp(host: &str, facts: &Facts) -> Option<Finding> {
 mod tests {
     use super::*;
     use crate::upgrade::precheck::testing::{ids, world_with};
-    use kup_host::node::etcd_status::{Etcd, Member};
-    use kup_host::node::precheck_host::Manifest;
+    use kup_node::etcd_status::{Etcd, Member};
+    use kup_node::precheck_host::Manifest;
 
     fn disk(path: &str, device: u64, free_mb: u64, used_mb: u64) -> Disk {
         Disk { path: path.to_owned(), device, free: free_mb << 20, used: used_mb << 20 }

@@ -6,8 +6,8 @@ use std::path::Path;
 use super::finding::{Finding, Id, Severity};
 use crate::upgrade::edits::{Fate, HostPlan, LeftAlone, Plan, is_vital};
 use kup_host::module_utils::glob;
-use kup_host::node::edits::{Edit, KUBELET, addons, coredns, file, is_file, section, units};
-use kup_host::node::layout;
+use kup_node::edits::{Edit, KUBELET, addons, coredns, file, is_file, section, units};
+use kup_node::layout;
 
 /// Beginnings of the settings that protect the cluster, or without which a component does not start again.
 const PROTECTIVE: [&str; 13] = [

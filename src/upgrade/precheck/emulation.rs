@@ -4,8 +4,8 @@ use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World};
 use crate::kubernetes::Node;
 use crate::upgrade::plan::{apiservers, configured_emulation};
-use kup_host::node::emulation::{self, SINCE, Step};
 use kup_host::version::Version;
+use kup_node::emulation::{self, SINCE, Step};
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let step = world.plan.step;

@@ -4,9 +4,9 @@ use super::finding::{Finding, Id, few};
 use super::input::World;
 use super::releases::etcd::{OLDEST_EXTERNAL, V3_6, V3_7};
 use super::split::Split;
-use kup_host::node::etcd_status::{Etcd, Member};
-use kup_host::node::precheck_host::Facts;
 use kup_host::version::Version;
+use kup_node::etcd_status::{Etcd, Member};
+use kup_node::precheck_host::Facts;
 
 /// Limits of the 99 % quantile in seconds: <https://etcd.io/docs/latest/faq>
 const MAX_LOG_LATENCY: f64 = 0.010;

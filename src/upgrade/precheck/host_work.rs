@@ -13,9 +13,9 @@ use crate::actions::{
 };
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::containerd_change::ContainerdChange;
-use kup_host::node::host_updates::{CONTAINERD, HostUpdates, Updates};
 use kup_host::version::Version;
+use kup_node::containerd_change::ContainerdChange;
+use kup_node::host_updates::{CONTAINERD, HostUpdates, Updates};
 
 /// Looks for the updates of the task's host, and for the reasons why its node would not work with a new containerd or after a
 /// reboot. `precheck` and `drain_plan` report those. Changes only the package lists.

@@ -2,8 +2,8 @@
 
 use super::finding::{Finding, Id, Severity, few};
 use super::input::{Cluster, PROXY, World, text};
-use kup_host::node::precheck_host::Facts;
 use kup_host::version::Version;
+use kup_node::precheck_host::Facts;
 
 /// Images that kubeadm needs on a control plane node, even in a cluster without kube-proxy.
 const CONTROL_PLANE: [&str; 4] =

@@ -22,9 +22,9 @@ use crate::kubernetes::service::Services;
 use crate::kubernetes::volume::Volume;
 use crate::kubernetes::{Node, Pod};
 use crate::upgrade::plan::{self, Access, ApiView, Observed, Request};
-use kup_host::node::emulation::Step;
-use kup_host::node::precheck_host::{Disk, Facts};
 use kup_host::version::Version;
+use kup_node::emulation::Step;
+use kup_node::precheck_host::{Disk, Facts};
 
 pub(super) const PROXY: &str = "kube-proxy";
 

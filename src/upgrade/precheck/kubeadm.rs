@@ -8,9 +8,9 @@ use crate::journal::ignoring_checks;
 use crate::kubernetes::Api;
 use crate::kubernetes::node::RUNTIME_ANNOTATION;
 use crate::kubernetes::recreation;
-use kup_host::node::emulation::Step;
-use kup_host::node::has_instance_file;
 use kup_host::version::Version;
+use kup_node::emulation::Step;
+use kup_node::has_instance_file;
 
 /// Name of kubeadm's check that runs a Job, and of that Job.
 const CHECK: &str = "CreateJob";
@@ -83,7 +83,7 @@ fn job(configuration: &Json) -> Json {
 mod tests {
     use super::*;
     use crate::upgrade::precheck::testing::{cluster, node, world_with};
-    use kup_host::node::precheck_host::Facts;
+    use kup_node::precheck_host::Facts;
 
     #[test]
     fn missing_annotation_is_an_error_only_before_1_34() {

@@ -42,7 +42,7 @@ mod tests {
 
     use super::*;
     use crate::upgrade::precheck::testing::{cluster, internal, node, world_with};
-    use kup_host::node::precheck_host::Facts;
+    use kup_node::precheck_host::Facts;
 
     fn kubelet_facts(server: &str) -> Facts {
         Facts { kubelet_server: Some(server.to_owned()), ..Facts::default() }

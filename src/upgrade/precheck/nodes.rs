@@ -3,7 +3,7 @@
 use super::finding::{Finding, Id, few};
 use super::input::{Cluster, LeftOut, World};
 use crate::kubernetes::{Node, Pod};
-use kup_host::node::layout;
+use kup_node::layout;
 
 /// Conditions that indicate a problem if they are true.
 const PRESSURES: [&str; 4] =

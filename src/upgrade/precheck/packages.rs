@@ -7,8 +7,8 @@ use super::finding::{Finding, Id, few};
 use super::input::{Plan, World};
 use kup_host::module_utils::dpkg::{LOCK_TIMEOUT, is_about_key};
 use kup_host::module_utils::packages::{self, Expiry, KUBERNETES as NAMES, Manual, PackageManager};
-use kup_host::node::precheck_host::Packages;
 use kup_host::version::Version;
+use kup_node::precheck_host::Packages;
 
 pub(super) fn check(world: &World) -> Vec<Finding> {
     let mut found = Vec::new();

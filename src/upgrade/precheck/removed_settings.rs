@@ -9,9 +9,9 @@ use super::finding::{Finding, Id, few, reconfigure};
 use super::input::{Cluster, World, text};
 use super::releases::settings::{REFUSED, Refused};
 use super::releases::{self, WITHOUT_KUBEADM_V1BETA3};
-use kup_host::node::edits::{ETCD, STATIC_PODS};
-use kup_host::node::etcd_flags::{self, Successor};
 use kup_host::version::Version;
+use kup_node::edits::{ETCD, STATIC_PODS};
+use kup_node::etcd_flags::{self, Successor};
 
 /// File of the kubelet's flags that kubeadm writes, and the only flag that it removes from it in the
 /// same upgrade in which the kubelet drops the flag.
@@ -312,7 +312,7 @@ mod tests {
 
     use super::*;
     use crate::upgrade::precheck::testing::{cluster, world, world_with};
-    use kup_host::node::precheck_host::Facts;
+    use kup_node::precheck_host::Facts;
 
     fn evidence(found: &[Finding]) -> Vec<(bool, &str)> {
         let part = |finding: &Finding| finding.evidence.find(": ").map_or(0, |at| at + 2);

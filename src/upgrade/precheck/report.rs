@@ -14,8 +14,8 @@ use super::{host_work, packages};
 use crate::kubernetes::drain::replacement::Obstacle;
 use crate::terminal::lines_and_commands;
 use kup_host::module_utils::{self, PlannedStep};
-use kup_host::node::emulation;
 use kup_host::version::Version;
+use kup_node::emulation;
 
 /// Width of findings in the message of a failed task, which reports indent.
 pub(crate) const FINDINGS_WIDTH: usize = 68;

@@ -7,8 +7,8 @@ use super::releases::containerd::{
     WITH_RUNTIME_CONFIG, is_supported_step,
 };
 use crate::kubernetes::Node;
-use kup_host::node::containerd_change::Usage;
 use kup_host::version::Version;
+use kup_node::containerd_change::Usage;
 
 /// First minor version without dockershim.
 const WITHOUT_DOCKERSHIM: u32 = 24;
@@ -182,7 +182,7 @@ fn removed_settings(host: &str, deprecations: &[String], new: Version) -> Option
 mod tests {
     use super::*;
     use crate::upgrade::precheck::testing::{cluster, ids, node, world, world_with};
-    use kup_host::node::precheck_host::Facts;
+    use kup_node::precheck_host::Facts;
 
     #[test]
     fn docker_is_accepted_without_annotation_when_kubelet_has_no_dockershim() {

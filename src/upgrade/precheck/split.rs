@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 
 use indexmap::IndexMap;
 
-use kup_host::node::etcd_status::Etcd;
+use kup_node::etcd_status::Etcd;
 
 /// Several clusters of etcd behind one endpoint. A request then reaches one of them by chance.
 #[derive(Debug)]

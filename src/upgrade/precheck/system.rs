@@ -2,8 +2,8 @@
 
 use super::finding::{Finding, Id, Severity, few};
 use super::input::{Host, World};
-use kup_host::node::layout;
-use kup_host::node::precheck_host::Facts;
+use kup_node::layout;
+use kup_node::precheck_host::Facts;
 
 /// Clock differences in seconds: the first can disturb etcd and leases, the second breaks
 /// certificates and tokens.
@@ -138,7 +138,7 @@ fn missing(host: &str, facts: &Facts) -> Option<Finding> {
 mod tests {
     use super::*;
     use crate::upgrade::precheck::testing::{ids, world, world_with};
-    use kup_host::node::precheck_host::Manifest;
+    use kup_node::precheck_host::Manifest;
 
     fn manifest(file: &str, pod: Option<&str>) -> Manifest {
         Manifest { file: file.to_owned(), pod: pod.map(str::to_owned) }

@@ -11,8 +11,8 @@ use super::input::{Cluster, Host, Plan, World};
 use crate::kubernetes::node::Address;
 use crate::kubernetes::volume::Volume;
 use crate::kubernetes::{Node, Pod};
-use kup_host::node::precheck_host::Facts;
 use kup_host::version::Version;
+use kup_node::precheck_host::Facts;
 
 pub(crate) fn world(target: &str, control_planes: &[&str], workers: &[&str]) -> World {
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();

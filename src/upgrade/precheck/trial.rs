@@ -8,8 +8,8 @@ use super::input::text;
 use super::removed_apis;
 use crate::kubernetes::discovery::{self, Served};
 use crate::kubernetes::{Api, ApiError, ApiPath, CollectionPath, Query, Resource};
-use kup_host::node::edits::{self, Edit};
-use kup_host::node::trial_host::{Refusal, Usage};
+use kup_node::edits::{self, Edit};
+use kup_node::trial_host::{Refusal, Usage};
 
 /// Number of collections that are read at the same time.
 const CONCURRENCY: usize = 4;

@@ -14,7 +14,7 @@ use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::backup::identity;
 use kup_host::module_utils::args::{Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::recovery_host::{ARCHIVE, RecoveryHost, Survey};
+use kup_node::recovery_host::{ARCHIVE, RecoveryHost, Survey};
 
 /// Verifies a backup, examines all hosts, and fails unless the cluster needs a recovery and that can succeed. It changes nothing.
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -13,16 +13,16 @@ use crate::kubernetes::Node;
 use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
 use crate::upgrade::backup::{self, HOST_DESCRIPTION, HOST_FILES, SNAPSHOT, SNAPSHOT_SUM, STATE};
 use kup_host::module_utils::packages::KUBERNETES;
-use kup_host::node::archive::Archive;
-use kup_host::node::certificate::{self, Parsed};
-use kup_host::node::etcd_snapshot;
-use kup_host::node::etcd_status::Contents;
-use kup_host::node::layout::KUBELET;
-use kup_host::node::node_certificates::FIELDS;
-use kup_host::node::profile::Profile;
-use kup_host::node::recovery_host::{self, Description};
 use kup_host::paths;
 use kup_host::version::Version;
+use kup_node::archive::Archive;
+use kup_node::certificate::{self, Parsed};
+use kup_node::etcd_snapshot;
+use kup_node::etcd_status::Contents;
+use kup_node::layout::KUBELET;
+use kup_node::node_certificates::FIELDS;
+use kup_node::profile::Profile;
+use kup_node::recovery_host::{self, Description};
 
 /// A backup that is not encrypted, or its decrypted copy.
 #[derive(Debug, Default)]

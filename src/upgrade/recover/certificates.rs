@@ -8,7 +8,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::node_certificates::{Fate, KUBELET_CLIENT, KUBELET_SERVER, NodeCertificates};
+use kup_node::node_certificates::{Fate, KUBELET_CLIENT, KUBELET_SERVER, NodeCertificates};
 
 /// Time for which a certificate has to remain valid, so that the cluster does not fail again at once.
 const MARGIN: SignedDuration = SignedDuration::from_hours(24);

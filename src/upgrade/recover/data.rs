@@ -2,7 +2,7 @@
 
 use super::plan::{Refusal, World};
 use crate::upgrade::precheck::Split;
-use kup_host::node::etcd_status::Contents;
+use kup_node::etcd_status::Contents;
 
 /// Value of the setting `recover_from` that chooses the snapshot.
 pub(super) const BACKUP: &str = "backup";

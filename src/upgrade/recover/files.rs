@@ -7,8 +7,8 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use kup_host::module_utils::args::Flag;
-use kup_host::node::recovery_host::{ARCHIVE, RecoveryHost};
 use kup_host::paths;
+use kup_node::recovery_host::{ARCHIVE, RecoveryHost};
 
 /// Unpacks the files of a host in a backup. kubeadm's static pods stay stopped until `static_pods` starts them, and a kubelet
 /// that has a certificate keeps it.

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use super::backup::{self, SavedHost};
 use super::data::Data;
 use super::plan::{Refusal, World};
-use kup_host::node::layout::{API_SERVER, KUBELET};
-use kup_host::node::profile::Profile;
-use kup_host::node::recovery_host::Survey;
 use kup_host::version::Version;
+use kup_node::layout::{API_SERVER, KUBELET};
+use kup_node::profile::Profile;
+use kup_node::recovery_host::Survey;
 
 /// The work on a host that gets its files from the backup.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]

@@ -14,8 +14,8 @@ use super::data::Data;
 use super::hosts::{self, Host, HostPlan};
 use crate::actions::Roles;
 use crate::upgrade::precheck::few;
-use kup_host::node::profile;
-use kup_host::node::recovery_host::Survey;
+use kup_node::profile;
+use kup_node::recovery_host::Survey;
 
 /// Everything that the plan depends on.
 #[derive(Debug, Default)]

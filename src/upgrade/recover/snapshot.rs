@@ -11,7 +11,7 @@ use crate::actions::{
 };
 use crate::upgrade::backup::SNAPSHOT;
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::recovery_host::RecoveryHost;
+use kup_node::recovery_host::RecoveryHost;
 
 /// Makes a snapshot from the database of this host's stopped member, unless it exists, and copies it to a directory of this
 /// machine that only the user can read and that is deleted when the run ends.

@@ -6,10 +6,10 @@ use super::backup::{Backup, SavedHost};
 use super::plan::{Recovery, World};
 use crate::actions::Roles;
 use crate::kubernetes::cluster::Cluster;
-use kup_host::node::etcd_status::{Contents, Etcd, LocalMember};
-use kup_host::node::host_state::Now;
-use kup_host::node::profile::Profile;
-use kup_host::node::recovery_host::Survey;
+use kup_node::etcd_status::{Contents, Etcd, LocalMember};
+use kup_node::host_state::Now;
+use kup_node::profile::Profile;
+use kup_node::recovery_host::Survey;
 
 const HOSTS: [&str; 4] = ["cp1", "cp2", "cp3", "w1"];
 const KEY: &str = "aescbc:first";

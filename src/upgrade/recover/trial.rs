@@ -18,10 +18,10 @@ use crate::upgrade::backup::SNAPSHOT;
 use crate::upgrade::precheck::{few, read_all};
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::archive::Archive;
-use kup_host::node::certificate;
-use kup_host::node::layout::ADMIN_CONF;
-use kup_host::node::trial_host::{Started, TrialHost};
+use kup_node::archive::Archive;
+use kup_node::certificate;
+use kup_node::layout::ADMIN_CONF;
+use kup_node::trial_host::{Started, TrialHost};
 
 /// Time for the copy to answer. It does not come back if it was killed.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -17,8 +17,8 @@ use crate::upgrade::edits::edit_plan;
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::{Milestone, SchemaOf, schema_of};
-use kup_host::node::node_certificates::NodeCertificates;
-use kup_host::node::node_certificates::{
+use kup_node::node_certificates::NodeCertificates;
+use kup_node::node_certificates::{
     Entry, FIELDS, Fate, KUBELET_CLIENT, KUBELET_SERVER, OF_SERVERS,
 };
 

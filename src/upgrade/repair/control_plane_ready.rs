@@ -13,7 +13,7 @@ use crate::kubernetes::path::field_is;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, ready};
 use kup_host::module_utils::args::{Number, Text};
-use kup_host::node::layout::STATIC_PODS;
+use kup_node::layout::STATIC_PODS;
 
 static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 static EVENTS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/events");

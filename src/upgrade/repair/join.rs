@@ -16,7 +16,7 @@ use crate::kubernetes::{Api, Node, node};
 use crate::upgrade::edits::edit_plan;
 use kup_host::module_utils::args::{Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::join_host::{Description, JoinHost};
+use kup_node::join_host::{Description, JoinHost};
 
 /// Number of seconds within which the cluster notices that a node has lost its kubelet.
 const NOTICED: Duration = Duration::from_secs(120);

@@ -8,7 +8,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, control_planes,
 };
 use kup_host::module_utils::args::Text;
-use kup_host::node::node_certificates::KubeletHost;
+use kup_node::node_certificates::KubeletHost;
 
 /// Renews the certificates of this host's kubelet, which has to be restarted afterwards. The key is in no result.
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -23,9 +23,9 @@ use kup_host::module_utils::PlannedStep;
 use kup_host::module_utils::args::{self, Flag, Text, TextList};
 use kup_host::module_utils::programs::SAVED_STATES;
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::changes::Side;
-use kup_host::node::etcd_status::EtcdStatus;
-use kup_host::node::host_state::HostState;
+use kup_node::changes::Side;
+use kup_node::etcd_status::EtcdStatus;
+use kup_node::host_state::HostState;
 
 /// Number of attempts to reach the API, and the delay between them.
 const TRIES: usize = 3;

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::input::World;
 use super::plan::Plan;
 use crate::upgrade::precheck::few;
-use kup_host::node::layout;
 use kup_host::version::Version;
+use kup_node::layout;
 
 /// Extent of the upgrade that is rolled back.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -7,9 +7,9 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::input::Host;
-use kup_host::node::certificate::{Parsed, minute};
-use kup_host::node::host_state::Record;
-use kup_host::node::precheck_host::Certificate;
+use kup_node::certificate::{Parsed, minute};
+use kup_node::host_state::Record;
+use kup_node::precheck_host::Certificate;
 
 /// Minimum remaining validity of a saved certificate that is restored.
 const MIN_VALIDITY: SignedDuration = SignedDuration::from_hours(7 * 24);

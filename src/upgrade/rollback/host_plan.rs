@@ -10,8 +10,8 @@ use serde_json::{Value as Json, json};
 use super::backups::MAX_LAG;
 use super::input::{Host, World};
 use super::nodes;
-use kup_host::node::host_state::{Now, Record};
 use kup_host::version::Version;
+use kup_node::host_state::{Now, Record};
 
 /// Changes that restore the previous state of a host.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

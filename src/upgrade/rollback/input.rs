@@ -8,11 +8,11 @@ use jiff::Timestamp;
 
 use crate::actions::NodeNames;
 use crate::kubernetes::cluster::Cluster;
-use kup_host::node::changes::Side;
-use kup_host::node::etcd_status::Etcd;
-use kup_host::node::host_state::{Now, Record};
-use kup_host::node::precheck_host::Certificate;
 use kup_host::version::Version;
+use kup_node::changes::Side;
+use kup_node::etcd_status::Etcd;
+use kup_node::host_state::{Now, Record};
+use kup_node::precheck_host::Certificate;
 
 use super::Case;
 use super::objects::Recorded;

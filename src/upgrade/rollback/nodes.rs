@@ -4,8 +4,8 @@ use jiff::Timestamp;
 
 use super::input::{Host, World};
 use crate::kubernetes::cluster::Cluster;
-use kup_host::node::host_state::{Now, Record};
 use kup_host::version::Version;
+use kup_node::host_state::{Now, Record};
 
 /// Returns whether a host of the inventory is not a node any more.
 pub(super) fn has_left(world: &World, name: &str) -> bool {
@@ -115,7 +115,7 @@ pub(super) fn left_out(
 
 #[cfg(test)]
 mod tests {
-    use kup_host::node::changes::Side;
+    use kup_node::changes::Side;
 
     use super::*;
     use crate::upgrade::rollback::Plan;

@@ -16,10 +16,10 @@ use crate::upgrade::plan::cluster_configuration;
 use kup_host::module_utils::args::{self, Text, TextList};
 use kup_host::module_utils::glob;
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::changes::objects::ChangesHost;
-use kup_host::node::changes::{Change, Side, State, Undone};
-use kup_host::node::has_instance_file;
 use kup_host::version::Version;
+use kup_node::changes::objects::ChangesHost;
+use kup_node::changes::{Change, Side, State, Undone};
+use kup_node::has_instance_file;
 
 /// Number of attempts to change objects that others change at the same time.
 const ATTEMPTS: usize = 5;

@@ -216,8 +216,8 @@ fn without_members(world: &World, plan: &Plan) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use kup_host::node::etcd_status::{Etcd, Member};
-    use kup_host::node::host_state::Record;
+    use kup_node::etcd_status::{Etcd, Member};
+    use kup_node::host_state::Record;
 
     use super::*;
     use crate::upgrade::rollback::Host;

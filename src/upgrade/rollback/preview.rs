@@ -11,8 +11,8 @@ use crate::actions::call::on_hosts;
 use crate::actions::{Context, Error};
 use crate::kubernetes::Api;
 use crate::upgrade::precheck::few;
-use kup_host::node::changes::{Side, is_credential};
-use kup_host::node::host_state::{HostState, Undone};
+use kup_node::changes::{Side, is_credential};
+use kup_node::host_state::{HostState, Undone};
 
 /// Adds the later changes of hosts and objects. Returns the problems of hosts whose state cannot be read.
 pub(super) async fn add(

@@ -13,7 +13,7 @@ use crate::actions::{
 use crate::inventory::CONTROL_PLANES;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::etcd_status::{EtcdStatus, Status};
+use kup_node::etcd_status::{EtcdStatus, Status};
 
 /// Largest number of revisions that are written one by one, without `--bump-revision`.
 const WRITABLE: i64 = 1_000_000;
@@ -194,7 +194,7 @@ impl RestoreCheck {
 
 #[cfg(test)]
 mod tests {
-    use kup_host::node::etcd_status::{Etcd, LocalMember, Member};
+    use kup_node::etcd_status::{Etcd, LocalMember, Member};
     use serde_json::json;
 
     use super::*;

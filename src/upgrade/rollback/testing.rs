@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use super::{Backup, Host, World};
 use crate::kubernetes::cluster::Cluster;
-use kup_host::node::host_state::{Now, Record};
+use kup_node::host_state::{Now, Record};
 
 const OLD: &str = "1.20.2";
 const NEW: &str = "1.21.2";

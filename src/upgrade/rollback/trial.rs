@@ -17,10 +17,10 @@ use crate::upgrade::trial::copy::{self, Copy};
 use kup_host::module_utils::args::HostPath;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
-use kup_host::node::host_state::{Checked, HostState};
-use kup_host::node::image_pull::ImagePull;
-use kup_host::node::trial_host::Refusal;
-use kup_host::node::trial_host::TrialHost;
+use kup_node::host_state::{Checked, HostState};
+use kup_node::image_pull::ImagePull;
+use kup_node::trial_host::Refusal;
+use kup_node::trial_host::TrialHost;
 
 /// Starts the previous programs on hosts whose settings were changed since the upgrade, isolated as in `trial`, and fails
 /// if they refuse them. The cluster is only read.

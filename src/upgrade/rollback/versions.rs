@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::input::{Host, World};
-use kup_host::node::host_state::Record;
 use kup_host::version::Version;
+use kup_node::host_state::Record;
 
 impl World {
     /// Returns the version to roll back to.
@@ -92,7 +92,7 @@ fn component_versions(host: &Host) -> Vec<Version> {
 
 #[cfg(test)]
 mod tests {
-    use kup_host::node::host_state::Now;
+    use kup_node::host_state::Now;
 
     use super::*;
     use crate::upgrade::rollback::Plan;

@@ -16,7 +16,7 @@ use crate::upgrade::guard::host_reboot::Rebooted;
 use crate::upgrade::precheck::drain_plan::Drains;
 use crate::upgrade::precheck::{self, Finding, Id};
 use crate::upgrade::rollback::decision::{FailedPart, Failure};
-use kup_host::node::kubelet_status::Age;
+use kup_node::kubelet_status::Age;
 
 /// Returns the changes after a module has succeeded.
 pub(super) fn from_result(

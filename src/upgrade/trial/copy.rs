@@ -10,7 +10,7 @@ use crate::events::EXPLANATION;
 use crate::kubernetes::{Api, Source, connect};
 use crate::secret::Secret;
 use crate::upgrade::precheck::{Examination, FINDINGS_WIDTH, Finding, Id, Report};
-use kup_host::node::trial_host::{Refusal, Started, TrialHost, Usage};
+use kup_node::trial_host::{Refusal, Started, TrialHost, Usage};
 
 /// Time for the copy to answer. It does not come back if it was killed.
 const PATIENCE: Duration = Duration::from_secs(60);

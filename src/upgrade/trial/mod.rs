@@ -25,10 +25,10 @@ use crate::kubernetes::{Api, ApiPath};
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::emulation::Step;
-use kup_host::node::new_kubeadm::Packages;
-use kup_host::node::trial_host::TrialHost;
 use kup_host::version::Version;
+use kup_node::emulation::Step;
+use kup_node::new_kubeadm::Packages;
+use kup_node::trial_host::TrialHost;
 
 /// Starts etcd and the API server of the next version on a copy of the cluster, isolated on the first control plane,
 /// and fails if a component refuses its settings, an object cannot be read, or a manifest is refused. The cluster is

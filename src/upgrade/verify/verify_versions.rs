@@ -16,8 +16,8 @@ use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{CollectionPath, Node, Query, components, is_ready, node};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::emulation;
-use kup_host::node::layout::{COMPONENTS, STATIC_PODS};
+use kup_node::emulation;
+use kup_node::layout::{COMPONENTS, STATIC_PODS};
 
 /// Longest interval between checks.
 const PAUSE: Duration = Duration::from_secs(3);

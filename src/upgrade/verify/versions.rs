@@ -13,7 +13,7 @@ use crate::actions::{
 use crate::kubernetes::components::{self, Component};
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, node};
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::host_state::HostState;
+use kup_node::host_state::HostState;
 
 static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 /// Packages that are not part of a node's status.

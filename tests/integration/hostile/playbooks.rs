@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use kup_host::modules;
+use kup_node::HOST_MODULES;
 use kup_play::engine::{Prepared, Settings};
 use kup_play::playbook::key_value;
 use kup_play::source::{self, Node, Yaml};
@@ -90,8 +90,7 @@ proptest! {
 
     #[test]
     fn any_arguments_are_accepted_or_rejected(arguments in vec(("[a-z_]{0,8}", json_value()), 0..4), place in any::<prop::sample::Index>()) {
-        for name in modules::names() {
-            let Some(spec) = modules::find(name) else { continue };
+        for spec in HOST_MODULES.specs() {
             let known = (spec.arguments)();
             let named = arguments.iter().enumerate().map(|(at, (word, value))| {
                 let known = known.get((place.index(64) + at) % known.len().max(1));

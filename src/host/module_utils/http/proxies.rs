@@ -14,17 +14,17 @@ pub fn from_environment(to: &str, variable: impl Fn(&str) -> Option<String>) -> 
 }
 
 /// Returns `https_proxy` or `http_proxy`, according to the scheme of a URL.
-pub(crate) fn for_scheme(to: &str, variable: impl Fn(&str) -> Option<String>) -> Option<String> {
+pub fn for_scheme(to: &str, variable: impl Fn(&str) -> Option<String>) -> Option<String> {
     let name = format!("{}_proxy", to.split(':').next().unwrap_or_default());
     variable(&name).or_else(|| variable(&name.to_uppercase()))
 }
 
-pub(crate) fn exceptions(variable: impl Fn(&str) -> Option<String>) -> Option<String> {
+pub fn exceptions(variable: impl Fn(&str) -> Option<String>) -> Option<String> {
     variable("no_proxy").or_else(|| variable("NO_PROXY"))
 }
 
 /// Returns true if the host of a URL is among the entries of `no_proxy`: host names, domains, networks, or `*`.
-pub(crate) fn is_excepted(to: &str, exceptions: &str) -> bool {
+pub fn is_excepted(to: &str, exceptions: &str) -> bool {
     let host = url::host(to).trim_matches(['[', ']']);
     exceptions.split(',').map(str::trim).any(|entry| {
         if let (Ok(network), Ok(address)) = (entry.parse::<IpNet>(), host.parse::<IpAddr>()) {

@@ -3,6 +3,7 @@
 
 mod connection;
 mod kubeconfig;
+pub mod kubectl;
 mod plugin;
 mod target;
 mod variables;

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use crate::module_utils::args::HostPath;
+use crate::module_utils::k8s::kubectl;
 use crate::module_utils::k8s::{KubeconfigArgument, Library, Variables};
 use crate::module_utils::process::Output;
 use crate::module_utils::{Context, Failure, commands};
-use crate::node::kubectl;
 use crate::version::Version;
 
 /// Options of `helm list` for releases that are installed. Helm 3 lists only these by default, Helm 4 all.

@@ -1,7 +1,7 @@
 //! `mount`: mounts of file systems, now and after a reboot.
 
 mod fstab;
-pub(crate) mod mounts;
+pub mod mounts;
 
 use std::fs;
 use std::path::{Path, PathBuf};

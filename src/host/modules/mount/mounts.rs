@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 /// Mount points and their sources, from the kernel's list.
-pub(crate) struct Mounts(BTreeMap<String, Vec<String>>);
+pub struct Mounts(BTreeMap<String, Vec<String>>);
 
 struct Line {
     parent: String,
@@ -15,7 +15,7 @@ struct Line {
 }
 
 impl Mounts {
-    pub(crate) fn read() -> Self {
+    pub fn read() -> Self {
         Self::parse(&fs::read_to_string("/proc/self/mountinfo").unwrap_or_default())
     }
 
@@ -40,14 +40,14 @@ impl Mounts {
     }
 
     /// Returns whether a file system is mounted at the path.
-    pub(crate) fn has(&self, dir: &Path) -> bool {
+    pub fn has(&self, dir: &Path) -> bool {
         let real = fs::canonicalize(dir).ok();
         let names = [Some(dir.to_owned()), real];
         names.iter().flatten().any(|path| self.0.contains_key(&*path.to_string_lossy()))
     }
 
     /// Returns whether the given source is mounted at the path.
-    pub(crate) fn has_source(&self, dir: &Path, source: &str) -> bool {
+    pub fn has_source(&self, dir: &Path, source: &str) -> bool {
         let sources = self.0.get(&*dir.to_string_lossy());
         sources.is_some_and(|sources| sources.iter().any(|own| own == source))
     }

@@ -14,7 +14,7 @@ use crate::kubernetes::pod::Writable;
 use crate::kubernetes::volume::{HostPath, Volume};
 use crate::upgrade::precheck::finding::{Finding, Id, few};
 use crate::upgrade::precheck::input::{Cluster, World};
-use kup_host::node::directory_probe::{DirectoryProbe, Storage};
+use kup_node::directory_probe::{DirectoryProbe, Storage};
 
 /// Directories that belong to the system or to Kubernetes, with everything in them.
 const SYSTEM: &str = "/bin /boot /dev /etc /lib /lib64 /opt/cni /proc /run /sbin /sys /tmp/.X11-unix /usr/bin /usr/lib /usr/lib64 \

@@ -7,7 +7,7 @@ use super::table::table;
 use crate::actions::diagnosis::{Diagnosis, Fault};
 use crate::actions::{Context, Error, cluster};
 use crate::upgrade::precheck::Split;
-use kup_host::node::etcd_status::{Alarm, Etcd, EtcdStatus, LocalMember, Member, Status as Answer};
+use kup_node::etcd_status::{Alarm, Etcd, EtcdStatus, LocalMember, Member, Status as Answer};
 
 /// The control plane nodes, each with its answer or the reason why it has none.
 #[derive(Default)]

@@ -21,7 +21,7 @@ use crate::actions::{
 use crate::kubernetes::poll::Poll;
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::node::etcd_status::{Alarm, Member};
+use kup_node::etcd_status::{Alarm, Member};
 
 /// Time for members to become healthy in a verification.
 const SETTLING: Duration = Duration::from_secs(15);

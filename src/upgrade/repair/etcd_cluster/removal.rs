@@ -2,7 +2,7 @@
 
 use super::Status;
 use super::hosts::{Hosts, is_same};
-use kup_host::node::etcd_status::Member;
+use kup_node::etcd_status::Member;
 
 impl Hosts {
     /// `name` is that of a host, of a member, or the ID of a member.

@@ -4,8 +4,8 @@ use super::Status;
 use super::hosts::{Hosts, is_same};
 use crate::actions::diagnosis::Fault;
 use crate::source::suggest;
-use kup_host::node::etcd_status::{LocalMember, Member};
 use kup_host::version::Version;
+use kup_node::etcd_status::{LocalMember, Member};
 
 /// First version of etcd that adds a member while another one is down.
 const ADDS_WHILE_DOWN: &str = "3.6.11";

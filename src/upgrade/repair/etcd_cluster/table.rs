@@ -1,6 +1,6 @@
 //! The etcd members as a table.
 
-use kup_host::node::etcd_status::{Etcd, Member};
+use kup_node::etcd_status::{Etcd, Member};
 
 pub(super) fn table(etcd: &Etcd) -> Vec<String> {
     let width =

@@ -21,9 +21,9 @@ use crate::upgrade::trial::copy::Copy;
 use kup_host::module_utils::Milestone;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::files::write_private;
-use kup_host::node::edits::Edit;
-use kup_host::node::settings_host::SettingsHost;
-use kup_host::node::trial_host::TrialHost;
+use kup_node::edits::Edit;
+use kup_node::settings_host::SettingsHost;
+use kup_node::trial_host::TrialHost;
 
 /// Exports, plans, tries or stores the settings of the control plane, the kubelets and kube-proxy. `node_settings` applies them.
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -5,8 +5,8 @@ use serde_json::Value as Json;
 
 use super::file::SECTIONS;
 use crate::upgrade::plan::configured_emulation;
-use kup_host::node::emulation::FLAGS;
 use kup_host::version::Version;
+use kup_node::emulation::FLAGS;
 
 const ARGUMENTS: &str = "extraArgs";
 

@@ -188,7 +188,7 @@ fn change_cluster(cluster: &mut Json, document: &Node) -> Result<(), Error> {
                 }
                 for field in OF_ETCD {
                     let value = given.get(field).map(Node::to_json).filter(|it| !it.is_null());
-                    kup_host::node::edits::document::set(own, &[field.to_owned()], value.as_ref());
+                    kup_node::edits::document::set(own, &[field.to_owned()], value.as_ref());
                 }
             }
             _ => check_unchanged(

@@ -14,7 +14,7 @@ use crate::actions::{
 };
 use kup_host::module_utils::Milestone;
 use kup_host::module_utils::args::Number;
-use kup_host::node::settings_host::SettingsHost;
+use kup_node::settings_host::SettingsHost;
 
 /// Gives one part of this node the settings of a plan, and waits until it runs with them. The kubelet is not restarted.
 #[derive(Debug, Deserialize, JsonSchema)]

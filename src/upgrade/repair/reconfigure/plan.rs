@@ -14,11 +14,11 @@ use crate::actions::{Context, Error, cluster};
 use crate::upgrade::edits::{self, Fate, HostPlan, edit_plan, is_vital};
 use crate::upgrade::precheck::few;
 use crate::upgrade::repair::by_line;
-use kup_host::node::edits::patches::would_pin;
-use kup_host::node::edits::{ETCD, Edit, KUBELET, flags, is_file};
-use kup_host::node::emulation;
-use kup_host::node::settings_host::{self, Change};
 use kup_host::version::Version;
+use kup_node::edits::patches::would_pin;
+use kup_node::edits::{ETCD, Edit, KUBELET, flags, is_file};
+use kup_node::emulation;
+use kup_node::settings_host::{self, Change};
 
 /// Settings of the kubelet with which it does not start on the checkpoints of its pods' CPUs and memory.
 const OF_CHECKPOINTS: [&str; 7] = [

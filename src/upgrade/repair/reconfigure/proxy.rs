@@ -9,8 +9,8 @@ use crate::actions::{Context, Error};
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, CollectionPath, ObjectPath, Query, is_ready};
-use kup_host::node::edits::{Edit, document};
-use kup_host::node::settings_host::Change;
+use kup_node::edits::{Edit, document};
+use kup_node::settings_host::Change;
 
 pub(super) static MAP: ObjectPath =
     ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kube-proxy");

@@ -14,9 +14,9 @@ use crate::kubernetes::Api;
 use crate::source;
 use crate::upgrade::edits::{Maps, edit_plan};
 use kup_host::module_utils::files::hex;
-use kup_host::node::edits::Edit;
-use kup_host::node::edits::render::Configuration;
-use kup_host::node::settings_host::Request;
+use kup_node::edits::Edit;
+use kup_node::edits::render::Configuration;
+use kup_node::settings_host::Request;
 
 /// Arguments that say what to change. A plan has them, but none of the values: those can be secrets.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

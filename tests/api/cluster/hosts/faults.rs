@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Host;
-use kup_host::node::etcd_status::{Etcd, LocalMember, Member, Status};
+use kup_node::etcd_status::{Etcd, LocalMember, Member, Status};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Fault {

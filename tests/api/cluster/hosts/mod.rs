@@ -84,8 +84,7 @@ pub(crate) struct Call {
 impl Host {
     fn new(name: &str, version: &str) -> Self {
         let with_version = |name: &&str| ((*name).to_owned(), version.to_owned());
-        let components =
-            kup_host::node::layout::COMPONENTS.iter().filter(|_| is_control_plane(name));
+        let components = kup_node::layout::COMPONENTS.iter().filter(|_| is_control_plane(name));
         Self {
             packages: ["kubeadm", "kubelet", "kubectl"].iter().map(with_version).collect(),
             kubelet: version.to_owned(),

@@ -7,7 +7,7 @@ use super::super::client::{Client, MERGE};
 use super::super::nodes::is_control_plane;
 use super::super::{Cluster, Kind};
 use super::Host;
-use kup_host::node::layout::COMPONENTS;
+use kup_node::layout::COMPONENTS;
 
 const CONFIGURATION: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 const ENDPOINT: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";

@@ -2,9 +2,9 @@
 
 use serde_json::{Value as Json, json};
 
-use kup_host::node::boot_host::Obstacle;
-use kup_host::node::containerd_change::Usage;
-use kup_host::node::host_updates::Updates;
+use kup_node::boot_host::Obstacle;
+use kup_node::containerd_change::Usage;
+use kup_node::host_updates::Updates;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct System {

@@ -7,7 +7,7 @@ use crate::actions::Context;
 use crate::kubernetes::recreation::Hindrance;
 use crate::upgrade::precheck::finding::few;
 use crate::upgrade::precheck::input::Cluster;
-use kup_host::node::image_probe::{ImageProbe, Lack, PullPolicy, Use};
+use kup_node::image_probe::{ImageProbe, Lack, PullPolicy, Use};
 
 /// Number of nodes that are asked for each image. The others are asked only for those that one of them lacks.
 const SAMPLE: usize = 3;

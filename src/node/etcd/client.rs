@@ -1,0 +1,203 @@
+//! Runs etcdctl, either the host's own or the one in etcd's static pod.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use serde_json::Value as Json;
+
+use super::member::LocalMember;
+use super::tool::parse_version;
+use crate::kubelet;
+use kup_host::module_utils::files::cannot;
+use kup_host::module_utils::process::{Output, Process};
+use kup_host::module_utils::{Context, Failure};
+
+/// Time limit of a request, in case the container runtime hangs.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Commands that go through the whole database, and their time limit.
+const SLOW: [&str; 3] = ["compact", "defrag", "save"];
+const SLOW_TIMEOUT: Duration = Duration::from_secs(1800);
+
+/// An etcdctl with the flags for a member.
+pub(crate) struct Client {
+    place: Location,
+    flags: Vec<String>,
+    /// The only directory visible to both the host and the static pod.
+    shared: PathBuf,
+    /// Its path in the pod.
+    mounted: PathBuf,
+}
+
+/// Location of the programs.
+enum Location {
+    Host,
+    /// A container in containerd, by its ID.
+    Ctr(String),
+    /// A container in another runtime, by its ID.
+    Crictl(String),
+}
+
+impl Client {
+    pub(crate) fn find(context: &Context, member: &LocalMember) -> Result<Self, Failure> {
+        // The host's etcdctl may be too old for JSON output; the one in the pod always matches
+        // etcd.
+        let place = if has_etcdctl(context) { Location::Host } else { container(context, member)? };
+        Ok(Self {
+            place,
+            flags: member.flags()?,
+            shared: member.data_dir.clone(),
+            mounted: member.mounted_dir.clone(),
+        })
+    }
+
+    /// Returns the etcdctl in the static pod, which always has the version of etcd.
+    pub(crate) fn in_pod(context: &Context, member: &LocalMember) -> Result<Self, Failure> {
+        let (place, flags) = (container(context, member)?, member.flags()?);
+        Ok(Self {
+            place,
+            flags,
+            shared: member.data_dir.clone(),
+            mounted: member.mounted_dir.clone(),
+        })
+    }
+
+    /// Returns the directory shared with the static pod, if snapshots pass through it.
+    pub(crate) fn shared_dir(&self) -> Option<&Path> {
+        (!matches!(self.place, Location::Host)).then_some(self.shared.as_path())
+    }
+
+    fn exec(&self, context: &Context, words: &[&str]) -> Result<Output, Failure> {
+        let process = match (&self.place, words) {
+            (Location::Host, [program, words @ ..]) => {
+                Process::new(program).env("ETCDCTL_API", "3").args(words)
+            }
+            (Location::Host, []) => return Err(Failure::new("no command given")),
+            (Location::Ctr(id), words) => {
+                let name = format!("kup-play-{}", std::process::id());
+                Process::new("ctr")
+                    .args(["-n", "k8s.io", "tasks", "exec", "--exec-id", &name, id])
+                    .args(words)
+            }
+            (Location::Crictl(id), words) => Process::new("crictl").args(["exec", id]).args(words),
+        };
+        if words.iter().any(|word| SLOW.contains(word)) {
+            let own = format!("--command-timeout={}s", SLOW_TIMEOUT.as_secs());
+            return process.arg(own).in_context(context).timeout(SLOW_TIMEOUT).run();
+        }
+        process.in_context(context).timeout(TIMEOUT).run()
+    }
+
+    pub(crate) fn run(&self, context: &Context, words: &[&str]) -> Result<Output, Failure> {
+        let mut all = vec!["etcdctl"];
+        all.extend(self.flags.iter().map(String::as_str));
+        all.extend(words);
+        let output = self.exec(context, &all)?;
+        if output.success() {
+            return Ok(output);
+        }
+        Err(Failure::new(format!("etcdctl {} failed: {}", words.join(" "), output.stderr.trim()))
+            .with("rc", output.rc)
+            .with("stderr", output.stderr.clone()))
+    }
+
+    /// Returns the JSON output of etcdctl, even if it exits with an error, as it does for an
+    /// unhealthy cluster.
+    pub(crate) fn json(&self, context: &Context, words: &[&str]) -> Result<Json, Failure> {
+        let mut all = vec!["etcdctl"];
+        all.extend(self.flags.iter().map(String::as_str));
+        all.extend(words);
+        all.extend(["-w", "json"]);
+        let output = self.exec(context, &all)?;
+        // Errors about single members may precede the JSON.
+        let answers = output.stdout.lines().rev().map(serde_json::from_str::<Json>);
+        answers.flatten().next().ok_or_else(|| {
+            let why = output.stderr.trim();
+            Failure::new(format!("etcdctl {} failed: {why}", words.join(" ")))
+        })
+    }
+
+    /// Begins to convert the data of all members to a previous minor version.
+    pub(crate) fn downgrade(&self, context: &Context, version: &str) -> Result<(), Failure> {
+        self.run(context, &["downgrade", "enable", version]).map(drop)
+    }
+
+    /// Returns the size of the member's database in bytes.
+    pub(crate) fn database_size(&self, context: &Context) -> Result<u64, Failure> {
+        let output = self.run(context, &["endpoint", "status", "-w", "json"])?;
+        let status: Json = serde_json::from_str(output.stdout.trim())
+            .map_err(|error| Failure::new(format!("etcdctl endpoint status: {error}")))?;
+        status
+            .pointer("/0/Status/dbSize")
+            .and_then(Json::as_u64)
+            .ok_or_else(|| Failure::new("etcdctl endpoint status: no dbSize in its output"))
+    }
+
+    pub(crate) fn save(&self, context: &Context, path: &Path) -> Result<(), Failure> {
+        let (Some(shared), Some(name)) = (self.shared_dir(), path.file_name()) else {
+            return self.run(context, &["snapshot", "save", &path.display().to_string()]).map(drop);
+        };
+        let saved = self
+            .run(context, &["snapshot", "save", &self.mounted.join(name).display().to_string()]);
+        let written = shared.join(name);
+        if written == path {
+            return saved.map(drop);
+        }
+        let moved = saved.and_then(|_| {
+            fs::copy(&written, path)
+                .and_then(|_| fs::File::open(path)?.sync_all())
+                .map_err(|error| cannot("write", path, &error))
+        });
+        // Nothing must be left in etcd's data directory.
+        let _ = fs::remove_file(&written);
+        let _ = fs::remove_file(format!("{}.part", written.display()));
+        moved
+    }
+}
+
+/// Returns whether the host has etcdctl 3.4 or later.
+fn has_etcdctl(context: &Context) -> bool {
+    let asked = Process::new("etcdctl")
+        .in_context(context)
+        .env("ETCDCTL_API", "3")
+        .arg("version")
+        .timeout(TIMEOUT)
+        .run();
+    let version =
+        asked.ok().filter(Output::success).and_then(|output| parse_version(&output.stdout));
+    version.is_some_and(|version| (version.major, version.minor) >= (3, 4))
+}
+
+/// Finds the container of etcd's static pod through containerd, or through crictl for other
+/// runtimes.
+fn container(context: &Context, member: &LocalMember) -> Result<Location, Failure> {
+    let ask = |program: &str, words: &[&str]| -> Vec<String> {
+        let asked = Process::new(program).in_context(context).args(words);
+        let output = asked.timeout(TIMEOUT).run();
+        let text = output.ok().filter(Output::success).map(|output| output.stdout);
+        text.unwrap_or_default().lines().map(|line| line.trim().to_owned()).collect()
+    };
+    // Applications have containers of this name too.
+    let name = Some(member.name.as_str()).filter(|name| !name.is_empty());
+    let pod = format!("etcd-{}", kubelet::node_name(name));
+    let labels = [("container.name", "etcd"), ("pod.namespace", "kube-system"), ("pod.name", &pod)];
+    let filter =
+        labels.map(|(key, value)| format!("labels.\"io.kubernetes.{key}\"=={value}")).join(",");
+    let named = ask("ctr", &["-n", "k8s.io", "containers", "list", "-q", &filter]);
+    if !named.is_empty() {
+        let running = ask("ctr", &["-n", "k8s.io", "tasks", "list", "-q"]);
+        if let Some(id) = named.into_iter().find(|id| running.contains(id)) {
+            return Ok(Location::Ctr(id));
+        }
+    }
+    let [a, b, c] = labels.map(|(key, value)| format!("--label=io.kubernetes.{key}={value}"));
+    let listed = ask("crictl", &["ps", "-q", &a, &b, &c, "--state", "Running"]);
+    match listed.into_iter().find(|id| !id.is_empty() && !id.contains(char::is_whitespace)) {
+        Some(id) => Ok(Location::Crictl(id)),
+        None => Err(Failure::new(
+            "cannot find etcdctl: it is not installed on this host, and neither ctr nor crictl \
+             lists a running etcd container\n\
+             hint: run this task on a control plane with a local etcd member",
+        )),
+    }
+}

@@ -1,0 +1,237 @@
+//! The contents of a snapshot, or of the database of a member, as far as a restore depends on them.
+
+use std::collections::{BTreeSet, HashMap};
+use std::io;
+use std::path::Path;
+use std::sync::LazyLock;
+
+use regex::bytes::Regex;
+use serde::{Deserialize, Serialize};
+
+use crate::etcd::bolt::{self, Database};
+use kup_host::module_utils::Failure;
+use kup_host::module_utils::files::cannot;
+
+/// Ends of the keys that identify a cluster. `--etcd-prefix` chooses their beginning.
+const NAMESPACE: &[u8] = b"/namespaces/kube-system";
+const AUTHORITY: &[u8] = b"/configmaps/kube-system/kube-root-ca.crt";
+/// Start of an encrypted value, which continues with `PROVIDER:VERSION:KEY:`.
+const ENCRYPTED: &[u8] = b"k8s:enc:";
+/// Length of a revision in the bucket `key`. A deletion has one more byte.
+const REVISION: usize = 17;
+/// Numbers of fields in etcd's messages `KeyValue` and `AlarmMember`.
+const KEY: u64 = 1;
+const VALUE: u64 = 5;
+const ALARM: u64 = 2;
+/// Value of the alarm CORRUPT.
+const CORRUPT: u64 = 2;
+
+/// Summary of a database of etcd.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Contents {
+    pub revision: i64,
+    /// Peer URLs of the members. etcd 3.5 does not store the names of those that have joined.
+    pub members: BTreeSet<String>,
+    /// Keys with which objects are encrypted, each as `PROVIDER:NAME`.
+    pub keys: BTreeSet<String>,
+    /// UID of the namespace kube-system, unless it is missing or encrypted.
+    pub uid: Option<String>,
+    /// Certificates of the cluster's CA as pods get them, unless they are missing or encrypted.
+    pub authority: Option<String>,
+    /// Whether etcd has raised the alarm CORRUPT.
+    pub is_corrupt: bool,
+}
+
+impl Contents {
+    /// Reads each entry of the database, so it also fails if a page or an entry is damaged.
+    pub fn read(path: &Path) -> Result<Self, Failure> {
+        Self::from_file(path).map_err(|error| cannot("read", path, &error))
+    }
+
+    fn from_file(path: &Path) -> io::Result<Self> {
+        let database = Database::open(path)?;
+        let mut reader = Reader::default();
+        for bucket in database.buckets()? {
+            database.each(&bucket, &mut |key, value| reader.add(&bucket.name, key, value))?;
+        }
+
+        if reader.is_damaged {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "it has a damaged entry"));
+        }
+        Ok(Self { keys: reader.encrypted.into_values().collect(), ..reader.contents })
+    }
+}
+
+/// Returns the peer URLs of the members in a database that etcd may be writing to.
+pub(crate) fn stored_members(path: &Path) -> BTreeSet<String> {
+    let entries = bolt::live_bucket(path, "members").unwrap_or_default();
+    entries.iter().filter_map(|(_, member)| peer_url(member)).collect()
+}
+
+fn peer_url(member: &[u8]) -> Option<String> {
+    #[derive(Deserialize)]
+    struct Member {
+        #[serde(rename = "peerURLs")]
+        urls: Vec<String>,
+    }
+
+    serde_json::from_slice::<Member>(member).ok()?.urls.into_iter().next()
+}
+
+#[derive(Default)]
+struct Reader {
+    contents: Contents,
+    /// The key of each object whose latest revision is encrypted.
+    encrypted: HashMap<Vec<u8>, String>,
+    is_damaged: bool,
+}
+
+impl Reader {
+    fn add(&mut self, bucket: &[u8], key: &[u8], value: &[u8]) {
+        match bucket {
+            b"key" => self.is_damaged |= self.add_revision(key, value).is_none(),
+            b"members" => self.contents.members.extend(peer_url(value)),
+            b"alarm" => {
+                let fields = fields(key).unwrap_or_default();
+                self.contents.is_corrupt |= fields.contains(&(ALARM, Field::Number(CORRUPT)));
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds the next revision. Returns `None` if it cannot be decoded.
+    fn add_revision(&mut self, revision: &[u8], message: &[u8]) -> Option<()> {
+        self.contents.revision = i64::from_be_bytes(*revision.first_chunk()?);
+        let fields = fields(message)?;
+        let bytes = |wanted: u64| {
+            let mut found = fields.iter().filter(|(number, _)| *number == wanted);
+            match found.next() {
+                Some((_, Field::Bytes(bytes))) => *bytes,
+                _ => &[],
+            }
+        };
+        let key = bytes(KEY);
+        let value = if revision.len() > REVISION { &[] } else { bytes(VALUE) };
+
+        match encryption_key(value) {
+            Some(name) => self.encrypted.insert(key.to_vec(), name),
+            None => self.encrypted.remove(key),
+        };
+        if key.ends_with(NAMESPACE) {
+            static UID: LazyLock<Regex> =
+                LazyLock::new(|| pattern("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"));
+            self.contents.uid = find(&UID, value);
+        } else if key.ends_with(AUTHORITY) {
+            static PEM: LazyLock<Regex> = LazyLock::new(|| {
+                pattern("(?s-u)-----BEGIN CERTIFICATE-----.*-----END CERTIFICATE-----")
+            });
+            self.contents.authority = find(&PEM, value);
+        }
+        Some(())
+    }
+}
+
+fn pattern(text: &str) -> Regex {
+    Regex::new(text).expect("a valid pattern")
+}
+
+fn find(pattern: &Regex, value: &[u8]) -> Option<String> {
+    Some(String::from_utf8_lossy(pattern.find(value)?.as_bytes()).into_owned())
+}
+
+fn encryption_key(value: &[u8]) -> Option<String> {
+    let mut parts = value.strip_prefix(ENCRYPTED)?.split(|byte| *byte == b':');
+    let provider = String::from_utf8_lossy(parts.next()?);
+    Some(format!("{provider}:{}", String::from_utf8_lossy(parts.nth(1)?)))
+}
+
+#[derive(Debug, PartialEq)]
+enum Field<'a> {
+    Number(u64),
+    Bytes(&'a [u8]),
+}
+
+/// Splits a message of Protocol Buffers. Those of etcd have only numbers and bytes, which is not worth a library in the agent.
+fn fields(mut message: &[u8]) -> Option<Vec<(u64, Field<'_>)>> {
+    let mut fields = Vec::new();
+    while !message.is_empty() {
+        let tag = take_number(&mut message)?;
+        let number = take_number(&mut message)?;
+        let field = match tag & 7 {
+            0 => Field::Number(number),
+            2 => Field::Bytes(message.split_off(..usize::try_from(number).ok()?)?),
+            _ => return None,
+        };
+        fields.push((tag >> 3, field));
+    }
+    Some(fields)
+}
+
+fn take_number(message: &mut &[u8]) -> Option<u64> {
+    let last = message.iter().take(10).position(|byte| byte & 0x80 == 0)?;
+    let bytes = message.split_off(..=last)?;
+    Some(bytes.iter().rev().fold(0, |number, byte| number << 7 | u64::from(byte & 0x7f)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Adds a revision that sets a key, or deletes it.
+    fn write(reader: &mut Reader, key: &str, value: Option<&str>) {
+        let mut revision = (reader.contents.revision + 1).to_be_bytes().to_vec();
+        revision.resize(REVISION + usize::from(value.is_none()), 0);
+        let field = |tag: u8, text: &str| [&[tag, text.len() as u8], text.as_bytes()].concat();
+        let message = [field(0x0a, key), vec![0x10, 0xac, 0x02], field(0x2a, value.unwrap_or(""))];
+        reader.add(b"key", &revision, &message.concat());
+    }
+
+    #[test]
+    fn only_latest_revisions_need_their_keys() {
+        let mut reader = Reader::default();
+        write(&mut reader, "/registry/secrets/a", Some("k8s:enc:aescbc:v1:old:data"));
+        write(&mut reader, "/registry/secrets/a", Some("k8s:enc:aescbc:v1:new:da:ta"));
+        write(&mut reader, "/registry/secrets/b", Some("k8s:enc:kms:v2:vault:data"));
+        write(&mut reader, "/registry/secrets/b", None);
+        write(&mut reader, "/registry/secrets/c", Some("k8s:enc:secretbox:v1:box:data"));
+        write(&mut reader, "/registry/secrets/c", Some("k8s plain"));
+
+        assert_eq!(reader.encrypted.into_values().collect::<Vec<_>>(), ["aescbc:new"]);
+        assert_eq!((reader.contents.revision, reader.is_damaged), (6, false));
+    }
+
+    #[test]
+    fn cluster_is_identified_with_any_prefix() {
+        let uid = "0b1c2d3e-1111-4222-8333-444455556666";
+        let pem = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----";
+        let mut reader = Reader::default();
+        write(&mut reader, "/own/namespaces/kube-system", Some(&format!("k8s*${uid}2")));
+        write(
+            &mut reader,
+            "/own/configmaps/kube-system/kube-root-ca.crt",
+            Some(&format!("x{pem}\n")),
+        );
+
+        assert_eq!(reader.contents.uid.as_deref(), Some(uid));
+        assert_eq!(reader.contents.authority.as_deref(), Some(pem));
+    }
+
+    #[test]
+    fn member_without_a_name_is_listed() {
+        let mut reader = Reader::default();
+        reader.add(b"members", b"7", br#"{"id":7,"peerURLs":["https://b:2380"],"isLearner":true}"#);
+        assert_eq!(Vec::from_iter(reader.contents.members), ["https://b:2380"]);
+    }
+
+    #[test]
+    fn truncated_entry_and_alarm_are_found() {
+        let mut reader = Reader::default();
+        reader.add(b"alarm", &[0x08, 0x07, 0x10, 0x01], &[]);
+        assert!(!reader.contents.is_corrupt);
+        reader.add(b"alarm", &[0x08, 0x07, 0x10, 0x02], &[]);
+        assert!(reader.contents.is_corrupt);
+
+        reader.add(b"key", &[0; REVISION], &[0x0a, 0x05, b'a']);
+        assert!(reader.is_damaged);
+    }
+}

@@ -1,0 +1,24 @@
+//! The etcd of a cluster, as a control plane node reaches it.
+//!
+//! [`LocalMember`] has the settings of this host's member, [`Client`] runs etcdctl with them, and [`status`] lists all
+//! members. While etcd is stopped, [`tool`] restores a snapshot, and [`data`] moves the previous data aside.
+//! [`Contents`] reads a database without etcd.
+
+mod alarm;
+pub(crate) mod bolt;
+mod client;
+mod cluster;
+mod contents;
+pub(crate) mod data;
+mod external;
+mod member;
+mod metrics;
+pub(crate) mod tool;
+
+pub use alarm::Alarm;
+pub(crate) use client::Client;
+pub(crate) use cluster::status;
+pub use cluster::{Etcd, Member};
+pub use contents::Contents;
+pub(crate) use contents::stored_members;
+pub use member::{Credentials, LocalMember};

@@ -1,0 +1,69 @@
+//! `etcd_status`: members, health and alarms of etcd, and the status of this host's member.
+
+use std::collections::BTreeSet;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json};
+
+use super::etcd;
+pub use super::etcd::{Alarm, Contents, Credentials, Etcd, LocalMember, Member};
+use super::layout::Root;
+use kup_host::module_utils::{
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
+    schema_of,
+};
+
+/// Queries the etcd member of this host without changing anything.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EtcdStatus {}
+
+/// etcd as a host sees it.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Status {
+    /// The `members`, `alarms` and `quota` of etcd, or an `error`. Null on a host without a member, while its pod is stopped, and
+    /// for an external etcd on a host without etcdctl.
+    #[schemars(with = "Option<Map<String, Json>>")]
+    pub etcd: Option<Etcd>,
+    /// The settings of the host's static pod of etcd, if it has one.
+    #[schemars(with = "Option<Map<String, Json>>")]
+    pub member: Option<LocalMember>,
+    /// The settings of a member that is a service of the host.
+    #[schemars(with = "Option<Map<String, Json>>")]
+    pub service: Option<LocalMember>,
+    /// Peer URLs of the members that the database of the static pod lists, while etcd does not answer.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub stored_members: BTreeSet<String>,
+}
+
+impl Status {
+    /// Returns the member of the host, whether it is a static pod or a service.
+    pub fn local(&self) -> Option<&LocalMember> {
+        self.member.as_ref().or(self.service.as_ref())
+    }
+}
+
+impl EtcdStatus {
+    pub fn call() -> Call<Status> {
+        Call::new(&Self {})
+    }
+}
+
+impl Module for EtcdStatus {
+    const DECLARATION: Declaration =
+        Declaration::new("etcd_status", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Status>];
+
+    fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        let service =
+            LocalMember::external(context, Root::HOST).filter(|member| member.service.is_some());
+        let etcd = etcd::status(context, Root::HOST);
+        let member = LocalMember::from_manifest(Root::HOST);
+
+        let is_silent = etcd.as_ref().is_none_or(|etcd| etcd.error.is_some());
+        let database = member.as_ref().filter(|_| is_silent).map(LocalMember::database);
+        let stored_members = database.map(|path| etcd::stored_members(&path)).unwrap_or_default();
+        Ok(Outcome::from_output(&Status { etcd, member, service, stored_members }))
+    }
+}

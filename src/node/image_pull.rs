@@ -1,0 +1,87 @@
+//! `image_pull`: pulls images from their registry into the container runtime, and returns the
+//! reason for each one that failed.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::images;
+use super::images::pull::{kubelet_may_pull, pull_one};
+use kup_host::module_utils::args::TextList;
+use kup_host::module_utils::{
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+    SchemaOf, schema_of,
+};
+
+/// Pulls images that are not on the host yet. In check mode nothing is pulled, and the results are empty.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ImagePull {
+    /// Image names with a tag, such as `registry.k8s.io/kube-proxy:v1.31.2`.
+    images: TextList,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Pulled {
+    /// Names of the images that were pulled.
+    pub pulled: Vec<String>,
+    /// Images that could not be pulled, each with the reason.
+    pub refused: BTreeMap<String, String>,
+    /// Whether the kubelet can have mirrors or credentials that this module lacks: without crictl, or with credentials of its own.
+    pub kubelet_may_pull: bool,
+}
+
+impl ImagePull {
+    pub fn call(images: Vec<String>) -> Call<Pulled> {
+        Call::new(&Self { images: TextList(images) })
+    }
+}
+
+impl Module for ImagePull {
+    const DECLARATION: Declaration =
+        Declaration::new("image_pull", Repeat::Converges, Locking::Takes, ClusterEffect::None)
+            .with_part(Part::Packages);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Pulled>];
+
+    fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        let (mut pulled, mut refused) = (Vec::new(), BTreeMap::new());
+        let there = images::all(context).unwrap_or_default();
+        let missing: Vec<_> =
+            self.images.0.into_iter().filter(|image| !there.contains(image)).collect();
+        if context.check {
+            let outcome = Outcome::changed(!missing.is_empty());
+            return Ok(outcome.with_output(&Pulled::default()));
+        }
+        for image in missing {
+            match pull_one(context, &image)? {
+                None => pulled.push(image),
+                Some(why) => drop(refused.insert(image, why)),
+            }
+        }
+        let outcome = Outcome::changed(!pulled.is_empty());
+        Ok(outcome.with_output(&Pulled {
+            pulled,
+            refused,
+            kubelet_may_pull: kubelet_may_pull(context),
+        }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn check_mode_pulls_nothing() {
+        let module: ImagePull =
+            serde_json::from_value(json!({"images": ["registry.k8s.io/pause:3.9"]}))
+                .expect("arguments");
+        let context = Context { check: true, ..Context::default() };
+        let outcome = module.run(&context).expect("outcome");
+        assert!(outcome.changed, "it would be pulled");
+        assert_eq!(outcome.result["refused"], json!({}));
+    }
+}

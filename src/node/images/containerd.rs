@@ -1,0 +1,164 @@
+//! The version and the configuration of containerd.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use kup_host::module_utils::{Context, commands, processes};
+
+pub(crate) const CONFIGURATION: &str = "/etc/containerd/config.toml";
+/// Settings that containerd 2 does not have.
+const REMOVED: [(&str, &str); 4] = [
+    ("runtime_type", "io.containerd.runtime.v1.linux"),
+    ("runtime_type", "io.containerd.runc.v1"),
+    ("snapshotter", "aufs"),
+    ("systemd_cgroup", "true"),
+];
+const TIMEOUT: Duration = Duration::from_secs(20);
+/// Default directory of containerd 2 for its mirrors.
+const HOSTS: &str = "/etc/containerd/certs.d";
+
+/// The features in use that other versions of containerd lack, or get wrong.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Usage {
+    /// None on a host without containerd.
+    pub version: Option<String>,
+    /// Its own warnings.
+    pub deprecations: Vec<String>,
+    /// Settings that version 2 does not have.
+    pub removed: Vec<String>,
+    /// Whether mirrors are in the configuration itself.
+    pub has_inline_mirrors: bool,
+    /// Whether `config_path` has several directories.
+    pub has_several_directories: bool,
+}
+
+impl Usage {
+    pub(crate) fn read(context: &Context) -> Self {
+        // A dump also has the defaults, which change with the version.
+        let own = Containerd(fs::read_to_string(CONFIGURATION).unwrap_or_default());
+        Self { version: version(context), deprecations: deprecations(context), ..own.usage() }
+    }
+}
+
+/// Returns the version of the installed program.
+pub(crate) fn version(context: &Context) -> Option<String> {
+    let output = commands::must(context, "containerd", ["--version"]).ok()?;
+    Some(output.split_whitespace().nth(2)?.trim_start_matches('v').to_owned())
+}
+
+/// Returns what containerd says about the host's use of features that later versions lack. Versions before 1.6.27 and 1.7.12
+/// do not tell.
+pub(crate) fn deprecations(context: &Context) -> Vec<String> {
+    let ctr = commands::command(context, "ctr");
+    let words = ["deprecations", "list", "--format", "json"];
+    let output = ctr.and_then(|ctr| ctr.args(words).timeout(TIMEOUT).run());
+    output.map(|output| messages(&output.stdout)).unwrap_or_default()
+}
+
+fn messages(text: &str) -> Vec<String> {
+    #[derive(Deserialize)]
+    struct Warning {
+        message: String,
+    }
+
+    let warnings: Vec<Warning> = serde_json::from_str(text).unwrap_or_default();
+    warnings.into_iter().map(|warning| warning.message).collect()
+}
+
+/// The output of `containerd config dump`.
+pub(crate) struct Containerd(String);
+
+impl Containerd {
+    /// Returns None on a host without containerd.
+    pub(crate) fn read(context: &Context) -> Option<Self> {
+        let dump = commands::command(context, "containerd").ok()?.args(["config", "dump"]);
+        Some(Self(dump.run().ok()?.stdout))
+    }
+
+    /// Returns the values of a key, in any section.
+    fn values<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
+        let pairs = self.0.lines().filter_map(|line| line.trim().split_once(" = "));
+        pairs.filter(move |(own, _)| *own == key).map(|(_, value)| value.trim_matches(['"', '\'']))
+    }
+
+    /// Returns the image of its sandboxes. Version 2 has another key.
+    pub(super) fn sandbox_image(&self) -> Option<&str> {
+        self.values("sandbox_image").chain(self.values("sandbox")).find(|image| !image.is_empty())
+    }
+
+    /// Returns the directory in which it has its mirrors.
+    pub(super) fn hosts_directory(&self) -> Option<&str> {
+        let paths = self.values("config_path").flat_map(|value| value.split(':'));
+        paths.chain([HOSTS]).find(|path| Path::new(path).is_dir())
+    }
+
+    fn has_inline_mirrors(&self) -> bool {
+        self.0.lines().any(|line| line.trim_start().starts_with('[') && line.contains(".mirrors."))
+    }
+
+    pub(crate) fn has_mirrors(&self) -> bool {
+        self.has_inline_mirrors() || self.hosts_directory().is_some()
+    }
+
+    fn usage(&self) -> Usage {
+        let removed =
+            REMOVED.iter().filter(|(key, value)| self.values(key).any(|own| own == *value));
+        Usage {
+            removed: removed.map(|(key, value)| format!("{key} = {value}")).collect(),
+            has_inline_mirrors: self.has_inline_mirrors(),
+            has_several_directories: self.values("config_path").any(|value| value.contains(':')),
+            ..Usage::default()
+        }
+    }
+
+    /// Returns whether it has credentials of its own for any registry.
+    pub(crate) fn has_login(&self) -> bool {
+        self.0.lines().any(|line| line.ends_with(".auth]") || line.contains(".auths."))
+    }
+
+    /// Returns whether it runs, and connects to a registry without a mirror or a proxy.
+    pub(crate) fn pulls_directly(&self, registry: &str) -> bool {
+        let has_section = self.0.lines().any(|line| {
+            line.contains(".mirrors.") && (line.contains(registry) || line.contains('*'))
+        });
+        let with_port = registry.split_once(':').map(|(host, port)| format!("{host}_{port}_"));
+        let has_hosts = self.hosts_directory().is_some_and(|directory| {
+            let mut names = [registry, "_default"].into_iter().chain(with_port.as_deref());
+            names.any(|name| Path::new(directory).join(name).exists())
+        });
+
+        let process = processes::outside_of_containers("containerd").next();
+        let environment = process.and_then(|id| fs::read(format!("/proc/{id}/environ")).ok());
+        let has_no_proxy = environment.is_some_and(|variables| {
+            !String::from_utf8_lossy(&variables).to_lowercase().contains("_proxy=")
+        });
+        has_no_proxy && !has_section && !has_hosts
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sandbox_image_is_read_from_both_versions() {
+        for dump in ["  sandbox_image = \"pause:3\"\n", "sandboxer = 'a'\n  sandbox = 'pause:3'\n"]
+        {
+            assert_eq!(Containerd(dump.to_owned()).sandbox_image(), Some("pause:3"), "{dump}");
+        }
+    }
+
+    #[test]
+    fn usage_is_read_from_settings_and_warnings() {
+        let text = "[plugins.cri.registry.mirrors.\"docker.io\"]\n  snapshotter = \"aufs\"\n  # systemd_cgroup = true";
+        let usage = Containerd(text.to_owned()).usage();
+        assert!(usage.has_inline_mirrors && !usage.has_several_directories);
+        assert_eq!(usage.removed, ["snapshotter = aufs"]);
+
+        assert_eq!(messages(r#"[{"id": "a", "message": "The property"}]"#), ["The property"]);
+        assert!(messages("").is_empty());
+    }
+}

@@ -1,0 +1,675 @@
+//! Checks around a run of kubeadm. Before it, the files that kubeadm will write must have the host's edits. Afterwards
+//! they have them, and the cluster has its data; otherwise the previous files are restored.
+
+use std::fs;
+use std::path::PathBuf;
+use std::sync::mpsc;
+use std::thread;
+use std::time::Instant;
+
+use jiff::{SignedDuration, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::Kubeadm;
+use super::mark::{Mark, Problem};
+use crate::edits::patches::Directory;
+use crate::edits::record::{self, APPLIED, FORMAT, PLANNED, PREVIOUS, Record};
+use crate::edits::render::{self, Configuration, Renderer, Texts};
+use crate::edits::{Edit, addons, file};
+use crate::kubectl::Kubectl;
+use crate::kubelet::{self, flags_file};
+use crate::layout::{self, API_SERVER, ETCD, KUBELET, Root};
+use crate::proxy::Proxy;
+use crate::static_pod::{Manifest, outage};
+use crate::{tree, upgrade_process};
+use kup_host::format::Format;
+use kup_host::module_utils::files::write_private;
+use kup_host::module_utils::{Context, Failure, Milestone, commands};
+use kup_host::version::Version;
+
+/// Time for which the files from before an interrupted run are restored. Later, the cluster has lived on with the new ones.
+const RESUMABLE: SignedDuration = SignedDuration::from_hours(1);
+
+/// The host before kubeadm runs. It is stored, so that the checks also follow a run that was interrupted.
+#[derive(Debug, Serialize, Deserialize)]
+struct Previous {
+    format: Format,
+    version: String,
+    began: Timestamp,
+    files: Texts,
+    /// Content of kubeadm-flags.env.
+    kubelet_flags: String,
+    #[serde(deserialize_with = "Edit::read_all")]
+    expected: Vec<Edit>,
+    /// Value of the mark, if one could be written.
+    mark: Option<String>,
+}
+
+/// The files and the processes of the host on which kubeadm runs.
+#[derive(Clone, Copy)]
+struct Host<'a> {
+    root: Root<'a>,
+    kill_kubeadm: &'a (dyn Fn() + Sync),
+    restart_kubelet: &'a dyn Fn(),
+}
+
+pub(super) struct Safeguard<'a> {
+    host: Host<'a>,
+    context: &'a Context,
+    module: &'a Kubeadm,
+    target: Version,
+    record: Option<Record>,
+    previous: Option<Previous>,
+    /// Reason why the data are not checked.
+    pub warning: Option<String>,
+}
+
+impl<'a> Safeguard<'a> {
+    pub(super) fn new(
+        context: &'a Context,
+        module: &'a Kubeadm,
+        target: Version,
+    ) -> Result<Self, Failure> {
+        let host = Host {
+            root: Root::HOST,
+            kill_kubeadm: &upgrade_process::kill,
+            restart_kubelet: &kubelet::restart,
+        };
+        Self::with_host(host, context, module, target)
+    }
+
+    fn with_host(
+        host: Host<'a>,
+        context: &'a Context,
+        module: &'a Kubeadm,
+        target: Version,
+    ) -> Result<Self, Failure> {
+        let live = render::live(host.root);
+        let is_interrupted = |previous: &Previous| {
+            let is_new =
+                |name: &String| render::image(&previous.files, name) != render::image(&live, name);
+            previous.version == target.to_string()
+                && Timestamp::now().duration_since(previous.began) < RESUMABLE
+                && previous.files.keys().any(is_new)
+        };
+        let mut previous = record::read(host.root, PREVIOUS)?.filter(is_interrupted);
+        let record = Record::latest(host.root, target)?;
+        if let (Some(previous), Some(record)) = (&mut previous, &record)
+            && record.files != previous.files
+        {
+            // A later run has compared the files again.
+            previous.expected = record.expected_in(&live)?;
+        }
+        Ok(Self { host, context, module, target, record, previous, warning: None })
+    }
+
+    /// Returns the phases to skip: CoreDNS is left to [`Self::finish`], and kubeadm must not replace an edited kube-proxy, even
+    /// for a moment, or give it the variables of a proxy.
+    pub(super) fn skipped_phases(&self) -> Vec<&'static str> {
+        if self.skips_phases() && !self.module.upgrades_addons() {
+            return vec!["addon"];
+        }
+        let phases =
+            [(self.skips_phases(), "addon/coredns"), (self.skips_proxy(), "addon/kube-proxy")];
+        phases.into_iter().filter_map(|(is_skipped, phase)| is_skipped.then_some(phase)).collect()
+    }
+
+    fn skips_phases(&self) -> bool {
+        self.target.minor >= addons::PHASES_SINCE && self.module.config.is_none()
+    }
+
+    fn skips_proxy(&self) -> bool {
+        let would_change = |record: &Record| {
+            let is_managed = record.configuration.cluster["proxy"]["disabled"] != true;
+            record.has_edited_proxy()
+                || is_managed && Proxy::read(self.context, self.host.root).is_passed()
+        };
+        self.skips_phases() && self.record.as_ref().is_some_and(would_change)
+    }
+
+    /// Runs kubeadm between the checks. Ends it as soon as the cluster has lost its data.
+    pub(super) fn run<T>(
+        &mut self,
+        kubeadm: impl FnOnce() -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        self.begin()?;
+        let Some(mark) = self.mark() else { return kubeadm() };
+        let (result, (problem, seen)) = thread::scope(|scope| {
+            let (is_running, end) = mpsc::channel();
+            let mark = &mark;
+            let kill_kubeadm = self.host.kill_kubeadm;
+            let watch = scope.spawn(move || {
+                let watched = mark.watch(&end);
+                if watched.0.is_some() {
+                    kill_kubeadm();
+                }
+                watched
+            });
+            let result = kubeadm();
+            drop(is_running);
+            (result, watch.join().unwrap_or((None, Instant::now())))
+        });
+        let problem = problem.or_else(|| match result {
+            Ok(_) => mark.wait(false).err(),
+            Err(_) => mark.final_problem(),
+        });
+        if problem.is_none()
+            && result.is_err()
+            && self.previous.as_ref().is_some_and(|it| it.files == render::live(self.host.root))
+        {
+            self.forget()?;
+        }
+        problem.map_or(result, |problem| Err(self.undo(&problem.to_string(), Some(seen))))
+    }
+
+    fn begin(&mut self) -> Result<(), Failure> {
+        let files = render::live(self.host.root);
+        let expected = match (&self.previous, &self.record) {
+            (Some(previous), _) => previous.expected.clone(),
+            (None, Some(record)) => record.expected_in(&files)?,
+            (None, None) => Vec::new(),
+        };
+        self.check_output(&files, &expected)?;
+        if self.previous.is_some() {
+            return Ok(());
+        }
+        let mut mark = None;
+        if files.contains_key(API_SERVER) {
+            let value = format!("{:032x}", rand::random::<u128>());
+            let new = Mark::new(self.context, &self.module.kubeconfig, &files, value);
+            match new.write() {
+                Ok(()) => mark = Some(new.value),
+                Err(failure) => {
+                    self.warning = Some(format!(
+                        "the cluster's data are not checked after kubeadm: {}",
+                        failure.msg
+                    ));
+                }
+            }
+        }
+        let (version, kubelet_flags) = (self.target.to_string(), flags_file::read(self.host.root));
+        let previous = Previous {
+            format: FORMAT,
+            version,
+            began: Timestamp::now(),
+            files,
+            kubelet_flags,
+            expected,
+            mark,
+        };
+        record::write(self.host.root, PREVIOUS, &previous)?;
+        self.previous = Some(previous);
+        Ok(())
+    }
+
+    /// Fails if kubeadm would not write these values, with the configuration that the cluster has now.
+    fn check_output(&mut self, files: &Texts, expected: &[Edit]) -> Result<(), Failure> {
+        let kubeconfig = if files.contains_key(API_SERVER) {
+            &self.module.kubeconfig
+        } else {
+            layout::KUBELET_CONF
+        };
+        let (kubectl, patches) = (Kubectl::new(self.context, kubeconfig), self.patches());
+        let Some(record) = self.record.as_mut().filter(|_| !expected.is_empty()) else {
+            return Ok(());
+        };
+        // Workers need not have kubectl.
+        let read = |map: &str, key: &str| {
+            let output = kubectl.run(
+                &["get", "configmap", map, &format!("--output=jsonpath={{.data.{key}}}")],
+                None,
+            );
+            tree::read(&output.ok()?.stdout).ok().filter(serde_json::Value::is_object)
+        };
+        let Configuration { cluster, kubelet } = &mut record.configuration;
+        for (own, now) in [
+            (cluster, read("kubeadm-config", "ClusterConfiguration")),
+            (kubelet, read("kubelet-config", "kubelet")),
+        ] {
+            *own = now.unwrap_or_else(|| own.take());
+        }
+        let directory =
+            patches.map_or_else(|| Ok(Directory::default()), |it| Directory::read(&it))?;
+        let renderer =
+            Renderer::new(self.context, &commands::program(self.context, "kubeadm")?, files)?;
+        let output =
+            renderer.files(self.target, &record.configuration, &directory.with(&directory.own))?;
+        match missing(expected, &output)? {
+            None => Ok(()),
+            Some(lost) => Err(Failure::new(format!(
+                "cannot run kubeadm: it would not write {lost}\n\
+                 hint: files, patches or the cluster's configuration have changed since they were compared; \
+                 start the upgrade again instead of resuming it"
+            ))
+            .with_milestones([Milestone::NewRunNeeded])),
+        }
+    }
+
+    /// Returns the directory of patches that kubeadm gets.
+    fn patches(&self) -> Option<PathBuf> {
+        let Some(config) = &self.module.config else {
+            return self.module.patches.as_ref().map(PathBuf::from);
+        };
+        let config = tree::read(&fs::read_to_string(config).ok()?).ok()?;
+        let mut sections = ["apply", "node"].into_iter();
+        sections
+            .find_map(|section| config[section]["patches"]["directory"].as_str().map(PathBuf::from))
+    }
+
+    fn mark(&self) -> Option<Mark<'a>> {
+        let previous = self.previous.as_ref()?;
+        Some(Mark::new(
+            self.context,
+            &self.module.kubeconfig,
+            &previous.files,
+            previous.mark.clone()?,
+        ))
+    }
+
+    /// Checks the result of kubeadm, also that of an interrupted run, and keeps the edits of the add-ons. Returns whether
+    /// one of them has changed.
+    pub(super) fn finish(&self) -> Result<bool, Failure> {
+        let (files, mut changed) = (render::live(self.host.root), false);
+        if let Some(previous) = &self.previous {
+            if let Some(problem) = self.mark().and_then(|mark| mark.wait(false).err()) {
+                return Err(self.undo(&Problem::to_string(&problem), None));
+            }
+            if let Some(lost) = missing(&previous.expected, &files)? {
+                return Err(self.undo(&format!("kubeadm has not written {lost}"), None));
+            }
+            flags_file::restore(self.host.root, &previous.kubelet_flags)?;
+        }
+        if files.contains_key(API_SERVER) && self.module.upgrades_addons() {
+            changed = self.finish_addons()?;
+        }
+        if let Some(record) = &self.record {
+            record::write(self.host.root, APPLIED, record)?;
+            record::remove(self.host.root, PLANNED)?;
+        }
+        self.forget()?;
+        Ok(changed)
+    }
+
+    /// Upgrades the add-ons that kubeadm has skipped, and keeps their edits. Returns whether one has changed.
+    ///
+    /// CoreDNS comes when kube-proxy is rolled out. Before, a node's kube-proxy can be missing, or not yet connected to the
+    /// restarted API server, and would send lookups to pods that have ended.
+    fn finish_addons(&self) -> Result<bool, Failure> {
+        let kubectl = Kubectl::new(self.context, &self.module.kubeconfig);
+        let edits = self.record.as_ref().map_or(&[][..], |record| &record.addons);
+        let mut changed = addons::restore(&kubectl, edits)?;
+        changed |= self.skips_proxy() && addons::upgrade_proxy(&kubectl, self.target)?;
+        // The stored state also shows a run that was interrupted too long ago to be undone.
+        let stored = record::read::<Previous>(self.host.root, PREVIOUS)?;
+        let is_due = stored.is_some_and(|it| it.version == self.target.to_string());
+        if self.skips_phases() && is_due && !self.module.leaves_coredns {
+            self.context.progress.report("waiting for the new kube-proxy on all nodes");
+            addons::await_proxy(&kubectl);
+            self.context.progress.report("upgrading CoreDNS");
+            let mut words =
+                ["upgrade", "node", "phase", "addon", "coredns"].map(str::to_owned).to_vec();
+            words.push(format!("--kubeconfig={}", self.module.kubeconfig));
+            words.extend(self.module.patches.iter().map(|patches| format!("--patches={patches}")));
+            self.module.must(
+                self.module.process(self.context, &words).uninterrupted(),
+                "upgrade of CoreDNS",
+            )?;
+            changed |= addons::restore(&kubectl, edits)?;
+        }
+        Ok(changed)
+    }
+
+    /// Removes the stored state before the mark, which it would miss. So an interrupted run can leave a mark without a state.
+    fn forget(&self) -> Result<(), Failure> {
+        record::remove(self.host.root, PREVIOUS)?;
+        let files = render::live(self.host.root);
+        if files.contains_key(API_SERVER) {
+            let _ =
+                Mark::new(self.context, &self.module.kubeconfig, &files, String::new()).delete();
+        }
+        Ok(())
+    }
+
+    /// Restores the previous files, and returns the failure of the task. `seen` is when the data were last there.
+    fn undo(&self, problem: &str, seen: Option<Instant>) -> Failure {
+        let Some(previous) = &self.previous else { return Failure::new(problem) };
+        let (live, began) = (render::live(self.host.root), Instant::now());
+        let [before, after] = [&previous.files, &live].map(data_directory);
+        let mut text = format!("stopped the upgrade to v{} on this node: {problem}", self.target);
+        if before != after {
+            text += &format!(
+                "\nkubeadm has changed the directory of etcd from {before} to {after}; both are kept"
+            );
+        }
+        // An etcd of a later minor version has converted the data that it has opened.
+        let minor = |files| render::version(files, ETCD).map(|it| (it.major, it.minor));
+        let keeps_etcd = before == after && minor(&previous.files) != minor(&live);
+        let files = previous.files.iter().filter(|(name, _)| !(keeps_etcd && *name == ETCD));
+        let write = |(name, text): (&String, &String)| {
+            write_private(&self.host.root.path(&file(name)), &mut text.as_bytes())
+        };
+        let restore = || files.clone().try_for_each(write);
+        let restored = match previous.files.contains_key(API_SERVER) {
+            true => {
+                outage::restart_control_plane(self.host.root, self.host.restart_kubelet, restore)
+            }
+            false => restore(),
+        };
+        let recovered = restored.map_err(|failure| failure.msg).and_then(|()| {
+            self.mark()
+                .map_or(Ok(()), |mark| mark.wait(true).map_err(|problem| problem.to_string()))
+        });
+        match (recovered, self.mark()) {
+            (Err(reason), _) => {
+                text += &format!(
+                    "\nthe previous files did not repair this: {reason}\n\
+                     hint: they are in {}/{PREVIOUS}; no data were deleted",
+                    record::DIRECTORY
+                );
+                return Failure { changed: true, ..Failure::new(text) };
+            }
+            (Ok(()), Some(_)) => {
+                let seconds = seen.unwrap_or(began).elapsed().as_secs();
+                let time = if seen.is_some() { "at most" } else { "at least" };
+                text += &format!(
+                    "\nthe previous manifests are restored, and the data can be read again; this lasted {time} \
+                     {seconds} seconds"
+                );
+                if before != after {
+                    text += &format!(", and what was written in that time is only in {after}");
+                }
+            }
+            (Ok(()), None) => text += "\nthe previous files are restored",
+        }
+        let _ = self.forget();
+        text += "\nhint: run kup-play precheck, which lists the edits that kubeadm does not know";
+        Failure { changed: true, ..Failure::new(text) }.with_milestones([Milestone::NewRunNeeded])
+    }
+}
+
+/// Lists the values that the files lack, if there are any.
+fn missing(expected: &[Edit], files: &Texts) -> Result<Option<String>, Failure> {
+    let documents = render::documents(files)?;
+    let lost = expected.iter().filter(|edit| !edit.holds_in(&documents));
+    let name = |edit: &Edit| {
+        if edit.component == KUBELET { "the kubelet".to_owned() } else { edit.component.clone() }
+    };
+    let lost: Vec<_> = lost.map(|edit| format!("{edit} for {}", name(edit))).collect();
+    Ok((!lost.is_empty()).then(|| lost.join(", ")))
+}
+
+fn data_directory(files: &Texts) -> String {
+    let path = files.get(ETCD).and_then(|text| Manifest::parse(ETCD, text).host_path("data-dir"));
+    path.unwrap_or_default().display().to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+    use std::time::Duration;
+
+    use serde_json::{Value as Json, json};
+
+    use super::*;
+    use crate::testing::{FakeNode, is_killed};
+
+    const TARGET: Version = Version { major: 1, minor: 33, patch: 4 };
+    const FLAGS_FILE: &str = "/var/lib/kubelet/kubeadm-flags.env";
+
+    /// An API server that has the mark, unless a manifest names `/other`.
+    const KUBECTL: &str = r#"case "$*" in
+        *" create "*)
+            [ -e read-only ] && { echo 'Error from server (Forbidden)' >&2; exit 1; }
+            sed -n 's/.*"mark": *"\([0-9a-f]*\)".*/\1/p' | tr -d '\n' | base64 > mark;;
+        *" get --raw "*)
+            grep -q '/other"' etc/kubernetes/manifests/*.yaml || exec cat mark
+            echo 'secrets "kup-play-mark" not found' >&2; exit 1;;
+        *" delete "*) rm -f mark;;
+        esac"#;
+    /// A kubeadm that would write the file `rendered` for the kubelet.
+    const KUBEADM: &str = r#"for root; do :; done
+        case "$*" in
+        version*) echo v1.33.4;;
+        *kubelet-start*) mkdir -p "$root/var/lib/kubelet"; cp rendered "$root/var/lib/kubelet/config.yaml";;
+        esac"#;
+
+    struct Upgrade {
+        node: FakeNode,
+        module: Kubeadm,
+    }
+
+    impl Upgrade {
+        fn new(arguments: Json) -> Self {
+            let node =
+                FakeNode::new().with_program("kubectl", KUBECTL).with_program("kubeadm", KUBEADM);
+            Self { node, module: serde_json::from_value(arguments).expect("arguments") }
+        }
+
+        /// Creates the upgrade of a worker whose kubelet has the edit `maxPods: 250`.
+        fn on_worker() -> Self {
+            let upgrade = Self::new(json!({"command": "node"}));
+            let node = &upgrade.node;
+            node.write(&file(KUBELET), "maxPods: 250\n");
+            node.write("rendered", "maxPods: 250\n");
+
+            let edit = Edit {
+                component: KUBELET.to_owned(),
+                path: vec!["maxPods".to_owned()],
+                value: Some(json!(250)),
+            };
+            let record = Record {
+                format: FORMAT,
+                version: TARGET.to_string(),
+                expected: vec![edit],
+                files: render::live(node.root()),
+                ..Record::default()
+            };
+            record::write(node.root(), PLANNED, &record).expect("write the record");
+            upgrade
+        }
+
+        fn on_control_plane() -> Self {
+            let upgrade = Self::new(json!({"command": "apply"}));
+            upgrade.node.write_manifest(ETCD, "3.5.16-0", &["--data-dir=/data"]);
+            upgrade.node.write_manifest(API_SERVER, "v1.32.3", &[]);
+            upgrade
+        }
+
+        fn host(&self) -> Host<'_> {
+            Host { root: self.node.root(), kill_kubeadm: &|| (), restart_kubelet: &|| () }
+        }
+
+        fn safeguard_on<'a>(&'a self, host: Host<'a>) -> Safeguard<'a> {
+            Safeguard::with_host(host, self.node.context(), &self.module, TARGET)
+                .expect("a safeguard")
+        }
+
+        fn safeguard(&self) -> Safeguard<'_> {
+            self.safeguard_on(self.host())
+        }
+
+        /// Runs a kubeadm that succeeds, and all checks.
+        fn run(&self, kubeadm: impl FnOnce(&FakeNode)) -> Result<bool, Failure> {
+            let mut safeguard = self.safeguard();
+            safeguard.run(|| {
+                kubeadm(&self.node);
+                Ok(())
+            })?;
+            safeguard.finish()
+        }
+
+        fn has_record(&self, name: &str) -> bool {
+            self.node.path(record::DIRECTORY).join(name).exists()
+        }
+
+        fn files(&self) -> Texts {
+            render::live(self.node.root())
+        }
+    }
+
+    #[track_caller]
+    fn assert_reports(failure: &Failure, text: &str) {
+        assert!(failure.msg.contains(text), "{}", failure.msg);
+    }
+
+    #[test]
+    fn kubeadm_is_not_run_when_it_would_lose_an_edit() {
+        let upgrade = Upgrade::on_worker();
+        upgrade.node.write("rendered", "maxPods: 110\n");
+
+        let failure = upgrade.run(|_| panic!("kubeadm must not run")).expect_err("must fail");
+
+        assert_reports(&failure, "it would not write maxPods: 250 for the kubelet");
+        assert!(!failure.changed && !upgrade.has_record(PREVIOUS));
+    }
+
+    #[test]
+    fn record_is_applied_when_the_edits_are_written() {
+        let upgrade = Upgrade::on_worker();
+        let flags = "KUBELET_KUBEADM_ARGS=\"--v=2\"\nHTTPS_PROXY=proxy\n";
+        upgrade.node.write(FLAGS_FILE, flags);
+
+        let finished = upgrade.run(|node| {
+            node.write(&file(KUBELET), "maxPods: 250\nnew: true\n");
+            node.write(FLAGS_FILE, "KUBELET_KUBEADM_ARGS=\"--v=2\"\n");
+        });
+
+        assert_eq!(finished, Ok(false));
+        assert_eq!(
+            [PLANNED, PREVIOUS, APPLIED].map(|name| upgrade.has_record(name)),
+            [false, false, true]
+        );
+        assert_eq!(upgrade.node.read(FLAGS_FILE), flags);
+    }
+
+    #[test]
+    fn files_are_restored_when_kubeadm_loses_an_edit() {
+        let upgrade = Upgrade::on_worker();
+        let before = upgrade.files();
+
+        let finished = upgrade.run(|node| node.write(&file(KUBELET), "maxPods: 110\n"));
+
+        let failure = finished.expect_err("must fail");
+        assert_reports(&failure, "kubeadm has not written maxPods: 250 for the kubelet");
+        assert_eq!(upgrade.files(), before);
+        assert!(failure.changed && upgrade.has_record(PLANNED) && !upgrade.has_record(APPLIED));
+    }
+
+    #[test]
+    fn coredns_is_upgraded_when_the_data_remain() {
+        let upgrade = Upgrade::on_control_plane();
+        assert_eq!(upgrade.safeguard().skipped_phases(), ["addon/coredns"]);
+
+        let finished = upgrade.run(|node| {
+            assert_ne!(node.read("mark").trim(), "");
+            node.write_manifest(API_SERVER, "v1.33.4", &[]);
+        });
+
+        assert_eq!(finished, Ok(false));
+        let commands = upgrade.node.commands();
+        let position =
+            |text: &str| commands.iter().position(|line| line.contains(text)).expect(text);
+        assert!(position("daemonset/kube-proxy") < position("upgrade node phase addon coredns"));
+        assert!(!upgrade.node.path("mark").exists() && !upgrade.has_record(PREVIOUS));
+    }
+
+    #[test]
+    fn addons_are_skipped_when_the_task_leaves_them() {
+        let upgrade = Upgrade::new(json!({"command": "apply", "addons": false}));
+        assert_eq!(upgrade.safeguard().skipped_phases(), ["addon"]);
+
+        let upgrade = Upgrade::new(json!({"command": "apply", "config": "/kubeadm.yaml"}));
+        assert_eq!(upgrade.safeguard().skipped_phases(), [""; 0]);
+    }
+
+    #[test]
+    fn kubeadm_is_killed_when_etcd_has_other_data() {
+        let upgrade = Upgrade::on_control_plane();
+        let before = upgrade.files();
+        let mut api_server = upgrade.node.start(API_SERVER);
+        let (kill, killed) = mpsc::channel();
+        let restarts = Cell::new(0);
+        let host = Host {
+            kill_kubeadm: &|| kill.send(()).expect("a receiver"),
+            restart_kubelet: &|| restarts.set(restarts.get() + 1),
+            ..upgrade.host()
+        };
+
+        let result = upgrade.safeguard_on(host).run(|| {
+            upgrade.node.write_manifest(ETCD, "3.6.4-0", &["--data-dir=/other"]);
+            killed.recv_timeout(Duration::from_secs(600)).expect("a signal");
+            Err::<(), _>(Failure::new("killed"))
+        });
+
+        let failure = result.expect_err("must fail");
+        assert_reports(&failure, "etcd has started with other data");
+        assert_reports(&failure, "from /data to /other; both are kept");
+        assert_reports(&failure, "the data can be read again");
+        assert_eq!((upgrade.files(), restarts.get()), (before, 1));
+        assert!(is_killed(&mut api_server), "its cache can have the other data");
+    }
+
+    #[test]
+    fn new_etcd_stays_when_it_has_converted_the_data() {
+        let upgrade = Upgrade::on_control_plane();
+
+        let finished = upgrade.run(|node| {
+            node.write_manifest(ETCD, "3.6.4-0", &["--data-dir=/data"]);
+            node.write_manifest(API_SERVER, "v1.33.4", &["--etcd-prefix=/other"]);
+        });
+
+        assert_reports(&finished.expect_err("must fail"), "the previous manifests are restored");
+        let images =
+            [ETCD, API_SERVER].map(|name| render::image(&upgrade.files(), name).expect(name));
+        assert_eq!(images, ["etcd:3.6.4-0", "kube-apiserver:v1.32.3"]);
+    }
+
+    #[test]
+    fn interrupted_run_is_undone_only_within_an_hour() {
+        for (age, is_undone) in [(SignedDuration::ZERO, true), (2 * RESUMABLE, false)] {
+            let upgrade = Upgrade::on_control_plane();
+            let before = upgrade.files();
+            let mut interrupted = upgrade.safeguard();
+            interrupted.begin().expect("begin");
+            let mut previous = interrupted.previous.expect("a state");
+            previous.began -= age;
+            record::write(upgrade.node.root(), PREVIOUS, &previous).expect("write the state");
+            upgrade.node.write_manifest(ETCD, "3.5.21-0", &["--data-dir=/other"]);
+
+            let finished = upgrade.safeguard().finish();
+
+            assert_eq!((finished.is_err(), upgrade.files() == before), (is_undone, is_undone));
+            assert!(!upgrade.has_record(PREVIOUS));
+        }
+    }
+
+    #[test]
+    fn state_is_kept_only_when_a_failed_kubeadm_has_changed_files() {
+        for (tag, is_kept) in [("v1.32.3", false), ("v1.33.4", true)] {
+            let upgrade = Upgrade::on_control_plane();
+
+            let result = upgrade.safeguard().run(|| {
+                upgrade.node.write_manifest(API_SERVER, tag, &[]);
+                Err::<(), _>(Failure::new("kubeadm failed"))
+            });
+
+            assert_eq!(result, Err(Failure::new("kubeadm failed")));
+            assert_eq!(
+                [upgrade.has_record(PREVIOUS), upgrade.node.path("mark").exists()],
+                [is_kept; 2]
+            );
+        }
+    }
+
+    #[test]
+    fn kubeadm_runs_with_a_warning_when_the_mark_is_refused() {
+        let upgrade = Upgrade::on_control_plane();
+        upgrade.node.write("read-only", "");
+        let mut safeguard = upgrade.safeguard();
+
+        assert_eq!(safeguard.run(|| Ok("output")), Ok("output"));
+
+        let warning = safeguard.warning.expect("a warning");
+        assert!(warning.contains("not checked") && warning.contains("Forbidden"), "{warning}");
+    }
+}

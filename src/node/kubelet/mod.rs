@@ -1,0 +1,108 @@
+//! The kubelet of this host: its settings, its version, and its restart.
+
+pub(crate) mod flags_file;
+pub(crate) mod options;
+pub(crate) mod runtime;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value as Json;
+
+use super::certificate::Parsed;
+use super::{flags, layout, tree};
+use kup_host::module_utils::process::Process;
+use kup_host::module_utils::{Context, Failure, processes};
+use kup_host::version::Version;
+
+/// From this minor version on, a kubelet looks only every 10 to 15 seconds whether a static pod's predecessor has ended.
+const DELAYS_PODS: u32 = 22;
+
+/// Returns the `KubeletConfiguration`, or null if it cannot be read.
+pub(crate) fn configuration() -> Json {
+    let text = fs::read_to_string(layout::KUBELET_CONFIGURATION).unwrap_or_default();
+    tree::read(&text).unwrap_or_default()
+}
+
+/// Files in which packages and kubeadm set the kubelet's flags.
+const KUBELET_FLAGS: [&str; 3] =
+    ["/etc/default/kubelet", "/etc/sysconfig/kubelet", "/var/lib/kubelet/kubeadm-flags.env"];
+
+/// Returns whether the kubelet refuses to start with swap, which is its default unless its
+/// configuration or a flag disables it.
+pub(crate) fn fail_swap_on() -> bool {
+    let lets_it =
+        |line: &str| !line.trim_start().starts_with('#') && line.contains("--fail-swap-on=false");
+    let allows = |path: &&str| fs::read_to_string(path).is_ok_and(|t| t.lines().any(lets_it));
+    if KUBELET_FLAGS.iter().any(allows) {
+        return false;
+    }
+    configuration().get("failSwapOn").and_then(Json::as_bool).unwrap_or(true)
+}
+
+/// Returns whether a kubelet from 1.35 on refuses version 1 of control groups.
+pub(crate) fn fail_cgroup_v1() -> bool {
+    configuration().get("failCgroupV1").and_then(Json::as_bool).unwrap_or(true)
+}
+
+/// Returns the arguments of the running kubelet.
+pub(crate) fn arguments() -> Vec<String> {
+    let mut found = processes::all().filter(|(_, words)| processes::is_program(words, "kubelet"));
+    let words = found.next().map(|(_, words)| words).unwrap_or_default();
+    let words = words.split(|byte| *byte == 0).skip(1);
+    words
+        .map(|word| String::from_utf8_lossy(word).into_owned())
+        .filter(|word| !word.is_empty())
+        .collect()
+}
+
+/// Returns the name of the node: that in the kubelet's certificate, from where an upgrade takes it, or else that of its
+/// etcd member, or else that of the host.
+pub(crate) fn node_name(etcd_member: Option<&str>) -> String {
+    certified_name().or_else(|| etcd_member.map(str::to_owned)).unwrap_or_else(host_name)
+}
+
+/// Returns the name under which the kubelet has registered; None on a host that has not joined a cluster.
+pub(crate) fn registered_name() -> Option<String> {
+    let overridden = || flags::last_value(&arguments(), "hostname-override").map(str::to_lowercase);
+    let has_joined = Path::new(layout::KUBELET_CONF).exists();
+    has_joined.then(|| certified_name().or_else(overridden).unwrap_or_else(host_name))
+}
+
+fn certified_name() -> Option<String> {
+    let certificate = Parsed::read(Path::new(layout::KUBELET_CERTIFICATE))?;
+    certificate.common_name.strip_prefix("system:node:").map(str::to_owned)
+}
+
+pub(crate) fn host_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().to_lowercase()
+}
+
+/// Returns the version of the installed kubelet, which need not be the one that runs.
+pub(crate) fn version(context: &Context) -> Result<Option<Version>, Failure> {
+    let output = Process::new("kubelet").in_context(context).arg("--version").run()?;
+    Ok(output.stdout.split_whitespace().last().and_then(Version::parse))
+}
+
+/// Returns whether a restart lets the kubelet start a replaced static pod earlier.
+pub(crate) fn delays_pods() -> bool {
+    let version = || {
+        let output = Process::new(program()?).arg("--version").run().ok()?;
+        Version::parse(output.stdout.split_whitespace().last()?)
+    };
+    version().is_some_and(|version| version.minor >= DELAYS_PODS)
+}
+
+/// Restarts the kubelet, unless it was stopped, or that would start another version on a node that is not drained.
+pub(crate) fn restart() {
+    if program().is_some() {
+        let _ = Process::new("systemctl").args(["restart", "kubelet"]).run();
+    }
+}
+
+/// Returns the program of the running kubelet, unless it has been replaced.
+fn program() -> Option<PathBuf> {
+    let process = processes::outside_of_containers("kubelet").next()?;
+    // The name of a replaced file ends with " (deleted)".
+    fs::read_link(format!("/proc/{process}/exe")).ok().filter(|program| program.exists())
+}

@@ -1,0 +1,62 @@
+//! `kubelet_status`: the kubelet's node, and how long it has been running.
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::static_pod::outage;
+use kup_host::module_utils::args::Flag;
+use kup_host::module_utils::{
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
+    processes, schema_of,
+};
+
+/// Seconds after which a new kubelet has restarted the pods that it restarts.
+pub const SETTLED: u64 = 10;
+
+/// Returns for how long the kubelet of this host has been running, and the name of its node. Changes nothing.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct KubeletStatus {
+    /// On a control plane node, wait until the kubelet has been running for ten seconds and the API server is ready, for two minutes
+    /// at most: a new version can restart all pods. The run's report counts the time without the API server. Default: `false`.
+    #[serde(default)]
+    settle: Flag,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Age {
+    /// Whole seconds since the kubelet has started; null if it is not running.
+    pub seconds: Option<f64>,
+    /// Name of its node; null on a host that has not joined a cluster.
+    pub node: Option<String>,
+}
+
+impl KubeletStatus {
+    pub fn call() -> Call<Age> {
+        Call::new(&Self { settle: Flag(false) })
+    }
+}
+
+impl Module for KubeletStatus {
+    const DECLARATION: Declaration =
+        Declaration::new("kubelet_status", Repeat::Reads, Locking::None, ClusterEffect::None);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Age>];
+
+    fn run(self, _context: &Context) -> Result<Outcome, Failure> {
+        let outage = self.settle.0.then(|| {
+            let age = youngest().and_then(|age| Duration::try_from_secs_f64(age).ok());
+            let left = Duration::from_secs(SETTLED).saturating_sub(age.unwrap_or_default());
+            outage::await_api_server(left)
+        });
+        let seconds = youngest().map(f64::floor);
+        Ok(Outcome::from_output(&Age { seconds, node: super::kubelet::registered_name() })
+            .with_milestones(outage.flatten()))
+    }
+}
+
+/// Returns for how many seconds the latest kubelet has been running.
+fn youngest() -> Option<f64> {
+    processes::outside_of_containers("kubelet").filter_map(processes::age).min_by(f64::total_cmp)
+}

@@ -1,0 +1,94 @@
+//! `node_probe`: the parts of a node's test that only its host can answer.
+
+mod journal;
+mod network;
+
+use std::fs;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+pub use self::network::{Answers, Targets};
+use super::images;
+use kup_host::module_utils::{
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, kernels,
+};
+
+const FORWARDING: [&str; 2] =
+    ["/proc/sys/net/ipv4/ip_forward", "/proc/sys/net/ipv6/conf/all/forwarding"];
+
+/// Answers a question of a node's test. Changes nothing.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NodeProbe {
+    /// The question, with its parameters.
+    question: Question,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Question {
+    PauseImage,
+    Kernel,
+    Network(Targets),
+    Errors,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct PauseImage {
+    /// None if the runtime lists no such image.
+    pub image: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Kernel {
+    /// Changes with each boot; kubelets report it as `bootID`.
+    pub boot_id: String,
+    /// Whether the kernel forwards packets of IPv4 or IPv6.
+    pub forwards: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Errors {
+    /// The last errors of the kubelet and of the runtime, each after the name of its unit.
+    pub lines: Vec<String>,
+}
+
+impl NodeProbe {
+    pub fn pause_image() -> Call<PauseImage> {
+        Call::new(&Self { question: Question::PauseImage })
+    }
+
+    pub fn kernel() -> Call<Kernel> {
+        Call::new(&Self { question: Question::Kernel })
+    }
+
+    pub fn network(targets: Targets) -> Call<Answers> {
+        Call::new(&Self { question: Question::Network(targets) })
+    }
+
+    pub fn errors() -> Call<Errors> {
+        Call::new(&Self { question: Question::Errors })
+    }
+}
+
+impl Module for NodeProbe {
+    const DECLARATION: Declaration =
+        Declaration::new("node_probe", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .internal();
+
+    fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        Ok(match self.question {
+            Question::PauseImage => {
+                Outcome::from_output(&PauseImage { image: images::pause(context) })
+            }
+            Question::Kernel => {
+                let is_on = |path| fs::read_to_string(path).is_ok_and(|value| value.trim() != "0");
+                let forwards = FORWARDING.into_iter().any(is_on);
+                Outcome::from_output(&Kernel { boot_id: kernels::boot_id()?, forwards })
+            }
+            Question::Network(targets) => Outcome::from_output(&network::probe(&targets)?),
+            Question::Errors => Outcome::from_output(&Errors { lines: journal::errors(context) }),
+        })
+    }
+}

@@ -1,0 +1,172 @@
+//! Connections and lookups from the network namespace of a pod.
+
+use std::fs::{self, File};
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream, UdpSocket};
+use std::thread::{self, ScopedJoinHandle};
+use std::time::Duration;
+
+use resolv_conf::Config;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use simple_dns::{CLASS, Name, Packet, PacketFlag, Question, TYPE};
+
+use kup_host::module_utils::{Failure, processes};
+use kup_host::system::enter_network;
+
+/// Time for one connection or lookup. The caller repeats those that fail.
+const TIMEOUT: Duration = Duration::from_millis(1500);
+const DNS_PORT: u16 = 53;
+
+/// The probes for one pod.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Targets {
+    pub pod_uid: String,
+    /// Addresses that get a TCP connection.
+    pub addresses: Vec<SocketAddr>,
+    /// Whether the pod's name server is asked for the API's Service.
+    pub resolves: bool,
+}
+
+/// The results of the probes; an error is the reason why one has failed.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Answers {
+    /// In the order of the addresses.
+    pub connections: Vec<Result<(), String>>,
+    pub lookup: Option<Result<(), String>>,
+}
+
+/// Runs all probes concurrently.
+pub(super) fn probe(targets: &Targets) -> Result<Answers, Failure> {
+    let cannot = |why: String| Failure::new(format!("cannot enter the pod's network: {why}"));
+    let (namespace, resolver) = find_pod(&targets.pod_uid)
+        .ok_or_else(|| cannot("the host shows no process of it".to_owned()))?;
+
+    // The namespace is that of one thread, and of those that it starts.
+    let answers = thread::scope(|scope| {
+        let inside = scope.spawn(|| {
+            enter_network(&namespace).map_err(|error| error.to_string())?;
+            Ok(probe_here(targets, &resolver))
+        });
+        joined(inside)
+    });
+    answers.map_err(cannot)
+}
+
+fn probe_here(targets: &Targets, resolver: &[u8]) -> Answers {
+    thread::scope(|scope| {
+        let connections = targets.addresses.iter().map(|address| scope.spawn(|| connect(*address)));
+        let connections: Vec<_> = connections.collect();
+        let lookup = targets.resolves.then(|| resolve(resolver, DNS_PORT));
+        Answers { connections: connections.into_iter().map(joined).collect(), lookup }
+    })
+}
+
+fn joined<T>(thread: ScopedJoinHandle<'_, Result<T, String>>) -> Result<T, String> {
+    thread.join().unwrap_or_else(|_| Err("a thread has panicked".to_owned()))
+}
+
+/// Returns the network namespace of a pod, and the content of its resolv.conf.
+fn find_pod(uid: &str) -> Option<(File, Vec<u8>)> {
+    let network = |process: &str| format!("/proc/{process}/ns/net");
+    let own = fs::read_link(network("self")).ok()?;
+    // systemd's slices have underscores.
+    let names = [format!("pod{uid}"), format!("pod{}", uid.replace('-', "_"))];
+
+    processes::all().find_map(|(process, _)| {
+        let groups = fs::read_to_string(format!("/proc/{process}/cgroup")).ok()?;
+        let namespace = network(&process.to_string());
+        // The runtime's monitor can be in the pod's control group, and in the host's network.
+        if !names.iter().any(|name| groups.contains(name)) || fs::read_link(&namespace).ok()? == own
+        {
+            return None;
+        }
+        let resolver = fs::read(format!("/proc/{process}/root/etc/resolv.conf")).ok()?;
+        Some((File::open(namespace).ok()?, resolver))
+    })
+}
+
+fn connect(address: SocketAddr) -> Result<(), String> {
+    let connection = TcpStream::connect_timeout(&address, TIMEOUT);
+    connection.map(drop).map_err(|error| format!("{address}: {}", describe(&error)))
+}
+
+/// Asks the first name server of a resolv.conf for the address of the API's Service.
+fn resolve(resolver: &[u8], port: u16) -> Result<(), String> {
+    let (config, _) = Config::parse_with_errors(resolver);
+    let server = config.nameservers.first().ok_or("the pod has no name server")?;
+    let server = SocketAddr::new(server.into(), port);
+    let domain = config.get_last_search_or_domain().find(|domain| domain.starts_with("svc."));
+    let domain = domain.ok_or("the pod's resolv.conf does not search the cluster's domain")?;
+
+    let name = format!("kubernetes.default.{}", domain.trim_end_matches('.'));
+    ask(server, &name).map_err(|error| format!("{name} at {}: {}", server.ip(), describe(&error)))
+}
+
+fn ask(server: SocketAddr, name: &str) -> io::Result<()> {
+    // The Service of the API has the family of the cluster's DNS.
+    let (any, kind) = match server {
+        SocketAddr::V4(_) => (IpAddr::from(Ipv4Addr::UNSPECIFIED), TYPE::A),
+        SocketAddr::V6(_) => (Ipv6Addr::UNSPECIFIED.into(), TYPE::AAAA),
+    };
+    let mut query = Packet::new_query(rand::random());
+    query.set_flags(PacketFlag::RECURSION_DESIRED);
+    let name = Name::new(name).map_err(io::Error::other)?;
+    query.questions.push(Question::new(name, kind.into(), CLASS::IN.into(), false));
+
+    let socket = UdpSocket::bind((any, 0))?;
+    socket.set_read_timeout(Some(TIMEOUT))?;
+    socket.connect(server)?;
+    socket.send(&query.build_bytes_vec().map_err(io::Error::other)?)?;
+
+    let mut buffer = [0; 1500];
+    let length = socket.recv(&mut buffer)?;
+    let reply = Packet::parse(&buffer[..length]).map_err(io::Error::other)?;
+    match reply.answers.is_empty() {
+        true => Err(io::Error::other(format!("the answer has no address ({:?})", reply.rcode()))),
+        false => Ok(()),
+    }
+}
+
+fn describe(error: &io::Error) -> String {
+    match error.kind() {
+        io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock => "no answer".to_owned(),
+        _ => error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use simple_dns::ResourceRecord;
+    use simple_dns::rdata::RData;
+
+    use super::*;
+
+    /// Resolves with a server that knows only the API's Service in the domain `corp.example`.
+    fn resolve_in(domain: &str) -> Result<(), String> {
+        let server = UdpSocket::bind("127.0.0.1:0").expect("a port");
+        let port = server.local_addr().expect("an address").port();
+        thread::spawn(move || {
+            let mut buffer = [0; 512];
+            let (length, client) = server.recv_from(&mut buffer).expect("a query");
+            let mut reply = Packet::parse(&buffer[..length]).expect("a packet").into_reply();
+            let name = reply.questions[0].qname.clone();
+            if name.to_string() == "kubernetes.default.svc.corp.example" {
+                let address = RData::A(Ipv4Addr::LOCALHOST.into());
+                reply.answers.push(ResourceRecord::new(name, CLASS::IN, 30, address));
+            }
+            server.send_to(&reply.build_bytes_vec().expect("a reply"), client).expect("sent");
+        });
+
+        let resolver = format!("search a.svc.{domain} svc.{domain}\nnameserver 127.0.0.1\n");
+        resolve(resolver.as_bytes(), port)
+    }
+
+    #[test]
+    fn lookup_needs_an_address_in_the_pods_domain() {
+        assert_eq!(resolve_in("corp.example"), Ok(()));
+
+        let error = resolve_in("cluster.local").expect_err("no address");
+        assert!(error.contains("svc.cluster.local at 127.0.0.1: the answer has no"), "{error}");
+    }
+}

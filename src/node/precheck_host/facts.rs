@@ -1,0 +1,107 @@
+//! Data that a precheck collects from a host.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::etcd::Etcd;
+use crate::pki::Certificate;
+
+/// The state of a host. Lists that could not be read are empty, with the reasons in `unread`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Facts {
+    /// Time of the host's clock at the start, in seconds since the Unix epoch.
+    pub clock: f64,
+    /// Duration of the collection in seconds.
+    pub took: f64,
+    /// Name of the kubelet's node.
+    pub node: Option<String>,
+    /// Swap devices and files in use.
+    pub swap: Vec<String>,
+    /// Set if the kubelet refuses to start while swap is enabled.
+    pub fail_swap_on: bool,
+    /// Set if the host uses version 1 of control groups, also in part.
+    pub cgroup_v1: bool,
+    /// Set if a kubelet from 1.35 on refuses that.
+    pub fail_cgroup_v1: bool,
+    /// Options of the kubelet and of the control plane's components, each as `--NAME=VALUE`, by the
+    /// file that sets them.
+    pub options: BTreeMap<String, Vec<String>>,
+    /// URL of the apiserver that the kubelet uses.
+    pub kubelet_server: Option<String>,
+    pub certificates: Vec<Certificate>,
+    pub disks: Vec<Disk>,
+    /// Programs and directories of the upgrade that are on a read-only file system.
+    pub read_only: Vec<String>,
+    /// Address of the container runtime.
+    pub runtime_endpoint: Option<String>,
+    pub manifests: Vec<Manifest>,
+    pub packages: Option<Packages>,
+    pub versions: Option<crate::host_state::Versions>,
+    /// Status of the etcd cluster, if this host has a member.
+    pub etcd: Option<Etcd>,
+    /// Set if the host has an etcd member, and no program that could restore a snapshot.
+    pub lacks_restore_program: bool,
+    /// Names of the images in the container runtime.
+    pub images: Option<Vec<String>>,
+    /// Warnings of containerd about features that the host uses and later versions lack.
+    pub runtime_deprecations: Vec<String>,
+    /// Images that could not be pulled, with the reasons.
+    pub refused_images: BTreeMap<String, String>,
+    /// Set if the kubelet may be able to pull them nevertheless.
+    pub kubelet_may_pull: bool,
+    pub unread: Vec<String>,
+}
+
+/// The file system of an existing or future path.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Disk {
+    pub path: String,
+    /// Device number, equal for paths on the same file system.
+    pub device: u64,
+    pub free: u64,
+    /// Size of the directory's contents in bytes; only for etcd's data, otherwise 0.
+    pub used: u64,
+}
+
+/// A file that the kubelet reads as the manifest of a static pod.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Manifest {
+    pub file: String,
+    /// `metadata.name` of its pod, if there is one.
+    pub pod: Option<String>,
+}
+
+/// State of the Kubernetes packages, as reported by the package manager.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Packages {
+    /// Its name, as in the fact `pkg_mgr`.
+    pub manager: String,
+    /// Installed version of each package.
+    pub installed: BTreeMap<String, String>,
+    /// Packages that an upgrade of the whole system skips.
+    pub held: Vec<String>,
+    /// Available versions of each package, latest first.
+    pub offered: BTreeMap<String, Vec<String>>,
+    /// Packages without an installed or available version that matches the target.
+    pub unfitting: Vec<String>,
+    /// Reason why the package manager would refuse to install the target version; `None` if it
+    /// would not, or was not asked.
+    pub refused: Option<String>,
+    /// Installed packages that a rollback could not install again, each as `NAME VERSION`.
+    pub not_restorable: Vec<String>,
+    /// Reason why the repositories of the installed version could not be read.
+    pub previous_unread: Option<String>,
+    /// Problem that prevents any installation.
+    pub broken: Option<String>,
+    /// Another process that uses the package manager.
+    pub lock_holder: Option<String>,
+    /// Version of cri-tools, if it is held.
+    pub held_tools: Option<String>,
+    /// Keys of the repositories that have expired, or do so within a month.
+    pub keys: Vec<kup_host::module_utils::packages::Expiry>,
+}

@@ -1,0 +1,148 @@
+//! `precheck_host`: collects all data that a precheck needs from a host in one request. Changes
+//! nothing.
+
+mod facts;
+mod packages;
+mod system;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::etcd::LocalMember;
+use super::kubelet::{self, options};
+use super::pki;
+use crate::layout::{self, Root};
+use crate::{etcd, images};
+use kup_host::module_utils::args::Text;
+use kup_host::module_utils::programs::{Settings, Source};
+use kup_host::module_utils::{
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
+};
+
+pub use super::kubelet::options::feature_gate_option;
+pub use super::pki::Certificate;
+pub use facts::{Disk, Facts, Manifest, Packages};
+pub use system::disk;
+
+/// Default data directory of etcd.
+const ETCD_DATA: &str = "/var/lib/etcd";
+/// File system with packages and images.
+const VAR: &str = "/var";
+
+/// Collects the state of a host for the precheck.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PrecheckHost {
+    /// Target version of the packages: exact, or with a wildcard (`1.31.*`).
+    package_version: Text,
+    /// Directory for backups, whose free space is checked.
+    backup_folder: PathBuf,
+    /// Package repository to look into if the configured ones lack the version, as `address` of
+    /// `kube_repository`.
+    repository: Option<Text>,
+    /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
+    programs: Option<Source>,
+}
+
+impl Module for PrecheckHost {
+    const DECLARATION: Declaration =
+        Declaration::new("precheck_host", Repeat::Reads, Locking::None, ClusterEffect::None).step();
+
+    fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        let begun = Instant::now();
+        let clock = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0.0, |t| t.as_secs_f64());
+        let mut unread = Vec::new();
+        let repository = self.repository.as_ref().map(|address| address.0.as_str());
+        let version = &self.package_version.0;
+        let (programs, folder) = (self.programs.clone(), Some(self.backup_folder.as_path()));
+        let context = &Settings::in_context(context, programs, folder, version);
+        let packages = match packages::collect(context, version, repository, &self.backup_folder) {
+            Some(Ok(packages)) => Some(packages),
+            Some(Err(failure)) => {
+                unread.push(format!("packages: {}", failure.msg));
+                None
+            }
+            None => None,
+        };
+        let versions = super::host_state::versions(&self.backup_folder, context)
+            .inspect_err(|failure| unread.push(format!("versions: {}", failure.msg)));
+
+        let facts = Facts {
+            versions: versions.ok(),
+            clock,
+            node: kubelet::registered_name(),
+            swap: system::swap(),
+            fail_swap_on: kubelet::fail_swap_on(),
+            cgroup_v1: !Path::new("/sys/fs/cgroup/cgroup.controllers").exists(),
+            fail_cgroup_v1: kubelet::fail_cgroup_v1(),
+            options: options::all(Path::new("/")),
+            kubelet_server: system::kubelet_server(),
+            certificates: pki::certificates(Path::new("/")),
+            disks: self.disks(context),
+            read_only: self.read_only(context),
+            runtime_endpoint: Some(kubelet::runtime::endpoint_or_default()),
+            manifests: system::manifests(),
+            packages,
+            etcd: etcd::status(context, Root::HOST),
+            lacks_restore_program: LocalMember::from_manifest(Root::HOST)
+                .is_some_and(|member| !etcd::tool::has_candidates(context, &member.image)),
+            images: images::all(context),
+            runtime_deprecations: images::containerd::deprecations(context),
+            refused_images: BTreeMap::new(),
+            kubelet_may_pull: images::pull::kubelet_may_pull(context),
+            unread,
+            took: begun.elapsed().as_secs_f64(),
+        };
+        Ok(Outcome::from_output(&facts))
+    }
+}
+
+impl PrecheckHost {
+    pub fn call(
+        package_version: Text,
+        backup_folder: PathBuf,
+        repository: Option<Text>,
+        programs: Option<Source>,
+    ) -> Call<Facts> {
+        Call::new(&Self { package_version, backup_folder, repository, programs })
+    }
+
+    fn read_only(&self, context: &Context) -> Vec<String> {
+        let programs =
+            ["kubeadm", "kubelet"].into_iter().filter_map(|name| commands::find(context, name));
+        let directories = [layout::CONFIGURATION, layout::KUBELET_CONFIGURATION].map(PathBuf::from);
+        let paths = programs
+            .chain(directories)
+            .filter(|path| path.exists())
+            .chain([self.backup_folder.clone()]);
+        paths
+            .filter(|path| system::is_read_only(path))
+            .map(|path| path.display().to_string())
+            .collect()
+    }
+
+    fn disks(&self, context: &Context) -> Vec<Disk> {
+        let member = LocalMember::from_manifest(Root::HOST)
+            .or_else(|| LocalMember::external(context, Root::HOST));
+        let etcd = member.map(|member| member.data_dir).filter(|dir| dir.is_absolute());
+        let etcd = etcd.unwrap_or_else(|| ETCD_DATA.into());
+        let etcd = etcd.as_path();
+        let paths = [
+            Path::new(layout::KUBEADM_BACKUPS),
+            Path::new(layout::MANIFESTS),
+            &self.backup_folder,
+            Path::new(VAR),
+        ];
+        let mut disks: Vec<_> = paths.into_iter().filter_map(system::disk).collect();
+        if etcd.exists()
+            && let Some(disk) = system::disk(etcd)
+        {
+            disks.push(Disk { used: system::dir_size(etcd), ..disk });
+        }
+        disks
+    }
+}

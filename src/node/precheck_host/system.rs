@@ -1,0 +1,127 @@
+//! Swap, disks and static pod manifests of a host.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use serde_json::Value as Json;
+
+use super::facts::{Disk, Manifest};
+use crate::kubeconfig::Kubeconfig;
+use crate::{kubelet, layout};
+
+/// Returns the active swap devices and files, from the first column of `/proc/swaps`.
+pub(super) fn swap() -> Vec<String> {
+    swaps(&fs::read_to_string("/proc/swaps").unwrap_or_default())
+}
+
+fn swaps(text: &str) -> Vec<String> {
+    text.lines()
+        .skip(1)
+        .filter_map(|line| line.split_whitespace().next())
+        .map(str::to_owned)
+        .collect()
+}
+
+/// Returns the server in the kubelet's kubeconfig.
+pub(super) fn kubelet_server() -> Option<String> {
+    Kubeconfig::server(Path::new(layout::KUBELET_CONF))
+}
+
+/// Returns the file system that contains the path, or would contain it if it existed.
+pub fn disk(path: &Path) -> Option<Disk> {
+    let existing = path.ancestors().find(|path| path.exists())?;
+    let stat = rustix::fs::statvfs(existing).ok()?;
+    Some(Disk {
+        path: path.display().to_string(),
+        device: fs::metadata(existing).ok()?.dev(),
+        free: stat.f_bavail * stat.f_frsize,
+        used: 0,
+    })
+}
+
+/// Returns whether a path is on a file system that is mounted read-only, or would be.
+pub(super) fn is_read_only(path: &Path) -> bool {
+    let stat = path.ancestors().find_map(|path| rustix::fs::statvfs(path).ok());
+    stat.is_some_and(|stat| stat.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY))
+}
+
+/// Returns the total size of the files in a directory in bytes. Ignores files that are removed
+/// meanwhile.
+pub(super) fn dir_size(dir: &Path) -> u64 {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    entries
+        .map(|entry| match entry.metadata() {
+            Ok(metadata) if metadata.is_dir() => dir_size(&entry.path()),
+            Ok(metadata) => metadata.blocks() * 512,
+            Err(_) => 0,
+        })
+        .sum()
+}
+
+/// Returns the files that the kubelet reads as static pod manifests: all whose names do not begin
+/// with a dot.
+pub(super) fn manifests() -> Vec<Manifest> {
+    let named = kubelet::configuration();
+    let dir = named.get("staticPodPath").and_then(Json::as_str).unwrap_or(layout::MANIFESTS);
+    in_dir(Path::new(dir))
+}
+
+fn in_dir(dir: &Path) -> Vec<Manifest> {
+    let mut found: Vec<_> = fs::read_dir(dir)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter(|entry| entry.path().is_file())
+        .filter_map(|entry| {
+            let file = entry.file_name().into_string().ok()?;
+            let text = fs::read_to_string(entry.path()).unwrap_or_default();
+            (!file.starts_with('.')).then(|| Manifest { pod: pod_name(&text), file })
+        })
+        .collect();
+    found.sort_by(|a, b| a.file.cmp(&b.file));
+    found
+}
+
+fn pod_name(text: &str) -> Option<String> {
+    let object: Json = serde_yaml::from_str(text).ok()?;
+    let kind = object.get("kind").and_then(Json::as_str);
+    let name = object.pointer("/metadata/name").and_then(Json::as_str)?;
+    (kind == Some("Pod")).then(|| name.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn swaps_returns_active_devices() {
+        let text = "Filename Type Size Used Priority\n/dev/sda2 partition 1048572 0 -2\n";
+        assert_eq!(swaps(text), ["/dev/sda2"]);
+        assert!(swaps("Filename Type Size Used Priority\n").is_empty());
+    }
+
+    #[test]
+    fn manifests_exclude_hidden_files() {
+        let dir = tempfile::tempdir().expect("create temporary directory");
+        let write = |name: &str, text: &str| {
+            fs::write(dir.path().join(name), text).expect("write file");
+        };
+        write("etcd.yaml", "apiVersion: v1\nkind: Pod\nmetadata: {name: etcd}\n");
+        write(".etcd.yaml.swp", "x");
+        write("notes.txt", "not a pod");
+        let found = in_dir(dir.path());
+        let names: Vec<_> = found.iter().map(|m| (m.file.as_str(), m.pod.as_deref())).collect();
+        assert_eq!(names, [("etcd.yaml", Some("etcd")), ("notes.txt", None)]);
+    }
+
+    #[test]
+    fn disk_of_a_missing_directory_is_that_of_its_parent() {
+        let dir = tempfile::tempdir().expect("create temporary directory");
+        let here = disk(dir.path()).expect("disk");
+        let there = disk(&dir.path().join("a/b")).expect("disk");
+        assert_eq!(here.device, there.device);
+        fs::write(dir.path().join("file"), vec![1; 5000]).expect("write file");
+        assert!(dir_size(dir.path()) >= 5000);
+    }
+}

@@ -1,0 +1,165 @@
+//! A static pod of the control plane on this host: its process and its health.
+
+use std::fs;
+use std::path::Path;
+use std::time::{Duration, Instant, SystemTime};
+
+use super::{Manifest, Probe, logs};
+use crate::layout::{self, API_SERVER, Root};
+use crate::wait::{self, Attempt, Limit};
+use kup_host::module_utils::http::{self, Request};
+use kup_host::module_utils::{Context, Failure, processes};
+
+const PAUSE: Duration = Duration::from_millis(200);
+/// Time for which a component has to stay healthy.
+const STEADY: Duration = Duration::from_secs(2);
+/// Number of restarts of a container after which it is not waited for.
+const CRASHES: u32 = 2;
+
+pub(crate) struct Component {
+    pub name: &'static str,
+    pub manifest: Manifest,
+}
+
+impl Component {
+    /// Returns the components that have a manifest, etcd first.
+    pub(crate) fn all(root: Root) -> Vec<Self> {
+        let read = |name: &'static str| {
+            let text = fs::read_to_string(root.path(&layout::manifest(name))).ok()?;
+            Some(Self { name, manifest: Manifest::parse(name, &text) })
+        };
+        layout::STATIC_PODS.into_iter().filter_map(read).collect()
+    }
+
+    /// Returns the process with the command line of the manifest.
+    pub(crate) fn process(&self) -> Option<u32> {
+        processes::by_command(&self.manifest.command())
+    }
+
+    /// Returns the process if it has started before this time.
+    pub(crate) fn process_before(&self, time: SystemTime) -> Option<u32> {
+        self.process().filter(|process| processes::started(*process).is_some_and(|at| at < time))
+    }
+
+    /// Asks the component as the kubelet does. Without a probe, it counts as healthy.
+    fn is_healthy(&self) -> bool {
+        let is_local = |address| matches!(address, "0.0.0.0" | "::");
+        if self.name == API_SERVER && self.manifest.flag("bind-address").is_none_or(is_local) {
+            return Probe::new(|name| self.manifest.flag(name)).is_ready();
+        }
+
+        self.manifest.probe_url().is_none_or(|url| {
+            let request = Request {
+                validate_certs: false,
+                use_proxy: false,
+                use_netrc: false,
+                ..Request::get(&url)
+            };
+            http::fetch(&request, &Context::default()).status == Some(200)
+        })
+    }
+
+    /// Waits until a process that has started after `since` is healthy. Fails early if its container crash-loops.
+    pub(crate) fn wait(&self, since: SystemTime, limit: Duration) -> Result<(), Failure> {
+        let seconds = limit.as_secs();
+        let mut health = Health::default();
+        let mut restarts = Restarts::default();
+
+        let waited = wait::poll(Limit::new(limit, PAUSE), || {
+            let process = self.process().filter(|_| self.process_before(since).is_none());
+            let healthy = process.filter(|_| self.is_healthy());
+            if health.observe(healthy, Instant::now()) >= STEADY {
+                return Attempt::Final(Ok(()));
+            }
+
+            let is_crashing = restarts.observe(logs::restarts(self.name)) >= CRASHES;
+            match process {
+                None if is_crashing => Attempt::Final(Err("crash-loops".to_owned())),
+                None => Attempt::Pending(Err(format!("has not started after {seconds} seconds"))),
+                Some(_) => Attempt::Pending(Err(format!("is not healthy after {seconds} seconds"))),
+            }
+        });
+        waited.map_err(|reason| self.failure(&reason))
+    }
+
+    /// Returns a failure with the last error in the component's log, or else with its last line.
+    fn failure(&self, reason: &str) -> Failure {
+        let log = logs::last_lines(self.name);
+        let error = log.iter().rev().find(|line| line.to_lowercase().contains("err"));
+        let line = error.or(log.last()).map_or("it has no log", String::as_str);
+
+        Failure::new(format!("{} {reason}: {line}", self.name)).with("log", log)
+    }
+}
+
+/// Measures for how long one process has been healthy without interruption.
+#[derive(Default)]
+struct Health {
+    /// The healthy process, and the time since which it is.
+    since: Option<(u32, Instant)>,
+}
+
+impl Health {
+    /// Takes the process that is healthy now, and returns for how long it has been.
+    fn observe(&mut self, healthy: Option<u32>, now: Instant) -> Duration {
+        match self.since {
+            Some((process, since)) if healthy == Some(process) => now - since,
+            _ => {
+                self.since = healthy.map(|process| (process, now));
+                Duration::ZERO
+            }
+        }
+    }
+}
+
+/// Counts the restarts of a container during a wait.
+#[derive(Default)]
+struct Restarts {
+    /// The count of the present pod when it was first seen.
+    first: Option<u32>,
+}
+
+impl Restarts {
+    /// Takes the count of the latest pod, if it has one, and returns by how much that has risen.
+    fn observe(&mut self, count: Option<u32>) -> u32 {
+        match (self.first, count) {
+            (Some(first), Some(count)) if count >= first => count - first,
+            // A new manifest has a new pod, whose count begins at 0.
+            _ => {
+                self.first = count;
+                0
+            }
+        }
+    }
+}
+
+/// Returns the time of a file's last change, or the earliest time if it is missing.
+pub(crate) fn modified(path: impl AsRef<Path>) -> SystemTime {
+    fs::metadata(path).and_then(|metadata| metadata.modified()).unwrap_or(SystemTime::UNIX_EPOCH)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn health_begins_anew_after_a_failure_or_restart() {
+        let mut health = Health::default();
+        let began = Instant::now();
+        let processes = [Some(7), Some(7), Some(7), None, Some(7), Some(7), Some(8), Some(8)];
+
+        let seconds = processes.into_iter().zip(0..).map(|(process, second)| {
+            health.observe(process, began + Duration::from_secs(second)).as_secs()
+        });
+
+        assert_eq!(seconds.collect::<Vec<_>>(), [0, 1, 2, 0, 0, 1, 0, 1]);
+    }
+
+    #[test]
+    fn restarts_are_counted_anew_for_a_new_pod() {
+        let mut restarts = Restarts::default();
+        let counts = [Some(5), Some(6), Some(0), Some(2), None, Some(3), Some(4)];
+
+        assert_eq!(counts.map(|count| restarts.observe(count)), [0, 1, 0, 2, 0, 0, 1]);
+    }
+}

@@ -1,0 +1,549 @@
+//! Shortens the time without an API server while kubeadm replaces the etcd member and the API server of a host.
+//!
+//! The kubelet of a control plane often uses the API server of its own host. While this server is gone, the kubelet
+//! waits longer after each attempt to reach it, and kubeadm waits for the kubelet. After 40 seconds, the node and
+//! its pods no longer count as ready. kubeadm causes two outages:
+//!
+//! - **etcd is replaced.** Without etcd, an API server accepts requests, but does not answer them. The kubelet has to
+//!   delete the mirror pod of the old etcd before it starts the new one, and waits until this request times out. If
+//!   its connection is closed, it continues at once. Hosts that cannot do that end the API server instead; the
+//!   kubelet starts it again immediately, and the next time after 10 seconds, when etcd runs.
+//! - **The API server is replaced.** Told to stop, it closes its port, and waits for its clients' watches until the
+//!   kubelet kills it after 30 seconds. Other requests are answered much earlier, and clients repeat watches.
+//!   When the next one is ready, the kubelet may not try again for up to a minute. A restart makes it do so at once.
+//!
+//! Today's kubelets also start each of the two pods only 10 to 15 seconds after its manifest has changed. They are
+//! restarted when the old process has ended: then they start the pod at once. With etcd, the API server is ended first,
+//! because it would name the mirror pod from its cache, and because a stopping etcd waits seven seconds for its clients.
+//! The controller manager and the scheduler are left to wait: a restart while the API answers would take the node's
+//! pods out of their Services until their next probe. For the same reason, a kubelet is not restarted while another API server
+//! answers it. An API server that also uses other etcd members does not need its own, and is not ended with it.
+
+use std::fs;
+use std::path::PathBuf;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::Manifest;
+use super::readiness::{self, Probe};
+use crate::kubeconfig::Kubeconfig;
+use crate::layout::{self, API_SERVER, ETCD, Root};
+use crate::wait::{self, Limit};
+use crate::{kubelet, signal};
+use kup_host::module_utils::{Milestone, connections, processes};
+
+const PAUSE: Duration = Duration::from_millis(100);
+/// Each further end would double the time after which the kubelet starts the API server again.
+const ENDS_WITHOUT_ETCD: usize = 2;
+/// Without an etcd that starts, the kubelet needs its connections to report that.
+const RELEASES: usize = 6;
+
+/// Time for a restarted kubelet to start a pod.
+const TIME_TO_RESTART: Duration = Duration::from_secs(10);
+/// Time for a new API server to be ready.
+pub(super) const TIME_TO_START: Duration = Duration::from_secs(120);
+
+/// Runs an upgrade with shorter outages. Also returns how long the API server was away.
+pub(crate) fn shorten<T>(upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+    Host::new().follow(upgrade, Duration::ZERO)
+}
+
+/// Runs a function, and also returns how long the API server was away.
+pub(crate) fn measure_outage<T>(work: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+    let manifest = fs::read_to_string(layout::manifest(API_SERVER));
+    measure(manifest.ok().as_deref().and_then(probe), work)
+}
+
+fn measure<T>(probe: Option<Probe>, work: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+    thread::scope(|scope| {
+        let (is_working, end) = mpsc::channel();
+        let is_ready = probe.as_ref().is_some_and(Probe::is_ready);
+        let outage = scope.spawn(move || probe.map(|probe| probe.measure_outage(is_ready, &end)));
+        let result = work();
+        drop(is_working);
+        (result, outage.join().ok().flatten().and_then(milestone))
+    })
+}
+
+/// Replaces manifests with shorter outages. If that of the API server changes, waits until the new one is ready and the
+/// kubelet uses it, or until it takes too long. Also returns how long the API server was away.
+pub(crate) fn replace_manifests<T>(replace: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+    Host::new().follow(replace, TIME_TO_START)
+}
+
+/// Replaces manifests, and ends all components of the control plane at once, also those that stay the same: their caches
+/// can be from other data.
+pub(crate) fn restart_control_plane<T>(
+    root: Root,
+    restart_kubelet: &dyn Fn(),
+    replace: impl FnOnce() -> T,
+) -> T {
+    let pods = layout::STATIC_PODS.into_iter().filter_map(|name| Pod::read(root, name));
+    let (etcd, others): (Vec<_>, Vec<_>) = pods.partition(|pod| pod.path.ends_with("etcd.yaml"));
+
+    let replaced = replace();
+
+    for pod in others.iter().chain(etcd.iter().filter(|etcd| etcd.is_replaced())) {
+        pod.kill();
+    }
+    restart_kubelet();
+    replaced
+}
+
+/// Waits until the API server of this host is ready after a time in which a new kubelet can restart it, or until that takes
+/// too long. Returns how long it was away.
+pub(crate) fn await_api_server(time: Duration) -> Option<Milestone> {
+    let probe = probe(&fs::read_to_string(layout::manifest(API_SERVER)).ok()?)?;
+    let earliest = Instant::now() + time;
+    milestone(readiness::wait(|| probe.is_ready(), earliest, earliest + TIME_TO_START))
+}
+
+fn milestone(outage: Duration) -> Option<Milestone> {
+    (!outage.is_zero()).then_some(Milestone::ApiOutage { seconds: outage.as_secs_f64() })
+}
+
+/// The host whose pods are replaced, with the times that its kubelet needs.
+struct Host<'a> {
+    root: Root<'a>,
+    /// How long the kubelet can wait for an answer without etcd. After each closed connection, it waits longer
+    /// before it watches its pods again.
+    time_to_ask: Duration,
+    /// How long an API server that was told to stop can answer its last requests. The kubelet looks after 10 to 15
+    /// seconds whether it can start the next one.
+    time_to_answer: Duration,
+    /// Whether the kubelet is restarted to start a replaced pod.
+    delays_pods: bool,
+    restart_kubelet: Box<dyn Fn() + Sync>,
+}
+
+impl Host<'_> {
+    fn new() -> Self {
+        Self {
+            root: Root::HOST,
+            time_to_ask: Duration::from_secs(3),
+            time_to_answer: Duration::from_secs(5),
+            delays_pods: kubelet::delays_pods(),
+            restart_kubelet: Box::new(kubelet::restart),
+        }
+    }
+
+    /// Runs an upgrade while another thread watches the pods. `patience` is the time to wait for an
+    /// API server that has been replaced.
+    fn follow<T>(&self, upgrade: impl FnOnce() -> T, patience: Duration) -> (T, Option<Milestone>) {
+        let etcd = Pod::read(self.root, ETCD);
+        let api_server = Pod::read(self.root, API_SERVER);
+        let etcd = etcd.filter(|_| !api_server.as_ref().is_some_and(Pod::has_other_etcd));
+        let before = fs::read_to_string(self.api_server()).ok();
+
+        measure(before.as_deref().and_then(probe), || {
+            thread::scope(|scope| {
+                let (upgrade_is_running, end) = mpsc::channel();
+                let watch = scope.spawn(move || {
+                    if let Some(api_server) = api_server {
+                        self.watch(etcd, &api_server, &end);
+                    }
+                });
+
+                let result = upgrade();
+
+                if fs::read_to_string(self.api_server()).ok() != before {
+                    wait::until(Limit::new(patience, PAUSE).uninterrupted(), || {
+                        watch.is_finished()
+                    });
+                }
+                drop(upgrade_is_running);
+                result
+            })
+        })
+    }
+
+    /// Follows the replacement of etcd, and then that of the API server, until the channel closes.
+    fn watch(&self, etcd: Option<Pod>, api_server: &Pod, end: &Receiver<()>) {
+        let mut watch = etcd.map(|etcd| EtcdWatch::new(self, etcd, api_server));
+        while pause(end) {
+            if api_server.is_replaced() {
+                let etcd = watch.as_ref().map(|watch| &watch.etcd);
+                return self.follow_api_server(api_server, etcd, end);
+            }
+            if let Some(watch) = &mut watch {
+                watch.step();
+            }
+        }
+    }
+
+    /// Ends an API server whose manifest was replaced, and lets the kubelet start and use the next one early.
+    fn follow_api_server(&self, api_server: &Pod, etcd: Option<&Pod>, end: &Receiver<()>) {
+        let has_ended = self.end_stopping(api_server, etcd, end);
+        if has_ended && self.delays_pods {
+            self.hurry_kubelet();
+        }
+        self.reconnect_kubelet(end);
+    }
+
+    /// Restarts the kubelet after the end of this host's API server, unless another one answers it. Returns whether it has.
+    fn hurry_kubelet(&self) -> bool {
+        let server = Kubeconfig::server(&self.root.path(layout::KUBELET_CONF));
+        let own = fs::read_to_string(self.api_server()).ok().and_then(|text| probe(&text));
+        let is_served =
+            own.zip(server).is_some_and(|(probe, server)| probe.finds_server_at(&server));
+        if !is_served {
+            (self.restart_kubelet)();
+        }
+        !is_served
+    }
+
+    /// Ends the kubelet's requests to API servers. Returns whether it had some, and the host can do that.
+    fn release_kubelet(&self) -> bool {
+        let Some(port) = self.port_for_kubelet() else { return false };
+        let kubelets = processes::by_program("kubelet");
+        // Unlike `any`, this closes the connections of all of them.
+        kubelets.iter().filter(|process| connections::close(**process, port)).count() > 0
+    }
+
+    /// Returns the port of the API servers, or of their load balancer.
+    fn port_for_kubelet(&self) -> Option<u16> {
+        let server = Kubeconfig::server(&self.root.path(layout::KUBELET_CONF))?;
+        let port = server.trim_end_matches('/').rsplit(':').next()?;
+        Some(port.parse().unwrap_or(443))
+    }
+
+    /// Ends an API server whose manifest was replaced, some time after it has stopped answering. Returns whether it has ended.
+    fn end_stopping(&self, api_server: &Pod, etcd: Option<&Pod>, end: &Receiver<()>) -> bool {
+        // The next one can have the same command line.
+        let Some(process) = api_server.current_process() else { return true };
+
+        let mut answered = Instant::now();
+        while pause(end) && signal::exists(process) {
+            // A rollback replaces both at once. Without etcd, the API server keeps its port open.
+            let has_etcd = etcd.is_none_or(Pod::is_running);
+            if has_etcd && connections::is_listening(api_server.port()) {
+                answered = Instant::now();
+            } else if answered.elapsed() >= self.time_to_answer {
+                signal::kill(process);
+            }
+        }
+        !signal::exists(process)
+    }
+
+    /// Restarts the kubelet when the new API server is ready, unless it is connected to one by then.
+    fn reconnect_kubelet(&self, end: &Receiver<()>) {
+        let manifest = fs::read_to_string(self.api_server()).unwrap_or_default();
+        let Some(probe) = probe(&manifest) else { return };
+        while pause(end) {
+            if !probe.is_ready() {
+                continue;
+            }
+
+            let port = self.port_for_kubelet().unwrap_or(probe.port);
+            let kubelets = processes::by_program("kubelet");
+            if !kubelets.into_iter().any(|process| connections::is_connected(process, port)) {
+                (self.restart_kubelet)();
+            }
+            return;
+        }
+    }
+
+    fn api_server(&self) -> PathBuf {
+        self.root.path(&layout::manifest(API_SERVER))
+    }
+}
+
+/// Pauses, and returns whether the upgrade is still running.
+fn pause(end: &Receiver<()>) -> bool {
+    end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout)
+}
+
+/// Keeps the kubelet from waiting for an API server that has lost its etcd.
+struct EtcdWatch<'a> {
+    host: &'a Host<'a>,
+    api_server: &'a Pod,
+    /// The latest etcd that was seen running.
+    etcd: Pod,
+    /// Whether a restart of the kubelet would start the next etcd earlier. That is tried once.
+    can_hurry_kubelet: bool,
+    /// Time from which the kubelet counts as waiting for an answer. After its restart, this is in the future.
+    waiting_since: Instant,
+    /// Number of times that the kubelet's connections were closed.
+    releases: usize,
+    /// Processes of the API server that were killed.
+    killed: Vec<u32>,
+}
+
+impl<'a> EtcdWatch<'a> {
+    fn new(host: &'a Host<'a>, etcd: Pod, api_server: &'a Pod) -> Self {
+        Self {
+            host,
+            api_server,
+            etcd,
+            can_hurry_kubelet: host.delays_pods,
+            waiting_since: Instant::now(),
+            releases: 0,
+            killed: Vec::new(),
+        }
+    }
+
+    /// Looks at etcd once, and reacts to its state.
+    fn step(&mut self) {
+        if self.etcd.is_running() {
+            self.waiting_since = Instant::now();
+            self.let_etcd_stop();
+        } else if let Some(next) = Pod::read(self.host.root, ETCD) {
+            self.etcd = next;
+        } else if self.can_hurry_kubelet && self.etcd.is_replaced() {
+            self.start_next_etcd();
+        } else if self.releases < RELEASES && self.waiting_since.elapsed() >= self.host.time_to_ask
+        {
+            self.end_kubelets_requests();
+            self.waiting_since = Instant::now();
+        }
+    }
+
+    /// Kills the API server once if etcd is stopping, which would wait for this client.
+    fn let_etcd_stop(&mut self) {
+        if self.can_hurry_kubelet && self.killed.is_empty() && self.etcd.is_stopping_etcd() {
+            self.killed.extend(self.api_server.kill());
+        }
+    }
+
+    /// Kills the API server, which would name the old mirror pod, and restarts the kubelet.
+    fn start_next_etcd(&mut self) {
+        self.killed.extend(self.api_server.kill());
+        let is_restarted = self.host.hurry_kubelet();
+
+        self.can_hurry_kubelet = false;
+        self.waiting_since = Instant::now();
+        if is_restarted {
+            self.waiting_since += TIME_TO_RESTART;
+        }
+    }
+
+    /// Closes the kubelet's connections, or else kills the API server at their other end.
+    fn end_kubelets_requests(&mut self) {
+        if self.host.release_kubelet() {
+            self.releases += 1;
+        } else if self.killed.len() < ENDS_WITHOUT_ETCD
+            && let Some(process) = self.api_server.current_process()
+            && !self.killed.contains(&process)
+        {
+            signal::kill(process);
+            self.killed.push(process);
+        }
+    }
+}
+
+/// A static pod that ran when its manifest was read.
+struct Pod {
+    path: PathBuf,
+    text: String,
+    manifest: Manifest,
+    command: Vec<String>,
+    process: u32,
+}
+
+impl Pod {
+    fn read(root: Root, name: &str) -> Option<Self> {
+        let path = root.path(&layout::manifest(name));
+        let text = fs::read_to_string(&path).ok()?;
+        let manifest = Manifest::parse(name, &text);
+        let command = manifest.command();
+        Some(Self { process: processes::by_command(&command)?, path, text, manifest, command })
+    }
+
+    /// Returns whether the process from that time still exists.
+    fn is_running(&self) -> bool {
+        signal::exists(self.process)
+    }
+
+    /// Returns the process with the pod's command line, which the kubelet may have started again.
+    fn current_process(&self) -> Option<u32> {
+        processes::by_command(&self.command)
+    }
+
+    fn is_replaced(&self) -> bool {
+        fs::read_to_string(&self.path).is_ok_and(|new| new != self.text)
+    }
+
+    /// Returns whether this is an etcd that was replaced, and accepts no more clients.
+    fn is_stopping_etcd(&self) -> bool {
+        let urls = self.manifest.flag("listen-client-urls");
+        let port = urls.and_then(|urls| urls.rsplit(':').next()?.parse().ok());
+        self.is_replaced() && port.is_some_and(|port| !connections::is_listening(port))
+    }
+
+    /// Returns whether this is an API server with several etcd members.
+    fn has_other_etcd(&self) -> bool {
+        self.manifest.flag("etcd-servers").is_some_and(|servers| servers.contains(','))
+    }
+
+    /// Kills the pod's current process, and returns it.
+    fn kill(&self) -> Option<u32> {
+        self.current_process().inspect(|process| signal::kill(*process))
+    }
+
+    fn port(&self) -> u16 {
+        let port = self.manifest.flag("secure-port");
+        port.and_then(|port| port.parse().ok()).unwrap_or(6443)
+    }
+}
+
+/// Returns the probe for the API server of a manifest.
+fn probe(text: &str) -> Option<Probe> {
+    let manifest = Manifest::parse(API_SERVER, text);
+    manifest.has_container().then(|| Probe::new(|name| manifest.flag(name)))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+    use crate::testing::{ClosedPort, FakeNode, is_killed};
+
+    fn node(port: u16) -> FakeNode {
+        let node = FakeNode::new();
+        node.write_manifest(ETCD, "1", &[]);
+        node.write_manifest(API_SERVER, "1", &[&format!("--secure-port={port}")]);
+        node
+    }
+
+    fn host(node: &FakeNode) -> Host<'_> {
+        Host {
+            root: node.root(),
+            time_to_ask: PAUSE,
+            time_to_answer: Duration::from_millis(300),
+            delays_pods: false,
+            restart_kubelet: Box::new(|| ()),
+        }
+    }
+
+    /// Changes the text of a manifest, but not its command.
+    fn replace(node: &FakeNode, name: &str) {
+        let path = layout::manifest(name);
+        node.write(&path, &format!("{}\n# a new version", node.read(&path)));
+    }
+
+    #[test]
+    fn api_server_ends_with_etcd_until_etcd_is_back() {
+        let port = ClosedPort::new();
+        let node = node(port.number());
+        let mut etcd = node.start(ETCD);
+        let mut api_server = node.start(API_SERVER);
+
+        let upgrade = || {
+            etcd.kill().expect("end etcd");
+            etcd.wait().expect("a status");
+            for _ in 0..ENDS_WITHOUT_ETCD {
+                assert!(is_killed(&mut api_server));
+                api_server = node.start(API_SERVER);
+            }
+            etcd = node.start(ETCD);
+            thread::sleep(3 * PAUSE);
+        };
+        host(&node).follow(upgrade, Duration::ZERO);
+
+        assert_eq!(api_server.try_wait().expect("a status"), None);
+    }
+
+    #[test]
+    fn api_server_ends_after_it_has_closed_its_port() {
+        // The kernel gives this port to no other test.
+        let listener = TcpListener::bind(("127.0.0.1", 61_443)).expect("bind a port");
+        let node = node(61_443);
+        let host = host(&node);
+        let mut api_server = node.start(API_SERVER);
+
+        let upgrade = || {
+            replace(&node, API_SERVER);
+            thread::sleep(2 * host.time_to_answer);
+            assert_eq!(api_server.try_wait().expect("a status"), None, "its port is open");
+            drop(listener);
+            assert!(is_killed(&mut api_server));
+        };
+        host.follow(upgrade, Duration::ZERO);
+    }
+
+    #[test]
+    fn kubelet_is_restarted_when_replaced_pods_have_ended() {
+        let port = ClosedPort::new();
+        let node = node(port.number());
+        let (restart, restarts) = mpsc::channel();
+        let restart_kubelet = Box::new(move || restart.send(()).expect("a receiver"));
+        let host = Host { delays_pods: true, restart_kubelet, ..host(&node) };
+        let mut etcd = node.start(ETCD);
+        let mut api_server = node.start(API_SERVER);
+
+        let upgrade = || {
+            replace(&node, ETCD);
+            assert!(restarts.recv_timeout(3 * PAUSE).is_err(), "the old etcd still has the data");
+            etcd.kill().expect("end etcd");
+            etcd.wait().expect("a status");
+            restarts.recv_timeout(TIME_TO_START).expect("a restart for etcd");
+            assert!(is_killed(&mut api_server));
+
+            api_server = node.start(API_SERVER);
+            replace(&node, API_SERVER);
+            assert!(is_killed(&mut api_server));
+            restarts.recv_timeout(TIME_TO_START).expect("a restart for the API server");
+        };
+        host.follow(upgrade, Duration::ZERO);
+
+        assert!(restarts.try_recv().is_err());
+    }
+
+    #[test]
+    fn api_server_ends_when_replaced_etcd_accepts_no_more_clients() {
+        // The kernel gives this port to no other test.
+        let listener = TcpListener::bind(("127.0.0.1", 62_379)).expect("bind a port");
+        let port = ClosedPort::new();
+        let node = node(port.number());
+        node.write_manifest(ETCD, "1", &["--listen-client-urls=https://127.0.0.1:62379"]);
+        let mut etcd = node.start(ETCD);
+        let mut api_server = node.start(API_SERVER);
+
+        let upgrade = || {
+            replace(&node, ETCD);
+            thread::sleep(3 * PAUSE);
+            assert_eq!(api_server.try_wait().expect("a status"), None, "etcd still answers");
+            drop(listener);
+            assert!(is_killed(&mut api_server));
+        };
+        Host { delays_pods: true, ..host(&node) }.follow(upgrade, Duration::ZERO);
+
+        assert_eq!(etcd.try_wait().expect("a status"), None, "etcd ends by itself");
+    }
+
+    #[test]
+    fn api_server_with_other_members_outlives_its_etcd() {
+        let port = ClosedPort::new();
+        let node = node(port.number());
+        let flags =
+            [&format!("--secure-port={}", port.number()), "--etcd-servers=https://a,https://b"];
+        node.write_manifest(API_SERVER, "1", &flags);
+        let mut etcd = node.start(ETCD);
+        let mut api_server = node.start(API_SERVER);
+
+        let upgrade = || {
+            etcd.kill().expect("end etcd");
+            etcd.wait().expect("a status");
+            thread::sleep(5 * PAUSE);
+        };
+        host(&node).follow(upgrade, Duration::ZERO);
+
+        assert_eq!(api_server.try_wait().expect("a status"), None);
+    }
+
+    #[test]
+    fn kubelets_server_has_a_port() {
+        let node = FakeNode::new();
+        let host = host(&node);
+        assert!(!host.release_kubelet(), "without its settings");
+
+        for (server, port) in [("10.0.0.1:6443", 6443), ("[::1]:8443/", 8443), ("k8s.example", 443)]
+        {
+            let settings = format!("clusters: [{{cluster: {{server: 'https://{server}'}}}}]");
+            node.write(layout::KUBELET_CONF, &settings);
+            assert_eq!(host.port_for_kubelet(), Some(port));
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! `static_pods`: stops static pods of the control plane on this host by moving their manifests
+//! away from the kubelet's directory, and starts them by moving the manifests back.
+
+use std::time::{Duration, SystemTime};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::signal;
+use super::static_pod::{self, Component};
+use super::wait::{self, Limit};
+use crate::layout::{KUBELET, Root};
+use kup_host::module_utils::args::{Number, TextList};
+use kup_host::module_utils::process::Process;
+use kup_host::module_utils::{
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
+    processes, schema_of,
+};
+
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// Stops or starts static pods, and waits until they have stopped or started.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct StaticPods {
+    /// Names of the manifests without extension, such as `kube-apiserver` or `etcd`.
+    #[serde(alias = "name")]
+    names: TextList,
+    /// Desired state: `stopped` or `started`.
+    state: State,
+    /// Image that the pod is to run, for `started` with one name. If it has another one, waits until the new
+    /// process is healthy. Default: the image in its manifest.
+    image: Option<String>,
+    /// Seconds to wait for each pod. Default: `180`.
+    #[serde(default = "three_minutes")]
+    timeout: Number,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum State {
+    Stopped,
+    Started,
+}
+
+fn three_minutes() -> Number {
+    Number(180)
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Moved {
+    /// Pods that this task has stopped or started.
+    moved: Vec<String>,
+}
+
+impl Module for StaticPods {
+    const DECLARATION: Declaration =
+        Declaration::new("static_pods", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
+            .with_part(Part::Kubernetes);
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Moved>];
+
+    fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        if let Some(name) = self.names.0.iter().find(|name| name.contains('/') || name.is_empty()) {
+            return Err(Failure::new(format!("invalid static pod name '{name}'")));
+        }
+
+        if self.image.is_some() && (self.state != State::Started || self.names.0.len() != 1) {
+            return Err(Failure::new("image requires state started and one name"));
+        }
+
+        let mut moved = Vec::new();
+        for name in &self.names.0 {
+            let is_moved = match self.state {
+                State::Stopped => static_pod::stop(Root::HOST, name, context.check)?,
+                State::Started => static_pod::start(Root::HOST, name, context.check)?,
+            };
+            if is_moved {
+                moved.push(name.clone());
+            }
+        }
+        if !context.check {
+            for name in &self.names.0 {
+                self.wait(name, context)
+                    .map_err(|failure| Failure { changed: !moved.is_empty(), ..failure })?;
+            }
+        }
+
+        let is_replaced = match (&self.image, self.names.0.first()) {
+            (Some(image), Some(name)) => self.replace_image(name, image, context)?,
+            _ => false,
+        };
+        Ok(Outcome::changed(!moved.is_empty() || is_replaced).with_output(&Moved { moved }))
+    }
+}
+
+impl StaticPods {
+    fn replace_image(&self, name: &str, image: &str, context: &Context) -> Result<bool, Failure> {
+        let since = SystemTime::now();
+        let is_replaced = static_pod::set_image(Root::HOST, name, image, context.check)?;
+
+        let component = Component::all(Root::HOST).into_iter().find(|one| one.name == name);
+        if let Some(component) = component.filter(|_| is_replaced && !context.check) {
+            let limit = Duration::from_secs(u64::try_from(self.timeout.0).unwrap_or(0));
+            component.wait(since, limit).map_err(|failure| Failure { changed: true, ..failure })?;
+        }
+        Ok(is_replaced)
+    }
+
+    /// Waits for the process, since containers are processes of the host with any container
+    /// runtime.
+    fn wait(&self, name: &str, context: &Context) -> Result<(), Failure> {
+        let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
+        let limit = Limit::new(Duration::from_secs(seconds), PAUSE);
+        let wanted = self.state == State::Started;
+        let has_arrived = || {
+            // A kubelet that has lost its files or its certificate does not start, and its pods continue.
+            if !wanted && processes::outside_of_containers(KUBELET).next().is_none() {
+                let of_host: Vec<_> = processes::outside_of_containers(name).collect();
+                let of_pod =
+                    static_pod::running(name).into_iter().filter(|id| !of_host.contains(id));
+                of_pod.for_each(signal::terminate);
+            }
+            static_pod::is_running(name) == wanted
+        };
+        match wait::until(limit, has_arrived) {
+            true => Ok(()),
+            false => Err(timeout_failure(name, self.state, seconds, context)),
+        }
+    }
+}
+
+fn timeout_failure(name: &str, state: State, seconds: u64, context: &Context) -> Failure {
+    let asked = Process::new("systemctl").args(["is-active", "kubelet"]).in_context(context).run();
+    let kubelet = asked.map(|output| output.stdout.trim().to_owned()).unwrap_or_default();
+    let what = match state {
+        State::Stopped => "is still running",
+        State::Started => "is not running",
+    };
+    Failure::new(format!(
+        "{name} {what} {seconds} seconds after its manifest was moved (kubelet is {kubelet})\n\
+         hint: check 'journalctl -u kubelet' and 'crictl ps -a'"
+    ))
+}

@@ -1,0 +1,65 @@
+//! The data of the new etcd.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::images;
+use super::root::must;
+use crate::etcd::tool::can_restore;
+use kup_host::module_utils::files::cannot;
+use kup_host::module_utils::process::Process;
+use kup_host::module_utils::{Context, Failure, commands};
+
+/// Creates the data of the new etcd from a snapshot.
+pub(super) struct Restore<'a> {
+    pub snapshot: &'a Path,
+    pub data: &'a Path,
+    /// Name and URL of the member.
+    pub name: &'a str,
+    pub peer: &'a str,
+}
+
+impl Restore<'_> {
+    /// Uses the first program that can restore snapshots, in these images or on the host. Data of the current version is
+    /// what the upgrade brings to the new one.
+    pub(super) fn run(&self, context: &Context, images: [&str; 2]) -> Result<(), Failure> {
+        let program = self.program(context, images)?.ok_or_else(|| {
+            Failure::new(
+                "cannot find a program that restores snapshots of etcd\n\
+                 hint: copy etcdutl to /usr/local/bin of the control plane",
+            )
+        })?;
+        let cluster = format!("{}={}", self.name, self.peer);
+        let process = Process::new(program).args(["snapshot", "restore"]).arg(self.snapshot);
+        let process = process.args(["--name", self.name, "--initial-cluster", &cluster]);
+        let process = process.args(["--initial-advertise-peer-urls", self.peer]);
+        let process = process.arg("--data-dir").arg(self.data).env("ETCDCTL_API", "3");
+        must(process.in_context(context).run()?, "cannot restore the snapshot for the trial")?;
+        fs::remove_file(self.snapshot).map_err(|error| cannot("remove", self.snapshot, &error))
+    }
+
+    fn program(&self, context: &Context, images: [&str; 2]) -> Result<Option<PathBuf>, Failure> {
+        let [current, next] = images;
+        let names = ["etcdutl", "etcdctl"];
+        // The service of a host has no image.
+        let of_image = |image: &str| -> Result<Vec<PathBuf>, Failure> {
+            if !image.contains('/') {
+                return Ok(Vec::new());
+            }
+            let found = names.iter().map(|name| images::program(context, image, name));
+            Ok(found.collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect())
+        };
+        let restores = |program: &PathBuf| {
+            let help = Process::new(program).args(["snapshot", "restore", "--help"]);
+            let help = help.env("ETCDCTL_API", "3").in_context(context).run();
+            help.is_ok_and(|output| can_restore(&(output.stdout + &output.stderr)))
+        };
+        let on_host = names.iter().filter_map(|name| commands::find(context, name)).collect();
+        for programs in [of_image(current)?, on_host, of_image(next)?] {
+            if let Some(program) = programs.into_iter().find(|program| restores(program)) {
+                return Ok(Some(program));
+            }
+        }
+        Ok(None)
+    }
+}
