@@ -84,17 +84,26 @@ fn action<A: Action>(arguments: Json) -> Result<A, Error> {
     parse(arguments).map_err(|error| args::wrong(A::DECLARATION.name, &error).into())
 }
 
-fn parse<A: Action>(mut arguments: Json) -> serde_json::Result<A> {
-    if let Some(given) = arguments.as_object_mut().filter(|_| A::NAMES_CLUSTER) {
+fn parse<A: Action>(arguments: Json) -> serde_json::Result<A> {
+    let own = without_cluster(arguments, &A::DECLARATION, A::NAMES_CLUSTER)?;
+    A::deserialize(coerced::<A>(own))
+}
+
+/// Checks and removes the arguments that select a cluster.
+fn without_cluster(
+    mut arguments: Json,
+    module: &Declaration,
+    names_cluster: bool,
+) -> serde_json::Result<Json> {
+    let Some(given) = arguments.as_object_mut() else { return Ok(arguments) };
+    if names_cluster {
         cluster::access(given)?;
         given.retain(|name, _| !cluster::ACCESS_ARGUMENTS.contains(&name.as_str()));
     }
-    if let (Some(library), Some(given)) =
-        (A::DECLARATION.quirks.connects_with, arguments.as_object_mut())
-    {
+    if let Some(library) = module.quirks.connects_with {
         Connection::take(library, given)?;
     }
-    serde_json::from_value(coerced::<A>(arguments))
+    Ok(arguments)
 }
 
 /// The arguments of an action, with those that select its cluster.
@@ -108,14 +117,18 @@ impl<A: Action> JsonSchema for AllArguments<A> {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let mut schema = A::json_schema(generator);
         if A::NAMES_CLUSTER {
-            let schemas =
-                [schema.remove("properties"), Access::json_schema(generator).remove("properties")];
-            let properties = schemas.iter().flatten().filter_map(Json::as_object).flatten();
-            let properties = properties.map(|(name, property)| (name.clone(), property.clone()));
-            schema.insert("properties".to_owned(), properties.collect());
+            add_access(&mut schema, generator);
         }
         schema
     }
+}
+
+fn add_access(schema: &mut Schema, generator: &mut SchemaGenerator) {
+    let schemas =
+        [schema.remove("properties"), Access::json_schema(generator).remove("properties")];
+    let properties = schemas.iter().flatten().filter_map(Json::as_object).flatten();
+    let properties = properties.map(|(name, property)| (name.clone(), property.clone()));
+    schema.insert("properties".to_owned(), properties.collect());
 }
 
 /// Describes an action whose arguments are validated by the host module.

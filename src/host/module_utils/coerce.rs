@@ -1,18 +1,17 @@
 //! Converts arguments to the types that a module expects, as Ansible does: a number or list to a
 //! string, a string to a number.
 
-use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
 
 use schemars::JsonSchema;
 use serde::de::{Deserializer, Error, Visitor};
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 
+use super::fields::{Fields, fields};
 use crate::{boolean, python_text};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Kind {
+pub(super) enum Kind {
     Text,
     Integer,
     Number,
@@ -36,42 +35,29 @@ const PATHS: &[&str] = &[
     "src",
 ];
 
-type Kinds = Arc<BTreeMap<String, Kind>>;
-
 /// Converts each value to the type of its field in `T` where the conversion is unambiguous. Other
 /// values are left unchanged and rejected later.
 pub fn coerced<T: JsonSchema>(arguments: Json) -> Json {
+    convert(fields::<T>(), arguments)
+}
+
+fn convert(fields: &Fields, arguments: Json) -> Json {
     let Json::Object(mut arguments) = arguments else {
         return arguments;
     };
-    let kinds = kinds::<T>();
     for (name, value) in &mut arguments {
         if (value.is_array() || value.is_object()) && PATHS.contains(&name.as_str()) {
             continue;
         }
-        if let Some(better) = kinds.get(name).and_then(|kind| read(*kind, value)) {
+        if let Some(better) = fields.kinds.get(name).and_then(|kind| read(*kind, value)) {
             *value = better;
         }
     }
     Json::Object(arguments)
 }
 
-/// Returns the types of the fields of `T`, computed once for each type.
-fn kinds<T: JsonSchema>() -> Kinds {
-    static KNOWN: Mutex<BTreeMap<&'static str, Kinds>> = Mutex::new(BTreeMap::new());
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    let entry = known.entry(std::any::type_name::<T>());
-    entry.or_insert_with(|| Arc::new(kinds_from_schema(&schemars::schema_for!(T)))).clone()
-}
-
-fn kinds_from_schema(schema: &schemars::Schema) -> BTreeMap<String, Kind> {
-    let none = Map::new();
-    let properties = schema.get("properties").and_then(Json::as_object).unwrap_or(&none);
-    properties.iter().filter_map(|(name, field)| Some((name.clone(), kind(field)?))).collect()
-}
-
 /// Returns the type of a field, ignoring null.
-fn kind(field: &Json) -> Option<Kind> {
+pub(super) fn kind(field: &Json) -> Option<Kind> {
     // An enumeration is not a free string.
     if field.get("enum").is_some() {
         return None;

@@ -12,6 +12,7 @@ pub mod connections;
 pub mod declaration;
 pub mod dir_entries;
 pub mod dpkg;
+pub(crate) mod fields;
 pub mod file_args;
 pub mod file_diff;
 pub mod files;

@@ -16,7 +16,7 @@ use super::{Declaration, Milestone, Progress, Repeat, programs};
 ///
 /// The struct derives `Deserialize` with `deny_unknown_fields` (aliases with `#[serde(alias)]`) and
 /// `JsonSchema`. The doc comments on the struct and its fields are the module's documentation.
-pub trait Module: DeserializeOwned + JsonSchema {
+pub trait Module: DeserializeOwned + JsonSchema + 'static {
     const DECLARATION: Declaration;
     /// Argument that receives a task's free-form parameters (`command: ls -l`), if any.
     const FREE_FORM: Option<&'static str> = None;

@@ -8,8 +8,11 @@ use serde::de::{self, Deserializer, Visitor};
 use serde_json::{Map, Value as Json};
 
 use crate::module_utils::coerce::coerced;
+use crate::module_utils::fields::fields;
 use crate::module_utils::k8s::Connection;
-use crate::module_utils::{Context, Failure, Module, Outcome, Spec, args, file_args};
+use crate::module_utils::{
+    Context, Declaration, Failure, Module, Outcome, Repeat, Spec, args, file_args, schema_of,
+};
 
 /// Runs a module on the host.
 pub type OnHost = fn(Json, &Context) -> Result<Outcome, Failure>;
@@ -35,7 +38,7 @@ impl Modules {
     }
 }
 
-/// Describes a module.
+/// Describes a module. Each module has a copy of the generic code, so that does only what needs its type.
 pub const fn spec<M: Module>() -> Spec<OnHost> {
     Spec {
         declaration: M::DECLARATION,
@@ -43,49 +46,94 @@ pub const fn spec<M: Module>() -> Spec<OnHost> {
         null_is_meant: M::NULL_IS_MEANT,
         secrets: secrets::<M>(),
         arguments: module_arguments::<M>,
-        validate: |arguments| parse::<M>(arguments).map(drop).map_err(|e| e.to_string()),
-        repeat: |arguments| {
-            // With invalid arguments, the task does nothing at all.
-            parse::<M>(arguments).map_or(M::DECLARATION.repeat, |parsed| parsed.module.repeat())
-        },
+        validate: |arguments| Runner::new::<M>().validate(arguments),
+        repeat: |arguments| Runner::new::<M>().repeat(arguments),
         removed_user: M::removed_user,
-        schema: || schemars::schema_for!(M),
+        schema: schema_of::<M>,
         results: M::RESULTS,
         defaults: argument_defaults::<M>,
-        run: |arguments, context| {
-            let secrets = secret_values(secrets::<M>(), &arguments);
-            let Parsed { module, security, connection } =
-                parse::<M>(arguments).map_err(|e| args::wrong(M::DECLARATION.name, &e))?;
-            let unsafe_writes = file_args::unsafe_writes(&security, context);
-            let context =
-                Context { unsafe_writes, file_args: security, connection, ..context.clone() };
-            let mut outcome = without_secrets(module.run(&context), &secrets)?;
-            if !M::WRITES_BELOW {
-                file_args::apply(&context.file_args, &mut outcome, context.check)?;
-            }
-            Ok(outcome)
-        },
+        run: |arguments, context| Runner::new::<M>().run(arguments, context),
+    }
+}
+
+/// A module of any type, with its arguments.
+trait Task {
+    fn repeat(&self) -> Repeat;
+    fn run(self: Box<Self>, context: &Context) -> Result<Outcome, Failure>;
+}
+
+impl<M: Module> Task for M {
+    fn repeat(&self) -> Repeat {
+        Module::repeat(self)
+    }
+
+    fn run(self: Box<Self>, context: &Context) -> Result<Outcome, Failure> {
+        Module::run(*self, context)
     }
 }
 
 /// A module, and the arguments that it has in common with others.
-struct Parsed<M> {
-    module: M,
+struct Parsed {
+    module: Box<dyn Task>,
     /// The [`file_args`].
     security: Map<String, Json>,
     connection: Connection,
 }
 
-fn parse<M: Module>(mut arguments: Json) -> serde_json::Result<Parsed<M>> {
-    let security = match M::WRITES_FILES {
-        true => file_args::take(&mut arguments),
-        false => Map::new(),
-    };
-    let connection = match (M::DECLARATION.quirks.connects_with, arguments.as_object_mut()) {
-        (Some(library), Some(arguments)) => Connection::take(library, arguments)?,
-        _ => Connection::default(),
-    };
-    Ok(Parsed { module: serde_json::from_value(coerced::<M>(arguments))?, security, connection })
+/// Parses the arguments of a module, and runs it.
+struct Runner {
+    declaration: &'static Declaration,
+    secrets: &'static [&'static str],
+    writes_files: bool,
+    writes_below: bool,
+    read: fn(Json) -> serde_json::Result<Box<dyn Task>>,
+}
+
+impl Runner {
+    fn new<M: Module>() -> Self {
+        Self {
+            declaration: &M::DECLARATION,
+            secrets: secrets::<M>(),
+            writes_files: M::WRITES_FILES,
+            writes_below: M::WRITES_BELOW,
+            read: |arguments| Ok(Box::new(M::deserialize(coerced::<M>(arguments))?)),
+        }
+    }
+
+    fn parse(&self, mut arguments: Json) -> serde_json::Result<Parsed> {
+        let security = match self.writes_files {
+            true => file_args::take(&mut arguments),
+            false => Map::new(),
+        };
+        let connection = match (self.declaration.quirks.connects_with, arguments.as_object_mut()) {
+            (Some(library), Some(arguments)) => Connection::take(library, arguments)?,
+            _ => Connection::default(),
+        };
+        Ok(Parsed { module: (self.read)(arguments)?, security, connection })
+    }
+
+    fn validate(&self, arguments: Json) -> Result<(), String> {
+        self.parse(arguments).map(drop).map_err(|error| error.to_string())
+    }
+
+    fn repeat(&self, arguments: Json) -> Repeat {
+        // With invalid arguments, the task does nothing at all.
+        self.parse(arguments).map_or(self.declaration.repeat, |parsed| parsed.module.repeat())
+    }
+
+    fn run(&self, arguments: Json, context: &Context) -> Result<Outcome, Failure> {
+        let secrets = secret_values(self.secrets, &arguments);
+        let Parsed { module, security, connection } =
+            self.parse(arguments).map_err(|error| args::wrong(self.declaration.name, &error))?;
+        let unsafe_writes = file_args::unsafe_writes(&security, context);
+        let context = Context { unsafe_writes, file_args: security, connection, ..context.clone() };
+
+        let mut outcome = without_secrets(module.run(&context), &secrets)?;
+        if !self.writes_below {
+            file_args::apply(&context.file_args, &mut outcome, context.check)?;
+        }
+        Ok(outcome)
+    }
 }
 
 /// Returns the names of secret arguments.
@@ -154,52 +202,31 @@ fn module_arguments<M: Module>() -> &'static [&'static str] {
 pub fn argument_names_with<T: de::DeserializeOwned + schemars::JsonSchema>(
     common: &[&'static str],
 ) -> &'static [&'static str] {
+    joined(std::any::type_name::<T>(), argument_names::<T>(), common)
+}
+
+fn joined(
+    type_name: &'static str,
+    own: &[&'static str],
+    common: &[&'static str],
+) -> &'static [&'static str] {
     static KNOWN: Mutex<BTreeMap<&'static str, &'static [&'static str]>> =
         Mutex::new(BTreeMap::new());
-    let own = argument_names::<T>();
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     // Leaked once for each type, for the whole run.
-    known.entry(std::any::type_name::<T>()).or_insert_with(|| [own, common].concat().leak())
+    known.entry(type_name).or_insert_with(|| [own, common].concat().leak())
 }
 
 /// Returns the names of a struct's arguments, including aliases; empty if it accepts any name.
 pub fn argument_names<T: de::DeserializeOwned + schemars::JsonSchema>() -> &'static [&'static str] {
-    let fields = field_names::<T>();
-    if fields.is_empty() { flattened_names::<T>() } else { fields }
-}
-
-/// Returns the fields of a struct with flattened parts from its schema, because serde does not
-/// report them.
-fn flattened_names<T: schemars::JsonSchema>() -> &'static [&'static str] {
-    static KNOWN: Mutex<BTreeMap<&'static str, &'static [&'static str]>> =
-        Mutex::new(BTreeMap::new());
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    known.entry(std::any::type_name::<T>()).or_insert_with(|| {
-        let schema = schemars::schema_for!(T);
-        if schema.get("additionalProperties") == Some(&Json::Bool(true)) {
-            return &[];
-        }
-        let properties = schema.get("properties").and_then(Json::as_object);
-        // Leaked once for each type, for the whole run.
-        let names = properties.into_iter().flatten().map(|(name, _)| &*name.clone().leak());
-        names.collect::<Vec<_>>().leak()
-    })
+    // serde does not report the fields of a struct with flattened parts.
+    let names = field_names::<T>();
+    if names.is_empty() { &fields::<T>().names } else { names }
 }
 
 /// Returns the default values of a struct's arguments; null for those without one.
 pub fn argument_defaults<T: schemars::JsonSchema>() -> &'static Map<String, Json> {
-    static KNOWN: Mutex<BTreeMap<&'static str, &'static Map<String, Json>>> =
-        Mutex::new(BTreeMap::new());
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    known.entry(std::any::type_name::<T>()).or_insert_with(|| {
-        let schema = schemars::schema_for!(T);
-        let properties = schema.get("properties").and_then(Json::as_object);
-        let defaults = properties.into_iter().flatten().map(|(name, property)| {
-            (name.clone(), property.get("default").cloned().unwrap_or_default())
-        });
-        // Leaked once for each type, for the whole run.
-        Box::leak(Box::new(defaults.collect()))
-    })
+    &fields::<T>().defaults
 }
 
 /// Returns the field names that a derived `Deserialize` requests.
