@@ -253,11 +253,14 @@ impl Copy {
     pub(crate) fn unused(&self) -> Unused {
         let own = self.words();
         let originals: BTreeSet<_> = self.playbooks.iter().flat_map(Playbook::originals).collect();
-        let mut words = BTreeSet::new();
-        for name in originals {
-            let original = Playbook::read(Path::new(name), &Embedded);
-            words.extend(original.words(true).difference(&own).map(|word| (*word).to_owned()));
-        }
+        let originals: Vec<_> =
+            originals.iter().map(|name| Playbook::read(Path::new(name), &Embedded)).collect();
+
+        // Many of them name the same files.
+        let texts: BTreeSet<_> = originals.iter().flat_map(Playbook::texts).collect();
+        let words = texts.into_iter().flat_map(|text| words_in(text, true));
+        let mut words: BTreeSet<_> =
+            words.filter(|word| !own.contains(word)).map(str::to_owned).collect();
         for name in self.used_settings() {
             words.remove(name);
         }
