@@ -49,9 +49,7 @@ const TABLE: [(&str, [Expected; 3]); 17] = [
 ];
 
 fn start() -> (Cluster, Hosts) {
-    let cluster = Cluster::with_nodes(&["cp1", "cp2", "cp3", "w1"].map(str::to_owned));
-    let hosts = cluster.hosts();
-    (cluster, hosts)
+    Cluster::with_hosts(&["cp1", "cp2", "cp3", "w1"])
 }
 
 /// Returns a user without a kubeconfig, who reaches the API through the hosts.

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::cluster::{CORDONED_BEFORE, Cluster, Kind};
+use crate::cluster::{CORDONED_BEFORE, Cluster, Fault, Kind};
 use crate::support::versions::{new, number, old};
 
 #[test]
@@ -65,4 +65,26 @@ fn gate_fails_when_batch_exceeds_the_limit() {
     let output = cluster.play("w1,w2", tasks).arg("-v").code(2).run();
 
     output.assert_message("at most 1 workers may be unavailable, but the batch has 2");
+}
+
+#[test]
+fn gate_and_repair_refuse_while_other_members_are_down() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "cp2", "cp3"]);
+    let user = hosts.user(&cluster);
+    let gate =
+        |timeout: u8| user.args(&format!("run cp1 -b -m upgrade_guard -a timeout={timeout}"));
+    let wipe = |name| hosts.change(name, |host| host.fault = Some(Fault::Wiped));
+
+    wipe("cp3");
+    gate(0).code(2).run().assert_message("cp3 is unhealthy");
+    wipe("cp2");
+    let refused = user.args("etcd replace-member cp2 --yes").code(2).run();
+    refused.assert_message("no quorum");
+    refused.assert_message("kup-play recover DIR");
+
+    hosts.reset();
+    gate(180).run();
+    cluster.delete(Kind::POD, "kube-system/kube-apiserver-cp3");
+    cluster.wait_for(Kind::POD, "kube-system/kube-apiserver-cp3", serde_json::Value::is_null);
+    gate(0).code(2).run().assert_message("no API server is running on cp3");
 }

@@ -3,6 +3,7 @@
 //! No test depends on the speed of the machine. It holds a state, waits until kup-play has reacted, and releases it.
 
 mod applications;
+mod automatic_rollback;
 mod budgets;
 mod cluster;
 mod conditions;
@@ -10,14 +11,18 @@ mod cordons;
 mod databases;
 mod docs;
 mod drains;
+mod etcd_restores;
 mod first_host;
+mod fleets;
 mod gates;
 mod generated;
 mod health;
+mod hooks;
 mod host_updates;
 mod kubeadm;
 mod kured;
 mod locks;
+mod lost_hosts;
 mod maintenance;
 mod modules;
 mod node_tests;
@@ -30,6 +35,7 @@ mod progress;
 mod recreation;
 mod repairs;
 mod restore;
+mod rollbacks;
 mod services;
 #[path = "../support/mod.rs"]
 mod support;

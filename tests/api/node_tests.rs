@@ -6,7 +6,7 @@ use crate::cluster::{App, Breakpoint, Cluster, Hold, Hosts, Kind, number};
 use crate::support::hooks::of_nodes;
 use crate::support::run::{Output, Run};
 use crate::support::test::Test;
-use crate::support::versions::new;
+use crate::support::versions::{new, old};
 
 const GPU: &str = "example.com/gpu";
 const CSI_NODE: Kind = Kind("storage.k8s.io/v1", "CSINode");
@@ -268,6 +268,25 @@ fn uncordoned_node_is_drained_again_unless_its_steps_are_done() {
     user.args("resume --yes --in-doubt skip").run();
 
     assert_eq!(nodes.cordons(), ["w1", "w2"]);
+}
+
+#[test]
+fn rollback_continues_past_the_node_that_an_upgrade_has_broken() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2"]);
+    hosts.cut_pods(|name, all| name == "w1" && all[name].kubelet == number(new()));
+    let user = impatient(hosts.user(&cluster));
+    upgrade(&user).code(2).run();
+    assert_eq!(hosts.kubelets(), [new(), new(), old()]);
+    hosts.cut_pods(|name, _| name == "w1");
+
+    let output = user.args("rollback --yes").run();
+
+    output.assert_message("node w1 has failed its test, and stays cordoned");
+    hosts.assert_version(old());
+    assert_eq!(cluster.cordoned(), ["w1"]);
+    hosts.cut_pods(|_, _| false);
+    user.file("repaired", "").args("maintenance --yes -e maintenance_packages=false").run();
+    cluster.assert_restored();
 }
 
 #[test]

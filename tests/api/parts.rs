@@ -3,15 +3,10 @@
 use serde_json::{Value as Json, json};
 
 use crate::cluster::{Breakpoint, Call, Cluster, Hosts, Kind, number};
-use crate::support::test::Test;
 use crate::support::versions::{minor, new, old};
 
 const RECORD: &str = "kube-system/kup-play-upgrade";
 const CONFIG_MAP: Kind = Kind("v1", "ConfigMap");
-
-fn upgrade(user: &Test) -> Test {
-    user.args("upgrade --yes --to").arg(minor(new()))
-}
 
 fn kubelets(cluster: &Cluster) -> Vec<Json> {
     cluster
@@ -23,8 +18,7 @@ fn kubelets(cluster: &Cluster) -> Vec<Json> {
 
 #[track_caller]
 fn assert_upgraded(cluster: &Cluster, hosts: &Hosts) {
-    assert!(hosts.is_upgraded(), "{:#?}", hosts.calls());
-    assert_eq!(hosts.take_violations(), [""; 0]);
+    hosts.assert_version(new());
     assert_eq!(cluster.get(CONFIG_MAP, RECORD), Json::Null);
     cluster.assert_restored();
 }
@@ -34,7 +28,7 @@ fn later_parts_keep_the_version_and_have_their_own_snapshot() {
     let cluster = Cluster::start();
     let hosts = cluster.hosts();
 
-    let first = upgrade(&hosts.user(&cluster)).args("--limit kube_control_plane").run();
+    let first = hosts.user(&cluster).upgrade().args("--limit kube_control_plane").run();
     first.assert_message("finished a part: 2 nodes are left");
     first.assert_message("left w1, w2");
     first.assert_message(&format!("next kup-play upgrade --to {}", number(new())));
@@ -42,15 +36,15 @@ fn later_parts_keep_the_version_and_have_their_own_snapshot() {
 
     hosts.offer(&format!("{}.99", minor(new())));
     let user = hosts.user(&cluster);
-    let second = upgrade(&user).args("--limit w1").run();
+    let second = user.upgrade().args("--limit w1").run();
     second.assert_message("1 node is left");
     second.assert_no_message("waived");
     assert_eq!(hosts.callers("etcd_snapshot"), ["cp1", "cp1"]);
     assert_eq!(kubelets(&cluster), [new(), new(), old()]);
     cluster.assert_restored();
-    upgrade(&user).args("--limit w1").run().assert_message("the selected nodes already run");
+    user.upgrade().args("--limit w1").run().assert_message("the selected nodes already run");
 
-    upgrade(&hosts.user(&cluster)).run().assert_no_message("a part:");
+    hosts.user(&cluster).upgrade().run().assert_no_message("a part:");
     assert_upgraded(&cluster, &hosts);
 }
 
@@ -59,7 +53,7 @@ fn later_part_stops_at_a_failure_without_a_rollback() {
     let cluster = Cluster::start();
     let hosts = cluster.hosts();
     let user = hosts.user(&cluster);
-    let automatic = upgrade(&user).args("-e rollback_automatically=true -e worker_order=inventory");
+    let automatic = user.upgrade().args("-e rollback_automatically=true -e worker_order=inventory");
     automatic.args("--limit cp1").run();
 
     hosts.fail(Call { host: "w1".to_owned(), module: "systemd".to_owned(), turn: 0 });
@@ -76,7 +70,7 @@ fn workers_before_the_control_plane_are_refused() {
     let cluster = Cluster::start();
     let hosts = cluster.hosts();
 
-    let output = upgrade(&hosts.user(&cluster)).args("--limit kube_node").code(2).run();
+    let output = hosts.user(&cluster).upgrade().args("--limit kube_node").code(2).run();
 
     output.assert_message("control-plane-left-out");
     output.assert_message("Nothing was changed");
@@ -88,14 +82,14 @@ fn dead_worker_is_left_out_and_caught_up() {
     let hosts = cluster.hosts();
     let user = hosts.user(&cluster);
     cluster.set_ready("w2", false);
-    upgrade(&user).args("-e precheck_settle=0").code(2).run().assert_message("--limit '!w2'");
+    user.upgrade().args("-e precheck_settle=0").code(2).run().assert_message("--limit '!w2'");
 
-    let output = upgrade(&user).args("--limit !w2").run();
+    let output = user.upgrade().args("--limit !w2").run();
 
     output.assert_message("once it is Ready again");
     assert_eq!(kubelets(&cluster), [new(), new(), old()]);
     cluster.set_ready("w2", true);
-    upgrade(&user).args("--limit w2").run();
+    user.upgrade().args("--limit w2").run();
     assert_upgraded(&cluster, &hosts);
 }
 
@@ -208,8 +202,8 @@ fn hosts_are_upgraded_under_other_names_than_their_nodes() {
     let user =
         user.file("inventory", inventory.replace("\nw1 ", "\nnode2 ").replace("\nw2 ", "\nnode1 "));
 
-    let first = upgrade(&user).args("--limit master,node1").run();
-    upgrade(&user).args("--limit node2").run();
+    let first = user.upgrade().args("--limit master,node1").run();
+    user.upgrade().args("--limit node2").run();
 
     first.assert_message("left node2");
     first.assert_message(&format!(
@@ -233,7 +227,7 @@ fn host_with_the_name_of_another_node_is_refused() {
         .replace("'w2 ", "'w1 ")
         .replace("'x ", "'w2 ");
 
-    let output = upgrade(&user.file("inventory", swapped)).code(2).run();
+    let output = user.file("inventory", swapped).upgrade().code(2).run();
 
     output.assert_message("the host is node w2, but has the name of another node");
 }

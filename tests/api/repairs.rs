@@ -180,3 +180,13 @@ fn change_of_etcd_has_a_trial_a_snapshot_and_a_last_check() {
     output.assert_message("The cluster has not recovered: ");
     output.assert_message("Stopped: all nodes have the previous settings");
 }
+
+#[test]
+fn only_member_is_not_replaced() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1"]);
+
+    let refused = hosts.user(&cluster).args("etcd replace-member cp1 --yes").code(2).run();
+
+    refused.assert_message("it is the only member");
+    refused.assert_message("kup-play recover DIR");
+}

@@ -1,9 +1,11 @@
 //! The built-in playbooks on scripted hosts: plans, protections, faults, and the user's variables.
 
-use crate::cluster::{Call, Cluster, Hosts, Kind, number};
+use serde_json::json;
+
+use crate::cluster::{App, Call, Cluster, Hosts, Kind, number};
 use crate::support::released::WITH_SHARED_VARIABLES;
 use crate::support::test::Test;
-use crate::support::versions::new;
+use crate::support::versions::{minor, new};
 
 /// Calls that fail in each run of the tests: host, module and turn. With `KUP_ALL_FAULTS=1`, each
 /// call of an upgrade on cp1 and w1 fails once instead.
@@ -62,8 +64,7 @@ fn with_edit(user: &Test, file: &str, old: &str, new: &str) -> Test {
 
 #[track_caller]
 fn assert_upgraded(cluster: &Cluster, hosts: &Hosts) {
-    assert!(hosts.is_upgraded(), "{:#?}", hosts.calls());
-    assert_eq!(hosts.take_violations(), [""; 0]);
+    hosts.assert_version(new());
     cluster.assert_restored();
 }
 
@@ -91,6 +92,46 @@ fn upgrade_follows_its_plan_and_a_second_one_does_nothing() {
     // There is nothing to confirm either.
     user.args("upgrade --to").arg(number(new())).run().assert_message("Nothing to upgrade");
     assert_eq!(hosts.callers("kubeadm"), runs);
+}
+
+/// The pods of the first worker find no upgraded node, and always move twice.
+#[test]
+fn only_pods_of_the_emptiest_worker_move_twice() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2", "w3"]);
+    let workers = [("w1", 4), ("w2", 1), ("w3", 4)];
+    let cordon_all_but = |open: &[&str]| {
+        for (node, _) in workers {
+            cluster.patch(
+                Kind::NODE,
+                node,
+                json!({"spec": {"unschedulable": !open.contains(&node)}}),
+            );
+        }
+    };
+    for (node, pods) in workers {
+        cordon_all_but(&[node]);
+        cluster.deploy(App::new(node).replicas(pods).anywhere());
+    }
+    cordon_all_but(&workers.map(|(node, _)| node));
+    let user = hosts.user(&cluster);
+
+    upgrade(&user).run();
+
+    let report = user.args("report --format json").run().json();
+    let nodes = report["nodes"].as_array().expect("nodes").iter();
+    let evictions = nodes.map(|node| node["evicted"].to_string().matches("default/").count());
+    assert_eq!(evictions.sum::<usize>(), 9 + 1, "{report}");
+    assert!(!json!(cluster.list(Kind::NODE)).to_string().contains("PreferNoSchedule"));
+}
+
+#[test]
+fn scripted_hosts_refuse_what_the_real_module_refuses() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1"]);
+    let task = "- {kube_packages: {version: 1.0.0, state: \"{{ 'instaled' }}\"}, become: true}";
+
+    hosts.user(&cluster).tasks("cp1", task).code(2).run().assert_message("instaled");
+
+    assert_eq!(hosts.take_violations().len(), 1);
 }
 
 #[test]
@@ -200,6 +241,7 @@ fn upgrade_continues_what_a_person_has_begun() {
         hosts.change(name, |host| {
             host.packages.values_mut().for_each(|version| *version = target());
             host.kubelet = target();
+            host.repository = minor(&target()).to_owned();
         });
     };
     let install_kubeadm =

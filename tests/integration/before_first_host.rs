@@ -1,6 +1,6 @@
 //! Reports before a run connects to a host: a missing inventory, and tasks that would fail.
 
-use crate::support::test::Test;
+use crate::support::test::{Test, binary};
 
 #[test]
 fn commands_without_inventory_name_the_ways_to_one() {
@@ -76,8 +76,7 @@ fn ansible_playbook_lists_tasks_with_errors() {
       loop: abc
 "#;
     let test = Test::new().file("site.yml", play).file("roles/empty/notes", "");
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kup-play"), test.path("ansible-playbook"))
-        .expect("linked");
+    std::os::unix::fs::symlink(binary(), test.path("ansible-playbook")).expect("linked");
     let ansible = test.program(test.path("ansible-playbook")).args("site.yml -i localhost,");
     let list = ansible.args("--list-tasks").run();
     for task in ["unknown argument", "unknown filter", "keyword of another type", "loop over"] {

@@ -2,7 +2,7 @@
 
 use std::os::unix::fs::symlink;
 
-use crate::support::test::Test;
+use crate::support::test::{Test, binary};
 
 fn ad_hoc(arguments: &str) -> Test {
     Test::new()
@@ -55,7 +55,7 @@ fn ad_hoc_command_needs_arguments_and_hosts() {
 fn program_acts_as_ansible_when_it_has_that_name() {
     let test = Test::new();
     let ansible = test.path("ansible");
-    symlink(env!("CARGO_BIN_EXE_kup-play"), &ansible).expect("cannot create a link");
+    symlink(binary(), &ansible).expect("cannot create a link");
     let test = test.file("hosts", "a ansible_connection=local\n").program(ansible);
     let output = test.args("a -i hosts -m ping").run();
     assert!(output.stdout.starts_with("a | SUCCESS => {"), "{output}");

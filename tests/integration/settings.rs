@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::support::test::Test;
+use crate::support::test::{Test, binary};
 
 /// An inventory with one control plane and two workers, which is never used: `--list-hosts` runs nothing.
 const INVENTORY: &str = "all:
@@ -203,8 +203,7 @@ fn options_of_a_command_override_variables_in_files() {
 fn ansible_playbook_has_no_built_in_playbooks() {
     let test =
         inventory().file("site.yml", "- hosts: all\n  gather_facts: false\n  tasks: [ping: ]\n");
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kup-play"), test.path("ansible-playbook"))
-        .expect("linked");
+    std::os::unix::fs::symlink(binary(), test.path("ansible-playbook")).expect("linked");
     let ansible = test.program(test.path("ansible-playbook"));
     let missing = ansible.args("maintenance.yml -i inventory.yml").code(1).run();
     assert!(missing.unwrapped().contains("maintenance.yml could not be found"), "{missing}");

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::test::Test;
+use super::test::{Test, binary};
 
 fn programs() -> PathBuf {
     let home = || PathBuf::from(std::env::var_os("HOME").unwrap_or("/root".into()));
@@ -23,8 +23,7 @@ impl Test {
     pub(crate) fn named(&self, name: &str) -> Self {
         let link = self.home().join(name);
         if !link.exists() {
-            std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kup-play"), &link)
-                .expect("cannot link the program");
+            std::os::unix::fs::symlink(binary(), &link).expect("cannot link the program");
         }
         self.program(link)
     }

@@ -34,13 +34,23 @@ impl Test {
     /// How often a task has begun on a host, in the newest journal. Tasks that change nothing have
     /// no record of their beginning, and count when they have ended.
     pub(crate) fn begun(&self, task: &str, host: &str) -> usize {
-        let records = self.journals().last().map(|path| records(path)).unwrap_or_default();
-        let matches = |record: &&Value| {
+        // Tests poll this, and parsing all records would take the cores from their cluster.
+        let text = self
+            .journals()
+            .pop()
+            .and_then(|path| fs::read_to_string(path).ok())
+            .unwrap_or_default();
+        let name = Value::from(task).to_string();
+        let records = text
+            .lines()
+            .filter(|line| line.contains(&name))
+            .filter_map(|line| serde_json::from_str(line).ok());
+        let matches = |record: &Value| {
             (record["record"] == "begun" || record["record"] == "ended")
                 && record["name"] == task
                 && record["host"] == host
         };
-        records.iter().filter(matches).count()
+        records.filter(matches).count()
     }
 }
 

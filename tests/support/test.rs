@@ -12,13 +12,20 @@ use std::ffi::OsString;
 use std::fs;
 use std::io::{Seek, Write};
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 
 use tempfile::TempDir;
 
 use super::run::{Output, Run};
+
+/// Returns the kup-play that is tested. KUP_TEST_BINARY has the one of `tests/build`; cargo's own is slower, because it is
+/// also the agent.
+pub(crate) fn binary() -> PathBuf {
+    std::env::var_os("KUP_TEST_BINARY")
+        .map_or_else(|| env!("CARGO_BIN_EXE_kup-play").into(), PathBuf::from)
+}
 
 /// A command line, the directory that it runs in, and its expected result.
 ///
@@ -48,7 +55,7 @@ impl Test {
     /// Creates an empty directory. Commands see no other variables than HOME and PATH.
     pub(crate) fn new() -> Self {
         let temporary = tempfile::tempdir().expect("cannot create a temporary directory");
-        let program = Path::new(env!("CARGO_BIN_EXE_kup-play"));
+        let program = binary();
         let [project, home] = ["case", "home"].map(|name| temporary.path().join(name));
         for path in [&project, &home] {
             fs::create_dir(path).expect("cannot create a directory");
@@ -58,7 +65,7 @@ impl Test {
         Self {
             temporary: Arc::new(temporary),
             current_dir: project,
-            program: program.to_owned(),
+            program: program.clone(),
             arguments: Vec::new(),
             environment: Vec::new(),
             stdin: Vec::new(),

@@ -4,6 +4,23 @@ use serde_json::{Value as Json, json};
 
 use super::{Cluster, Kind, Pod, wait};
 
+/// A block that replaces the pods of `app` by ones that fit no node. The run then waits no longer for anything.
+pub(crate) const BREAK_APP: &str = "- block:
+    - k8s:
+        state: patched
+        definition:
+          apiVersion: apps/v1
+          kind: Deployment
+          metadata: {name: app, namespace: default}
+          spec: {strategy: {type: Recreate, rollingUpdate: null}, template: {spec: {nodeSelector: {disk: none}}}}
+    - k8s_info: {api_version: apps/v1, kind: Deployment, namespace: default, name: app}
+      register: app
+      until: app.resources[0].status.availableReplicas is undefined
+      retries: 200
+      delay: 1
+    - {set_fact: {ready_timeout: 0}, delegate_to: '{{ item }}', delegate_facts: true, loop: '{{ groups.all }}'}
+";
+
 /// A Deployment in the namespace `default`, whose pods have its name as the label `app`. They run on w1 while that is
 /// schedulable, and otherwise on w2.
 #[derive(Clone, Debug)]
@@ -15,6 +32,7 @@ pub(crate) struct App {
     /// Further labels of the pods.
     labels: Json,
     has_service: bool,
+    prefers_w1: bool,
     /// A field of a PodDisruptionBudget, and its value.
     budget: Option<(&'static str, Json)>,
 }
@@ -22,7 +40,15 @@ pub(crate) struct App {
 impl App {
     /// Creates an app with one replica.
     pub(crate) fn new(name: &'static str) -> Self {
-        Self { name, replicas: 1, node: None, labels: json!({}), has_service: false, budget: None }
+        Self {
+            name,
+            replicas: 1,
+            node: None,
+            labels: json!({}),
+            has_service: false,
+            prefers_w1: true,
+            budget: None,
+        }
     }
 
     pub(crate) fn replicas(self, replicas: usize) -> Self {
@@ -32,6 +58,11 @@ impl App {
     /// Lets the pods run only on this node.
     pub(crate) fn pinned_to(self, node: &'static str) -> Self {
         Self { node: Some(node), ..self }
+    }
+
+    /// Lets its pods prefer no node.
+    pub(crate) fn anywhere(self) -> Self {
+        Self { prefers_w1: false, ..self }
     }
 
     pub(crate) fn with_labels(self, labels: Json) -> Self {
@@ -55,7 +86,9 @@ impl App {
     /// Returns the template of its pods.
     pub(crate) fn template(&self) -> Json {
         let on_w1 = json!({"key": "kubernetes.io/hostname", "operator": "In", "values": ["w1"]});
-        let preferred = json!([{"weight": 100, "preference": {"matchExpressions": [on_w1]}}]);
+        let preferred = self
+            .prefers_w1
+            .then(|| json!([{"weight": 100, "preference": {"matchExpressions": [on_w1]}}]));
         let mut spec = json!({
             "affinity": {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": preferred}},
             "containers": [{"name": "main", "image": "app:1"}],

@@ -25,7 +25,7 @@ mod webhook;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 
-pub(crate) use app::App;
+pub(crate) use app::{App, BREAK_APP};
 pub(crate) use breakpoint::Breakpoint;
 use client::Client;
 use control_plane::ControlPlane;

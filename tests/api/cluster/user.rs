@@ -4,7 +4,8 @@ use serde_json::json;
 
 use super::{Cluster, process, wait};
 use crate::support::run::{Output, Run};
-use crate::support::test::Test;
+use crate::support::test::{Test, binary};
+use crate::support::versions::{minor, new};
 
 /// All hosts are this machine. The settings keep the playbooks away from its packages and its power switch.
 const INVENTORY: &str = "
@@ -26,12 +27,10 @@ maintenance_reboot=never
 impl Cluster {
     /// Returns a new user, who has the inventory, a kubeconfig, and journals of their own.
     pub(crate) fn user(&self) -> Test {
-        let binary = std::env::var_os("KUP_TEST_BINARY")
-            .unwrap_or_else(|| env!("CARGO_BIN_EXE_kup-play").into());
         let test = Test::new().file("inventory", INVENTORY);
         test.file("kubeconfig", &self.control_plane.kubeconfig)
             .program(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/api/cluster/unprivileged"))
-            .env("TEST_BINARY", binary)
+            .env("TEST_BINARY", binary())
             .env("TEST_DIRECTORY", test.directory().parent().expect("a temporary directory"))
             .env("ANSIBLE_INVENTORY", test.path("inventory"))
             .env("ANSIBLE_GATHERING", "explicit")
@@ -55,6 +54,11 @@ impl Test {
     pub(crate) fn tasks(&self, hosts: &str, tasks: &str) -> Self {
         let tasks = textwrap::indent(&textwrap::dedent(tasks), "    ");
         self.playbook(&format!("- hosts: {hosts}\n  tasks:\n{tasks}"))
+    }
+
+    /// Returns the command for an upgrade to the next minor version, with default settings.
+    pub(crate) fn upgrade(&self) -> Self {
+        self.args("upgrade --yes --to").arg(minor(new()))
     }
 
     /// Returns the command for a maintenance that runs these tasks on each worker.

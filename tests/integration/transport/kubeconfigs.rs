@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::sshd::Sshd;
 use crate::cluster_choice::Clusters;
-use crate::support::test::Test;
+use crate::support::test::{Test, binary};
 
 /// Prints a port, and forwards its TLS connections to the URL in the argument.
 const TLS_PROXY: &str = r#"
@@ -157,7 +157,7 @@ fn task_without_a_cluster_follows_ansible_only_under_its_name() {
     play(test, "cp1", "", "").stderr_contains("but with Ansible they would use").run();
     assert_eq!(nodes.clusters.take_deleted(), ["one"]);
 
-    symlink(env!("CARGO_BIN_EXE_kup-play"), test.path("ansible-playbook")).unwrap();
+    symlink(binary(), test.path("ansible-playbook")).unwrap();
     let ansible = test.program(test.path("ansible-playbook"));
     play(&ansible, "cp1", "", "").stderr("").run();
     assert_eq!(nodes.clusters.take_deleted(), ["two"]);

@@ -14,6 +14,8 @@ use kup_play::transport::{Become, ConnectionKind, Endpoint, Pool, Settings};
 use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 
+use crate::support::test::binary;
+
 pub(crate) struct Sshd {
     directory: TempDir,
     pub(crate) port: u16,
@@ -200,7 +202,7 @@ pub(crate) fn cache() -> PathBuf {
 }
 
 pub(crate) fn settings() -> Settings {
-    let executable = Some(env!("CARGO_BIN_EXE_kup-play").into());
+    let executable = Some(binary());
     Settings { executable, cache: Some(cache()), ..Settings::default() }
 }
 

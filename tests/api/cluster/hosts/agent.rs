@@ -19,12 +19,15 @@ head -c "${BASH_REMATCH[2]}" >/dev/null
 exec 3<>"/dev/tcp/127.0.0.1/$2"
 echo "$1" >&3
 cat <&3 &
-cat >&3
-kill $!
+cat <&0 >&3 &
+wait -n
+kill $(jobs -p) 2>/dev/null
 "#;
 
-/// Answers the requests for all hosts until the process exits. Returns the port.
-pub(super) fn serve(answer: impl Fn(&str, &Request) -> Reply + Send + Sync + 'static) -> u16 {
+/// Answers the requests for all hosts until the process exits, and closes a connection that gets no answer. Returns the port.
+pub(super) fn serve(
+    answer: impl Fn(&str, &Request) -> Option<Reply> + Send + Sync + 'static,
+) -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let port = listener.local_addr().expect("an address").port();
     let answer = Arc::new(answer);
@@ -38,7 +41,10 @@ pub(super) fn serve(answer: impl Fn(&str, &Request) -> Reply + Send + Sync + 'st
     port
 }
 
-fn converse(mut stream: &TcpStream, answer: &dyn Fn(&str, &Request) -> Reply) -> io::Result<()> {
+fn converse(
+    mut stream: &TcpStream,
+    answer: &dyn Fn(&str, &Request) -> Option<Reply>,
+) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let mut reader = BufReader::new(stream);
     let mut host = String::new();
@@ -60,7 +66,8 @@ fn converse(mut stream: &TcpStream, answer: &dyn Fn(&str, &Request) -> Reply) ->
         let response = match kind {
             Kind::Request => {
                 let request: Request = protocol::parse(&payload)?;
-                Response { id: request.id, reply: Some(answer(host, &request)) }
+                let Some(reply) = answer(host, &request) else { break };
+                Response { id: request.id, reply: Some(reply) }
             }
             Kind::Download => {
                 let Download { id, path } = protocol::parse(&payload)?;

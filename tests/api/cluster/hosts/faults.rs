@@ -38,7 +38,9 @@ pub(super) fn etcd_status(name: &str, hosts: &BTreeMap<String, Host>) -> Status 
     }
 
     let member = |(name, other): (&String, &Host)| {
-        let responds = other.fault.is_none() && other.etcd_id == host.etcd_id;
+        let responds = other.fault.is_none()
+            && !other.member.stopped.contains("etcd")
+            && other.etcd_id == host.etcd_id;
         Member {
             name: name.clone(),
             id: format!("id-{name}"),
@@ -58,6 +60,10 @@ pub(super) fn etcd_status(name: &str, hosts: &BTreeMap<String, Host>) -> Status 
             ..Etcd::default()
         },
     };
-    let member = LocalMember { name: name.to_owned(), ..LocalMember::default() };
+    let member = LocalMember {
+        name: name.to_owned(),
+        peer_url: format!("https://{name}:2380"),
+        ..LocalMember::default()
+    };
     Status { etcd: Some(etcd), member: Some(member), ..Status::default() }
 }

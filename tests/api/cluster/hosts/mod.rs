@@ -5,6 +5,8 @@ mod agent;
 mod faults;
 mod modules;
 mod objects;
+mod restore;
+mod states;
 mod system;
 
 use std::collections::BTreeMap;
@@ -18,11 +20,13 @@ use kup_host::module_utils::{Failure, Reply};
 pub(crate) use self::faults::Fault;
 use self::modules::Files;
 use self::objects::Objects;
+use self::restore::Member;
+use self::states::States;
 use self::system::System;
 use super::Cluster;
 use super::nodes::is_control_plane;
 use crate::support::test::Test;
-use crate::support::versions::{new, old};
+use crate::support::versions::{minor, new, old};
 
 /// The hosts of a cluster.
 #[derive(Clone)]
@@ -40,10 +44,13 @@ struct Script {
     /// Versions in the package repositories.
     offered: Vec<String>,
     calls: Vec<Call>,
+    states: BTreeMap<String, States>,
     /// The call that fails, until it has.
     fault: Option<Call>,
+    /// The call with which a host loses its connection, until it is healed.
+    loss: Option<Call>,
     has_no_network: NetworkFault,
-    /// Steps that ran without their protection.
+    /// Steps that ran without their protection, or in a wrong order.
     violations: Vec<String>,
     objects: Objects,
     files: Files,
@@ -59,7 +66,9 @@ pub(crate) struct Host {
     pub(crate) kubelet: String,
     /// Static pods of Kubernetes; only on the control plane node.
     pub(crate) components: BTreeMap<String, String>,
-    pub(crate) is_saved: bool,
+    /// Minor version of its package repository.
+    pub(crate) repository: String,
+    pub(crate) member: Member,
     /// End of the validity of its only certificate; `None` if it has none.
     pub(crate) certificate: Option<&'static str>,
     pub(crate) fault: Option<Fault>,
@@ -81,6 +90,12 @@ pub(crate) struct Call {
     pub(crate) turn: usize,
 }
 
+impl Call {
+    pub(crate) fn first(host: &str, module: &str) -> Self {
+        Self { host: host.to_owned(), module: module.to_owned(), turn: 0 }
+    }
+}
+
 impl Host {
     fn new(name: &str, version: &str) -> Self {
         let with_version = |name: &&str| ((*name).to_owned(), version.to_owned());
@@ -89,7 +104,8 @@ impl Host {
             packages: ["kubeadm", "kubelet", "kubectl"].iter().map(with_version).collect(),
             kubelet: version.to_owned(),
             components: components.map(with_version).collect(),
-            is_saved: false,
+            repository: minor(version).to_owned(),
+            member: Member::default(),
             certificate: Some("2999-01-01T00:00:00Z"),
             fault: None,
             etcd_id: "first",
@@ -106,13 +122,23 @@ pub(crate) fn number(version: &str) -> &str {
 }
 
 impl Cluster {
+    /// Starts a cluster with these nodes, and their hosts.
+    pub(crate) fn with_hosts(nodes: &[&str]) -> (Self, Hosts) {
+        let cluster =
+            Self::with_nodes(&nodes.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>());
+        let hosts = cluster.hosts();
+        (cluster, hosts)
+    }
+
     /// Starts scripted hosts with the old version, and creates the objects of kubeadm.
     pub(crate) fn hosts(&self) -> Hosts {
         let script = Arc::new(Mutex::new(Script {
             hosts: BTreeMap::new(),
             offered: vec![number(new()).to_owned()],
             calls: Vec::new(),
+            states: BTreeMap::new(),
             fault: None,
+            loss: None,
             has_no_network: |_, _| false,
             violations: Vec::new(),
             objects: Objects::create(self),
@@ -164,6 +190,7 @@ impl Hosts {
         script.calls.clear();
         script.objects.set_configured_version(number(old()));
         for name in &self.names {
+            script.states.insert(name.clone(), States::default());
             script.set(name, Host::new(name, number(old())));
         }
     }
@@ -180,6 +207,11 @@ impl Hosts {
         lock(&self.script).hosts[name].clone()
     }
 
+    /// Writes a version to kubeadm's configuration.
+    pub(crate) fn configure(&self, version: &str) {
+        lock(&self.script).objects.set_configured_version(number(version));
+    }
+
     /// Adds a version to the package repositories.
     pub(crate) fn offer(&self, version: &str) {
         lock(&self.script).offered.push(version.to_owned());
@@ -188,6 +220,16 @@ impl Hosts {
     /// Lets a call fail once.
     pub(crate) fn fail(&self, call: Call) {
         lock(&self.script).fault = Some(call);
+    }
+
+    /// Disconnects a host at its next call of a module. That call has no effect, and neither have the later ones.
+    pub(crate) fn cut_at(&self, host: &str, module: &str) {
+        let mut script = lock(&self.script);
+        script.loss = Some(script.next_call(host, module));
+    }
+
+    pub(crate) fn heal(&self) {
+        lock(&self.script).loss = None;
     }
 
     /// Lets the connections and lookups of pods fail on some hosts.
@@ -214,17 +256,33 @@ impl Hosts {
     }
 
     pub(crate) fn is_upgraded(&self) -> bool {
-        lock(&self.script).hosts.iter().all(|(name, host)| {
-            *host
-                == Host {
-                    is_saved: host.is_saved,
-                    system: host.system.clone(),
-                    ..Host::new(name, number(new()))
-                }
-        })
+        self.with_other_version(new()).is_empty()
     }
 
-    /// Returns the steps that have run on a host without a backup or a drain, and forgets them.
+    /// Checks that all hosts have a version in their packages, repositories and processes, and that each step was safe.
+    #[track_caller]
+    pub(crate) fn assert_version(&self, version: &str) {
+        assert_eq!(self.with_other_version(version), []);
+        assert_eq!(lock(&self.script).objects.configured_version(), number(version));
+        assert_eq!(self.take_violations(), [""; 0]);
+    }
+
+    fn with_other_version(&self, version: &str) -> Vec<(String, Host)> {
+        let hosts = lock(&self.script).hosts.clone().into_iter();
+        let differs = |(name, host): &(String, Host)| {
+            let member = Member { restored: host.member.restored.clone(), ..Member::default() };
+            *host
+                != Host { member, system: host.system.clone(), ..Host::new(name, number(version)) }
+        };
+        hosts.filter(differs).collect()
+    }
+
+    /// Returns the versions of the kubelets, with `v`.
+    pub(crate) fn kubelets(&self) -> Vec<String> {
+        self.names.iter().map(|name| format!("v{}", self.host(name).kubelet)).collect()
+    }
+
+    /// Returns the steps that have run on a host without a backup or a drain, or in a wrong order, and forgets them.
     pub(crate) fn take_violations(&self) -> Vec<String> {
         std::mem::take(&mut lock(&self.script).violations)
     }
@@ -238,21 +296,45 @@ impl Script {
         }
     }
 
-    fn answer(&mut self, name: &str, request: &Request) -> Reply {
-        let earlier =
-            self.calls.iter().filter(|call| call.host == name && call.module == request.module);
-        let call =
-            Call { host: name.to_owned(), module: request.module.clone(), turn: earlier.count() };
+    fn next_call(&self, host: &str, module: &str) -> Call {
+        let earlier = self.calls.iter().filter(|call| call.host == host && call.module == module);
+        Call { turn: earlier.count(), ..Call::first(host, module) }
+    }
+
+    /// Returns the reply to a request, or `None` if the host has no connection.
+    fn answer(&mut self, name: &str, request: &Request) -> Option<Reply> {
+        let call = self.next_call(name, &request.module);
         self.calls.push(call.clone());
+        if self.loss.as_ref().is_some_and(|loss| loss.host == name && self.calls.contains(loss)) {
+            return None;
+        }
         if self.fault.take_if(|fault| *fault == call).is_some() {
-            return Err(Failure::new("the scripted fault"));
+            return Some(Err(Failure::new("the scripted fault")));
+        }
+        if let Err(problem) = check_arguments(request) {
+            // The task may ignore failures.
+            self.violations.push(format!("{name}: {problem}"));
+            return Some(Err(Failure::new(problem)));
         }
 
         let mut host = self.hosts[name].clone();
+        let states = self.states.clone();
         let reply = self.run(name, &mut host, request);
-        if !request.check {
+        if request.check {
+            self.states = states;
+        } else {
             self.set(name, host);
         }
-        reply
+        Some(reply)
     }
+}
+
+/// Parses the arguments as the real module does.
+fn check_arguments(request: &Request) -> Result<(), String> {
+    let name = &request.module;
+    let module = kup_node::HOST_MODULES
+        .find(name)
+        .ok_or_else(|| format!("the agent has no module {name}"))?;
+    (module.validate)(request.arguments.clone().into())
+        .map_err(|error| format!("wrong arguments for {name}: {error}"))
 }

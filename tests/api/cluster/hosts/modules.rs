@@ -10,18 +10,17 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Value as Json, json};
 use sha1::Sha1;
-use sha2::Sha256;
 use tempfile::TempDir;
 
 use super::faults::etcd_status;
 use super::{Fault, Host, Script, System, number};
+use crate::support::versions::minor;
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::files::digest_of;
 use kup_host::module_utils::{Failure, Milestone, Outcome, Reply};
+use kup_host::version::Version;
 use kup_node::directory_probe::{Directories, Storage};
 use kup_node::edits::survey::Survey;
-use kup_node::etcd_snapshot::Snapshot;
-use kup_node::host_state::{Listed, Now, Versions};
 use kup_node::image_probe::Unavailable;
 use kup_node::image_pull::Pulled;
 use kup_node::join_host::Bundle;
@@ -38,21 +37,23 @@ pub(super) struct Files(TempDir);
 impl Files {
     pub(super) fn create() -> Self {
         let files = Self(TempDir::new().expect("a temporary directory"));
-        fs::write(files.snapshot(), "data").expect("cannot write the snapshot");
+        fs::write(files.path("file"), "data").expect("cannot write a file");
 
         let file = File::create(files.archive()).expect("cannot create the archive");
         let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::fast()));
-        archive.append_path_with_name(files.snapshot(), "file").expect("cannot write the archive");
+        archive
+            .append_path_with_name(files.path("file"), "file")
+            .expect("cannot write the archive");
         archive.into_inner().and_then(GzEncoder::finish).expect("cannot complete the archive");
         files
     }
 
-    fn snapshot(&self) -> PathBuf {
-        self.0.path().join("snapshot.db")
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
     }
 
-    fn archive(&self) -> PathBuf {
-        self.0.path().join("state.tar.gz")
+    pub(super) fn archive(&self) -> PathBuf {
+        self.path("state.tar.gz")
     }
 }
 
@@ -60,25 +61,72 @@ impl Script {
     /// Runs a module on a host.
     pub(super) fn run(&mut self, name: &str, host: &mut Host, request: &Request) -> Reply {
         let arguments = Json::Object(request.arguments.clone());
-        let operation = arguments["state"].as_str().or(arguments["command"].as_str());
         let before = host.clone();
+        let mut outcome = match request.module.as_str() {
+            "host_state" => self.host_state(name, host, &arguments)?,
+            _ => Outcome::from_output(&self.change(name, host, request, &arguments)?),
+        };
+        if !request.check {
+            self.check_skew(name, &before, host);
+        }
 
-        let result = match (request.module.as_str(), operation) {
+        outcome.changed |= before != *host;
+        let packages = Milestone::packages(&before.packages, &host.packages);
+        let is_switched = request.module == "kube_repository" && outcome.changed;
+        Ok(outcome
+            .with_milestones(is_switched.then_some(Milestone::Repository))
+            .with_milestones(packages.into_iter().filter(|_| before.packages != host.packages)))
+    }
+
+    /// Notes an API server that has become older than a kubelet which kup-play has upgraded, and which is in service.
+    fn check_skew(&mut self, name: &str, before: &Host, host: &Host) {
+        let server = |host: &Host| Version::parse(host.components.get("kube-apiserver")?);
+        if server(host) >= server(before) {
+            return;
+        }
+        for (node, other) in &self.hosts {
+            let first =
+                self.states[node].saved.first().and_then(|record| record.host.kubelet.as_ref());
+            let is_ahead =
+                Version::parse(&other.kubelet) > server(host) && first != Some(&other.kubelet);
+            if is_ahead && !self.objects.is_cordoned(node) {
+                self.violations
+                    .push(format!("{name} was rolled back before the kubelet of {node}"));
+            }
+        }
+    }
+
+    fn change(
+        &mut self,
+        name: &str,
+        host: &mut Host,
+        request: &Request,
+        arguments: &Json,
+    ) -> Result<Json, Failure> {
+        let operation = arguments["state"].as_str().or(arguments["command"].as_str());
+        Ok(match (request.module.as_str(), operation) {
             ("kube_packages", None | Some("installed")) => {
-                self.install(name, host, &arguments, request.check);
+                self.install(name, host, arguments, request.check)?;
+                json!({})
+            }
+            ("kube_repository", _) => {
+                minor(arguments["version"].as_str().map(number).expect("a version"))
+                    .clone_into(&mut host.repository);
                 json!({})
             }
             ("kubeadm", Some("apply" | "node")) if !request.check => {
-                self.run_kubeadm(name, host, &arguments)?;
+                self.run_kubeadm(name, host, arguments)?;
                 json!({})
             }
-            ("systemd", _) => {
+            ("systemd", Some("restarted")) if arguments["name"] == "kubelet" => {
                 host.kubelet = host.packages["kubelet"].clone();
                 json!({})
             }
-            ("host_state", Some("saved")) => {
-                host.is_saved = true;
-                json!({"archive": self.files.archive(), "version": host.kubelet, "packages": host.packages})
+            ("changes_host", _) => self.states(name).record(arguments),
+            ("etcd_snapshot", _) => self.etcd_snapshot(name, host, arguments)?,
+            ("static_pods", _) => {
+                self.static_pods(name, host, arguments, request.check);
+                json!({})
             }
             ("node_certificates", Some("renewed")) => {
                 host.certificate = Some("3000-01-01T00:00:00Z");
@@ -92,22 +140,8 @@ impl Script {
             ("host_updates", Some(state)) => {
                 host.system.update(state, self.objects.is_cordoned(name))
             }
-            (module, _) => self.read(name, host, module, &arguments)?,
-        };
-
-        let Json::Object(result) = result else { panic!("not a mapping: {result}") };
-        let milestones = Milestone::packages(&before.packages, &host.packages);
-        let outcome = Outcome { result, changed: before != *host, ..Outcome::default() };
-        let saved = (request.module == "host_state" && operation == Some("saved")).then(|| {
-            Milestone::Saved {
-                version: before.kubelet.clone(),
-                at: String::new(),
-                is_repository_switched: false,
-            }
-        });
-        Ok(outcome
-            .with_milestones(saved)
-            .with_milestones(milestones.into_iter().filter(|_| before.packages != host.packages)))
+            (module, _) => self.read(name, host, module, arguments)?,
+        })
     }
 
     /// Returns the result of a module that changes no version.
@@ -123,11 +157,11 @@ impl Script {
             "precheck_host" => json!(Facts {
                 node: Some(name.to_owned()),
                 etcd: etcd_status(name, &self.hosts).etcd,
+                versions: Some(self.states[name].versions(host)),
                 ..facts(host)
             }),
             "boot_host" => json!({"obstacles": host.system.obstacles}),
             "containerd_change" => System::containerd(),
-            "host_state" => json!(Listed { versions: versions(host), ..Listed::default() }),
             "kube_versions" => json!({"versions": self.offered, "errors": {}}),
             "kube_images" => json!({"images": ["pause:3.10"]}),
             "kubelet_status" => json!({"seconds": 3600, "node": (!is_wiped).then_some(name)}),
@@ -158,17 +192,6 @@ impl Script {
                 json!(Started {
                     skipped: Some("the host is scripted".to_owned()),
                     ..Started::default()
-                })
-            }
-            "etcd_snapshot" => {
-                let path = self.files.snapshot();
-                json!(Snapshot {
-                    path: path.display().to_string(),
-                    sha256: digest_of::<Sha256>(&path).expect("a checksum"),
-                    hash: 0,
-                    revision: 1,
-                    total_keys: 1,
-                    size: 1,
                 })
             }
             "stat" => {
@@ -202,15 +225,16 @@ impl Script {
                 json!({"content": STANDARD.encode(kubeconfig.to_string())})
             }
             "cluster_lock" => json!({"held": true}),
-            "changes_host"
+            "copy"
             | "etcd_member"
+            | "file"
             | "kube_packages"
-            | "kube_repository"
             | "kube_repository_key"
             | "kubeadm"
             | "ping"
             | "setup"
             | "stored_files"
+            | "systemd"
             | "wait_for" => json!({}),
             _ => {
                 return Err(Failure::new(format!(
@@ -236,15 +260,33 @@ impl Script {
         }
     }
 
-    fn install(&mut self, name: &str, host: &mut Host, arguments: &Json, check: bool) {
+    fn install(
+        &mut self,
+        name: &str,
+        host: &mut Host,
+        arguments: &Json,
+        check: bool,
+    ) -> Result<(), Failure> {
         let version = arguments["version"].as_str().expect("a version").trim_end_matches("-*");
+        if !check && minor(version) != host.repository {
+            return Err(Failure::new(format!(
+                "the repository of {} has no version {version}",
+                host.repository
+            )));
+        }
+
         for package in arguments["packages"].as_array().expect("packages") {
             let package = package.as_str().expect("a name");
-            if !check && package == "kubelet" && !self.objects.is_cordoned(name) {
+            if !check
+                && package == "kubelet"
+                && host.packages[package] != version
+                && !self.objects.is_cordoned(name)
+            {
                 self.violations.push(format!("{name} got its kubelet without a drain"));
             }
             host.packages.insert(package.to_owned(), version.to_owned());
         }
+        Ok(())
     }
 
     fn run_kubeadm(
@@ -257,7 +299,7 @@ impl Script {
         if host.packages["kubeadm"] != version {
             return Err(Failure::new(format!("kubeadm is {}", host.packages["kubeadm"])));
         }
-        if !host.is_saved {
+        if self.states[name].saved.is_empty() {
             self.violations.push(format!("{name} ran kubeadm without a backup"));
         }
         if host.components.is_empty() && host.kubelet != version && !self.objects.is_cordoned(name)
@@ -278,17 +320,5 @@ fn facts(host: &Host) -> Facts {
     let manifest =
         |name: &String| Manifest { file: format!("{name}.yaml"), pod: Some(name.clone()) };
     let manifests = host.components.keys().map(manifest).collect();
-    Facts { clock, manifests, versions: Some(versions(host)), ..Facts::default() }
-}
-
-fn versions(host: &Host) -> Versions {
-    let now = Now {
-        packages: host.packages.clone(),
-        kubeadm: Some(host.packages["kubeadm"].clone()),
-        kubelet: Some(host.packages["kubelet"].clone()),
-        components: host.components.clone(),
-        ..Now::default()
-    };
-    let saved = host.is_saved.then(|| number(crate::support::versions::old()).to_owned());
-    Versions { now, saved: saved.into_iter().collect(), interrupted: None }
+    Facts { clock, manifests, ..Facts::default() }
 }

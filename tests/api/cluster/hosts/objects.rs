@@ -6,13 +6,17 @@ use serde_json::{Value as Json, json};
 use super::super::client::{Client, MERGE};
 use super::super::nodes::is_control_plane;
 use super::super::{Cluster, Kind};
-use super::Host;
+use super::{Host, number};
 use kup_node::layout::COMPONENTS;
 
 const CONFIGURATION: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 const ENDPOINT: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 
-pub(super) struct Objects(Client);
+pub(super) struct Objects {
+    client: Client,
+    /// Address of the API server.
+    endpoint: String,
+}
 
 impl Objects {
     /// Creates kubeadm's ConfigMaps, and the mirror pods of the control plane.
@@ -28,24 +32,40 @@ impl Objects {
         let kubeconfig: Json =
             serde_json::from_str(&cluster.control_plane.kubeconfig).expect("JSON");
         let server = kubeconfig["clusters"][0]["cluster"]["server"].as_str().expect("a server");
-        let nodes = cluster.nodes.iter().filter(|node| is_control_plane(node));
-        for (node, component) in
-            nodes.flat_map(|node| COMPONENTS.map(|component| (node, component)))
-        {
-            cluster.apply(&json!({
-                "apiVersion": "v1", "kind": "Pod",
-                "metadata": {
-                    "namespace": "kube-system", "name": format!("{component}-{node}"),
-                    "labels": {"component": component, "tier": "control-plane"},
-                    "annotations": {
-                        "kubernetes.io/config.mirror": "scripted",
-                        ENDPOINT: server.trim_start_matches("https://"),
-                    },
-                },
-                "spec": {"nodeName": node, "containers": [{"name": component, "image": component}]},
-            }));
+        let endpoint = server.trim_start_matches("https://").to_owned();
+        let objects = Self { client: cluster.client.clone(), endpoint };
+        for node in cluster.nodes.iter().filter(|node| is_control_plane(node)) {
+            for component in COMPONENTS {
+                objects.create_mirror_pod(node, component, component);
+            }
         }
-        Self(cluster.client.clone())
+        objects
+    }
+
+    pub(super) fn create_mirror_pod(&self, node: &str, component: &str, image: &str) {
+        let pod = json!({
+            "apiVersion": "v1", "kind": "Pod",
+            "metadata": {
+                "name": format!("{component}-{node}"),
+                "labels": {"component": component, "tier": "control-plane"},
+                "annotations": {"kubernetes.io/config.mirror": "scripted", ENDPOINT: self.endpoint},
+            },
+            "spec": {"nodeName": node, "containers": [{"name": component, "image": image}]},
+        });
+        let path = Kind::POD.object(&format!("kube-system/{component}-{node}"));
+        self.send(
+            Method::PATCH,
+            &format!("{path}?fieldManager=kubelet"),
+            "application/apply-patch+yaml",
+            &pod,
+        );
+    }
+
+    pub(super) fn configured_version(&self) -> String {
+        let map = self.send(Method::GET, CONFIGURATION, MERGE, &Json::Null);
+        let text = map["data"]["ClusterConfiguration"].as_str().expect("a configuration");
+        let configuration: Json = serde_yaml::from_str(text).expect("YAML");
+        number(configuration["kubernetesVersion"].as_str().expect("a version")).to_owned()
     }
 
     pub(super) fn set_configured_version(&self, version: &str) {
@@ -80,7 +100,7 @@ impl Objects {
     }
 
     fn send(&self, method: Method, path: &str, format: &str, body: &Json) -> Json {
-        let sent = self.0.runtime.block_on(self.0.send(method, path, format, body));
+        let sent = self.client.runtime.block_on(self.client.send(method, path, format, body));
         sent.unwrap_or_else(|error| panic!("{path}: {error}"))
     }
 }

@@ -1,0 +1,75 @@
+//! Two clusters of scripted hosts whose inventories are in one directory.
+
+use std::fs;
+use std::path::PathBuf;
+
+use serde_json::{Value as Json, json};
+
+use crate::cluster::{Cluster, Kind};
+use crate::support::run::Output;
+use crate::support::test::Test;
+use crate::support::versions::{new, old};
+
+const NAMES: [&str; 2] = ["berlin", "oslo"];
+
+fn on_cluster(user: &Test, name: &str, words: &str) -> Test {
+    user.args(words).arg("-i").arg(user.path(&format!("clusters/{name}.ini")))
+}
+
+/// Runs a command on both clusters concurrently, and returns its outputs.
+fn on_both(user: &Test, words: &str) -> [Output; 2] {
+    NAMES.map(|name| on_cluster(user, name, words).start()).map(|run| run.exits_with(0))
+}
+
+/// Returns the only backup of a cluster, and its description.
+fn backup(user: &Test, cluster: &Cluster) -> (PathBuf, Json) {
+    let entries = fs::read_dir(user.path("clusters/backups")).expect("backups").flatten();
+    let directories = entries.map(|entry| entry.path()).filter(|path| path.is_dir());
+    let described = directories.map(|path| {
+        let text = fs::read(path.join("resources/cluster.json")).expect("a complete backup");
+        (path, serde_json::from_slice::<Json>(&text).expect("JSON"))
+    });
+
+    let uid = cluster.get(Kind("v1", "Namespace"), "kube-system")["metadata"]["uid"].clone();
+    let mut own: Vec<_> = described.filter(|(_, cluster)| cluster["uid"] == uid).collect();
+    assert_eq!(own.len(), 1, "{own:?}");
+    own.remove(0)
+}
+
+#[test]
+fn clusters_in_one_directory_have_their_own_backups_and_rollbacks() {
+    let clusters = NAMES.map(|_| Cluster::with_hosts(&["cp1"]));
+    // Each inventory refers to files of its own user.
+    let owners = clusters.each_ref().map(|(cluster, hosts)| hosts.user(cluster));
+    let user = owners[0].without_env("K8S_AUTH_KUBECONFIG").without_env("ANSIBLE_INVENTORY");
+    for (owner, name) in owners.iter().zip(NAMES) {
+        user.file(&format!("clusters/{name}.ini"), owner.read("inventory"));
+    }
+
+    // Both begin in the same second, if the machine is fast enough.
+    on_both(&user, "backup");
+    let first = clusters.each_ref().map(|(cluster, _)| backup(&user, cluster).0);
+
+    let upgrade = user.args("upgrade --yes -e backups_keep=1 --to").arg(new());
+    let output = upgrade.arg("--clusters").arg(user.path("clusters")).start().end();
+    let logs = NAMES.map(|name| user.read(&format!("clusters/logs/{name}.log")));
+    assert!(output.is_success(), "{output}{}", logs.concat());
+
+    for ((cluster, hosts), name) in clusters.iter().zip(NAMES) {
+        hosts.assert_version(new());
+        // The older backup of each cluster is deleted, and none of the other.
+        let (path, cluster) = backup(&user, cluster);
+        assert!(!first.contains(&path) && !path.join("backup-begun").exists());
+        assert_eq!((&cluster["name"], &cluster["version"]), (&json!(name), &json!(old())));
+        for file in ["cp1/state.tar.gz", "etcd-snapshot.db", "rollback-plan.md"] {
+            assert!(path.join(file).exists(), "{} has no {file}", path.display());
+        }
+    }
+
+    for ((output, (_, hosts)), name) in
+        on_both(&user, "rollback --yes").iter().zip(&clusters).zip(NAMES)
+    {
+        output.assert_message(&format!("The rollback of cluster {name}"));
+        hosts.assert_version(old());
+    }
+}

@@ -1,0 +1,99 @@
+//! Rules of rollbacks, on scripted hosts.
+
+use crate::cluster::{Call, Cluster, Kind};
+use crate::support::released::WITHOUT_MARKS;
+use crate::support::versions::{minor, new, number, old};
+
+#[test]
+fn only_packages_are_restored_before_kubeadm_has_run() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
+    let user = hosts.user(&cluster);
+    let rollback = user.arg("rollback.yml");
+    user.arg("backup").run();
+    rollback.run().assert_message("nothing to roll back");
+    hosts.change("cp1", |host| {
+        host.packages.extend([("kubeadm".to_owned(), number(new()).to_owned())])
+    });
+    let nodes = cluster.history(Kind::NODE);
+
+    rollback.code(2).run().assert_message("not confirmed");
+    let plan = rollback.arg("--check").run();
+    plan.assert_message(&format!("case A, roll back to {}", number(old())));
+    plan.assert_message(&format!("cp1: kubeadm {} -> {}", number(new()), number(old())));
+    rollback.args("-e rollback_confirm=true").run();
+
+    hosts.assert_version(old());
+    assert_eq!(nodes.cordons(), [""; 0]);
+}
+
+#[test]
+fn dead_worker_is_left_out_and_rolled_back_later() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2", "w3"]);
+    let user = hosts.user(&cluster);
+    let rollback = user.args("rollback --yes");
+    user.upgrade().args("--limit cp1").run();
+    user.upgrade().args("--limit w1,w2").run();
+    // The API server has the newer version, and must not be left out.
+    rollback.args("--limit w1").code(2).run().assert_message("control plane");
+    cluster.assert_restored();
+    cluster.set_ready("w2", false);
+
+    rollback.args("--limit !w2").run();
+
+    assert_eq!(hosts.kubelets(), [old(), old(), new(), old()]);
+    cluster.set_ready("w2", true);
+    assert_eq!(cluster.cordoned(), ["w2"]);
+
+    rollback.args("--limit w2").run();
+    hosts.assert_version(old());
+    cluster.assert_restored();
+}
+
+#[test]
+fn worker_that_was_ahead_keeps_its_version() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2"]);
+    let target = number(new());
+    hosts.change("w1", |host| {
+        host.packages.values_mut().for_each(|version| *version = target.to_owned());
+        host.kubelet = target.to_owned();
+        host.repository = minor(target).to_owned();
+    });
+    let user = hosts.user(&cluster);
+    user.upgrade().run();
+
+    user.args("rollback --yes").run();
+
+    assert_eq!(hosts.kubelets(), [old(), new(), old()]);
+    assert_eq!(hosts.host("cp1").components["kube-apiserver"], number(old()));
+    cluster.assert_restored();
+}
+
+#[test]
+fn rollback_is_resumed_after_a_failed_restart() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
+    let user = hosts.user(&cluster);
+    user.upgrade().run();
+    hosts.fail(Call { turn: 1, ..Call::first("w1", "systemd") });
+
+    user.args("rollback --yes").code(2).run().assert_message("the scripted fault");
+
+    assert_eq!(hosts.kubelets(), [new(), new()]);
+    user.args("resume --yes").run();
+    hosts.assert_version(old());
+    cluster.assert_restored();
+}
+
+#[test]
+fn released_copy_without_marks_upgrades_and_rolls_back() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
+    let user = hosts.user(&cluster).with_released_playbooks(WITHOUT_MARKS);
+
+    user.upgrade().stderr_contains("Using the playbook upgrade.yml in this directory").run();
+    hosts.assert_version(new());
+
+    user.args("rollback --yes")
+        .stderr_contains("Using the playbook rollback.yml in this directory")
+        .run();
+    hosts.assert_version(old());
+    cluster.assert_restored();
+}
