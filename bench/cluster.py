@@ -16,9 +16,9 @@ import urllib.request
 
 from hosts import free_port
 
-LAB = pathlib.Path(os.environ.get("KUP_LAB_DIR", "/var/cache/kup-lab"))
-# The directory with kube-apiserver: another version than the lab's first can be measured.
-PROGRAMS = pathlib.Path(os.environ.get("BENCH_KUBERNETES", LAB / "kubernetes/v1.20.2"))
+LAB = pathlib.Path(__file__).resolve().parent.parent / "tests/lab/lab"
+# The directory with kube-apiserver. Unless its path is absolute, it is one of the lab's oldest download.
+PROGRAMS = pathlib.Path(os.path.abspath(os.environ["BENCH_KUBERNETES"]) if "BENCH_KUBERNETES" in os.environ else "v1.20.3")
 TARGET = f"1.{int(PROGRAMS.name.split('.')[1]) + 1}.0"
 TOKEN = "bench"
 NAMESPACES = 50
@@ -32,8 +32,10 @@ class Cluster:
     """Its files are in `directory`; `kubeconfig` gives access."""
 
     def __init__(self, directory, nodes, pods):
-        if not (PROGRAMS / "kube-apiserver").exists():
-            sys.exit(f"no kube-apiserver in {PROGRAMS}: run `tests/lab/lab build` first")
+        download = subprocess.check_output([LAB, "download", "--pinned", "--to", "1.21.2"], text=True)
+        self.download = pathlib.Path(download.strip())
+        if not (self.download / PROGRAMS / "kube-apiserver").exists():
+            sys.exit(f"no kube-apiserver in {PROGRAMS}")
         self.directory, self.nodes = directory, nodes
         directory.mkdir()
         self.port, self.processes, self.connections = free_port(), [], threading.local()
@@ -50,7 +52,7 @@ class Cluster:
     def start_etcd(self):
         self.etcd, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
         self.start(
-            "etcd", f"--data-dir={self.directory}/etcd", f"--listen-client-urls={self.etcd}",
+            max(self.download.glob("etcd-*/etcd")), f"--data-dir={self.directory}/etcd", f"--listen-client-urls={self.etcd}",
             f"--advertise-client-urls={self.etcd}", f"--listen-peer-urls={peer}",
             f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}",
             "--quota-backend-bytes=8589934592",
@@ -61,7 +63,7 @@ class Cluster:
         subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
         (self.directory / "tokens").write_text(f'{TOKEN},bench,bench,"system:masters"\n')
         self.start(
-            PROGRAMS / "kube-apiserver", f"--etcd-servers={self.etcd}", "--bind-address=127.0.0.1",
+            self.download / PROGRAMS / "kube-apiserver", f"--etcd-servers={self.etcd}", "--bind-address=127.0.0.1",
             f"--secure-port={self.port}", f"--cert-dir={self.directory}/certificates",
             f"--token-auth-file={self.directory}/tokens", "--authorization-mode=AlwaysAllow",
             "--service-cluster-ip-range=10.0.0.0/24", "--endpoint-reconciler-type=none",

@@ -148,11 +148,10 @@ fn wrong_mirror_is_an_error() {
 }
 
 #[test]
-fn debians_version_is_used_without_network_and_micromamba() {
+fn earlier_download_is_used_without_a_network() {
     // The addresses are replaced after they were read, because a mirror that was chosen must work.
     let script = ". lib/common.sh; . lib/versions.sh; . lib/packages.sh; . lib/base.sh; . lib/download.sh; \
-                  KUBERNETES_URL=http://127.0.0.1:1; \
-                  command() { [[ $2 != micromamba ]] && builtin command \"$@\"; }; download 2";
+                  KUBERNETES_URL=http://127.0.0.1:1; download 2";
     let cache = TempDir::new().expect("a directory");
     let run = |script: &str| {
         let mut command = Command::new("bash");
@@ -163,12 +162,9 @@ fn debians_version_is_used_without_network_and_micromamba() {
         command.env("no_proxy", "127.0.0.1").output().expect("cannot run bash")
     };
     let offline = run(script);
-    assert!(offline.status.success() && offline.stdout.is_empty(), "{offline:?}");
-    let line = text(&offline.stderr);
-    assert!(
-        line.contains("using Debian's Kubernetes 1.20.2") && line.lines().count() == 1,
-        "{line}"
-    );
+    assert!(!offline.status.success() && offline.stdout.is_empty(), "{offline:?}");
+    assert!(text(&offline.stderr).contains("the newest versions need a network"), "{offline:?}");
+
     let earlier = cache.path().join("downloads/1.35.6-1.36.3");
     std::fs::create_dir_all(&earlier).expect("cannot create a directory");
     std::fs::write(earlier.join(".complete"), "").expect("cannot write");

@@ -1,7 +1,9 @@
 # shellcheck shell=bash
 # The root file system that all hosts share; each host stores its changes in an overlay.
 
-BASE_PACKAGES=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps,ca-certificates,containerd,containernetworking-plugins,iptables,conntrack,ethtool,socat,kmod,iputils-ping,keepalived
+BASE_PACKAGES=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps,ca-certificates,containerd,containernetworking-plugins,iptables,conntrack,ethtool,socat,kmod,iputils-ping,keepalived,etcd-client
+# Only some hosts get a copy on their PATH.
+ETCDCTL=/usr/lib/lab/etcdctl
 
 # Path of the current version of the root. A lab keeps the version that it was created with.
 current_base() {
@@ -18,7 +20,7 @@ ensure_base() {
     base=$(current_base)
     [[ -e $base/.complete ]] && return
     require_space 6
-    ensure_kubernetes
+    check_programs
     ensure_debian
     ensure_repository
     ensure_mirror
@@ -75,7 +77,8 @@ configure_base() {
     mkdir -p "$base/etc/containerd"
     sed "s|@PAUSE@|$(image_names "${VERSIONS[0]}" | grep /pause:)|" \
         "$LAB_HOME/root/containerd/config.toml" >"$base/etc/containerd/config.toml"
-    [[ $KUBERNETES ]] || install -m 755 "$LAB_HOME/root/bin/crictl" "$base/usr/local/bin/crictl"
+    install -D "$base/usr/bin/etcdctl" "$base$ETCDCTL"
+    quietly chroot "$base" dpkg --purge etcd-client
     : >"$base/etc/apt/sources.list"
     if [[ $SYSTEM ]]; then system_install "$base"; else install_debs "$base"; fi
     for user in ops opspw nosudo; do
@@ -109,25 +112,22 @@ install_debs() {
     quietly chroot "$base" apt-mark hold "${PACKAGES[@]}"
 }
 
-# Imports the images into the root's image store, so that hosts share them.
+# Imports the images into the root's image store, so that hosts share them. That takes the root's own containerd, because
+# this machine may have none, or one with another format.
 preload_images() {
-    local base=$1 run pid archive
-    run=$(mktemp -d)
-    cat >"$run/config.toml" <<CONFIG
-version = 2
-root = "$base/var/lib/containerd"
-state = "$run/state"
-disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]
-[grpc]
-  address = "$run/containerd.sock"
-CONFIG
-    setsid containerd --config "$run/config.toml" >"$run/log" 2>&1 &
-    pid=$!
-    wait_for 30 "containerd" ctr -a "$run/containerd.sock" version || { cat "$run/log" >&2; die "no containerd"; }
-    for archive in "$STORE"/images/*.tar; do
-        quietly ctr -a "$run/containerd.sock" -n k8s.io images import "$archive"
-    done
-    kill "$pid"
-    wait "$pid" 2>/dev/null || true
-    rm -rf "$run"
+    # shellcheck disable=SC2016 # for the shell within
+    quietly unshare --mount --pid --fork sh -ec '
+        mount -t proc proc "$1/proc"
+        mount --rbind /dev "$1/dev"
+        mount -t tmpfs run "$1/run"
+        mount --bind "$2" "$1/mnt"
+        chroot "$1" sh -e' sh "$1" "$STORE/images" <<'ROOT'
+echo 'version = 2
+disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]' >/run/config.toml
+containerd --config /run/config.toml &
+timeout 120 sh -c 'until ctr version; do sleep 0.2; done'
+for archive in /mnt/*.tar; do ctr -n k8s.io images import "$archive"; done
+kill $!
+wait
+ROOT
 }

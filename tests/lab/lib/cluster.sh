@@ -18,6 +18,7 @@ endpoint() {
 proxy_start() {
     (($(control_planes | wc -l) > 1)) && ! has_trait keepalived || return 0
     proxy_running && return
+    ensure_packages haproxy
     {
         cat <<CONFIG
 global
@@ -63,15 +64,10 @@ election_configuration() {
 
 cluster_init() {
     local host key join version=${VERSIONS[0]} api=v1beta4 socket=unix:///run/containerd/containerd.sock
-    local dns='' kubelet='failCgroupV1: false' skip=() driver=cgroupfs proxy=''
+    local kubelet='failCgroupV1: false' driver=cgroupfs proxy=''
     say "kubeadm init on cp1"
     (($(minor "$version") > 30)) || api=v1beta3 kubelet=''
-    if [[ ! $KUBERNETES ]]; then
-        # Debian has no CoreDNS, and kubeadm waits for a ready replica of a configured DNS addon. The
-        # clusters have no DNS and are configured with kube-dns, because with CoreDNS each upgrade
-        # would need --ignore-preflight-errors.
-        api=v1beta2 socket=${socket#unix://} dns='dns: {type: kube-dns}' skip=(--skip-phases=addon/coredns)
-    fi
+    (($(minor "$version") > 21)) || api=v1beta2 socket=${socket#unix://}
     [[ ! $SYSTEM ]] || driver=systemd proxy='proxy: {disabled: true}'
     key=$(head -c 32 /dev/urandom | sha256sum | cut -d' ' -f1)
     host_ssh cp1 'cat >/root/kubeadm.yaml' <<CONFIG
@@ -85,7 +81,6 @@ apiVersion: kubeadm.k8s.io/$api
 kind: ClusterConfiguration
 kubernetesVersion: v$version
 controlPlaneEndpoint: $(endpoint)
-$dns
 $proxy
 $(etcd_configuration)
 $(election_configuration)
@@ -106,8 +101,7 @@ apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration
 conntrack: {maxPerCore: 0}
 CONFIG
-    quietly host_ssh cp1 kubeadm init --config /root/kubeadm.yaml --upload-certs \
-        --ignore-preflight-errors=all "${skip[@]}"
+    quietly host_ssh cp1 kubeadm init --config /root/kubeadm.yaml --upload-certs --ignore-preflight-errors=all
     [[ $SYSTEM ]] || quietly request_proxy_cpu
     join=$(host_ssh cp1 kubeadm token create --print-join-command 2>/dev/null)
     join+=" --cri-socket $socket --ignore-preflight-errors=all"

@@ -7,19 +7,21 @@ usage: lab COMMAND [--name NAME] …
 
   up [--control-planes N] [--workers N] [--no-etcdctl] [--programs]
      [--furnish TRAIT,…] [--system ubuntu|rhel]
-     [--to VERSION] [--kubernetes DIR [--from VERSION]]
+     [--kubernetes DIR] [--from VERSION] [--to VERSION]
                      create the cluster, by default with 1 control plane and
                      2 workers; --no-etcdctl omits etcdctl on the control planes;
                      --programs makes one without packages, with etcd as a service;
                      --furnish gives it traits of real clusters;
                      --system makes one host with a kernel of its own;
-                     --to adds later versions to v1.20.2 and v1.21.2, and
-                     --kubernetes uses the programs in DIR instead: see README.md
+                     --kubernetes uses the programs in DIR instead of the tests'
+                     versions: see README.md
   down               remove the cluster
   save [STATE]       keep the cluster as it is under a name; without one, keep a new
                      cluster as the template for others of its kind
   reset [STATE]      restore a saved state, or the first one
   off                power all hosts off, until the next reset
+  check              check that clusters can run here, and print the packages
+                     that the lab would install
   build              build everything that `up` needs
   furnish TRAIT…     give the cluster more traits, until the next reset
   download [--minors N] [--pinned [--to VERSION]]
@@ -72,7 +74,7 @@ main() {
         esac
     done
     case $command in
-    up | build | download | list | down | off | status | versions | watch)
+    up | check | build | download | list | down | off | status | versions | watch)
         ((${#words[@]} == 0)) || die "'$command' has no argument '${words[0]}'; see lab help"
         ;;
     ssh | cut | heal | kill | start | stop)
@@ -87,54 +89,59 @@ main() {
     esac
     [[ $name =~ ^[a-z][a-z0-9-]{0,15}$ ]] || die "invalid name '$name': use lowercase letters, digits and dashes"
     [[ $cps =~ ^[1-9]$ && $ws =~ ^[0-9]$ ]] || die "a lab has 1 to 9 control planes and 0 to 9 workers"
-    [[ $minors =~ ^[23]$ ]] || die "--minors is 2 or 3"
+    [[ $minors =~ ^[2-6]$ ]] || die "--minors is 2 to 6"
     [[ ! $system || $command != up || $cps$ws$programs == 10no ]] || die "--system needs --workers 0, and makes one host with packages"
     LAB=$LAB_CACHE/labs/$name
-    if [[ $command == download ]]; then
-        if [[ $pinned == yes ]]; then download_pinned "$minors" "$pinned_to"; else download "$minors"; fi
-        return
-    fi
-    choose_versions "$kubernetes" "$from" "$to"
-    if [[ -e $LAB/hosts.list ]]; then
-        local wanted=$STORE chosen=('' '' '')
-        [[ ! -e $LAB/kubernetes ]] || mapfile -t chosen <"$LAB/kubernetes"
-        choose_versions "${chosen[@]}"
-        [[ $command != up || ! $kubernetes || $STORE == "$wanted" ]] ||
-            die "this lab has other versions (${VERSIONS[*]}); lab down removes it"
-        [[ $command != up || $system == "$(lab_system)" ]] || die "this lab has another system; lab down removes it"
-        system=$(lab_system)
-    fi
-    choose_system "$system"
+    SYSTEM=''
     case $command in
     '' | help | -h | --help) usage ;;
     list) list_labs ;;
-    versions) printf '%s\n' "${VERSIONS[@]}" ;;
-    build) as_root; prepare ;;
-    up) as_root; check_traits "${traits[@]}"; prepare; alone; up "$cps" "$ws" "$etcdctl" "$programs" "${traits[*]}" ;;
+    check) check_machine ;;
+    download) if [[ $pinned == yes ]]; then download_pinned "$minors" "$pinned_to"; else download "$minors"; fi ;;
+    versions) choose; printf '%s\n' "${VERSIONS[@]}" ;;
+    build) as_root; choose; prepare ;;
+    up) as_root; check_traits "${traits[@]}"; choose; prepare; alone; up "$cps" "$ws" "$etcdctl" "$programs" "${traits[*]}" ;;
+    # It needs no versions, which may have been deleted.
+    down) as_root; [[ ! -e $LAB/hosts.list ]] || { alone; down; } ;;
     *)
         as_root
-        if [[ ! -e $LAB/hosts.list ]]; then
-            [[ $command == down ]] && return
-            die "no lab '$name' exists; create it with lab up --name $name"
-        fi
+        [[ -e $LAB/hosts.list ]] || die "no lab '$name' exists; create it with lab up --name $name"
+        choose
         on_lab "$command" "${words[@]}"
         ;;
     esac
+}
+
+# Chooses the versions and the system of an existing lab, or else those of the options in `main`.
+choose() {
+    local wanted chosen
+    if [[ ! -e $LAB/hosts.list ]]; then
+        [[ $kubernetes ]] || kubernetes=$("$LAB_HOME/lab" download --pinned --minors "$minors" ${to:+--to "$to"})
+        choose_versions "$kubernetes" "$from" "$to"
+        choose_system "$system"
+        return
+    fi
+
+    [[ ! $kubernetes ]] || choose_versions "$kubernetes" "$from" "$to"
+    wanted=${kubernetes:+$STORE}
+    mapfile -t chosen <"$LAB/kubernetes"
+    choose_versions "${chosen[@]}"
+    [[ $command != up || $STORE == "${wanted:-$STORE}" ]] || die "this lab has other versions (${VERSIONS[*]}); lab down removes it"
+    [[ $command != up || $system == "$(lab_system)" ]] || die "this lab has another system; lab down removes it"
+    choose_system "$(lab_system)"
 }
 
 on_lab() {
     local command=$1 host=${2:-}
     shift
     case $command in
-    down) alone; down ;;
     save) alone; save "$@" ;;
     reset) alone; reset "$@" ;;
     off) alone; rm -f "$LAB/clean"; kill_all ;;
     furnish) alone; furnish_later "$@" ;;
     status) status ;;
     path) path "$host" ;;
-    # Only real versions have DNS.
-    watch) xargs -a "$LAB/hosts.list" "$LAB_HOME/watch" "$LAB/hosts" "${KUBERNETES:+10.96.0.10}" ;;
+    watch) xargs -a "$LAB/hosts.list" "$LAB_HOME/watch" "$LAB/hosts" 10.96.0.10 ;;
     kubectl) host_ssh cp1 kubectl --kubeconfig /etc/kubernetes/admin.conf "$@" ;;
     ssh | cut | heal | kill | start | stop)
         lab_hosts | grep -qx -- "$host" || die "this lab has no host '$host'; it has $(lab_hosts | xargs)"
@@ -204,8 +211,8 @@ up() {
     echo "$4" >"$LAB/programs"
     echo "$SYSTEM" >"$LAB/system"
     xargs -r -n 1 <<<"$5" >"$LAB/traits"
-    [[ $STORE == "$LAB_CACHE" ]] ||
-        printf '%s\n' "$KUBERNETES" "${KUBERNETES:+${VERSIONS[0]}}" "${VERSIONS[-1]}" >"$LAB/kubernetes"
+    # shellcheck disable=SC2153 # set by choose_versions
+    printf '%s\n' "$KUBERNETES" "${VERSIONS[0]}" "${VERSIONS[-1]}" >"$LAB/kubernetes"
     if [[ -e $LAB/ready ]]; then
         start_all
         await_cluster

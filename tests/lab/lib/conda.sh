@@ -2,6 +2,8 @@
 # Kubernetes and CoreDNS as conda-forge builds them, with etcd from Debian, for machines that reach no released programs.
 
 CONDA_COREDNS=1.8.4
+# For Kubernetes up to 1.21.
+CONDA_ETCD=3.4.13
 # The first suite with etcd 3.5. Its programs also run on bookworm.
 ETCD_SUITE=trixie
 
@@ -22,6 +24,10 @@ conda_directory() {
         for image in $(image_names "$version"); do
             tag=${image##*:}
             case $image in
+            */etcd:3.4.*)
+                conda_install "$programs/etcd-$CONDA_ETCD" "etcd=$CONDA_ETCD"
+                ln -sfn "../etcd-$CONDA_ETCD/bin" "$KUBERNETES/etcd-v${tag%-*}"
+                ;;
             */etcd:3.5.*) ln -sfn ../etcd/usr/bin "$KUBERNETES/etcd-v${tag%-*}" ;;
             */etcd:*) wrap_etcd "$programs/etcd/usr/bin" "$KUBERNETES/etcd-v${tag%-*}" ;;
             */coredns:*) ln -sfn ../coredns/image "$KUBERNETES/coredns_${tag#v}" ;;

@@ -2,8 +2,8 @@
 # Downloads the released programs of the newest or the pinned versions of Kubernetes, and the etcd and CoreDNS that they
 # ask for. A file gets its name after its checksum was compared, so an interrupted download continues with the next one.
 
-# The versions of the tests: consecutive minor versions that conda-forge has too.
-PINNED_VERSIONS=(1.31.4 1.32.3 1.33.4 1.34.3)
+# The versions of the tests, which conda-forge has too.
+PINNED_VERSIONS=(1.20.3 1.21.2 1.22.4 1.23.6 1.24.3 1.25.3 1.31.4 1.32.3 1.33.4 1.34.3)
 # Target of most tests. The next one needs etcd 3.6, which no package has.
 PINNED_TARGET=1.33.4
 
@@ -14,7 +14,7 @@ COREDNS_URL=${KUP_LAB_COREDNS_URL:-https://github.com/coredns/coredns/releases/d
 HAS_MIRROR=${KUP_LAB_KUBERNETES_URL:-}${KUP_LAB_ETCD_URL:-}${KUP_LAB_COREDNS_URL:-}
 
 # download MINORS: prints the directory for --kubernetes. If the released programs cannot be downloaded, that is the last
-# complete download, or else conda-forge's builds, or else nothing.
+# complete download.
 download() {
     local last
     begin_download
@@ -25,23 +25,16 @@ download() {
     fi
     refuse_broken_mirror
     last=$(find "$DOWNLOADS" -mindepth 2 -maxdepth 2 -name .complete -printf '%h\n' | sort -V | tail -n 1)
-    if [[ $last ]]; then
-        say "cannot download $FAILURE: using an earlier download of Kubernetes $(basename "$last" | sed 's/-/ to /')"
-        echo "$last"
-    elif command -v micromamba >/dev/null; then
-        # shellcheck disable=SC2046 # one word for each version
-        conda_directory $(pinned_versions "$1" "$PINNED_TARGET")
-        say "cannot download $FAILURE: using conda-forge's Kubernetes $(basename "$KUBERNETES" | sed 's/-/ to /')"
-        echo "$KUBERNETES"
-    else
-        say "cannot download $FAILURE, and micromamba is not installed: using Debian's Kubernetes" \
-            "${DEBIAN_VERSIONS[0]}, also under the number ${DEBIAN_VERSIONS[1]}, without DNS"
-    fi
+    [[ $last ]] || die "cannot download $FAILURE: the newest versions need a network, or a mirror in KUP_LAB_KUBERNETES_URL"
+    say "cannot download $FAILURE: using an earlier download of Kubernetes $(basename "$last" | sed 's/-/ to /')"
+    echo "$last"
 }
 
 # pinned_versions MINORS TO: prints this number of the tests' versions, up to one of them.
 pinned_versions() {
     [[ " ${PINNED_VERSIONS[*]} " == *" $2 "* ]] || die "with --pinned, --to is one of ${PINNED_VERSIONS[*]}"
+    local first=1.$(($(minor "$2") - $1 + 1))
+    [[ " ${PINNED_VERSIONS[*]}" == *" $first."* ]] || die "the tests have no version $first, from which $2 could be reached"
     printf '%s\n' "${PINNED_VERSIONS[@]}" | grep -xF -B $(($1 - 1)) "$2"
 }
 
@@ -49,7 +42,7 @@ pinned_versions() {
 # else conda-forge's builds of the same versions.
 download_pinned() {
     local versions name
-    name=$(pinned_versions "$1" "${2:-$PINNED_TARGET}")
+    name=$(pinned_versions "$1" "${2:-$PINNED_TARGET}") || exit
     mapfile -t versions <<<"$name"
     begin_download
     name=${versions[0]}-${versions[-1]}
@@ -122,7 +115,7 @@ download_version() {
             ;;
         */coredns:*)
             archive=coredns_${tag#v}_linux_amd64.tgz
-            fetch_archive "$COREDNS_URL/$tag/$archive" "$COREDNS_URL/$tag/$archive.sha256" 0 || return
+            fetch_archive "$COREDNS_URL/v${tag#v}/$archive"{,.sha256} 0 || return
             ;;
         esac
     done

@@ -90,10 +90,17 @@ find_leader() {
     return 1
 }
 
-# On cgroup v1, kubelets would see each other's pods if hosts shared a cgroup.
+# Kubelets would see each other's pods if hosts shared a cgroup.
 own_cgroup() {
     local controller name
-    [[ -e /sys/fs/cgroup/cgroup.controllers ]] && return
+    if has_cgroup_v2; then
+        name=/sys/fs/cgroup/kup-lab-$(lab_index)-$1
+        remove_cgroups "$1"
+        mkdir -p "$name"
+        sed 's/[^ ]*/+&/g' /sys/fs/cgroup/cgroup.controllers >/sys/fs/cgroup/cgroup.subtree_control
+        echo "$BASHPID" >"$name/cgroup.procs"
+        return
+    fi
     for controller in /sys/fs/cgroup/*/; do
         [[ -e $controller/cgroup.procs ]] || continue
         name=$controller/kup-lab-$(lab_index)-$1
@@ -108,7 +115,7 @@ own_cgroup() {
 
 host_mount_cgroups() {
     local leader
-    [[ -e /sys/fs/cgroup/cgroup.controllers ]] && return
+    has_cgroup_v2 && return
     leader=$(host_leader "$1")
     # shellcheck disable=SC2016 # for the shell within
     nsenter -t "$leader" -m -p sh -c 'for c in /sys/fs/cgroup/*/; do mount -o remount,rw,bind "$c" 2>/dev/null; done' || true
@@ -126,7 +133,7 @@ host_configure() {
     [[ -e $root/etc/ssh/ssh_host_ed25519_key ]] ||
         ssh-keygen -q -t ed25519 -N '' -C "$host" -f "$root/etc/ssh/ssh_host_ed25519_key"
     if [[ $host == cp* && $(cat "$LAB/etcdctl") == yes ]] && ! has_programs; then
-        install -m 755 "$(command -v etcdctl)" "$root/usr/bin/etcdctl"
+        install -m 755 "$(lab_base)$ETCDCTL" "$root/usr/bin/etcdctl"
     else
         rm -f "$root/usr/bin/etcdctl"
     fi
@@ -139,7 +146,7 @@ host_configure() {
         chown -R --reference="$root$home" "$root$home/.ssh"
     done
     # CoreDNS needs a server to forward to.
-    [[ ! $KUBERNETES ]] || echo "nameserver $(lab_gateway)" >"$root/etc/resolv.conf"
+    echo "nameserver $(lab_gateway)" >"$root/etc/resolv.conf"
     # Nothing answers there, and apt would wait for 5 s whenever the kernel limits the rate of its refusals.
     echo 'Acquire::EnableSrvRecords "false";' >"$root/etc/apt/apt.conf.d/50lab"
     mkdir -p "$root/etc/cni/net.d"
@@ -214,7 +221,7 @@ not_running() {
 
 remove_cgroups() {
     local directory
-    for directory in /sys/fs/cgroup/*/"kup-lab-$(lab_index)-$1"; do
+    for directory in /sys/fs/cgroup/{,*/}"kup-lab-$(lab_index)-$1"; do
         [[ -d $directory ]] && find "$directory" -depth -type d -exec rmdir {} \; 2>/dev/null
     done
     return 0

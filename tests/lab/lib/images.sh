@@ -75,12 +75,6 @@ ensure_images() {
             kubernetes_image "$name" "$version"
         done
     done
-    if [[ ! $KUBERNETES ]]; then
-        # kubeadm pulls the DNS images before an upgrade; the lab never runs them.
-        for name in pause:3.4.1 coredns/coredns:v1.8.0 k8s-dns-{kube-dns,sidecar,dnsmasq-nanny}:1.14.13; do
-            image "k8s.gcr.io/$name" "$STORE/images.tmp/pause"
-        done
-    fi
     image docker.io/library/pause:1 "$STORE/images.tmp/pause"
     rm -rf "$STORE/images.tmp/pause"
     image_of "$APP_IMAGE" "$(command -v busybox)"
@@ -95,7 +89,7 @@ kubernetes_image() {
     [[ ! -e $STORE/images.tmp/$(archive_name "$name") ]] || return 0
     binaries=$(kubernetes_binaries "$2")
     component=${component%%:*}
-    for archive in ${KUBERNETES:+"$KUBERNETES"/images/*.tar}; do
+    for archive in "$KUBERNETES"/images/*.tar; do
         if [[ -e $archive ]] && tar -xOf "$archive" manifest.json | grep -qF "\"$name\""; then
             cp "$archive" "$STORE/images.tmp/$(archive_name "$name")"
             return
@@ -112,26 +106,20 @@ kubernetes_image() {
 }
 
 etcd_image() {
-    local directory
-    if [[ ! $KUBERNETES ]]; then
-        image_of "$1" "$(command -v etcd)" "$(command -v etcdctl)" "$(command -v busybox)"
-        return
-    fi
+    local directory name programs=()
     directory=$(released etcd "$2")
-    # As the published images: no shell. A wrapper also needs the etcd that it starts.
-    local programs=("$directory"/{etcd,etcdctl,etcdutl})
-    [[ ! -e $directory/etcd-3.5 ]] || programs+=("$directory/etcd-3.5")
+    # As the published images: no shell. etcdutl is new in 3.5, and a wrapper also needs the etcd that it starts.
+    for name in etcd etcdctl etcdutl etcd-3.5; do
+        [[ ! -e $directory/$name ]] || programs+=("$directory/$name")
+    done
     image_of "$1" "${programs[@]}"
 }
 
 dns_image() {
-    local tree=$STORE/images.tmp/pause
-    if [[ $KUBERNETES ]]; then
-        tree=$STORE/images.tmp/dns
-        install -D -t "$tree" "$(released coredns "$2")"/coredns*
-    fi
+    local tree=$STORE/images.tmp/dns
+    install -D -t "$tree" "$(released coredns "$2")"/coredns*
     image "$1" "$tree"
-    rm -rf "$STORE/images.tmp/dns"
+    rm -rf "$tree"
 }
 
 # released NAME VERSION: prints the directory of an unpacked release, such as etcd-v3.6.5-linux-amd64.

@@ -2,31 +2,35 @@
 # Installs the Debian packages that the lab needs on this machine.
 
 # shellcheck disable=SC2034 # used by commands.sh
-LAB_PACKAGES=(debootstrap systemd-container haproxy containerd etcd-server etcd-client apt-utils
-    busybox-static openssl iproute2 openssh-client iptables
-    gcc libc6-dev procps conntrack docker-registry gpg gpg-agent)
+LAB_PACKAGES=(debootstrap debian-archive-keyring systemd-container apt-utils busybox-static curl openssl iproute2
+    openssh-client iptables gcc libc6-dev procps conntrack gpg gpg-agent)
+PUBLIC_MIRROR=http://deb.debian.org/debian/
 
-ensure_packages() {
-    local package missing=()
+missing_packages() {
+    local package
     for package in "$@"; do
-        dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
+        dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || echo "$package"
     done
-    ((${#missing[@]})) || return 0
-    say "installing ${missing[*]}"
-    quietly apt-get update
-    # The lab starts the services of these packages itself, if it needs them.
-    DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 quietly \
-        apt-get install -y --no-install-recommends "${missing[@]}"
 }
 
-# Prints the address of Debian's mirror in this machine's apt sources.
+ensure_packages() {
+    local missing
+    mapfile -t missing < <(missing_packages "$@")
+    ((${#missing[@]})) || return 0
+    say "installing ${missing[*]}"
+    # Another lab may install packages too.
+    quietly flock /run/kup-lab-apt.lock apt-get update
+    # The lab starts the services of these packages itself, if it needs them.
+    DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 quietly flock /run/kup-lab-apt.lock \
+        apt-get install -y --no-install-recommends -o DPkg::Lock::Timeout=300 "${missing[@]}"
+}
+
+# Prints the mirror of Debian 12 in this machine's apt sources, or else the public one.
 debian_mirror() {
-    local mirror
+    # Other repositories have suites of that name too.
     # shellcheck disable=SC2016 # apt's own variables
-    mirror=$(apt-get indextargets --format '$(CODENAME) $(REPO_URI)' 'Created-By: Packages' |
-        awk '$1 == "bookworm" && !found++ { print $2 }')
-    [[ $mirror ]] || die "cannot find a Debian bookworm mirror in the apt sources: run apt-get update"
-    echo "$mirror"
+    apt-get indextargets --format '$(CODENAME) $(ORIGIN) $(REPO_URI)' 'Created-By: Packages' |
+        awk -v public="$PUBLIC_MIRROR" '$1 == "bookworm" && $2 == "Debian" && !own { own = $3 } END { print own ? own : public }'
 }
 
 # unpack_from_suite SUITE DIRECTORY PACKAGE...: unpacks packages of a later Debian, without installing them.
@@ -36,7 +40,7 @@ unpack_from_suite() {
     say "downloading $* of Debian $suite"
     work=$(mktemp -d)
     mkdir "$work/parts" "$work/lists"
-    ((EUID != 0)) || quietly apt-get update
+    ((EUID != 0)) || { ensure_packages debian-archive-keyring; quietly flock /run/kup-lab-apt.lock apt-get update; }
     mirror=$(debian_mirror)
     echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $mirror $suite main" >"$work/parts/suite.list"
     apt=(apt-get -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$work/parts"

@@ -28,13 +28,9 @@ programs_configure() {
 
 # Programs of etcd for the service.
 etcd_program() {
-    if [[ $KUBERNETES ]]; then
-        local tag
-        tag=$(image_names "${VERSIONS[0]}" | sed -n 's|.*/etcd:||p')
-        printf '%s/%s' "$(released etcd "${tag%-*}")" "$1"
-    else
-        command -v "$1"
-    fi
+    local tag
+    tag=$(image_names "${VERSIONS[0]}" | sed -n 's|.*/etcd:||p')
+    printf '%s/%s' "$(released etcd "${tag%-*}")" "$1"
 }
 
 etcd_configure() {

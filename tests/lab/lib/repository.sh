@@ -22,7 +22,7 @@ ensure_repository() {
         for package in "${PACKAGES[@]}"; do
             pack "$package" "$version" "$directory"
         done
-        [[ ! $KUBERNETES ]] || pack_dependencies "$directory"
+        pack_dependencies "$directory"
         (cd "$directory" && apt-ftparchive packages . >Packages && gzip -kf Packages)
     done
     quietly sign_with_extended_key "$repository.tmp" sign_repository
@@ -64,21 +64,19 @@ pack() {
     local package=$1 version=$2 repository=$3 tree units=lib depends=''
     tree=$(mktemp -d)
     install -D "$(kubernetes_binaries "$version")/$package" "$tree/usr/bin/$package"
-    if [[ $KUBERNETES ]]; then
-        units=usr/lib
-        case $package in
-        kubelet) depends='iptables (>= 1.4.21), kubernetes-cni (>= 1.2.0), mount, util-linux' ;;
-        kubeadm) depends='cri-tools (>= 1.30.0)' ;;
-        esac
-    fi
+    has_old_packages "$version" || units=usr/lib
+    case $package in
+    kubelet) depends='iptables (>= 1.4.21), kubernetes-cni (>= 1.2.0), mount, util-linux' ;;
+    kubeadm) depends='cri-tools (>= 1.30.0)' ;;
+    esac
     if [[ $package == kubelet ]]; then
         install -D -m 644 "$LAB_HOME/root/kubelet/kubelet.service" "$tree/$units/systemd/system/kubelet.service"
     fi
     # Since the packages of pkgs.k8s.io, the drop-in belongs to kubeadm, and is not a configuration file.
-    if [[ $KUBERNETES && $package == kubeadm ]]; then
+    if ! has_old_packages "$version" && [[ $package == kubeadm ]]; then
         install -D -m 644 "$LAB_HOME/root/kubelet/10-kubeadm.conf" \
             "$tree/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf"
-    elif [[ ! $KUBERNETES && $package == kubelet ]]; then
+    elif has_old_packages "$version" && [[ $package == kubelet ]]; then
         install -D -m 644 "$LAB_HOME/root/kubelet/10-kubeadm.conf" \
             "$tree/etc/systemd/system/kubelet.service.d/10-kubeadm.conf"
         mkdir -p "$tree/DEBIAN"

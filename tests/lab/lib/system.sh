@@ -5,6 +5,7 @@
 #   system_finish          completes the root
 #   system_configure_host  completes the files of a host
 
+# shellcheck disable=SC2034 # used by the other parts
 SYSTEM_SUITE=trixie
 
 # choose_system NAME: sets SYSTEM, which is empty for hosts on this machine's kernel.
@@ -13,7 +14,6 @@ choose_system() {
     [[ $SYSTEM ]] || return 0
     [[ -e $LAB_HOME/systems/$SYSTEM.sh ]] ||
         die "unknown system '$SYSTEM'; the lab has $(basename -s .sh "$LAB_HOME"/systems/*.sh | xargs)"
-    [[ $KUBERNETES ]] || die "--system needs --kubernetes DIR; lab download creates one"
     # shellcheck source=/dev/null
     . "$LAB_HOME/systems/$SYSTEM.sh"
 }

@@ -4,7 +4,7 @@
 
 template() {
     printf '%s/templates/%s-%s%s%s' "$STORE" "$(lab_index)" "$(lab_hosts | tr '\n' '-')" \
-        "$(has_programs && echo programs- || true)$(lab_traits | tr '\n' -)" \
+        "$(! has_programs || echo programs-)$(lab_traits | tr '\n' -)" \
         "$(fingerprint "$LAB_HOME"/{lib,root,image,traits})-$(versions_fingerprint)"
 }
 
@@ -22,6 +22,7 @@ copy_cluster() {
 }
 
 # save [STATE]: keeps the cluster with its backups and its shared directory, or a new cluster as the template.
+# shellcheck disable=SC2120 # given by commands.sh
 save() {
     [[ ! $SYSTEM ]] || die "cannot save a host with a kernel of its own"
     if (($#)); then

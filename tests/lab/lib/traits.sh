@@ -11,7 +11,6 @@ check_traits() {
     for trait in "$@"; do
         [[ -e $LAB_HOME/traits/$trait.sh ]] ||
             die "unknown trait '$trait'; the lab has $(basename -s .sh "$LAB_HOME"/traits/*.sh | xargs)"
-        [[ $KUBERNETES ]] || die "traits need --kubernetes DIR; lab download creates one"
     done
 }
 

@@ -1,28 +1,15 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034 # used by the other parts
-# The versions of Kubernetes in a lab. By default, the lab builds them from Debian's source package, with --to also
-# later ones; with --kubernetes it uses the programs of a directory.
+# The versions of Kubernetes in a lab: those of a directory with their programs.
 
-DEBIAN_VERSIONS=(1.20.2 1.21.2)
 COMPONENTS=(kube-apiserver kube-controller-manager kube-scheduler kube-proxy)
 
 # choose_versions DIRECTORY FROM TO: sets
-#   KUBERNETES  the directory with programs, or nothing
+#   KUBERNETES  the directory with programs
 #   VERSIONS    all versions that the lab offers, the oldest first: new clusters have that one
 #   STORE       the directory for everything that is built from them
 choose_versions() {
     local from=$2 to=$3 version found=()
-    KUBERNETES=$1
-    if [[ ! $KUBERNETES ]]; then
-        [[ ! $from ]] || die "--from needs --kubernetes DIR"
-        VERSIONS=("${DEBIAN_VERSIONS[@]}")
-        STORE=$LAB_CACHE
-        [[ $to && $to != "${VERSIONS[-1]}" ]] || return 0
-        [[ $to =~ ^1\.2[2-9]\.2$ ]] || die "without --kubernetes DIR, --to is one of 1.21.2 to 1.29.2"
-        while [[ ${VERSIONS[-1]} != "$to" ]]; do VERSIONS+=("1.$(($(minor "${VERSIONS[-1]}") + 1)).2"); done
-        STORE=$LAB_CACHE/versions/${VERSIONS[0]}-$to
-        return
-    fi
     KUBERNETES=$(realpath -e "$1") || die "cannot find the directory $1"
     for version in $(find -L "$KUBERNETES" -mindepth 1 -maxdepth 1 -name 'v1.*' -printf '%f\n' | sed 's/^v//' | sort -V); do
         [[ $version =~ ^1\.[0-9]+\.[0-9]+$ ]] || continue
@@ -40,23 +27,18 @@ choose_versions() {
 in_order() { printf '%s\n' "$@" | sort -V -C; }
 minor() { cut -d. -f2 <<<"$1"; }
 
-# Version of a package. Since 1.24, packages come from pkgs.k8s.io.
-package_version() { if (($(minor "$1") < 24)); then echo "$1-00"; else echo "$1-1.1"; fi; }
+# Since 1.24, packages come from pkgs.k8s.io, with other version numbers and paths.
+has_old_packages() { (($(minor "$1") < 24)); }
+package_version() { if has_old_packages "$1"; then echo "$1-00"; else echo "$1-1.1"; fi; }
 
 # Path of the directory with the programs of a version.
-kubernetes_binaries() {
-    if [[ $KUBERNETES ]]; then
-        dirname "$(find -L "$KUBERNETES/v$1" -type f -name kubeadm | head -n 1)"
-    else
-        printf '%s\n' "$LAB_CACHE/kubernetes/v$1"
-    fi
-}
+kubernetes_binaries() { dirname "$(find -L "$KUBERNETES/v$1" -type f -name kubeadm | head -n 1)"; }
 
 # Prints a hash of what the chosen versions are built from.
 versions_fingerprint() {
     {
         echo "${VERSIONS[*]}"
-        [[ ! $KUBERNETES ]] || find -L "$KUBERNETES" -type f -printf '%P %s %T@\n' | sort
+        find -L "$KUBERNETES" -type f -printf '%P %s %T@\n' | sort
     } | sha256sum | cut -c1-12
 }
 

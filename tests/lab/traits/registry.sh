@@ -3,6 +3,7 @@
 # Implies no-crictl, because the lab's crictl cannot pull.
 
 # The password is labpass.
+# shellcheck disable=SC2016 # a hash
 ACCOUNT='lab:$2b$04$/7iSgA2YUFWldKigemc/yem7s18PjygBb.Ai6m2K/pmtBs1BnG.nK'
 
 before_init() {
@@ -10,6 +11,7 @@ before_init() {
     ! has_trait containerd-2 || plugin=io.containerd.cri.v1.images
     registry=$(host_address cp1):5000
     for version in "${VERSIONS[@]:1}"; do images+=" $(image_names "$version" | grep "v$version$" | xargs)"; done
+    ensure_packages docker-registry
     host_ssh cp1 'install -m 755 /dev/stdin /usr/local/bin/registry' <"$(command -v docker-registry)"
     on cp1 <<HOST
 echo '$ACCOUNT' >/etc/registry.htpasswd
