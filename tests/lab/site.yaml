@@ -25,6 +25,7 @@ spec:
       labels: {app: site}
     spec:
       terminationGracePeriodSeconds: 5
+      tolerations: [{key: node-role.kubernetes.io/control-plane}]
       volumes:
         - {name: site, persistentVolumeClaim: {claimName: site}}
       containers:

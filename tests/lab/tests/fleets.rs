@@ -1,4 +1,4 @@
-//! Several clusters: inventories in one directory, the operator's waves, and a move from blue to green.
+//! Several clusters: the operator's waves, and a move from blue to green.
 
 use std::fs;
 use std::path::PathBuf;
@@ -6,95 +6,10 @@ use std::path::PathBuf;
 use serde_json::{Value as Json, json};
 
 use crate::harness::requests::Requests;
-use crate::harness::{Lab, assert_has, assert_unchanged};
-use crate::support::run::Run;
-use crate::support::test::Test;
+use crate::harness::{Lab, assert_unchanged};
 use crate::support::versions::{new, old};
 
 const NAMES: [&str; 2] = ["berlin", "oslo"];
-
-/// Returns two clusters of one node, and a user who has their inventories in the directory `clusters`.
-fn in_one_directory() -> ([Lab; 2], Test) {
-    let labs = NAMES.map(|name| Lab::with_name(name, 1, 0));
-    let user = Lab::user();
-    for (lab, name) in labs.iter().zip(NAMES) {
-        user.file(&format!("clusters/{name}.yml"), lab.read_inventory());
-    }
-    (labs, user)
-}
-
-fn on_cluster(user: &Test, name: &str, words: &str) -> Test {
-    user.args(words).arg("-i").arg(user.path(&format!("clusters/{name}.yml")))
-}
-
-/// Runs a command on both clusters concurrently, and returns its outputs.
-fn on_both(user: &Test, words: &str) -> [String; 2] {
-    let outputs = NAMES.map(|name| on_cluster(user, name, words).start()).map(Run::end);
-    outputs.map(|output| {
-        assert!(output.is_success(), "{output}");
-        output.to_string()
-    })
-}
-
-/// Returns the only backup of a cluster, and its description.
-fn backup(user: &Test, lab: &Lab) -> (PathBuf, Json) {
-    let entries = fs::read_dir(user.path("clusters/backups")).expect("backups").flatten();
-    let directories = entries.map(|entry| entry.path()).filter(|path| path.is_dir());
-    let described = directories.map(|path| {
-        let text = fs::read(path.join("resources/cluster.json")).expect("a complete backup");
-        (path, serde_json::from_slice::<Json>(&text).expect("JSON"))
-    });
-
-    let uid = lab.uid();
-    let mut own: Vec<_> = described.filter(|(_, cluster)| cluster["uid"] == uid).collect();
-    assert_eq!(own.len(), 1, "{own:?}");
-    own.remove(0)
-}
-
-#[test]
-fn clusters_in_one_directory_have_their_own_backups_and_rollbacks() {
-    let (labs, user) = in_one_directory();
-    // Both begin in the same second, if the machine is fast enough.
-    on_both(&user, "backup");
-    let first = labs.each_ref().map(|lab| backup(&user, lab).0);
-
-    let upgrade = user.args("upgrade --yes -e backups_keep=1 --to").arg(new());
-    let output = upgrade.arg("--clusters").arg(user.path("clusters")).start().end();
-    let logs = NAMES.map(|name| user.read(&format!("clusters/logs/{name}.log")));
-    assert!(output.is_success(), "{output}{}", logs.concat());
-
-    for (lab, name) in labs.iter().zip(NAMES) {
-        lab.assert_version(new());
-        // The older backup of each cluster is deleted, and none of the other.
-        let (path, cluster) = backup(&user, lab);
-        assert!(!first.contains(&path) && !path.join("backup-begun").exists());
-        assert_eq!((&cluster["name"], &cluster["version"]), (&json!(name), &json!(old())));
-        for file in ["cp1/state.tar.gz", "etcd-snapshot.db", "rollback-plan.md"] {
-            assert!(path.join(file).exists(), "{} has no {file}", path.display());
-        }
-    }
-
-    for ((output, lab), name) in on_both(&user, "rollback --yes").iter().zip(&labs).zip(NAMES) {
-        assert_has(output, &[&format!("The rollback of cluster {name}")]);
-        lab.assert_version(old());
-    }
-    assert_clean_keeps_other_files(&labs[0], &on_cluster(&user, NAMES[0], "clean --backups"));
-}
-
-fn assert_clean_keeps_other_files(lab: &Lab, clean: &Test) {
-    lab.ssh("cp1", "cd /var/lib/kup-play/backup; mkdir customer; touch customer/db");
-    let saved = || {
-        lab.ssh("cp1", "ls -d /var/lib/kup-play/backup/*/state.json /root/.cache/kup-play; true")
-    };
-
-    assert_has(&clean.code(2).run(), &["Nothing was changed: not confirmed"]);
-    assert_ne!(saved(), "");
-
-    clean.arg("--yes").run();
-    assert_eq!(saved(), "");
-    let left = lab.ssh("cp1", "find /var/lib/kup-play/backup /var/backups/kup-play -type f; true");
-    assert_eq!(left.trim(), "/var/lib/kup-play/backup/customer/db");
-}
 
 const APPLICATION: &str = "
 apiVersion: apps/v1

@@ -36,7 +36,25 @@ fn backup_is_encrypted_and_replaces_the_oldest() {
     assert!(!backups[1].join("etcd-snapshot.db").exists());
     // The rollback can open it.
     lab.kup("rollback --check -e rollback_case=C").args(&options).run();
+
+    assert_clean_keeps_other_files(&lab);
     lab.release();
+}
+
+fn assert_clean_keeps_other_files(lab: &Lab) {
+    let clean = lab.kup("clean --backups");
+    lab.ssh("cp1", "cd /var/lib/kup-play/backup; mkdir customer; touch customer/db");
+    let saved = || {
+        lab.ssh("cp1", "ls -d /var/lib/kup-play/backup/*/state.json /root/.cache/kup-play; true")
+    };
+
+    assert_has(&clean.code(2).run(), &["Nothing was changed: not confirmed"]);
+    assert_ne!(saved(), "");
+
+    clean.arg("--yes").run();
+    assert_eq!(saved(), "");
+    let left = lab.ssh("cp1", "find /var/lib/kup-play/backup /var/backups/kup-play -type f; true");
+    assert_eq!(left.trim(), "/var/lib/kup-play/backup/customer/db");
 }
 
 #[test]

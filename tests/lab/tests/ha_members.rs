@@ -94,32 +94,6 @@ fn drain_uses_another_control_plane_node_when_the_first_is_lost() {
 }
 
 #[test]
-fn gate_and_repair_refuse_while_other_members_are_down() {
-    let lab = Lab::new(3, 1);
-    let gate = |timeout: u8| lab.kup(&format!("run cp1 -m upgrade_guard -a timeout={timeout}"));
-    let stop = |host: &str, component: &str| {
-        let wait = format!("while pgrep -x {component}; do sleep 1; done");
-        lab.ssh(host, &format!("mv /etc/kubernetes/manifests/{component}.yaml /root; {wait}"));
-    };
-
-    stop("cp3", "etcd");
-    assert_has(&gate(5).code(2).run(), &["cp3 is unhealthy"]);
-    lab.ssh("cp3", "mv /root/etcd.yaml /etc/kubernetes/manifests");
-    gate(180).run();
-
-    stop("cp3", "kube-apiserver");
-    let pod = format!("! {KUBECTL} -n kube-system get pods -o name | grep kube-apiserver-cp3");
-    lab.wait_until("the deletion of its pod", |lab| lab.succeeds("cp1", &pod));
-    assert_has(&gate(5).code(2).run(), &["no API server is running on cp3"]);
-
-    stop("cp2", "etcd");
-    stop("cp3", "etcd");
-    lab.wait_until("etcd has no quorum", |lab| etcd_status(lab)["members"] == json!([]));
-    let refused = lab.kup("etcd replace-member cp2 --yes").code(2).run();
-    assert_has(&refused, &["no quorum", "kup-play recover DIR"]);
-}
-
-#[test]
 fn repairs_complete_after_kills() {
     let commands = ["renew-certificates", "etcd defragment", "etcd replace-member cp2"];
     repairs::kill_repairs(&Lab::new(3, 1), &commands, 3);

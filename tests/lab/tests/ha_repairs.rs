@@ -1,19 +1,13 @@
-//! Certificates, settings and etcd of three control plane nodes.
+//! Certificates of three control plane nodes.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::thread;
 
-use crate::harness::settings::Settings;
 use crate::harness::{KUBECTL, Lab, repairs};
 
 #[test]
 fn expired_cluster_comes_back() {
     repairs::renew_expired(&Lab::new(3, 1));
-}
-
-#[test]
-fn full_databases_accept_writes_again() {
-    repairs::defragment_full_database(&Lab::new(3, 1));
 }
 
 #[test]
@@ -38,13 +32,4 @@ fn nobody_notices_a_renewal() {
         answers.lines().partition(|line| line.ends_with("labeled"));
     assert!(written.len() > 30 && failed.is_empty(), "{} writes, and {failed:?}", written.len());
     users.assert_unnoticed();
-}
-
-#[test]
-fn settings_reach_all_nodes_unless_they_break_the_first() {
-    let lab = Lab::new(3, 1);
-    lab.start_app();
-    let settings = Settings::export(&lab);
-    settings.assert_broken_ones_are_undone();
-    settings.change();
 }

@@ -1,4 +1,4 @@
-//! Three control plane nodes that run the workloads, upgraded with an edited copy of the playbooks.
+//! Three control plane nodes that run the workloads, upgraded with an edited copy of the playbooks, and restored in spite of a kill.
 
 use std::os::unix::fs::PermissionsExt;
 
@@ -32,7 +32,8 @@ fn check_and_backup_change_no_version() {
 
     upgrade.args("--tags backup").run();
     let snapshot = lab.list_backups()[0].join("etcd-snapshot.db");
-    Test::new().program("etcdctl").args("snapshot status").arg(&snapshot).run();
+    std::fs::copy(&snapshot, lab.path("shared/snapshot.db")).expect("cannot copy the snapshot");
+    lab.ssh("cp1", "etcdctl snapshot status /srv/shared/snapshot.db");
     assert_eq!(snapshot.metadata().expect("a file").permissions().mode() & 0o7777, 0o600);
     lab.assert_version(old());
 
@@ -63,6 +64,7 @@ fn nobody_notices_an_upgrade_with_an_edited_copy() {
     let lab = Lab::new(3, 0);
     lab.start_app();
     let services = lab.start_services();
+    let objects = lab.objects();
     let user = user_with_edited_copy();
     let checkpoints = || lab.on_all_hosts("stat -c %w /var/lib/kubelet/cpu_manager_state");
     let before = checkpoints();
@@ -91,4 +93,19 @@ fn nobody_notices_an_upgrade_with_an_edited_copy() {
     // kubeadm's switch to the local API server was deferred, not left out.
     let servers = lab.on_all_hosts("grep server: /etc/kubernetes/kubelet.conf");
     assert!(servers[0] != servers[1] && servers[1] != servers[2], "{servers:?}");
+
+    assert_killed_restore_is_completed(&lab);
+    lab.assert_objects(&objects);
+}
+
+fn assert_killed_restore_is_completed(lab: &Lab) {
+    lab.kubectl(&["create", "configmap", "later"]);
+    let user = Lab::user();
+    let rollback = lab.play(&user.args("rollback --yes -v"));
+    let mut run = rollback.args("-e rollback_case=C").start();
+    run.wait_until("the second member", || user.begun("Restore the snapshot", "cp2") > 0);
+    run.kill();
+
+    assert_has(&rollback.run(), &["a previous restore was interrupted"]);
+    lab.assert_version(old());
 }

@@ -24,8 +24,9 @@ fn assert_complete_backup(lab: &Lab) {
     }
 }
 
-fn upgrade_with_kills(control_planes: usize, workers: usize) {
-    let lab = Lab::new(control_planes, workers);
+#[test]
+fn resume_completes_upgrade() {
+    let lab = Lab::new(1, 2);
     lab.start_app();
     lab.create_shop();
     let services = lab.start_services();
@@ -39,7 +40,7 @@ fn upgrade_with_kills(control_planes: usize, workers: usize) {
 
     users.assert_failures_at_most(FAILED_REQUESTS);
     let in_kubeadm = kills.iter().filter(|position| position.task == KUBEADM).count();
-    assert!(kills.len() >= 8 && in_kubeadm == control_planes, "{kills:#?}");
+    assert!(kills.len() >= 8 && in_kubeadm == 1, "{kills:#?}");
     lab.assert_version(new());
     assert_complete_backup(&lab);
     lab.wait_for_rollout("default", "deployment/app");
@@ -48,21 +49,11 @@ fn upgrade_with_kills(control_planes: usize, workers: usize) {
     assert_eq!(runtime(), runtime_before, "containerd was restarted");
     lab.on_all_hosts("! pgrep -f '[k]ubeadm upgrade'");
     let manifests = lab.on_all_hosts("ls -A /etc/kubernetes/manifests 2>/dev/null; true").concat();
-    assert_eq!(manifests.lines().count(), 4 * control_planes, "{manifests}");
+    assert_eq!(manifests.lines().count(), 4, "{manifests}");
     let mut differences = objects::difference(&before, &lab.objects());
     differences.retain(|line| !is_from_kubeadm(line));
     assert_eq!(differences, [""; 0]);
     assert_unchanged(&lab.upgrade(&user).arg("-v").run(), &lab.hosts());
-}
-
-#[test]
-fn resume_completes_upgrade_of_one_control_plane_node() {
-    upgrade_with_kills(1, 2);
-}
-
-#[test]
-fn resume_completes_upgrade_of_three_control_plane_nodes() {
-    upgrade_with_kills(3, 2);
 }
 
 #[test]

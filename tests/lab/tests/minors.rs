@@ -1,12 +1,14 @@
-//! One run over two minor versions with three control plane nodes, killed in each version, and its rollback.
+//! One run over two minor versions with three furnished control plane nodes and containerd 2, killed in each version, and its rollback.
 
-use crate::harness::{Lab, assert_unchanged, report};
+use crate::harness::furniture::{TRAITS, assert_furnished, furnished};
+use crate::harness::{Lab, Writer, assert_unchanged, report};
 use crate::support::versions::{minor_number, new, old, steps};
 
 #[test]
 fn nodes_are_drained_once_and_one_rollback_restores_the_first_version() {
     assert!(steps() > 1, "the lab has only two minor versions");
-    let lab = Lab::new(3, 2);
+    let lab = furnished(3, &format!("{TRAITS},containerd-2"));
+    let writer = Writer::start(&lab);
     let requests = lab.start_requests();
     let user = Lab::user();
 
@@ -22,14 +24,17 @@ fn nodes_are_drained_once_and_one_rollback_restores_the_first_version() {
     assert!(upgraded.is_success(), "{upgraded}");
 
     lab.assert_version(new());
+    assert_furnished(&lab);
     assert_eq!(lab.list_backups().len(), steps() as usize);
     let report = report(&user);
     let nodes = report["nodes"].as_array().expect("nodes").iter();
     let drains: Vec<_> = nodes.map(|node| node["cordoned"].as_array().map(Vec::len)).collect();
-    assert_eq!(drains, [Some(1); 5], "{report}");
+    assert_eq!(drains, [Some(1); 4], "{report}");
     assert_unchanged(&lab.upgrade(&user).arg("-v").run(), &lab.hosts());
 
     println!("{}", lab.play(&user.args("rollback --yes")).run());
     lab.assert_version(old());
+    assert_furnished(&lab);
+    writer.assert_nothing_is_lost(&lab);
     requests.assert_unnoticed();
 }

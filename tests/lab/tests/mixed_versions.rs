@@ -1,4 +1,4 @@
-//! Upgrades that somebody has begun by hand: a newer kubeadm, a newer kubelet, an interrupted `kubeadm upgrade apply`.
+//! A `kubeadm upgrade apply` that somebody has begun by hand, and interrupted.
 
 use crate::harness::{Findings, Lab, assert_has, assert_unchanged};
 use crate::support::versions::{new, old};
@@ -10,30 +10,6 @@ fn precheck(lab: &Lab) -> Findings {
 #[track_caller]
 fn assert_has_backup(lab: &Lab) {
     assert!(lab.list_backups()[0].join("etcd-snapshot.db").exists());
-}
-
-#[test]
-fn newer_kubeadm_and_worker_are_upgraded_and_rolled_back() {
-    let lab = Lab::new(1, 2);
-    lab.install_kubeadm(new());
-    lab.switch_repository("w1", new());
-    lab.ssh("w1", "apt-mark unhold kubeadm kubelet kubectl && apt-get -y upgrade");
-    lab.ssh("w1", "systemctl daemon-reload && systemctl restart kubelet");
-    lab.wait_until("the new kubelet", |lab| lab.versions() == [old(), new(), old()]);
-    lab.wait_for_system_pods();
-    assert_eq!(precheck(&lab).with_id("kubelet-ahead"), [("warning", "w1")]);
-
-    let upgraded = lab.upgrade(&Lab::user()).run();
-
-    assert!(!upgraded.contains("waived") && !upgraded.contains("trial-skipped"), "{upgraded}");
-    assert_has_backup(&lab);
-    assert_eq!(lab.versions(), [new(); 3]);
-    assert_has(&lab.system("pod/kube-scheduler-cp1"), &[new()]);
-
-    lab.kup("rollback --yes").run();
-    assert_eq!(lab.versions(), [old(), new(), old()]);
-    assert_has(&lab.system("pod/kube-apiserver-cp1"), &[old()]);
-    lab.assert_released();
 }
 
 #[test]

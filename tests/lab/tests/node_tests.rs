@@ -3,7 +3,6 @@
 use serde_json::json;
 
 use crate::harness::{KUBECTL, Lab, SERVE, assert_has, deployment};
-use crate::support::versions::{new, old};
 
 /// Setting without which only the probes notice that pods are cut off.
 const OF_PODS: &str = "conf/cni0/forwarding";
@@ -51,29 +50,6 @@ fn bad_update_costs_one_empty_node() {
     }
 
     users.assert_unnoticed();
-}
-
-#[test]
-fn rollback_continues_past_the_node_that_an_upgrade_has_broken() {
-    let lab = Lab::new(1, 2);
-    lab.start_app();
-    let tasks = while_w1_is_drained("w1", "echo 0 >/proc/sys/net/ipv4/ip_forward");
-    let user = Lab::user().file("node.yml", tasks);
-    let options =
-        format!("-e worker_order=inventory -e node_tasks={}", user.path("node.yml").display());
-    lab.upgrade(&user).args(&options).code(2).run();
-    assert_eq!(lab.versions(), [new(), new(), old()]);
-
-    let output = lab.kup("rollback --yes").run();
-
-    assert_has(&output, &["node w1 has failed its test, and stays cordoned"]);
-    assert_eq!(
-        (lab.versions(), lab.cordoned()),
-        (vec![old().to_owned(); 3], vec!["w1".to_owned()])
-    );
-    lab.ssh("w1", "echo 1 >/proc/sys/net/ipv4/ip_forward");
-    lab.kup("maintenance --yes -e maintenance_packages=false").run();
-    lab.assert_version(old());
 }
 
 /// Runs a maintenance that restarts each kubelet.

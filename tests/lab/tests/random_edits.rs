@@ -295,11 +295,6 @@ done
 }
 
 #[test]
-fn edits_of_one_control_plane_node_are_kept_or_refused() {
-    check(&Lab::new(1, 1), 15);
-}
-
-#[test]
 fn edits_of_three_furnished_control_plane_nodes_are_kept_or_refused() {
     check(&furnished(3, &format!("{TRAITS},containerd-2")), 5);
 }

@@ -1,31 +1,11 @@
 //! The only control plane host is lost, and comes back from a backup.
 
 use std::process::Command;
-use std::time::Instant;
 
 use crate::harness::furniture::{self, TRAITS};
+use crate::harness::losses::lose_and_recover;
 use crate::harness::{KUBECTL, Lab, SERVE, assert_has, deployment, losses, repairs};
-use crate::support::released::{self, WITH_SHARED_VARIABLES};
 use crate::support::versions::{minor, new, old};
-
-/// Prints the processes of the app.
-const APP: &str = "pgrep -x httpd";
-
-/// Wipes cp1, and recovers it with one command while the app answers.
-fn lose_and_recover(lab: &Lab) {
-    let (user, backup) = lab.user_with_backup();
-    let before = lab.ssh("w1", APP);
-
-    lab.while_worker_requests_app("w1", || {
-        lab.wipe("cp1");
-        let began = Instant::now();
-        let output = lab.recover(&user, &backup, "--yes").run();
-        println!("{output}\nthe recovery took {} s", began.elapsed().as_secs());
-    });
-
-    assert_eq!(lab.ssh("w1", APP), before);
-    lab.kup("verify").run();
-}
 
 #[test]
 fn furnished_cluster_comes_back_also_during_a_soak() {
@@ -51,29 +31,9 @@ fn furnished_cluster_comes_back_also_during_a_soak() {
     assert_has(&lab.kubectl(&["get", "secret", "later", "-o", "yaml"]), &["word: ZXhhbXBsZQ=="]);
     lab.kup("rollback --check").run();
     lab.kup("upgrade --yes --finish").run();
+    assert!(!lab.ssh("cp1", "cat /etc/kubernetes/patches/*").contains("emulat"));
     lab.assert_version(new());
     furniture::assert_furnished(&lab);
-}
-
-#[test]
-fn backup_of_a_release_is_restored_twice() {
-    let lab = furniture::furnished(1, "edits");
-    lab.start_service(deployment("app", 2, SERVE));
-    lab.play(&Lab::user().program(released::program(WITH_SHARED_VARIABLES)).arg("backup")).run();
-
-    lose_and_recover(&lab);
-    lab.kubectl(&["expose", "deployment", "app", "--name", "lost", "--port", "81"]);
-    lab.wait_until("the rules of a new Service", |lab| {
-        lab.service_rules("w1").contains("default/lost")
-    });
-    lose_and_recover(&lab);
-
-    lab.wait_until("the end of those rules", |lab| {
-        !lab.service_rules("w1").contains("default/lost")
-    });
-    assert_has(&lab.kubectl(&["get", "secret", "orders", "-o", "yaml"]), &["word: ZXhhbXBsZQ=="]);
-    lab.upgrade(&Lab::user()).run();
-    lab.assert_version(new());
 }
 
 #[test]

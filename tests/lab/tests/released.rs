@@ -1,6 +1,7 @@
-//! Runs and playbooks of earlier releases, which `tests/released` builds.
+//! Runs, backups and playbooks of earlier releases, which `tests/released` builds.
 
-use crate::harness::{Lab, assert_has};
+use crate::harness::losses::lose_and_recover;
+use crate::harness::{Lab, SERVE, assert_has, deployment, furniture};
 use crate::support::released::{self, WITH_SHARED_VARIABLES, WITHOUT_MARKS};
 use crate::support::test::Test;
 use crate::support::versions::{new, old};
@@ -11,8 +12,9 @@ fn run_copy(lab: &Lab, user: &Test, words: &str, playbook: &str) {
     lab.play(&user.args(words)).stderr_contains(&message).run();
 }
 
-fn resume_and_use_playbooks(commit: &str) {
-    let program = released::program(commit);
+#[test]
+fn its_run_is_resumed_and_its_playbooks_work() {
+    let program = released::program(WITH_SHARED_VARIABLES);
     let lab = Lab::new(1, 1);
     let user = Lab::user();
     let user = user.current_dir(user.directory());
@@ -30,16 +32,6 @@ fn resume_and_use_playbooks(commit: &str) {
     lab.assert_version(new());
     run_copy(&lab, &user, "verify", "verify.yml");
     run_copy(&lab, &user, "maintenance --yes -e maintenance_packages=false", "maintenance.yml");
-}
-
-#[test]
-fn run_and_playbooks_with_shared_variables_work() {
-    resume_and_use_playbooks(WITH_SHARED_VARIABLES);
-}
-
-#[test]
-fn run_and_playbooks_without_marks_work() {
-    resume_and_use_playbooks(WITHOUT_MARKS);
 }
 
 #[test]
@@ -72,4 +64,25 @@ fn its_upgrade_is_rolled_back() {
     assert_has(&rollback.args(&root).run(), &["from after the upgrade are unknown"]);
     lab.assert_version(old());
     lab.assert_objects(&before);
+}
+
+#[test]
+fn its_backup_is_restored_twice() {
+    let lab = furniture::furnished(1, "edits");
+    lab.start_service(deployment("app", 2, SERVE));
+    lab.play(&Lab::user().program(released::program(WITH_SHARED_VARIABLES)).arg("backup")).run();
+
+    lose_and_recover(&lab);
+    lab.kubectl(&["expose", "deployment", "app", "--name", "lost", "--port", "81"]);
+    lab.wait_until("the rules of a new Service", |lab| {
+        lab.service_rules("w1").contains("default/lost")
+    });
+    lose_and_recover(&lab);
+
+    lab.wait_until("the end of those rules", |lab| {
+        !lab.service_rules("w1").contains("default/lost")
+    });
+    assert_has(&lab.kubectl(&["get", "secret", "orders", "-o", "yaml"]), &["word: ZXhhbXBsZQ=="]);
+    lab.upgrade(&Lab::user()).run();
+    lab.assert_version(new());
 }

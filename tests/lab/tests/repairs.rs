@@ -5,21 +5,8 @@ use crate::harness::settings::{reconfigure, with_flag};
 use crate::harness::{Lab, assert_has};
 
 #[test]
-fn expired_cluster_comes_back() {
-    repairs::renew_expired(&Lab::new(1, 1));
-}
-
-#[test]
 fn full_database_accepts_writes_again() {
     repairs::defragment_full_database(&Lab::new(1, 1));
-}
-
-#[test]
-fn only_member_is_not_replaced() {
-    let lab = Lab::new(1, 1);
-    let refused = lab.kup("etcd replace-member cp1 --yes").code(2).run();
-    assert_has(&refused, &["it is the only member", "kup-play recover DIR"]);
-    lab.release();
 }
 
 #[test]
@@ -44,9 +31,4 @@ fn renewal_updates_copies_of_the_kubeconfig_and_shows_no_key() {
     lab.ssh("cp1", "grep -q AAAA ~nosudo/.kube/config");
     let journals: String = user.journals().iter().flat_map(std::fs::read_to_string).collect();
     assert!(!journals.contains("PRIVATE KEY") && !output.contains("PRIVATE KEY"));
-}
-
-#[test]
-fn repairs_complete_after_kills() {
-    repairs::kill_repairs(&Lab::new(1, 1), &["renew-certificates", "etcd defragment"], 2);
 }

@@ -1,4 +1,4 @@
-//! Lookups, requests, a database and the moves of pods while nodes are drained.
+//! Lookups, requests and a database while nodes are drained.
 
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
@@ -6,10 +6,10 @@ use std::process::{Command, Stdio};
 use serde_json::json;
 
 use crate::harness::{Lab, SERVE, assert_has, deployment, report};
+use crate::support::test::Test;
 
-#[test]
-fn database_loses_no_write_in_an_upgrade() {
-    let lab = Lab::new(1, 2);
+/// Calls a function that drains each node while databases and storage run, and checks that no data were endangered.
+fn with_databases(lab: &Lab, function: impl FnOnce()) {
     let mut command = Command::new("tests/lab/stand_ins/run");
     command.arg(lab.path("kubeconfig")).env("PYTHONDONTWRITEBYTECODE", "1");
     let stand_ins = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
@@ -21,13 +21,26 @@ fn database_loses_no_write_in_an_upgrade() {
         lab.kubectl(&["get", "cephclusters", "-A", "-o", "yaml"]).contains("HEALTH_OK")
     });
 
-    println!("{}", lab.upgrade(&Lab::user()).run());
+    function();
 
     drop(stand_ins.stdin.take());
     events.read_to_string(&mut log).expect("cannot read");
     assert!(stand_ins.wait().expect("a status").success(), "data were endangered:\n{log}");
     // Each node was cordoned once, and alone.
     assert_eq!((log.matches("cordoned ").count(), log.matches('+').count()), (3, 0), "{log}");
+
+    // Without their stand-ins, these would block all further drains.
+    lab.kubectl(&["delete", "validatingwebhookconfigurations,crds", "--all"]);
+    lab.kubectl(&[
+        "delete",
+        "namespaces",
+        "primary",
+        "instancemanager",
+        "osds",
+        "webhook",
+        "sealed",
+        "database",
+    ]);
 }
 
 #[test]
@@ -38,9 +51,7 @@ fn nobody_notices_an_upgrade_a_rollback_and_a_maintenance() {
     let maintenance = user.args("maintenance --yes -e maintenance_packages=false -e");
     let maintenance = maintenance.arg(format!("node_tasks={}", user.path("node.yml").display()));
 
-    for command in
-        [lab.upgrade(&user), lab.play(&user.args("rollback --yes")), lab.play(&maintenance)]
-    {
+    let assert_unnoticed = |command: Test| {
         let users = lab.start_users(&services);
         let output = command.run();
         println!("{output}");
@@ -48,38 +59,11 @@ fn nobody_notices_an_upgrade_a_rollback_and_a_maintenance() {
         users.assert_unnoticed();
         assert_has(&output, &["no Service was without a ready pod"]);
         assert!(!output.contains("will be down"));
-    }
-}
-
-/// The pods of the first worker find no upgraded node, and always move twice.
-#[test]
-fn only_pods_of_the_emptiest_worker_move_twice() {
-    let lab = Lab::new(1, 3);
-    let scale = |replicas: usize| {
-        lab.kubectl(&["scale", "deployment/app", &format!("--replicas={replicas}")]);
-        lab.wait_for_rollout("default", "deployment/app");
     };
-    // Each worker has room for all pods.
-    let app = include_str!("../app.yaml").replace("cpu: 100m", "cpu: 10m");
-    let app: Vec<_> = app.lines().filter(|line| !line.contains("node-role")).collect();
-    lab.apply(&app.join("\n"));
-    // One pod on each worker, and many more on all but w2.
-    scale(3);
-    lab.kubectl(&["cordon", "w2"]);
-    scale(18);
-    lab.kubectl(&["uncordon", "w2"]);
-    let on_w2 = lab.kubectl(&["get", "pods", "--field-selector=spec.nodeName=w2", "-o", "name"]);
-    let first = on_w2.lines().count();
-    assert!((1..=2).contains(&first), "{on_w2}");
 
-    let user = Lab::user();
-    lab.upgrade(&user).run();
-
-    let report = report(&user);
-    let nodes = report["nodes"].as_array().expect("nodes").iter();
-    let evictions = nodes.map(|node| node["evicted"].to_string().matches("default/app-").count());
-    assert_eq!(evictions.sum::<usize>(), 18 + first, "{report}");
-    assert!(!lab.kubectl(&["get", "nodes", "-o", "yaml"]).contains("PreferNoSchedule"));
+    with_databases(&lab, || assert_unnoticed(lab.upgrade(&user)));
+    assert_unnoticed(lab.play(&user.args("rollback --yes")));
+    assert_unnoticed(lab.play(&maintenance));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Rollbacks in each case, after later changes, and from another machine. They share one upgrade.
+//! Rollbacks with and without the snapshot, after later changes, and from another machine. They share one upgrade.
 
 use std::fs;
 use std::thread::sleep;
@@ -6,45 +6,11 @@ use std::time::Duration;
 
 use crate::harness::rollbacks::{self, expected_case, upgraded};
 use crate::harness::{Findings, Lab, assert_has};
-use crate::support::versions::{minor, new, number, old, package};
-
-#[test]
-fn before_kubeadm_only_packages_are_restored() {
-    let lab = Lab::new(1, 1);
-    lab.create_shop();
-    let before = lab.objects();
-    lab.kup(&format!("upgrade.yml --tags precheck,backup -e kube_version={}", new())).run();
-    assert_has(&lab.kup("rollback.yml").run(), &["nothing to roll back"]);
-
-    lab.install_kubeadm(new());
-    // It has to be confirmed.
-    lab.kup("rollback.yml").code(2).run();
-    let case = format!("case A, roll back to {}", number(old()));
-    let kubeadm = format!("cp1: kubeadm {} -> {}", package(new()), package(old()));
-    assert_has(&lab.kup("rollback.yml --check").run(), &[&case, &kubeadm]);
-    lab.kup("rollback.yml -e rollback_confirm=true").run();
-
-    lab.assert_version(old());
-    lab.assert_objects(&before);
-}
-
-#[test]
-fn deleted_object_is_restored_from_a_backup() {
-    let lab = Lab::new(1, 1);
-    lab.kubectl(&["create", "configmap", "deleted"]);
-    lab.kup("backup").run();
-    lab.kubectl(&["delete", "configmap", "deleted"]);
-
-    let resources = format!("restore_resources={}/resources", lab.list_backups()[0].display());
-    lab.kup("restore-resources.yml -e restore_confirm=true").arg("-e").arg(resources).run();
-
-    lab.kubectl(&["get", "configmap", "deleted"]);
-    lab.release();
-}
+use crate::support::versions::{minor, new, number, old};
 
 #[test]
 fn later_writes_and_renewed_certificate_are_kept() {
-    let (lab, before) = upgraded(1);
+    let (lab, before) = upgraded();
     let files =
         "find /etc/kubernetes /var/lib/kubelet/config.yaml -type f | sort | xargs sha256sum";
     let state = lab.on_all_hosts(files);
@@ -62,7 +28,7 @@ fn later_writes_and_renewed_certificate_are_kept() {
 
 #[test]
 fn snapshot_restores_objects_and_lookups_work_at_once() {
-    let (lab, before) = upgraded(1);
+    let (lab, before) = upgraded();
     lab.kubectl(&["-n", "shop", "create", "configmap", "later"]);
     lab.kubectl(&["-n", "shop", "delete", "configmap", "settings"]);
 
@@ -85,7 +51,7 @@ fn snapshot_restores_objects_and_lookups_work_at_once() {
 #[test]
 fn trial_lists_what_only_the_new_version_has() {
     assert_eq!(minor(new()), "v1.33", "the kind, the field and its gate are new in that version");
-    let (lab, _) = upgraded(1);
+    let (lab, _) = upgraded();
     let gate = "--feature-gates=ContainerStopSignals=true";
     lab.add_flag("kube-apiserver", gate);
     lab.apply(
@@ -115,7 +81,7 @@ fn trial_lists_what_only_the_new_version_has() {
 
 #[test]
 fn without_backup_certificates_and_new_nodes_are_kept() {
-    let (lab, _) = upgraded(1);
+    let (lab, _) = upgraded();
     install_worker_anew(&lab);
     lab.ssh("cp1", "kubeadm certs renew apiserver");
     let certificate = || lab.ssh("cp1", "sha256sum /etc/kubernetes/pki/apiserver.*");

@@ -1,6 +1,6 @@
-//! Upgrades in two steps: the soak, its rollback and the finish, each killed once.
+//! Three control plane nodes in two steps: the soak, its rollback and the finish, each killed once, and a host that is installed anew during a soak.
 
-use crate::harness::furniture::{COMMANDS, TRAITS, assert_furnished, furnished};
+use crate::harness::furniture::COMMANDS;
 use crate::harness::kills::KUBEADM;
 use crate::harness::{Lab, Writer, assert_has};
 use crate::support::run::Output;
@@ -51,74 +51,66 @@ fn run_killed(lab: &Lab, words: &str, task: &str, host: &str) -> Output {
     user.args("resume --yes").run()
 }
 
-/// Soaks, and rolls that back.
-fn soak_and_roll_back(lab: &Lab, last_node: &str) {
-    let before = others(lab);
+/// Returns three control plane nodes during a soak.
+fn soaking() -> Lab {
+    Lab::from_saved(3, 1, "soaking", |lab| {
+        lab.start_app();
+        let before = others(lab);
+        assert_has(&run_killed(lab, &soak(), KUBEADM, "cp3"), &["kup-play upgrade --finish -i "]);
+        assert_control_plane(lab, new(), true);
+        assert_eq!(others(lab), before);
+        assert_commands_know_the_soak(lab);
+    })
+}
 
-    assert_has(&run_killed(lab, &soak(), KUBEADM, last_node), &["kup-play upgrade --finish -i "]);
-    assert_control_plane(lab, new(), true);
-    assert_eq!(others(lab), before);
+fn assert_commands_know_the_soak(lab: &Lab) {
     lab.kup("versions").stdout_contains(&format!("emulates {}", number(minor(old())))).run();
     lab.kup("verify").run();
     lab.kup(&format!("precheck --to {}", new())).code(2).stdout_contains("emulation-active").run();
     lab.kup("rollback --trial").run();
+    lab.while_locked(|| assert_has(&lab.kup(FINISH).code(4).run(), &["has held the lock"]));
 
-    run_killed(lab, "rollback --yes", "Restore the saved configuration", "cp1");
-    assert_control_plane(lab, old(), false);
-    assert_eq!(others(lab), before);
-}
-
-fn finish(lab: &Lab) {
-    run_killed(lab, FINISH, KUBEADM, "cp1");
-    assert_control_plane(lab, new(), false);
-    lab.assert_version(new());
-}
-
-#[test]
-fn furnished_cluster_keeps_its_edits_in_each_step() {
-    let lab = furnished(1, TRAITS);
-    lab.start_app();
-    let writer = Writer::start(&lab);
-    soak_and_roll_back(&lab, "cp1");
-    assert_furnished(&lab);
-
-    let mut first = lab.play(&Lab::user().args(&soak())).start();
-    first.wait_until("the lock", || lab.is_locked());
-    for words in ["rollback --yes", FINISH] {
-        assert_has(&lab.kup(words).code(4).run(), &["has held the lock"]);
-    }
-    let first = first.end();
-    assert!(first.is_success(), "{first}");
-    assert_furnished(&lab);
     let process = lab.ssh("cp1", "pgrep -x kube-apiserver");
     lab.kup(&soak()).run();
     assert_eq!(lab.ssh("cp1", "pgrep -x kube-apiserver"), process, "a second run has restarted it");
+}
 
-    finish(&lab);
-    assert!(!lab.ssh("cp1", "cat /etc/kubernetes/patches/*").contains("emulat"));
-    assert_furnished(&lab);
+#[test]
+fn change_from_the_soak_survives_finish_and_rollback() {
+    let lab = soaking();
+    let writer = Writer::start(&lab);
+    lab.configure("s/^    scheduler:$/&\\n      extraEnvs: [{name: SOAKED, value: \"yes\"}]/");
 
-    lab.add_flag("kube-scheduler", "--kube-api-qps=61");
-    lab.kup("rollback --trial").run();
-    lab.kup("rollback --yes -e rollback_keep_changes=false").run();
-    assert!(!lab.ssh("cp1", COMMANDS).contains("--kube-api-qps"));
-    assert_furnished(&lab);
+    run_killed(&lab, FINISH, KUBEADM, "cp1");
+    assert_control_plane(&lab, new(), false);
+    lab.assert_version(new());
+
+    lab.kup("rollback --yes").run();
+
+    assert_control_plane(&lab, old(), false);
+    assert_has(&lab.system("configmap/kubeadm-config"), &["SOAKED"]);
     writer.assert_nothing_is_lost(&lab);
 }
 
 #[test]
-fn three_control_plane_nodes_keep_a_change_from_the_soak() {
-    let lab = Lab::new(3, 1);
-    lab.start_app();
-    let writer = Writer::start(&lab);
-    soak_and_roll_back(&lab, "cp3");
+fn soak_is_rolled_back_after_a_host_has_joined_again() {
+    let lab = soaking();
+    let state = || {
+        let taints = lab.kubectl(&["get", "node", "cp1", "-o", "jsonpath={.spec.taints[*].key}"]);
+        (taints, containers(&lab, "component=etcd", "image"))
+    };
+    let before = state();
 
-    lab.kup(&soak()).run();
-    lab.configure("s/^    scheduler:$/&\\n      extraEnvs: [{name: SOAKED, value: \"yes\"}]/");
-    finish(&lab);
+    lab.kubectl(&["delete", "node", "cp1"]);
+    lab.ssh("cp1", include_str!("../../data/repairs/reinstall.sh"));
+    lab.ssh("cp1", "rm -rf /var/lib/kup-play /var/backups/kup-play");
+    println!("{}", lab.kup("etcd replace-member cp1 --yes").run());
+    assert_eq!(state(), before);
 
-    lab.kup("rollback --yes").run();
+    lab.kup("backup").run();
+    assert_has(&lab.kup("rollback --check").run(), &["cp1 has joined since the backup"]);
+    run_killed(&lab, "rollback --yes", "Restore the saved configuration", "cp2");
+
+    lab.assert_version(old());
     assert_control_plane(&lab, old(), false);
-    assert_has(&lab.system("configmap/kubeadm-config"), &["SOAKED"]);
-    writer.assert_nothing_is_lost(&lab);
 }

@@ -11,16 +11,6 @@ use super::{KUBECTL, Lab};
 /// Script for [`deployment`] that serves requests.
 pub(crate) const SERVE: &str = "exec httpd -f -p 8080 -h /www";
 
-/// Task that replaces the pods of [`Lab::start_app`] by ones whose image does not exist.
-pub(crate) const BREAK_APP: &str = "- k8s:
-    definition:
-      apiVersion: apps/v1
-      kind: Deployment
-      metadata: {name: app, namespace: default}
-      spec: {strategy: {type: Recreate, rollingUpdate: null}, template: {spec: {containers: [{name: httpd, image: 'docker.io/library/none:1', imagePullPolicy: Never}]}}}
-    state: patched
-";
-
 /// Returns a Deployment whose pods run a script, and sleep for three seconds before they terminate.
 pub(crate) fn deployment(name: &str, replicas: u32, script: &str) -> Json {
     let container = json!({

@@ -16,14 +16,6 @@ use crate::support::test::Test;
 /// The task in which kubeadm replaces the static pods.
 pub(crate) const KUBEADM: &str = "Upgrade the control plane components";
 
-/// A task of each phase of an upgrade, on a host: backup, control plane, workers, verification.
-pub(crate) const PHASES: [(&str, &str); 4] = [
-    ("Save configuration, certificates, package sources and versions", "w1"),
-    (KUBEADM, "cp1"),
-    ("Drain the node", "w1"),
-    ("Check that nodes and control plane components are Ready with the expected version", "cp1"),
-];
-
 /// A task on a host.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq, Hash)]
 pub(crate) struct Position {

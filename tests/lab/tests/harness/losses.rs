@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Instant;
 
 use super::Lab;
 use crate::support::test::Test;
@@ -14,6 +15,9 @@ const WIPE: &str = "set -e
         /etc/systemd/system/kubelet.service.d /etc/apt/sources.list.d/kubernetes.list /etc/apt/keyrings/kubernetes*
     apt-get clean
     systemctl daemon-reload";
+
+/// Prints the processes of the app.
+const APP: &str = "pgrep -x httpd";
 
 impl Lab {
     /// Leaves a host as a new installation with sshd and a container runtime.
@@ -62,6 +66,22 @@ impl Lab {
             answered.len()
         );
     }
+}
+
+/// Wipes cp1, and recovers it with one command while the app answers.
+pub(crate) fn lose_and_recover(lab: &Lab) {
+    let (user, backup) = lab.user_with_backup();
+    let before = lab.ssh("w1", APP);
+
+    lab.while_worker_requests_app("w1", || {
+        lab.wipe("cp1");
+        let began = Instant::now();
+        let output = lab.recover(&user, &backup, "--yes").run();
+        println!("{output}\nthe recovery took {} s", began.elapsed().as_secs());
+    });
+
+    assert_eq!(lab.ssh("w1", APP), before);
+    lab.kup("verify").run();
 }
 
 pub(crate) fn copy(from: &Path, to: &Path) {

@@ -17,7 +17,7 @@ mod users;
 pub(crate) mod wiki;
 mod writer;
 
-pub(crate) use applications::{BREAK_APP, SERVE, deployment};
+pub(crate) use applications::{SERVE, deployment};
 pub(crate) use cluster::KUBECTL;
 pub(crate) use lab::Lab;
 pub(crate) use output::{Findings, assert_has, assert_unchanged, recap, report};

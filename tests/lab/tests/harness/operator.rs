@@ -6,6 +6,7 @@ use std::process::{Command, Output};
 use serde_json::Value as Json;
 
 use super::Lab;
+use crate::support::test::binary;
 
 const VOLUME: &str = "
 apiVersion: v1
@@ -24,8 +25,6 @@ metadata: {name: kup-play, namespace: kup-play}
 spec: {accessModes: [ReadWriteMany], storageClassName: '', resources: {requests: {storage: 1Gi}}}
 ";
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_kup-play");
-
 impl Lab {
     /// Installs the operator with a volume, and the Secrets `ssh-NAME` and `NAME` (a kubeconfig) for each
     /// cluster.
@@ -34,7 +33,7 @@ impl Lab {
             .expect("cannot copy the image");
         let import = "ctr -n k8s.io images import --base-name docker.io/library/kup-play /srv/shared/image.tar";
         self.on_all_hosts(import);
-        let manifests = run(PROGRAM, &["operator", "manifests"]);
+        let manifests = run(&binary().to_string_lossy(), &["operator", "manifests"]);
         self.apply(&String::from_utf8_lossy(&manifests.stdout));
         self.apply(VOLUME);
         for (name, lab) in clusters {
@@ -111,7 +110,7 @@ fn image() -> PathBuf {
         tar -C \"$1/layout\" -cf \"$1/image.tar\" .";
     let path = directory.display().to_string();
     let version = env!("CARGO_PKG_VERSION");
-    let built = run("bash", &["-c", script, "bash", &path, PROGRAM, version]);
+    let built = run("bash", &["-c", script, "bash", &path, &binary().to_string_lossy(), version]);
     assert!(built.status.success(), "{built:?}");
     directory.join("image.tar")
 }

@@ -19,8 +19,8 @@ const RENEW_FOR_A_DAY: &str = "cd /etc/kubernetes/pki && \
 
 /// Returns an upgraded cluster with one worker and the shop, and its objects before the upgrade. One certificate in its backup
 /// expires soon.
-pub(crate) fn upgraded(control_planes: usize) -> (Lab, Objects) {
-    let lab = Lab::from_saved(control_planes, 1, "upgraded", |lab| {
+pub(crate) fn upgraded() -> (Lab, Objects) {
+    let lab = Lab::from_saved(1, 1, "upgraded", |lab| {
         lab.create_shop();
         lab.ssh("cp1", RENEW_FOR_A_DAY);
         let objects = serde_json::to_string(&lab.objects()).expect("JSON");

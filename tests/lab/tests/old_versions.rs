@@ -1,4 +1,4 @@
-//! The oldest version that kup-play supports: Debian's 1.20, upgraded to the same source with the number 1.21.
+//! The oldest version that kup-play supports: 1.20, upgraded to 1.21.
 
 use std::io::Write;
 
