@@ -2,8 +2,10 @@
 # make test-api      runs the tests with a real API server and fake kubelets
 # make test-cluster  upgrades one furnished cluster, and rolls it back
 # make chaos         runs the scenarios on real clusters, or only SCENARIO=NAME: docs/testing.md
-# make check         checks formatting, code and wording
-# make demo          creates a cluster of three hosts on this machine and upgrades it to the newest Kubernetes
+# make test-release  runs the scenarios with other systems, old versions and earlier releases
+# make check         checks formatting, code, wording and the scenarios' budget
+# make demo          creates a cluster of three hosts on this machine and upgrades it; NEWEST=1 takes the newest Kubernetes
+# make demo-recording  renews the recording and the report in docs/demo
 # make build         builds the program, with the agent inside
 # make dist          builds the packages of a release in target/dist: docs/releasing.md
 # make test-dist     also installs them, and uses them on a cluster and on an emulated arm64 host
@@ -14,7 +16,7 @@
 
 CARGO ?= cargo
 
-.PHONY: build test test-api test-cluster chaos bench instructions demo check lint
+.PHONY: build test test-api test-cluster chaos test-release bench instructions demo demo-recording check lint
 
 TARGET = $(or $(CARGO_TARGET_DIR),target)/$(shell rustc -vV | sed -n 's/host: //p')
 
@@ -30,7 +32,8 @@ dist:
 	packaging/build target/programs target/dist
 
 test-dist: deps dist
-	tests/scenarios --no-record dist
+	command -v docker-registry || apt-get install -y --no-install-recommends docker-registry
+	tests/scenarios dist
 
 # make bench SHAPES="tasks20 hosts100" measures these shapes; bench/run -l lists them.
 bench: build
@@ -47,14 +50,18 @@ test: deps
 test-api: deps
 	KUP_LAB_KUBERNETES=$${KUP_LAB_KUBERNETES:-$$(tests/lab/lab download --pinned)} && export KUP_LAB_KUBERNETES && \
 		KUP_TEST_KUBEADM=$$(tests/lab/lab download --pinned --to 1.34.3) && export KUP_TEST_KUBEADM && \
+		KUP_TEST_BINARY=$${KUP_TEST_BINARY:-$$(tests/build --test api)} && export KUP_TEST_BINARY && \
 		$(CARGO) nextest run --locked --no-fail-fast --profile api --test api $(TESTS)
 
 test-cluster:
-	tests/scenarios --no-record furnished
+	tests/scenarios furnished
 
-# PART=2/4 runs a quarter of the scenarios.
+# PART=1/2 runs half of the scenarios.
 chaos: deps
 	tests/scenarios $(if $(PART),--part $(PART)) $(SCENARIO)
+
+test-release: deps
+	tests/scenarios --suite release
 
 # FROM and TO choose versions of the directory.
 .PHONY: test-versions
@@ -66,8 +73,11 @@ test-versions:
 	@test -d "$(KUBERNETES)" || { echo "usage: make test-versions KUBERNETES=DIR [FROM=1.33.13] [TO=1.34.9] [SCENARIO=NAME]" >&2; exit 1; }
 	tests/scenarios $(SCENARIO)
 
-demo: deps build
-	tests/demo
+demo:
+	@tests/demo/run $(if $(NEWEST),--newest)
+
+demo-recording:
+	@tests/demo/run --record
 
 lint: check
 	@$(CARGO) deny --version >/dev/null || $(CARGO) install --locked cargo-deny
@@ -84,6 +94,7 @@ check:
 	$(CARGO) clippy --workspace --all-targets --test api --test lab --locked -- -D warnings
 	$(CARGO) doc --workspace --no-deps --document-private-items --locked
 	tests/lint
+	tests/scenarios --check
 
 # Installs the programs that the tests need.
 .PHONY: deps

@@ -23,6 +23,7 @@ mod damaged_journals;
 mod debug_log;
 mod debugger;
 mod delegation;
+mod demo;
 mod deprecations;
 mod docs;
 mod earlier_releases;
