@@ -12,10 +12,9 @@ jobs:
   chaos:
     strategy:
       fail-fast: false
-      # A job may take six hours.
       matrix:
-        part: [1, 2, 3, 4]
+        target: [chaos PART=1/2, chaos PART=2/2, test-release]
     uses: ./.github/workflows/lab.yml
     with:
-      target: chaos PART=${{ matrix.part }}/4
-      minutes: 360
+      target: ${{ matrix.target }}
+      minutes: 300

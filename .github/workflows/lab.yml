@@ -22,4 +22,30 @@ jobs:
 
       - run: git config --global --add safe.directory "$PWD"
 
-      - run: make ${{ inputs.target }}
+      - run: rustup component add clippy rustfmt
+        if: inputs.target == 'check'
+
+      # tests/install would compile it.
+      - uses: taiki-e/install-action@nextest
+
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ inputs.target }}
+
+      - name: Keep Kubernetes and the root of Debian
+        if: inputs.target != 'check' && inputs.target != 'test'
+        uses: actions/cache@v4
+        with:
+          path: |
+            /var/cache/kup-lab/pinned
+            /var/cache/kup-lab/bookworm-*
+          key: lab-${{ inputs.target }}-${{ hashFiles('tests/lab/lib/download.sh', 'tests/lab/lib/base.sh') }}
+
+      - run: make deps ${{ inputs.target }}
+
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: scenarios-${{ hashFiles('target/scenarios/results.tsv') }}
+          path: target/scenarios
+          if-no-files-found: ignore

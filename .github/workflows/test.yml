@@ -14,5 +14,11 @@ concurrency:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [check, test, test-api, test-cluster]
     uses: ./.github/workflows/lab.yml
-    with: {target: --keep-going check test test-api test-cluster, minutes: 90}
+    with:
+      target: ${{ matrix.target }}
+      minutes: 60
