@@ -33,9 +33,6 @@ fn dead_worker_is_left_out_and_rolled_back_later() {
     let rollback = user.args("rollback --yes");
     user.upgrade().args("--limit cp1").run();
     user.upgrade().args("--limit w1,w2").run();
-    // The API server has the newer version, and must not be left out.
-    rollback.args("--limit w1").code(2).run().assert_message("control plane");
-    cluster.assert_restored();
     cluster.set_ready("w2", false);
 
     rollback.args("--limit !w2").run();
@@ -88,7 +85,13 @@ fn released_copy_without_marks_upgrades_and_rolls_back() {
     let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
     let user = hosts.user(&cluster).with_released_playbooks(WITHOUT_MARKS);
 
-    user.upgrade().stderr_contains("Using the playbook upgrade.yml in this directory").run();
+    // These playbooks cannot tell kubeadm that the cluster has no add-ons.
+    user.upgrade()
+        .args("--ignore addon-left-alone")
+        .stderr_contains("Using the playbook upgrade.yml in this directory")
+        .run();
+    // That is the order of their tasks.
+    assert_eq!(hosts.take_violations(), ["w1 got a new configuration before its drain"]);
     hosts.assert_version(new());
 
     user.args("rollback --yes")

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::{Host, Script, number};
+use super::{Fault, Host, Script, number};
 use crate::support::versions::minor;
 use kup_host::module_utils::{Failure, Milestone, Outcome, Reply};
 use kup_node::changes::{Change, objects};
@@ -44,7 +44,8 @@ impl States {
     }
 
     /// Saves a host's state under the version of its control plane or kubelet. During an upgrade, the earlier state stays.
-    fn save(&mut self, host: &Host, directory: &str) -> &Record {
+    fn save(&mut self, host: &Host, arguments: &Json) -> &Record {
+        let directory = arguments["folder"].as_str().unwrap_or_default();
         let now = now(host);
         if now.whole().is_some() || self.saved.is_empty() {
             let version = host.components.values().max().unwrap_or(&host.kubelet).clone();
@@ -57,7 +58,10 @@ impl States {
                 ..Record::default()
             });
         }
-        self.saved.last().expect("a state")
+
+        let record = self.saved.last_mut().expect("a state");
+        record.backups.extend(arguments["backup"].as_str().map(str::to_owned));
+        record
     }
 
     fn find(&self, path: &Json) -> Result<&Record, Failure> {
@@ -74,12 +78,14 @@ impl Script {
     pub(super) fn host_state(&mut self, name: &str, host: &mut Host, arguments: &Json) -> Reply {
         let archive = self.files.archive();
         let states = self.states(name);
+        if host.fault == Some(Fault::Wiped) {
+            *states = States::default();
+        }
         let is_switched = now(host).whole().is_some() && host.repository != minor(&host.kubelet);
 
         match arguments["state"].as_str() {
             Some("saved") => {
-                let Record { version, at, path, .. } =
-                    states.save(host, arguments["folder"].as_str().unwrap_or_default()).clone();
+                let Record { version, at, path, .. } = states.save(host, arguments).clone();
                 let result = json!({"archive": archive, "path": path, "version": version, "saved_at": at, "packages": host.packages});
                 let saved = Milestone::Saved { version, at, is_repository_switched: is_switched };
                 Ok(Outcome::changed(true).with_output(&result).with_milestones([saved]))
@@ -126,13 +132,12 @@ fn restore(host: &mut Host, record: &Record, parts: &Json) -> Outcome {
 }
 
 fn now(host: &Host) -> Now {
+    let manifests = host.components.iter().filter(|_| host.fault != Some(Fault::Wiped));
     Now {
         packages: host.packages.clone(),
         kubeadm: Some(host.packages["kubeadm"].clone()),
         kubelet: Some(host.packages["kubelet"].clone()),
-        components: host
-            .components
-            .iter()
+        components: manifests
             .map(|(name, version)| (name.clone(), format!("v{version}")))
             .collect(),
         stopped: host.member.stopped.iter().cloned().collect(),
