@@ -63,6 +63,8 @@ impl Sshd {
         let defaults = [
             ("SetEnv", format!("HOME={shown}/home")),
             ("PasswordAuthentication", "no".to_owned()),
+            // The default takes nine times the CPU.
+            ("KexAlgorithms", "curve25519-sha256".to_owned()),
             ("UsePAM", "no".to_owned()),
         ];
         let defaults = defaults.iter().filter(|(name, _)| !config.contains(name));
