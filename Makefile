@@ -74,7 +74,7 @@ test-versions:
 	tests/scenarios $(SCENARIO)
 
 demo:
-	@tests/demo/run $(if $(NEWEST),--newest)
+	@tests/demo/run $(if $(filter 1,$(NEWEST)),--newest,$(addprefix NEWEST=,$(filter-out 0,$(NEWEST))))
 
 demo-recording:
 	@tests/demo/run --record
