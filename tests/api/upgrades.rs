@@ -46,10 +46,6 @@ const CONTROLLER_FAULTS: [(&str, &str, &str); 24] = [
     ("verify.yml", "k8s_health:", "cp1"),
 ];
 
-fn upgrade(user: &Test) -> Test {
-    user.args("upgrade --yes --to").arg(number(new()))
-}
-
 fn playbook(user: &Test, name: &str) -> Test {
     user.arg(name).arg("-e").arg(format!("kube_version={}", number(new())))
 }
@@ -75,9 +71,9 @@ fn upgrade_follows_its_plan_and_a_second_one_does_nothing() {
     let nodes = cluster.history(Kind::NODE);
     let user = hosts.user(&cluster);
 
-    upgrade(&user).arg("--check").run();
+    user.upgrade().arg("--check").run();
     assert!(!hosts.is_upgraded());
-    let output = upgrade(&user).run();
+    let output = user.upgrade().run();
 
     assert_upgraded(&cluster, &hosts);
     assert_eq!(nodes.cordons(), ["cp1", "w1", "w2"]);
@@ -88,7 +84,7 @@ fn upgrade_follows_its_plan_and_a_second_one_does_nothing() {
     output.assert_no_message("End the cordons of an earlier rollback");
 
     let runs = hosts.callers("kubeadm");
-    upgrade(&user).run().assert_message("Nothing to upgrade");
+    user.upgrade().run().assert_message("Nothing to upgrade");
     // There is nothing to confirm either.
     user.args("upgrade --to").arg(number(new())).run().assert_message("Nothing to upgrade");
     assert_eq!(hosts.callers("kubeadm"), runs);
@@ -115,7 +111,7 @@ fn only_pods_of_the_emptiest_worker_move_twice() {
     cordon_all_but(&workers.map(|(node, _)| node));
     let user = hosts.user(&cluster);
 
-    upgrade(&user).run();
+    user.upgrade().run();
 
     let report = user.args("report --format json").run().json();
     let nodes = report["nodes"].as_array().expect("nodes").iter();
@@ -154,7 +150,7 @@ fn users_variables_do_not_steer_an_upgrade() {
         .file("hooks/after_upgrade.yml", "- debug: {msg: 'after {{ outdated.nodes | join }}'}");
 
     let output =
-        upgrade(&user).args("-v -e rollback=true -e node_steps=none.yml -e precheck=no").run();
+        user.upgrade().args("-v -e rollback=true -e node_steps=none.yml -e precheck=no").run();
 
     assert_upgraded(&cluster, &hosts);
     output.assert_message("Wait until databases and storage have all their copies");
@@ -177,7 +173,7 @@ fn protection_that_is_skipped_by_accident_stops_the_run() {
         let skipped = format!("{task}{indent}when: mine | default(false)\n");
         let user = with_edit(&hosts.user(&cluster), file, task, &skipped);
 
-        let output = upgrade(&user).code(2).run();
+        let output = user.upgrade().code(2).run();
 
         output.assert_message(&format!("the {protection} was not done"));
         assert!(hosts.calls().iter().all(|call| call.module != "kubeadm" || call.turn == 0));
@@ -193,7 +189,7 @@ fn kubelet_is_not_replaced_when_the_drain_was_skipped() {
     let user = hosts.user(&cluster);
     let user = with_edit(&user, "tasks/node.yml", "when: kup.node.has_drain", "when: false");
 
-    upgrade(&user).code(2).run().assert_message("the drain was not done");
+    user.upgrade().code(2).run().assert_message("the drain was not done");
 
     assert_eq!(hosts.take_violations(), [""; 0]);
     assert_eq!(hosts.callers("systemd"), [""; 0]);
@@ -262,7 +258,7 @@ fn upgrade_continues_what_a_person_has_begun() {
         begin();
         let user = hosts.user(&cluster);
 
-        let output = upgrade(&user).run();
+        let output = user.upgrade().run();
 
         output.assert_message(message);
         // Each host is asked with its own variables of `become`, which select the scripted one.
@@ -284,7 +280,7 @@ fn released_copy_takes_a_backup_when_the_kubelets_are_ahead() {
     }
     let user = hosts.user(&cluster).with_released_playbooks(WITH_SHARED_VARIABLES);
 
-    upgrade(&user).stderr_contains("Using the playbook upgrade.yml in this directory").run();
+    user.upgrade().stderr_contains("Using the playbook upgrade.yml in this directory").run();
 
     assert_upgraded(&cluster, &hosts);
 }
@@ -327,7 +323,7 @@ fn upgrade_is_resumed_after_each_fault() {
         hosts.fail(fault.clone());
         let user = hosts.user(&cluster);
 
-        let output = upgrade(&user).start().end();
+        let output = user.upgrade().start().end();
 
         // Some modules only add to what others find out, and polling ones are called again.
         let has_failed = hosts.has_failed();
@@ -354,7 +350,7 @@ fn upgrade_is_resumed_after_each_fault_on_the_controller() {
         hosts.reset();
         let user = with_failing_task(&hosts.user(&cluster), file, module, host);
 
-        upgrade(&user).code(2).run();
+        user.upgrade().code(2).run();
         cluster.assert_restored();
 
         user.file("fixed", "").args("resume --yes").run();
@@ -387,6 +383,6 @@ fn sample() -> Vec<Call> {
 }
 
 fn all_faults(cluster: &Cluster, hosts: &Hosts) -> Vec<Call> {
-    upgrade(&hosts.user(cluster)).run();
+    hosts.user(cluster).upgrade().run();
     hosts.calls().into_iter().filter(|call| call.host != "w2").collect()
 }
