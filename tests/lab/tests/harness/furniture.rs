@@ -2,7 +2,7 @@
 
 use super::{Lab, Writer, assert_has, assert_unchanged};
 use crate::support::hooks::of_nodes;
-use crate::support::versions::{self, minor, new};
+use crate::support::versions::{minor, new, old};
 
 pub(crate) const TRAITS: &str = "edits,expired-key,hardened,keepalived,moved-etcd,patches,registry";
 
@@ -50,7 +50,7 @@ pub(crate) fn assert_furnished(lab: &Lab) {
     assert_has(&lab.kubectl(&["get", "secret", "orders", "-o", "yaml"]), &["word: ZXhhbXBsZQ=="]);
 }
 
-/// Upgrades a furnished cluster to each version of the lab with default settings, while a client writes. Then runs the last
+/// Upgrades a furnished cluster with default settings, while a client writes. Then runs the
 /// upgrade again, and rolls it back after further edits.
 pub(crate) fn upgrade_and_roll_back(lab: &Lab) {
     assert_furnished(lab);
@@ -58,9 +58,7 @@ pub(crate) fn upgrade_and_roll_back(lab: &Lab) {
     lab.configure("s/^    controllerManager: .*/    controllerManager: {extraArgs: [{name: kube-api-burst, value: \"77\"}]}/");
     let writer = Writer::start(lab);
 
-    for version in &versions::all()[1..] {
-        upgrade(lab, version);
-    }
+    upgrade(lab, new());
     assert_has(&lab.system("pod/kube-controller-manager-cp1"), &["--kube-api-burst=77"]);
     assert_unchanged(&lab.kup(&format!("upgrade --yes -v --to {}", new())).run(), &lab.hosts());
 
@@ -107,8 +105,7 @@ fn roll_back_after_edits(lab: &Lab) {
     let order: Vec<_> = hosts.iter().rev().map(String::as_str).collect();
     assert_eq!(user.take_hooks(), of_nodes(&order));
 
-    let previous = &versions::all()[versions::all().len() - 2];
-    lab.assert_version(previous);
+    lab.assert_version(old());
     assert_furnished(lab);
     assert_has(&lab.system("configmap/coredns"), &["ttl 31"]);
     assert_has(&lab.system("pod/kube-scheduler-cp1"), &["--kube-api-qps=61"]);

@@ -1,4 +1,4 @@
-//! Repairs that are tested with one control plane node and with three.
+//! Steps and checks that the scenarios with repairs share.
 
 use std::thread::sleep;
 use std::time::Duration;
