@@ -26,8 +26,9 @@ impl Process {
             .current_dir(directory)
             .env_clear()
             .env("PATH", std::env::var_os("PATH").expect("PATH is not set"))
-            // Less garbage collection saves a third of the time for the start.
-            .env("GOGC", "400")
+            // Less garbage collection saves half of the time for the start.
+            .env("GOGC", "1200")
+            .env("GOMEMLIMIT", "1GiB")
             // One thread is enough for a small cluster, and makes races within the API server unlikely.
             .env("GOMAXPROCS", std::env::var_os("GOMAXPROCS").unwrap_or_else(|| "1".into()))
             .stdin(Stdio::null())
