@@ -103,6 +103,7 @@ conntrack: {maxPerCore: 0}
 CONFIG
     quietly host_ssh cp1 kubeadm init --config /root/kubeadm.yaml --upload-certs --ignore-preflight-errors=all
     [[ $SYSTEM ]] || quietly request_proxy_cpu
+    (($(minor "$version") > 20)) || quietly let_dns_read_slices
     join=$(host_ssh cp1 kubeadm token create --print-join-command 2>/dev/null)
     join+=" --cri-socket $socket --ignore-preflight-errors=all"
     for host in $(control_planes | grep -v '^cp1$'); do
@@ -125,6 +126,13 @@ kind: LimitRange
 metadata: {name: cpu}
 spec: {limits: [{type: Container, defaultRequest: {cpu: 100m}}]}
 OBJECT
+}
+
+# conda-forge's CoreDNS reads EndpointSlices, which kubeadm allows only from 1.21 on.
+let_dns_read_slices() {
+    local create='kubectl --kubeconfig /etc/kubernetes/admin.conf create'
+    host_ssh cp1 "$create clusterrole lab-dns --verb=list,watch --resource=endpointslices.discovery.k8s.io &&
+        $create clusterrolebinding lab-dns --clusterrole=lab-dns --serviceaccount=kube-system:coredns"
 }
 
 # await_cluster [SINCE]: waits until all nodes are Ready. Their kubelets must have renewed their
