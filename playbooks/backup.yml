@@ -78,6 +78,14 @@
     - name: Back up etcd and all resources
       when: kup.has_work
       block:
+        # A recovery needs them, also from a part that upgrades only workers.
+        - name: Fetch the files of the other control plane nodes
+          backup_host:
+            dest: "{{ backup_dir }}"
+            hosts: "{{ groups['kube_control_plane'] }}"
+            paths: ["{{ host_backup_dir }}", "{{ kubeadm_patches }}"]
+          when: kup.plan is not none and not ansible_check_mode
+
         # With an external etcd, this needs etcdctl on the host.
         - name: Check whether this node runs an etcd member
           etcd_status:

@@ -32,7 +32,7 @@
   tasks:
     # For rollback.yml only. Manifests of stopped pods are restored to where the stopped ones are.
     - name: Restore the saved configuration
-      host_state: {parts: [pki, config, kubelet, manifests], keep: "{{ kup.node.rollback.keep }}", snapshot: true}
+      host_state: {state: restored, parts: [pki, config, kubelet, manifests], keep: "{{ kup.node.rollback.keep }}", snapshot: true}
       args: "{{ kup.node.rollback.restore }}"
       when: kup.node.rollback.restore is not none
 
@@ -98,6 +98,12 @@
 
     - name: Take over the lock in the snapshot
       lock_cluster: {restored: true}
+
+    # No controller runs yet, so the objects have the status of the snapshot.
+    - name: Record what worked in the restored data
+      k8s_health: {optional: true, restored: true, lost_nodes: "{{ kup.recovery.gone_nodes | default([]) }}"}
+      run_once: true
+      when: not ansible_check_mode
 
     # Their holders are stopped. Until they expired, no pod would be scheduled, and Services would keep the addresses that their
     # pods had in the snapshot.
@@ -189,14 +195,10 @@
     - import_tasks: tasks/node-name.yml
 
     - name: Wait until the control plane pods are Ready
-      k8s_info:
-        kind: Pod
-        namespace: kube-system
-        name: "{{ item }}-{{ kup.node.name }}"
-        wait: true
-        wait_timeout: "{{ ready_timeout }}"
-      loop: "{{ ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] | reject('equalto', 'etcd' if inventory_hostname in kup.restore.services else '') | list }}"
-      when: not ansible_check_mode
+      control_plane_ready:
+        node: "{{ kup.node.name }}"
+        components: "{{ ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] if inventory_hostname in kup.restore.services else omit }}"
+        timeout: "{{ ready_timeout }}"
 
     - import_tasks: tasks/dns.yml
       when: not ansible_check_mode and kup.recovery is none

@@ -78,7 +78,7 @@
       rescued_when: rollback_automatically
 
 - name: End the cordons of an earlier rollback
-  hosts: "{{ kup.drains.workers }}"
+  hosts: kube_control_plane:kube_node
   become: true
   gather_facts: false
   tasks:

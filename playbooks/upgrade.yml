@@ -88,7 +88,7 @@
   when: kup.is_rolling_back
   vars:
     # rollback_on confirms the rollback, but not the loss of data written since the backup.
-    rollback_confirm: "{{ kup.rollback.case != 'C' or rollback_may_restore }}"
+    rollback_confirm: "{{ not kup.rollback.phases.etcd or rollback_may_restore }}"
     verify_pod: false
 
 - name: Report the outcome
@@ -119,6 +119,16 @@
         upgraded: "{{ kup.has_work }}"
       become: true
       when: kup.plan is not none and kup.path.steps | default([]) | length < 2
+      tags: verify
+
+    # The pods have moved since the first backup, so a recovery from that one would restart them all.
+    - name: Back up the upgraded cluster
+      final_backup:
+        path: "{{ backup_dir }}"
+        paths: ["{{ host_backup_dir }}", "{{ kubeadm_patches }}"]
+        encrypt: "{{ backup_encrypt }}"
+      become: true
+      when: kup.is_upgrading and kup.backup_began is not none and kup.path.steps | default([]) | length < 2
       tags: verify
 
     # Upgrades over several minor versions take one at a time, each with its own backup and checks. Without the

@@ -47,15 +47,18 @@
             accept_rollouts: "{{ not kup.upgrades_kubelets }}"
             report: true
           register: kup_health_after
+          # A rollback over several versions does not stop halfway for health.
+          when: not kup.rollback.then | default([])
 
         - name: Show what does not work
           debug:
             msg: "{{ kup_health_after.lines }}"
-          when: kup_health_after.unhealthy | length > 0
+          when: kup_health_after.unhealthy | default([]) | length > 0
 
         - name: Check your applications
           import_tasks: tasks/app-checks.yml
           vars: {kup_checks: "{{ app_checks }}"}
+          when: not kup.rollback.then | default([])
       rescue:
         - import_tasks: tasks/failure.yml
           vars: {kup_is_verification: true}

@@ -24,6 +24,16 @@ impl Events {
         Self { sender }
     }
 
+    /// Returns a function that emits events, and that does not keep the output open.
+    pub(crate) fn weak(&self) -> impl Fn(Event) + Send + Sync + use<> {
+        let sender = self.sender.downgrade();
+        move |event| {
+            if let Some(sender) = sender.upgrade() {
+                Self::new(sender).emit(event);
+            }
+        }
+    }
+
     pub fn emit(&self, mut event: Event) {
         event.hide_passwords();
         // The receiver is gone only while the program exits.

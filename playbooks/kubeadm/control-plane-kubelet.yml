@@ -1,5 +1,9 @@
 # kup-play: kubeadm/control-plane-kubelet.yml
 # Steps on a drained control plane node.
+- name: Update the operating system
+  include_tasks: ../tasks/host-updates.yml
+  when: kup.node.has_host_steps
+
 - name: Upgrade the kubelet's kubeconfig
   kubeadm: {command: kubeconfig}
 

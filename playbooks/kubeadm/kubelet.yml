@@ -1,8 +1,8 @@
 # kup-play: kubeadm/kubelet.yml
 # Steps on a drained node. The reboot comes last, so that the old kubelet never starts with the new configuration.
 - name: Work on the operating system
-  include_tasks: ../tasks/host-steps.yml
-  when: kup.node.work.is_enabled or kup.node.needs_containerd or node_tasks | length > 0
+  include_tasks: ../tasks/host-tasks.yml
+  when: kup.node.has_host_steps
 
 - name: Install kubelet and kubectl
   kube_packages: {packages: [kubelet, kubectl]}

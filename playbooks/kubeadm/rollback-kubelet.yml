@@ -9,7 +9,7 @@
   when: kup_has_packages
 
 - name: Restore the kubelet configuration
-  host_state: {parts: [kubelet]}
+  host_state: {state: restored, parts: [kubelet]}
   args: "{{ kup.node.rollback.restore_kubelet }}"
 
 - name: Restart the kubelet

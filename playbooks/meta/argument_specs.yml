@@ -275,6 +275,7 @@ argument_specs:
         default: []
         feeds:
           - precheck.ignore
+          - k8s_health.ignore_findings
           - trial.ignore
           - keep_edits.ignore
           - kubeadm_preflight.ignore
@@ -478,6 +479,13 @@ argument_specs:
         description: >-
           Seconds to wait for a node to be Ready with the new version, for its DaemonSet pods and devices, and for objects to be healthy again. Unless you set it,
           those for pods and objects count from the last progress.
+      shorten_outages:
+        type: bool
+        default: true
+        feeds: [kubeadm.shorten_outages, host_state.shorten_outages, node_settings.shorten_outages]
+        description: >-
+          Take [the shortcuts](guard.md#shorter-outages-of-the-api) that shorten an outage of the API server while
+          static pods are replaced.
       node_test:
         type: bool
         default: true

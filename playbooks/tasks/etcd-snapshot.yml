@@ -7,6 +7,3 @@
     keep: "{{ backup_keep }}"
   delegate_to: "{{ kup.etcd.source }}"
   run_once: true
-
-- name: Watch the Services until the end of the run
-  watch_services:

@@ -34,6 +34,9 @@
 
     - when: not kup_drained.node_skipped | default(false)
       block:
+        - name: Check that the node is ready for its steps
+          node_protections:
+
         - import_tasks: "{{ node_steps }}"
 
         - name: Record that the steps on the node are done

@@ -53,7 +53,9 @@ impl Context {
             .map(|(name, path)| (name.to_owned(), FileSource::Path(path)))
             .collect();
         let request = self.request_for(call);
-        Ok(cluster::remote(self, host)?.call(request, files).await??)
+        Ok(cluster::remote(self, host)?
+            .call_with_progress(request, files, self.host_progress())
+            .await??)
     }
 
     /// Calls modules on hosts concurrently. The results have the order of the calls.

@@ -66,7 +66,7 @@ pub(crate) async fn api(context: &Context) -> Result<Api, Error> {
 }
 
 async fn api_for(context: &Context, access: &Access) -> Result<Api, Error> {
-    let api = persistent_api_for(context, access).await?;
+    let api = persistent_api_for(context, access).await?.with_observer(context.requests().clone());
     Ok(match context.is_retried {
         true => api.with_patience(PATIENCE_OF_ATTEMPT),
         false => api,

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::events::Event;
 use crate::terminal::is_yes;
+use kup_host::module_utils::Proof;
 use kup_host::module_utils::args::{Flag, Number};
 
 /// Asks the user once for all hosts, and fails unless the answer is yes. In check mode, asks nothing.
@@ -36,12 +37,13 @@ impl Action for Confirm {
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let confirmed = Outcome::default().with_proofs(self.variable.clone().map(Proof::Confirmed));
         if self.confirmed.0 || context.check {
-            return Ok(Outcome::default());
+            return Ok(confirmed);
         }
         let unreadable = |error| Error::failed(format!("cannot read from the terminal: {error}"));
         let reason = match (Keyboard::acquire().await.map_err(unreadable)?, self.countdown) {
-            (None, Some(_)) => return Ok(Outcome::default()),
+            (None, Some(_)) => return Ok(confirmed),
             (None, None) => ", because there is no terminal to ask on",
             (Some(mut keyboard), Some(Number(seconds))) => {
                 context.ask(format!(
@@ -52,7 +54,7 @@ impl Action for Confirm {
                 let cancelled =
                     async { while !matches!(keyboard.key().await, Key::CtrlC | Key::End) {} };
                 if tokio::time::timeout(time, cancelled).await.is_err() {
-                    return Ok(Outcome::default());
+                    return Ok(confirmed);
                 }
                 ""
             }
@@ -61,7 +63,7 @@ impl Action for Confirm {
                 context.session.events.emit(Event::Asked { text });
                 let (answer, was_interrupted) = keyboard.line(true).await.map_err(unreadable)?;
                 if !was_interrupted && is_yes(&answer) {
-                    return Ok(Outcome::default());
+                    return Ok(confirmed);
                 }
                 ""
             }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
 
+use super::requests::Requests;
 use super::session::Session;
 use super::{Error, Failure, Milestone, Outcome};
 use crate::events::Event;
@@ -16,7 +17,7 @@ use crate::source::Span;
 use crate::template::{Scope, Templar, Value, Variable, python_text};
 use crate::transport::{Become, ConnectionError, Contents, Endpoint, FileSource, Pending, Pool};
 use kup_host::agent::protocol::{Job, Request};
-use kup_host::module_utils::{Progress, Reply};
+use kup_host::module_utils::{Progress, Proof, Reply};
 
 /// Context of one execution of an action on one host.
 pub(crate) struct Context {
@@ -52,6 +53,8 @@ pub(crate) struct Context {
     pub span: Option<Span>,
     effects: Mutex<Vec<Effect>>,
     milestones: Mutex<Vec<Milestone>>,
+    proofs: Mutex<Vec<Proof>>,
+    requests: OnceLock<Arc<Requests>>,
 }
 
 /// A change to the run itself, applied by the engine after the task.
@@ -128,6 +131,8 @@ impl Context {
             is_of_user: false,
             effects,
             milestones: Mutex::default(),
+            proofs: Mutex::default(),
+            requests: OnceLock::new(),
         }
     }
 
@@ -165,6 +170,11 @@ impl Context {
         }
     }
 
+    /// Returns the observer of the task's requests to the API.
+    pub(crate) fn requests(&self) -> &Arc<Requests> {
+        self.requests.get_or_init(|| Arc::new(Requests::new(self)))
+    }
+
     /// Prints a message while the task runs.
     pub(crate) fn message(&self, text: String) {
         self.session.events.emit(Event::Message { text });
@@ -191,10 +201,17 @@ impl Context {
         std::mem::take(&mut self.effects.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Keeps the milestones of an attempt, for reports.
-    pub(crate) fn keep_milestones(&self, outcome: &Result<Outcome, Error>) {
+    /// Keeps the milestones of an attempt for reports, and its proofs for the supervisor.
+    pub(crate) fn keep_outcome(&self, outcome: &Result<Outcome, Error>) {
         let reached = super::milestones(outcome).iter().cloned();
         self.milestones.lock().unwrap_or_else(PoisonError::into_inner).extend(reached);
+
+        let proofs = outcome.iter().flat_map(|outcome| &outcome.proofs).cloned().collect();
+        *self.proofs.lock().unwrap_or_else(PoisonError::into_inner) = proofs;
+    }
+
+    pub(crate) fn take_proofs(&self) -> Vec<Proof> {
+        std::mem::take(&mut self.proofs.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub(crate) fn take_milestones(&self) -> Vec<Milestone> {
@@ -228,12 +245,17 @@ impl Context {
         arguments: Map<String, Json>,
         files: Vec<(String, FileSource)>,
     ) -> Result<Outcome, Error> {
+        let progress = self.host_progress();
+        Ok(self.remote.call_with_progress(self.request(name, arguments), files, progress).await??)
+    }
+
+    /// Returns the receiver for the status of a host module.
+    pub(super) fn host_progress(&self) -> Progress {
         let (events, host) = (self.session.events.clone(), self.host.clone());
-        let progress = Progress::new(move |message| {
+        Progress::new(move |message| {
             let (host, message) = (host.clone(), message.to_owned());
             events.emit(Event::Progress { host, message, verbosity: 1 });
-        });
-        Ok(self.remote.call_with_progress(self.request(name, arguments), files, progress).await??)
+        })
     }
 
     /// Starts a module in the background on the task's host; the result contains the job id.
@@ -307,7 +329,7 @@ impl Remote {
         self.call_with_progress(request, files, Progress::default()).await
     }
 
-    async fn call_with_progress(
+    pub(super) async fn call_with_progress(
         &self,
         request: Request,
         files: Vec<(String, FileSource)>,

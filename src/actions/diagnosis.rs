@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use super::Context;
 use kup_node::certificate;
 use kup_node::etcd_status::EtcdStatus;
+use kup_node::kubelet_status::KubeletStatus;
 use kup_node::node_certificates::{Entry, NodeCertificates, OF_SERVERS};
 
 /// A reason why the control plane of a host does not work.
@@ -87,6 +88,18 @@ impl Diagnosis {
                  recover DIR{options}"
             ),
         }
+    }
+
+    /// Returns a sentence about the hosts that answer and have no API server.
+    pub(super) async fn absent_servers(&self, context: &Context) -> Option<String> {
+        let hosts = self.0.iter().filter(|(_, fault)| *fault != Some(Fault::Unreachable));
+        let mut answers = context
+            .call_all(hosts.map(|(host, _)| (host.clone(), KubeletStatus::call())).collect())
+            .await;
+        answers.retain(|(_, answer)| answer.as_ref().is_ok_and(|status| status.lacks_api_server));
+
+        let hosts: Vec<_> = answers.into_iter().map(|(host, _)| host).collect();
+        (!hosts.is_empty()).then(|| format!("no API server runs on {}", hosts.join(", ")))
     }
 
     /// Returns the faults with a hint, if they keep the API down until somebody acts.

@@ -5,6 +5,7 @@ use serde::Deserialize;
 
 use super::{Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat};
 use kup_host::module_utils::args::Flag;
+use kup_host::module_utils::{Needs, needs_nothing};
 
 /// Locks the cluster until the end of the run, so that no other run changes it. Modules that change a
 /// cluster or its hosts do that themselves; this one locks it earlier, such as before a playbook's own
@@ -21,6 +22,7 @@ pub(super) struct LockCluster {
 impl Action for LockCluster {
     const DECLARATION: Declaration =
         Declaration::new("lock_cluster", Repeat::Converges, Locking::Takes, ClusterEffect::Changes);
+    const NEEDS: Needs<Self> = needs_nothing();
     const ONCE: bool = true;
     const NAMES_CLUSTER: bool = true;
 

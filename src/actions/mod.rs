@@ -33,6 +33,7 @@ mod raw;
 pub(crate) mod reboot;
 pub(crate) mod rebooting;
 mod registry;
+mod requests;
 mod script;
 pub(crate) mod selectors;
 mod session;
@@ -59,7 +60,7 @@ use crate::transport::{ConnectionError, Contents, FileSource};
 pub(crate) use context::{Context, Effect, Flags, Remote};
 pub(crate) use kup_host::module_utils::k8s::Library;
 pub(crate) use kup_host::module_utils::{
-    ClusterEffect, Declaration, Failure, Group, Locking, Milestone, Outcome, Part, Quirks,
+    ClusterEffect, Declaration, Failure, Group, Locking, Milestone, Needs, Outcome, Part, Quirks,
     ReadFile, Repeat,
 };
 use kup_host::module_utils::{Module, Spec};
@@ -130,6 +131,7 @@ pub(crate) trait Action: DeserializeOwned + JsonSchema + Send {
     /// Schemas of its results, for the reference.
     const RESULTS: &'static [kup_host::module_utils::SchemaOf] = &[];
 
+    const NEEDS: Needs<Self> = None;
     /// True if [`Action::ahead`] may return a request.
     const GOES_AHEAD: bool = false;
 

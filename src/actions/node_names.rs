@@ -122,10 +122,12 @@ async fn search(context: &Context) -> NodeNames {
         return NodeNames::default();
     }
 
-    let Ok(api) = cluster::persistent_api(context).await else { return NodeNames::default() };
-    let nodes = match node::all(&api.with_patience(PATIENCE)).await {
-        Err(error) if error.is_hidden() => return NodeNames::default(),
-        nodes => nodes.ok(),
+    let nodes = match cluster::api(context).await {
+        Ok(api) => match node::all(&api.with_patience(PATIENCE)).await {
+            Err(error) if error.is_hidden() => return NodeNames::default(),
+            nodes => nodes.ok(),
+        },
+        Err(_) => None,
     };
     let Some(mut nodes) = nodes else {
         let answers = ask(context, hosts).await.into_iter();

@@ -6,6 +6,7 @@ use serde::de::value::MapDeserializer;
 use serde_json::{Map, Value as Json};
 
 use super::{Error, Outcome};
+use kup_host::module_utils::Proof;
 
 /// Returns the outcome whose result has the fields of a value.
 pub(crate) fn outcome(output: &impl Serialize) -> Result<Outcome, Error> {
@@ -14,6 +15,11 @@ pub(crate) fn outcome(output: &impl Serialize) -> Result<Outcome, Error> {
         Ok(_) => Err(Error::failed("cannot write the result: it is not a mapping")),
         Err(error) => Err(Error::failed(format!("cannot write the result: {error}"))),
     }
+}
+
+/// Returns the same for a value that becomes a part of the run's state.
+pub(crate) fn proving(output: impl Serialize + Into<Proof>) -> Result<Outcome, Error> {
+    Ok(outcome(&output)?.proving(output))
 }
 
 /// Parses the result of a module.

@@ -11,6 +11,7 @@ use super::{
     Repeat,
 };
 use crate::transport::{ConnectionKind, RawOutput};
+use kup_host::module_utils::Needs;
 use kup_host::module_utils::args::{Number, Text, TextList};
 
 /// Time limit of a command in addition to the connection timeout: a connection to a host that goes
@@ -84,6 +85,7 @@ impl Action for Reboot {
     const DECLARATION: Declaration =
         Declaration::new("reboot", Repeat::Unsafe, Locking::None, ClusterEffect::None)
             .with_quirks(Quirks { calls_arguments_options: true, ..Quirks::NONE });
+    const NEEDS: Needs<Self> = Some(|_, situation| situation.drained());
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if context.remote.endpoint.connection == ConnectionKind::Local {

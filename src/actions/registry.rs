@@ -45,6 +45,7 @@ pub(crate) enum Runner {
 
 /// Describes an action.
 pub(crate) const fn spec<A: Action>() -> Spec<OnController> {
+    assert!(A::NEEDS.is_some() || !A::DECLARATION.must_declare_needs(), "declare NEEDS");
     Spec {
         declaration: A::DECLARATION,
         free_form: A::FREE_FORM,
@@ -63,6 +64,13 @@ pub(crate) const fn spec<A: Action>() -> Spec<OnController> {
             action::<A>(arguments).map_or(A::DECLARATION.repeat, |action| action.repeat())
         },
         removed_user: |_| None,
+        needs: match A::NEEDS {
+            Some(_) => Some(|arguments, situation| {
+                let action = parse::<A>(arguments)?;
+                Ok(A::NEEDS.map_or_else(Vec::new, |needs| needs(&action, situation)))
+            }),
+            None => None,
+        },
         schema: || schemars::schema_for!(AllArguments<A>),
         results: A::RESULTS,
         defaults: modules::argument_defaults::<AllArguments<A>>,

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use tokio::sync::Mutex;
 
@@ -30,6 +31,8 @@ pub(crate) struct Session {
     pub clusters: Mutex<HashMap<String, Api>>,
     pub node_names: KnownNames,
     pub silent_hosts: SilentHosts,
+    /// Whether the user knows that the API is down, or expects it.
+    pub is_outage_reported: Arc<AtomicBool>,
     /// Coordination of concurrent drains.
     pub turns: Arc<Turns>,
     /// Coordination of concurrent tests of nodes.
@@ -97,6 +100,7 @@ impl Session {
             clusters,
             node_names: KnownNames::default(),
             silent_hosts: SilentHosts::default(),
+            is_outage_reported: Arc::default(),
             turns: Arc::default(),
             surroundings: SurroundingsReader::default(),
             diff_limit,

@@ -1,26 +1,22 @@
 //! Stops a run at a point where nothing is half done.
 
-use rustix::process::{Signal, getpid, kill_process};
-
 use super::keyboard::Keyboard;
-use super::{Context, Error};
+use super::{Context, Error, Milestone, interrupted};
 use crate::events::Event;
+use crate::journal::Interruption;
 use crate::terminal::is_yes;
 
-/// Stops the run, as Ctrl-C does. Returns only if that is not possible. The task has to be interruptible.
-pub(crate) async fn stop(context: &Context, reason: String) -> Error {
+/// Returns the result with which a task stops the run. It can be resumed as after Ctrl-C.
+pub(crate) fn stop(context: &Context, reason: String) -> Error {
     context.session.guard.note(&context.session.events, reason);
-    match kill_process(getpid(), Signal::TERM) {
-        Ok(()) => std::future::pending().await,
-        Err(error) => Error::failed(format!("cannot stop the run: {error}")),
-    }
+    interrupted(Interruption::User).with_milestones([Milestone::Stopped]).into()
 }
 
 /// Stops the run if a person has asked for that with `kup-play stop`. `batch` names the nodes that would be next.
 pub(crate) async fn if_requested(context: &Context, batch: &str) -> Result<(), Error> {
     match context.session.guard.stop_request().await {
         Some(person) => {
-            Err(stop(context, format!("stopping before {batch}, as {person} has requested")).await)
+            Err(stop(context, format!("stopping before {batch}, as {person} has requested")))
         }
         None => Ok(()),
     }
@@ -43,5 +39,5 @@ pub(crate) async fn unless_confirmed(context: &Context, batch: &str) -> Result<(
     if !was_interrupted && is_yes(&answer) {
         return Ok(());
     }
-    Err(stop(context, format!("stopping before {batch}, which was not confirmed")).await)
+    Err(stop(context, format!("stopping before {batch}, which was not confirmed")))
 }

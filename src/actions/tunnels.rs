@@ -56,11 +56,17 @@ impl Tunnels {
                     continue;
                 }
                 // Requests wait for an API that may come back by itself.
-                _ => {
+                failure => {
                     let hosts = planes.iter().map(|remote| remote.host.clone()).collect();
                     let diagnosis = Diagnosis::new(context, hosts).await;
                     if let Some(cause) = Box::pin(diagnosis.lasting_cause(context)).await {
                         return Err(ApiError::Unreachable(cause).into());
+                    }
+                    if let Ok(Err(error)) = failure {
+                        let cause = Box::pin(diagnosis.absent_servers(context)).await;
+                        context.requests().report_outage(&ApiError::Unreachable(
+                            cause.unwrap_or_else(|| reason(error)),
+                        ));
                     }
                 }
             }
@@ -105,6 +111,13 @@ impl Tunnels {
         }
         *current = CurrentTunnel { plane, kubeconfig, address };
         Some(client)
+    }
+}
+
+fn reason(error: ApiError) -> String {
+    match error {
+        ApiError::Unreachable(reason) => reason,
+        other => format!("it is not ready: {other}"),
     }
 }
 

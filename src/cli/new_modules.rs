@@ -15,8 +15,8 @@ use crate::playbook::{Item, Loader, Names, Tasks};
 use crate::report::RunReport;
 use crate::source::{Error, Node};
 use kup_host::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Group, Locking, Milestone, Module, Outcome, Part,
-    Repeat, Spec,
+    ClusterEffect, Context, Declaration, Failure, Group, Locking, Milestone, Module, Needs,
+    Outcome, Part, Repeat, Spec, needs_nothing,
 };
 use kup_host::modules;
 
@@ -34,6 +34,7 @@ impl Module for KubeletSwap {
             .harmless_with("a version")
             .with_groups(&[Group::K8s])
             .with_part(Part::Packages);
+    const NEEDS: Needs<Self> = needs_nothing();
 
     fn run(self, _: &Context) -> Result<Outcome, Failure> {
         let (from, to) = (Some("1.34.8-1".to_owned()), Some(self.version));
@@ -56,6 +57,7 @@ impl Action for PodMove {
         Declaration::new("pod_move", Repeat::InRun, Locking::TakesItself, ClusterEffect::Cordons)
             .with_groups(&[Group::Helm])
             .with_part(Part::Drain);
+    const NEEDS: Needs<Self> = needs_nothing();
 
     async fn run(self, _: &actions::Context) -> Result<Outcome, actions::Error> {
         Ok(Outcome::default())

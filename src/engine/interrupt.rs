@@ -15,8 +15,7 @@ use crate::exit_code;
 #[derive(Clone, Debug)]
 pub(super) struct Interrupt {
     state: watch::Receiver<bool>,
-    // Keeps the channel open.
-    _sender: Arc<watch::Sender<bool>>,
+    sender: Arc<watch::Sender<bool>>,
     listener: Arc<JoinHandle<()>>,
 }
 
@@ -52,12 +51,17 @@ impl Interrupt {
                 events.emit(Event::Warning { text });
             }
         }));
-        Ok(Self { state, _sender: sender, listener })
+        Ok(Self { state, sender, listener })
     }
 
     /// Stops listening and releases the event channel.
     pub(super) fn end(&self) {
         self.listener.abort();
+    }
+
+    /// Stops the run as the first signal does.
+    pub(super) fn request(&self) {
+        self.sender.send_replace(true);
     }
 
     pub(super) fn is_requested(&self) -> bool {

@@ -10,7 +10,8 @@ use crate::playbook::{Play, Task};
 use crate::source::Node;
 use crate::template::Scope;
 use crate::vars::{StateVariable, TaskScope};
-use kup_host::module_utils::{Failure, Milestone};
+use kup_host::module_utils::spec::NeedsOf;
+use kup_host::module_utils::{Failure, Milestone, Proof};
 
 /// Follows the tasks of a procedure's files. The user's own files, such as hooks, can only read its
 /// variable.
@@ -33,12 +34,12 @@ pub trait Supervisor: StateVariable {
     /// The reason why it must not run.
     fn admit(&self, call: &Call<'_>) -> Result<Vec<Milestone>, Failure>;
 
-    /// Returns the changes of the state that follow from a module's success. The engine journals
+    /// Returns the changes of the state that follow from a module's proofs. The engine journals
     /// them, and passes them to [`Self::apply`].
     ///
     /// # Errors
-    /// The result does not have the expected form.
-    fn changes(&self, call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Json>, Failure>;
+    /// The task's arguments do not have the expected form.
+    fn changes(&self, call: &Call<'_>, proofs: Vec<Proof>) -> Result<Vec<Json>, Failure>;
 
     /// Changes the state, also when a run is resumed.
     ///
@@ -55,6 +56,7 @@ pub trait Supervisor: StateVariable {
 pub struct Call<'a> {
     pub module: &'static str,
     pub arguments: &'a Map<String, Json>,
+    pub needs: Option<NeedsOf>,
     pub scope: &'a TaskScope,
     /// Whether it runs in check mode.
     pub check: bool,

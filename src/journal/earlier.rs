@@ -44,7 +44,7 @@ fn derived(host: &str, module: &str, result: &Values) -> Vec<Milestone> {
         "precheck" => vec![Milestone::Plan(plan(result))],
         "rollback_plan" => result
             .text("version")
-            .map(|version| Milestone::Rollback { version, steps: Vec::new() })
+            .map(|version| Milestone::Rollback { only: Vec::new(), version, steps: Vec::new() })
             .into_iter()
             .collect(),
         "host_state" => {

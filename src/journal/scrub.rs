@@ -82,6 +82,7 @@ pub(crate) fn scrubbed_variables(variables: Map<String, Json>) -> (Map<String, J
         .filter_map(|(name, mut value)| {
             let is_secret = sounds_secret(&name) && may_be_secret(&value)
                 || looks_secret(&value)
+                || name == "notifications" && has_webhook(&value)
                 || hide_named(&mut value)
                 || scrub(&mut value);
             if is_secret {
@@ -92,6 +93,11 @@ pub(crate) fn scrubbed_variables(variables: Map<String, Json>) -> (Map<String, J
         })
         .collect();
     (kept, withheld)
+}
+
+/// Returns whether a list of receivers has an address, whose path is usually a token.
+fn has_webhook(receivers: &Json) -> bool {
+    receivers.as_array().into_iter().flatten().any(|receiver| receiver.get("url").is_some())
 }
 
 /// Returns false for values that only say whether something is used.
@@ -355,5 +361,15 @@ mod tests {
         let mut item = json!({"ansible_loop_var": "one", "one": {"name": "a", "password": "b"}});
         assert!(scrub(&mut item));
         assert_eq!(item["one"], json!({"name": "a", "password": HIDDEN}));
+    }
+
+    #[test]
+    fn address_of_a_webhook_is_withheld() {
+        let withheld = |receiver: Json| {
+            scrubbed_variables(Map::from_iter([("notifications".to_owned(), json!([receiver]))])).1
+        };
+
+        assert_eq!(withheld(json!({"url": "http://127.0.0.1/services/a"})), ["notifications"]);
+        assert_eq!(withheld(json!({"command": "cat"})), [""; 0]);
     }
 }

@@ -9,6 +9,7 @@ use http::{Method, Request, Response};
 use http_body_util::BodyExt;
 use kube::client::Body;
 use serde_json::Value as Json;
+use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{timeout, timeout_at};
 
@@ -21,6 +22,8 @@ use kup_host::yaml;
 const PATIENCE: Duration = Duration::from_secs(180);
 /// The same for a server in a kubeconfig that has never responded: it probably does not exist.
 const FIRST_PATIENCE: Duration = Duration::from_secs(15);
+/// Time without a result after which the observer learns about a request.
+const NOTICE: Duration = Duration::from_secs(6);
 /// Timeout of a readiness check.
 const READY: Duration = Duration::from_secs(10);
 /// Minimum time for a response if the deadline has passed before the request is sent.
@@ -50,6 +53,7 @@ pub struct Api {
     is_unrepeatable: bool,
     /// User in whose name the requests are sent.
     impersonated: Option<String>,
+    observer: Option<Arc<dyn Observer>>,
 }
 
 struct Connection {
@@ -61,6 +65,15 @@ struct Connection {
     has_responded: AtomicBool,
     /// Held while reconnecting; other requests wait for the result.
     reconnecting: tokio::sync::Mutex<()>,
+}
+
+/// Learns about requests that do not succeed, whatever their callers make of that.
+pub trait Observer: Send + Sync {
+    /// A request is still being retried. `has_responded` tells whether the server ever has.
+    fn waiting(&self, error: &ApiError, has_responded: bool);
+
+    /// A read has failed for good, and not because the resource does not exist.
+    fn unread(&self, path: &str, error: &ApiError);
 }
 
 /// Reconnection to the same cluster after the connection is lost: tunnels end with the SSH
@@ -182,12 +195,17 @@ impl Api {
             end: None,
             is_unrepeatable: false,
             impersonated: None,
+            observer: None,
         }
     }
 
     /// Limits the time during which a request is awaited and retried.
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience, ..self }
+    }
+
+    pub fn with_observer(self, observer: Arc<dyn Observer>) -> Self {
+        Self { observer: Some(observer), ..self }
     }
 
     /// Sets a deadline after which requests are given up.
@@ -359,11 +377,50 @@ impl Api {
         self.patient_bytes(Method::GET, path, None).await
     }
 
+    /// Sends a request until it has a lasting result, and tells the observer about delays and failures.
     async fn patient_bytes(
         &self,
         method: Method,
         path: &str,
         body: Option<(&str, &Json)>,
+    ) -> Result<Vec<u8>, ApiError> {
+        let is_read = method == Method::GET;
+        let last_error = watch::Sender::new(silent(NOTICE));
+        let mut request = Box::pin(self.with_retries(method, path, body, &last_error));
+        let Some(observer) = &self.observer else { return request.await };
+
+        let result = if let Ok(result) = timeout(NOTICE, &mut request).await {
+            result
+        } else {
+            observer.waiting(
+                &last_error.borrow(),
+                self.connection.has_responded.load(Ordering::Relaxed),
+            );
+            request.await
+        };
+        if let Err(error) = &result
+            && is_read
+        {
+            self.note_unread(path, error);
+        }
+        result
+    }
+
+    pub(super) fn note_unread(&self, path: &str, error: &ApiError) {
+        // A list whose pages have expired is read again.
+        if let Some(observer) = &self.observer
+            && !matches!(error.code(), Some(404 | 405 | 410))
+        {
+            observer.unread(path.split('?').next().unwrap_or(path), error);
+        }
+    }
+
+    async fn with_retries(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<(&str, &Json)>,
+        last_error: &watch::Sender<ApiError>,
     ) -> Result<Vec<u8>, ApiError> {
         let began = Instant::now();
         let deadline = began + self.patience.min(self.connection.patience());
@@ -401,6 +458,7 @@ impl Api {
             if !is_passing || Instant::now() + pause > deadline {
                 return Err(error);
             }
+            last_error.send_replace(error);
             tokio::time::sleep(pause).await;
         }
     }
@@ -478,6 +536,10 @@ impl Api {
                 }
                 Err(ApiError::Unreachable(match &self.connection.address {
                     Some(address) => format!("{address}: {causes}"),
+                    // A tunnel accepts each connection, and then closes it.
+                    None if causes.contains("handshake eof") => {
+                        "nothing accepts connections at its address".to_owned()
+                    }
                     None => causes,
                 }))
             }

@@ -9,6 +9,7 @@ use super::discovery::{self, Served};
 use super::drain::pod;
 use super::{Api, ApiError, ApiPath, ObjectPath, node};
 use kup_host::format::Format;
+use kup_node::image::Image;
 
 /// Namespace whose UID identifies the cluster.
 pub static KUBE_SYSTEM: ObjectPath = ObjectPath::fixed("/api/v1/namespaces/kube-system");
@@ -63,7 +64,7 @@ impl Cluster {
         let apiservers = pod::apiservers(api).await?;
         let tag = |pod: &Json| {
             let image = text(pod, "/spec/containers/0/image");
-            image.rsplit_once(':').map(|(_, tag)| tag.to_owned())
+            Image::new(&image).tag.map(str::to_owned)
         };
         Ok(Self {
             format: FORMAT,

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use crate::Node;
+use kup_node::image::Image;
 
 /// Last day on which each minor version gets patches (kubernetes.io/releases). Earlier ones have ended.
 const ENDS: &[(u32, Date)] = &[
@@ -95,13 +96,11 @@ pub fn from_cluster(nodes: &[Node], pods: &[Json]) -> Vec<Component> {
             _ => continue,
         };
         let image = text(pod, "/spec/containers/0/image");
-        let image = image.split('@').next().unwrap_or_default();
-        // A colon before a slash belongs to the port of a registry.
-        let tag = image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
+        let tag = Image::new(&image).tag;
         found.push(Component {
             name: name.to_owned(),
             host: text(pod, "/spec/nodeName"),
-            version: tag.map_or("unknown", |(_, tag)| tag.trim_start_matches('v')).to_owned(),
+            version: tag.map_or("unknown", |tag| tag.trim_start_matches('v')).to_owned(),
             emulates: crate::emulation::of_pod(pod).map(emulation::text),
             problem: None,
         });

@@ -36,8 +36,15 @@ pub async fn export(
     remove_previous(directory, &cluster)?;
     let objects = objects(api, directory, secrets).await?;
     let text = serde_json::to_vec_pretty(&cluster).map_err(|e| ApiError::Other(e.to_string()))?;
-    write_private(&directory.join(CLUSTER), &text)?;
-    let _ = fs::remove_file(directory.join(EXPORT_BEGUN));
+    let directory = directory.to_owned();
+    blocking(move || {
+        // The objects are on the disk before the file that calls them complete.
+        sync(&directory)?;
+        write_private(&directory.join(CLUSTER), &text)?;
+        let _ = fs::remove_file(directory.join(EXPORT_BEGUN));
+        [directory.join(CLUSTER), directory].iter().try_for_each(|path| sync_entry(path))
+    })
+    .await?;
     Ok(objects)
 }
 
@@ -103,14 +110,38 @@ async fn objects(api: &Api, directory: &Path, secrets: bool) -> Result<usize, Ap
                 // A restore would take a missing kind for one without objects.
                 Err(error) => return Err(error),
             };
-            for object in &objects {
-                write(directory, &resource, object)?;
-            }
-            Ok(objects.len())
+            let directory = directory.to_owned();
+            blocking(move || {
+                objects.iter().try_for_each(|object| write(&directory, &resource, object))?;
+                Ok(objects.len())
+            })
+            .await
         })
         .buffer_unordered(CONCURRENCY)
         .try_fold(0, |sum, count| async move { Ok(sum + count) })
         .await
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
+) -> Result<T, ApiError> {
+    tokio::task::spawn_blocking(work).await.map_err(|error| ApiError::Other(error.to_string()))?
+}
+
+/// Syncs a directory with all that is in it.
+fn sync(path: &Path) -> Result<(), ApiError> {
+    fs::read_dir(path).into_iter().flatten().flatten().try_for_each(|entry| sync(&entry.path()))?;
+    sync_entry(path)
+}
+
+fn sync_entry(path: &Path) -> Result<(), ApiError> {
+    match fs::File::open(path).and_then(|file| file.sync_all()) {
+        // Some network file systems cannot sync a directory.
+        Err(error) if !path.is_dir() => {
+            Err(ApiError::Other(format!("cannot sync {}: {error}", path.display())))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn write(directory: &Path, resource: &Resource, object: &Json) -> Result<(), ApiError> {

@@ -48,7 +48,7 @@ pub mod volume;
 pub mod wait;
 mod watch;
 
-pub use api::{Api, ApiError, MANAGER, Reconnect};
+pub use api::{Api, ApiError, MANAGER, Observer, Reconnect};
 pub use connect::{Source, client, connect, first_hop, read_kubeconfig, server_of, server_url};
 pub use discovery::Resource;
 pub use node::Node;

@@ -169,7 +169,8 @@ impl Api {
             metadata: Metadata,
         }
 
-        let objects = self.partial::<Object>(path, PAGE).await?;
+        let objects = self.partial::<Object>(path, PAGE).await;
+        let objects = objects.inspect_err(|error| self.note_unread(path.as_str(), error))?;
         Ok(objects.into_iter().map(|object| object.metadata).collect())
     }
 

@@ -15,6 +15,8 @@ use kup_host::version::Version;
 pub const BACKUP_BEGUN: &str = "backup-begun";
 /// Lists the hosts whose files a backup lacks.
 pub const MISSING_HOSTS: &str = "missing-hosts";
+/// Directory within the backup of an upgrade that has a backup of its result.
+pub const FINAL_BACKUP: &str = "after-upgrade";
 /// Marks an export that is not complete yet, or no longer.
 pub const EXPORT_BEGUN: &str = "export-begun";
 /// Describes the cluster of a complete export or an encrypted backup.
@@ -61,6 +63,7 @@ impl Stored {
             }
             (Self::KubeadmBackup, ..) => true,
             (Self::Backup, [_], true) => true,
+            (Self::Backup, [FINAL_BACKUP, below @ ..], _) => self.contains(below, is_directory),
             (Self::Backup, ["resources", below @ ..], _) => {
                 Self::Export.contains(below, is_directory)
             }

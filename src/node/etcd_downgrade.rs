@@ -11,7 +11,8 @@ use super::layout::Root;
 use super::wait::{self, Limit};
 use kup_host::module_utils::args::{Number, Text};
 use kup_host::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Repeat,
+    needs_nothing,
 };
 use kup_host::version::Version;
 
@@ -40,6 +41,7 @@ impl Module for EtcdDowngrade {
         Locking::Takes,
         ClusterEffect::Changes,
     );
+    const NEEDS: Needs<Self> = needs_nothing();
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         self.convert_all(context, &LocalMember::find(context, Root::HOST, None, None))

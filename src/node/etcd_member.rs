@@ -18,8 +18,8 @@ use super::wait::{self, Limit};
 use kup_host::module_utils::args::{Number, Text, TextList};
 use kup_host::module_utils::files::{cannot, write_private};
 use kup_host::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
-    schema_of,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Repeat,
+    SchemaOf, needs_nothing, schema_of,
 };
 
 const PAUSE: Duration = Duration::from_secs(1);
@@ -83,6 +83,7 @@ impl Module for EtcdMember {
     const DECLARATION: Declaration =
         Declaration::new("etcd_member", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
             .step();
+    const NEEDS: Needs<Self> = needs_nothing();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Added>, schema_of::<Defragmented>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {

@@ -10,8 +10,8 @@ use super::etcd;
 pub use super::etcd::{Alarm, Contents, Credentials, Etcd, LocalMember, Member};
 use super::layout::Root;
 use kup_host::module_utils::{
-    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
-    schema_of,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Protection,
+    Repeat, SchemaOf, schema_of,
 };
 
 /// Queries the etcd member of this host without changing anything.
@@ -64,6 +64,12 @@ impl Module for EtcdStatus {
         let is_silent = etcd.as_ref().is_none_or(|etcd| etcd.error.is_some());
         let database = member.as_ref().filter(|_| is_silent).map(LocalMember::database);
         let stored_members = database.map(|path| etcd::stored_members(&path)).unwrap_or_default();
-        Ok(Outcome::from_output(&Status { etcd, member, service, stored_members }))
+
+        let is_absent = etcd.is_none() && member.is_none();
+        let proof = is_absent.then(|| {
+            Protection::Snapshot.impossible("etcd is external, and the host has no etcdctl")
+        });
+        Ok(Outcome::from_output(&Status { etcd, member, service, stored_members })
+            .with_proofs(proof))
     }
 }

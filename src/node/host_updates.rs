@@ -9,8 +9,8 @@ use kup_host::module_utils::packages::{
     self, Change, KUBERNETES, LOCK_TIMEOUT, PackageManager, PlannedChange, Update,
 };
 use kup_host::module_utils::{
-    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
-    SchemaOf, kernels, schema_of,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part,
+    Repeat, SchemaOf, kernels, schema_of,
 };
 
 /// Packages of containerd: that of the distributions, and Docker's.
@@ -112,6 +112,10 @@ impl Module for HostUpdates {
     const DECLARATION: Declaration =
         Declaration::new("host_updates", Repeat::Converges, Locking::None, ClusterEffect::None)
             .with_part(Part::Packages);
+    const NEEDS: Needs<Self> = Some(|task, situation| match task.state {
+        State::Installed => situation.drained(),
+        _ => Vec::new(),
+    });
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Updates>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {

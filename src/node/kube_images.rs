@@ -14,8 +14,8 @@ use kup_host::module_utils::files::cannot;
 use kup_host::module_utils::process::Process;
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
-    schema_of,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Proof, Repeat,
+    SchemaOf, schema_of,
 };
 use kup_host::yaml;
 
@@ -78,7 +78,9 @@ impl Module for KubeImages {
             !image.is_empty()
                 && (is_control_plane || name.is_some_and(|name| EVERYWHERE.contains(&name)))
         });
-        Ok(Outcome::from_output(&Listed { images: images.collect() }))
+        let listed = Listed { images: images.collect() };
+        let proof = Proof::Images(listed.images.iter().map(ToString::to_string).collect());
+        Ok(Outcome::from_output(&listed).proving(proof))
     }
 }
 

@@ -8,7 +8,8 @@ use kup_host::module_utils::args::{Flag, HostPath, Number, Text, TextList};
 use kup_host::module_utils::packages::{self, KUBERNETES, Request, State};
 use kup_host::module_utils::programs::{Settings, Source};
 use kup_host::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part,
+    Protection, Repeat,
 };
 
 /// Installs packages at a version and holds them, downloads them, or holds and unholds installed packages. For
@@ -56,6 +57,20 @@ impl Module for KubePackages {
     const DECLARATION: Declaration =
         Declaration::new("kube_packages", Repeat::Converges, Locking::Takes, ClusterEffect::None)
             .with_part(Part::Packages);
+    const NEEDS: Needs<Self> = Some(|task, situation| {
+        if task.state != State::Installed {
+            return Vec::new();
+        }
+
+        // A rollback also installs the kubelet that a host has already.
+        let mut needs = situation.backup();
+        if task.packages.0.iter().any(|name| name == "kubelet")
+            && (situation.is_upgrade || situation.needs_drain)
+        {
+            needs.extend(Protection::DRAINED);
+        }
+        needs
+    });
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         if context.check

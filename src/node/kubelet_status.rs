@@ -5,11 +5,12 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::static_pod::outage;
+use super::layout::API_SERVER;
+use super::static_pod::{self, outage};
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::{
-    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
-    processes, schema_of,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Proof, Repeat,
+    SchemaOf, processes, schema_of,
 };
 
 /// Seconds after which a new kubelet has restarted the pods that it restarts.
@@ -31,6 +32,9 @@ pub struct Age {
     pub seconds: Option<f64>,
     /// Name of its node; null on a host that has not joined a cluster.
     pub node: Option<String>,
+    /// Whether no process of an API server runs on the host.
+    #[serde(default)]
+    pub lacks_api_server: bool,
 }
 
 impl KubeletStatus {
@@ -51,7 +55,10 @@ impl Module for KubeletStatus {
             outage::await_api_server(left)
         });
         let seconds = youngest().map(f64::floor);
-        Ok(Outcome::from_output(&Age { seconds, node: super::kubelet::registered_name() })
+        let node = super::kubelet::registered_name();
+        let age = Age { seconds, node, lacks_api_server: !static_pod::is_running(API_SERVER) };
+        Ok(Outcome::from_output(&age)
+            .with_proofs(age.node.map(Proof::NodeName))
             .with_milestones(outage.flatten()))
     }
 }

@@ -22,6 +22,7 @@ pub mod etcd_status;
 pub mod flags;
 pub mod host_state;
 pub mod host_updates;
+pub mod image;
 pub mod image_probe;
 pub mod image_pull;
 mod images;
@@ -59,6 +60,7 @@ mod stored_files;
 mod testing;
 mod tree;
 pub mod trial_host;
+mod unit_log;
 mod upgrade_process;
 mod wait;
 

@@ -14,6 +14,7 @@ use super::etcd::LocalMember;
 use super::layout::{self, API_SERVER, ETCD, Root};
 use super::static_pod::{self, Manifest};
 use super::{node_files, tree};
+use crate::image::Image;
 use kup_host::version::Version;
 
 /// Ends of the flags that name a file without which a component does not start.
@@ -92,7 +93,7 @@ impl Profile {
 
     /// Returns the version of the API server.
     pub fn version(&self) -> Option<Version> {
-        Version::parse(static_pod::image_tag(self.images.get(API_SERVER)?)?)
+        Image::new(self.images.get(API_SERVER)?).version()
     }
 
     /// Returns whether the files are those of a control plane node.

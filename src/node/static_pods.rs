@@ -13,8 +13,8 @@ use crate::layout::{KUBELET, Root};
 use kup_host::module_utils::args::{Number, TextList};
 use kup_host::module_utils::process::Process;
 use kup_host::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
-    processes, schema_of,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part, Repeat,
+    SchemaOf, needs_nothing, processes, schema_of,
 };
 
 const PAUSE: Duration = Duration::from_millis(250);
@@ -57,6 +57,7 @@ impl Module for StaticPods {
     const DECLARATION: Declaration =
         Declaration::new("static_pods", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
             .with_part(Part::Kubernetes);
+    const NEEDS: Needs<Self> = needs_nothing();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Moved>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {

@@ -4,13 +4,17 @@ use std::time::Duration;
 
 use super::signal;
 use crate::wait::{self, Limit};
-use kup_host::module_utils::Failure;
 use kup_host::module_utils::processes::{self, is_program};
+use kup_host::module_utils::{Failure, Progress};
 
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Waits until no `kubeadm upgrade apply` or `node` is running on this host.
-pub(crate) fn wait(seconds: i64) -> Result<(), Failure> {
+pub(crate) fn wait(seconds: i64, progress: &Progress) -> Result<(), Failure> {
+    if let Some(process) = find() {
+        progress.report(&format!("waiting for the kubeadm of an earlier run (PID {process})"));
+    }
+
     let time = Duration::from_secs(u64::try_from(seconds).unwrap_or(0));
     wait::retry(Limit::new(time, PAUSE), || match find() {
         None => Ok(()),

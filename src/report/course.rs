@@ -91,6 +91,11 @@ impl Course {
                 self.failed.insert(drained.node.clone());
                 return;
             }
+            // It has been back after an earlier failure.
+            Milestone::Drained(drained) => {
+                self.done.remove(&drained.node);
+                return;
+            }
             _ => return,
         }
         self.step_started = Some(Instant::now());

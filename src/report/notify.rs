@@ -301,6 +301,7 @@ impl Reporter for Notifier {
                 self.has_started = true;
                 self.notify(Kind::Start, &format!("started {path}"), json!({ "playbook": path }));
             }
+            Event::HostFinished(result) if result.milestones.contains(&Milestone::Stopped) => {}
             // A play with several batches is one phase.
             Event::PlayStarted { name, hosts, .. } if !hosts.is_empty() => self.end_phase(name),
             Event::HostFinished(result)

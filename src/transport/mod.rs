@@ -13,6 +13,7 @@ mod pool;
 mod privilege;
 mod raw;
 mod relay;
+mod runtime_directory;
 mod ssh;
 
 use std::path::PathBuf;

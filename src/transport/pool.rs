@@ -1,16 +1,13 @@
 //! Pool of all connections of a run.
 
 use std::collections::{HashMap, HashSet};
-use std::fs;
 use std::hash::Hash;
 use std::io;
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use kup_host::system;
-use tempfile::TempDir;
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
 
@@ -20,14 +17,10 @@ use super::channel::Link;
 use super::connection_usage::ConnectionUsage;
 use super::payload::{self, Payload};
 use super::raw::{self, RawOutput};
+use super::runtime_directory::RuntimeDirectory;
 use super::ssh::{Master, unreachable};
 use super::{Become, ConnectionError, ConnectionKind, Endpoint};
 use crate::events::{Event, Events};
-
-const RUNTIME_PREFIX: &str = "kup-play-";
-/// Maximum length of the runtime directory's path: the path of a Unix socket is limited to 108
-/// bytes, and ssh appends a suffix while it creates one.
-const MAX_RUNTIME: usize = 50;
 
 /// Settings shared by all connections.
 #[derive(Clone, Debug, Default)]
@@ -71,7 +64,7 @@ pub struct Pool {
     agents: Slots<(Endpoint, Option<Become>), Agent>,
     payloads: Mutex<HashMap<String, Arc<OnceCell<Payload>>>>,
     /// Directory for control sockets; each master also holds it, so that it outlives them.
-    runtime: Mutex<Option<Arc<TempDir>>>,
+    runtime: Mutex<Option<Arc<RuntimeDirectory>>>,
     connection_usage: Mutex<ConnectionUsage>,
     /// Hosts whose log has a line about the run, by address and port; this machine is empty.
     logged: Mutex<HashSet<String>>,
@@ -145,7 +138,7 @@ impl Pool {
     }
 
     /// Returns a directory of this run that other users cannot access. It is deleted with the pool, or by the next run.
-    pub fn private_directory(&self) -> io::Result<Arc<TempDir>> {
+    pub fn private_directory(&self) -> io::Result<Arc<RuntimeDirectory>> {
         self.runtime_directory()
     }
 
@@ -316,38 +309,14 @@ impl Pool {
         self.settings.executable.clone().unwrap_or_else(system::own_program_for_others)
     }
 
-    /// Returns the private runtime directory of this process, which has a short path.
-    fn runtime_directory(&self) -> io::Result<Arc<TempDir>> {
+    /// Returns the private runtime directory of this process. If somebody has deleted it, there is a new one.
+    fn runtime_directory(&self) -> io::Result<Arc<RuntimeDirectory>> {
         let mut runtime = lock(&self.runtime);
-        if let Some(directory) = &*runtime {
+        if let Some(directory) = runtime.as_ref().filter(|directory| directory.path().is_dir()) {
             return Ok(Arc::clone(directory));
         }
-        let given = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from);
-        let given = given.filter(|f| f.is_dir() && f.as_os_str().len() < MAX_RUNTIME);
-        let base = given.unwrap_or_else(|| PathBuf::from("/tmp"));
-        remove_abandoned(&base);
-        let prefix = format!("{RUNTIME_PREFIX}{}-", std::process::id());
-        let directory = tempfile::Builder::new()
-            .prefix(&prefix)
-            .rand_bytes(6)
-            .permissions(fs::Permissions::from_mode(0o700))
-            .tempdir_in(base)?;
+        let directory = RuntimeDirectory::create()?;
         Ok(Arc::clone(runtime.insert(Arc::new(directory))))
-    }
-}
-
-/// Removes runtime directories of processes that were killed.
-fn remove_abandoned(base: &Path) {
-    let own = rustix::process::geteuid().as_raw();
-    for entry in fs::read_dir(base).into_iter().flatten().flatten() {
-        let name = entry.file_name();
-        let pid = name.to_str().and_then(|n| n.strip_prefix(RUNTIME_PREFIX));
-        let pid = pid.and_then(|rest| rest.split_once('-')).and_then(|(pid, _)| pid.parse().ok());
-        let Some(pid): Option<u32> = pid else { continue };
-        let ours = entry.metadata().is_ok_and(|m| m.is_dir() && m.uid() == own);
-        if ours && !system::is_running(pid) {
-            let _ = fs::remove_dir_all(entry.path());
-        }
     }
 }
 
@@ -485,5 +454,14 @@ mod tests {
         movable(pool.raw(&endpoint, None, "true", b""));
         movable(pool.forward(&endpoint, None, "127.0.0.1", 6443));
         movable(pool.close());
+    }
+
+    #[test]
+    fn lost_runtime_directory_is_replaced() {
+        let pool = Pool::new(Settings::default());
+        std::fs::remove_dir_all(pool.private_directory().expect("a directory").path())
+            .expect("a deletion");
+
+        assert!(pool.private_directory().expect("a directory").path().is_dir());
     }
 }

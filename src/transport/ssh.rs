@@ -16,6 +16,7 @@ use tokio::process::Command;
 use tokio::sync::Mutex;
 
 use super::askpass::{Askpass, Prompts};
+use super::runtime_directory::RuntimeDirectory;
 use super::{ConnectionError, Endpoint};
 
 /// Prefix of ssh's own messages, as in Ansible.
@@ -43,7 +44,7 @@ pub(crate) struct Master {
     /// True once something was forwarded: tunnels are in use without a reference to the master.
     tunnels: AtomicBool,
     /// Directory that contains that of the control socket.
-    _runtime: Arc<TempDir>,
+    _runtime: Arc<RuntimeDirectory>,
 }
 
 impl Master {
@@ -52,7 +53,7 @@ impl Master {
     pub(crate) async fn open(
         endpoint: &Endpoint,
         executable: &Path,
-        runtime: Arc<TempDir>,
+        runtime: Arc<RuntimeDirectory>,
     ) -> Result<Self, ConnectionError> {
         if endpoint.address.is_empty() || endpoint.address.starts_with('-') {
             return Err(unreachable(&format!("invalid host name '{}'", endpoint.address), ""));
@@ -201,7 +202,7 @@ impl Failed {
 async fn connect(
     endpoint: &Endpoint,
     executable: &Path,
-    runtime: &Arc<TempDir>,
+    runtime: &Arc<RuntimeDirectory>,
 ) -> Result<Result<Master, Failed>, ConnectionError> {
     let prepared = || {
         let directory = tempfile::Builder::new()

@@ -16,7 +16,7 @@ use crate::events::EXPLANATION;
 use crate::kubernetes::Api;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::Source;
-use kup_host::module_utils::{Quirks, SchemaOf, schema_of};
+use kup_host::module_utils::{Needs, Protection, Provider, Quirks, SchemaOf, schema_of};
 use kup_host::version::Version;
 use kup_node::edits_host::EditsHost;
 use kup_node::emulation::Step;
@@ -54,7 +54,9 @@ impl Action for KeepEdits {
     const DECLARATION: Declaration =
         Declaration::new("keep_edits", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
             .with_quirks(Quirks { is_routine: true, ..Quirks::NONE })
-            .step();
+            .step()
+            .providing(Protection::Edits, Provider::Always);
+    const NEEDS: Needs<Self> = Some(|_, situation| situation.backup());
     const ONCE: bool = true;
     const NAMES_CLUSTER: bool = true;
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Found>];
@@ -87,7 +89,12 @@ impl Action for KeepEdits {
             Ok(plan) => store(context, &api, plan).await?,
             Err(_) => false,
         };
-        Ok(Outcome::changed(changed).with_output(&Found::new(report.findings)))
+        let proof = if keep.0 {
+            Protection::Edits.done()
+        } else {
+            Protection::Edits.waived("keep_edits is false")
+        };
+        Ok(Outcome::changed(changed).with_output(&Found::new(report.findings)).proving(proof))
     }
 }
 

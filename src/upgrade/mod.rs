@@ -7,6 +7,8 @@ mod backup;
 mod edits;
 pub(crate) mod guard;
 mod keep_edits;
+#[cfg(test)]
+mod model;
 pub(crate) mod path;
 mod plan;
 pub(crate) mod playbooks;
@@ -16,6 +18,8 @@ pub(crate) mod procedures;
 pub(crate) mod recover;
 pub(crate) mod repair;
 mod rollback;
+#[cfg(test)]
+mod sequences;
 pub(crate) mod settings;
 pub(crate) mod state;
 mod trial;
@@ -35,16 +39,19 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<backup::encryption::BackupEncryption>(),
     spec::<backup::etcd_snapshot::EtcdSnapshot>(),
     spec::<backup::export::K8sExport>(),
+    spec::<backup::final_backup::FinalBackup>(),
     spec::<backup::host::BackupHost>(),
     spec::<backup::identity::BackupCluster>(),
     spec::<backup::missing_hosts::MissingHosts>(),
     spec::<backup::restore::K8sRestore>(),
     spec::<backup::retention::OldBackups>(),
+    spec::<backup::safety_snapshot::SafetySnapshot>(),
     spec::<keep_edits::KeepEdits>(),
     spec::<guard::awaiting_nodes::AwaitingNodes>(),
     spec::<guard::gate::UpgradeGuard>(),
     spec::<guard::host_reboot::HostReboot>(),
     spec::<guard::maintenance_window::MaintenanceWindow>(),
+    spec::<guard::node_protections::NodeProtections>(),
     spec::<guard::proxy_rollout::ProxyRollout>(),
     spec::<guard::stop_request::StopRequest>(),
     spec::<path::UpgradePath>(),

@@ -25,7 +25,7 @@ const TABLE: [(&str, [Expected; 3]); 17] = [
     ),
     ("backup", [(4, LACKS), (2, LACKS), (0, "finished")]),
     ("backup --limit !cp1", [(0, LACKS); 3]),
-    ("rollback --check", [(4, "cp1"), (0, "nothing to roll back"), (0, "nothing to roll back")]),
+    ("rollback --check", [(4, "cp1"), (2, REPLACE), (0, "nothing to roll back")]),
     ("plan --to NEW", [(2, "cp1"); 3]),
     ("verify", [(2, REMOVE), (2, REPLACE), (2, RENEW)]),
     ("verify --limit !cp1", [(0, "finished"); 3]),

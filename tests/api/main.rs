@@ -4,6 +4,7 @@
 
 mod applications;
 mod automatic_rollback;
+mod backups;
 mod budgets;
 mod cluster;
 mod conditions;
@@ -12,8 +13,10 @@ mod databases;
 mod docs;
 mod drains;
 mod etcd_restores;
+mod failures;
 mod first_host;
 mod fleets;
+mod frame;
 mod gates;
 mod generated;
 mod health;

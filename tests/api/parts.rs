@@ -161,6 +161,8 @@ fn run_stops_after_its_batch_when_another_user_asks() {
     let (user, other) = (cluster.user(), cluster.user());
     other.arg("stop").code(2).run().assert_message("none is changing the cluster");
     let drained = Breakpoint::new(&user);
+    let pager = serde_json::json!({"notifications": [{"command": format!("touch '{}'", user.path("page").display()), "events": ["failure"]}]});
+    let user = user.file("group_vars/all.yml", pager.to_string());
     let mut run =
         user.maintenance(&format!("{}  when: inventory_hostname == 'w1'", drained.task())).start();
 
@@ -168,7 +170,11 @@ fn run_stops_after_its_batch_when_another_user_asks() {
     other.arg("stop").run().assert_message("stops before its next batch");
     drained.release();
 
-    run.exits_with(99).assert_message("stopping before w2");
+    let output = run.exits_with(99);
+    output.assert_message("stopping before w2");
+    output.assert_message("was stopped");
+    ["failed", "ERROR", "Ctrl-C"].iter().for_each(|word| output.assert_no_message(word));
+    assert!(!user.path("page").exists());
     assert_eq!(nodes.cordons(), ["w1"]);
     cluster.assert_restored();
     let nodes = cluster.history(Kind::NODE);

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::cluster::{Cluster, Hold, Kind, number};
-use crate::support::versions::new;
+use crate::support::versions::{new, old};
 
 const POOLS: [(&str, usize); 3] = [("general", 120), ("storage", 60), ("gpu", 20)];
 
@@ -48,13 +48,7 @@ fn benchmark() {
     let cluster = Cluster::with_workers(&workers);
     let hosts = cluster.hosts();
     cluster.hold("slow", Hold::GracePeriod);
-    for (node, seconds) in &drains {
-        cluster.apply(&json!({
-            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": node, "labels": {"app": "slow"}},
-            "spec": {"nodeName": node, "terminationGracePeriodSeconds": *seconds as u64, "containers": [{"name": "main", "image": "app:1"}]},
-        }));
-    }
-    cluster.wait_for_pods("slow", workers.len());
+    start_pods(&cluster, &drains);
 
     let user = hosts.user(&cluster);
     let mut inventory = user.read("inventory");
@@ -83,12 +77,40 @@ fn benchmark() {
     let report =
         Report::deserialize(user.args("report --format json").run().json()).expect("a report");
     print(&report, &drains);
+
+    start_pods(&cluster, &drains);
+    let run = user.args("rollback --yes -e").arg(settings.to_string()).command().output();
+    assert!(run.as_ref().is_ok_and(|output| output.status.success()), "{run:?}");
+    hosts.assert_version(old());
+    let back =
+        Report::deserialize(user.args("report --format json").run().json()).expect("a report");
+    let total = seconds(&back, "Roll back the workers' packages");
+    println!(
+        "their rollback: {total:.0} s, {:.2} times their upgrade",
+        total / seconds(&report, "Upgrade the workers")
+    );
+}
+
+fn start_pods(cluster: &Cluster, drains: &BTreeMap<String, f64>) {
+    for (node, seconds) in drains {
+        cluster.apply(&json!({
+            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": node, "labels": {"app": "slow"}},
+            "spec": {"nodeName": node, "terminationGracePeriodSeconds": *seconds as u64, "containers": [{"name": "main", "image": "app:1"}]},
+        }));
+    }
+    cluster.wait_for_pods("slow", drains.len());
+}
+
+/// Returns the seconds from the first batch of a play to the end of its last.
+fn seconds(report: &Report, play: &str) -> f64 {
+    let batches: Vec<_> = report.phases.iter().filter(|phase| phase.name == play).collect();
+    batches[batches.len() - 1].to - batches[0].from
 }
 
 fn print(report: &Report, drains: &BTreeMap<String, f64>) {
     let batches: Vec<_> =
         report.phases.iter().filter(|phase| phase.name == "Upgrade the workers").collect();
-    let total = batches[batches.len() - 1].to - batches[0].from;
+    let total = seconds(report, "Upgrade the workers");
     let nodes: BTreeMap<_, _> =
         report.nodes.iter().map(|node| (node.name.clone(), node.out_of_service)).collect();
     // All nodes of a batch return together, so only the scripted times tell which is the slowest.

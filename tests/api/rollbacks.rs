@@ -1,6 +1,6 @@
 //! Rules of rollbacks, on scripted hosts.
 
-use crate::cluster::{Call, Cluster, Kind};
+use crate::cluster::{App, BREAK_APP, Breakpoint, Call, Cluster, Kind, Mode};
 use crate::support::released::WITHOUT_MARKS;
 use crate::support::versions::{minor, new, number, old};
 
@@ -47,7 +47,7 @@ fn dead_worker_is_left_out_and_rolled_back_later() {
 }
 
 #[test]
-fn worker_that_was_ahead_keeps_its_version() {
+fn worker_that_was_ahead_keeps_its_version_and_is_cordoned() {
     let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2"]);
     let target = number(new());
     hosts.change("w1", |host| {
@@ -62,6 +62,9 @@ fn worker_that_was_ahead_keeps_its_version() {
 
     assert_eq!(hosts.kubelets(), [old(), new(), old()]);
     assert_eq!(hosts.host("cp1").components["kube-apiserver"], number(old()));
+    assert_eq!(cluster.cordoned(), ["w1"]);
+
+    user.upgrade().run();
     cluster.assert_restored();
 }
 
@@ -99,4 +102,69 @@ fn released_copy_without_marks_upgrades_and_rolls_back() {
         .run();
     hosts.assert_version(old());
     cluster.assert_restored();
+}
+
+#[test]
+fn one_worker_is_rolled_back_alone_and_the_others_in_batches() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2", "w3"]);
+    let user = hosts.user(&cluster).file("group_vars/all.yml", "worker_serial: 2");
+    user.upgrade().run();
+    let nodes = cluster.history(Kind::NODE);
+    let rollback = user.args("rollback --yes");
+
+    let output = rollback.args("--limit w2").run();
+    output.assert_message("The rollback of only w2 of cluster");
+    output.assert_no_message("CoreDNS");
+    rollback.args("--limit w2").run().assert_message("nothing to roll back");
+    rollback
+        .args("--limit w1 -e rollback_case=C")
+        .code(2)
+        .run()
+        .assert_message("add the control plane nodes");
+    assert_eq!(hosts.kubelets(), [new(), new(), old(), new()]);
+    assert_eq!(nodes.cordons(), ["w2"]);
+    cluster.assert_restored();
+
+    rollback.run().assert_message("Roll back the workers' packages: w1, w3");
+    hosts.assert_version(old());
+}
+
+#[test]
+fn control_plane_is_rolled_back_without_its_first_node_and_then_with_it() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "cp2", "w1"]);
+    let user = hosts.user(&cluster);
+    user.upgrade().run();
+
+    user.args("rollback --yes --limit !cp1")
+        .run()
+        .assert_message("Restore the cluster configuration: cp2");
+    assert_eq!(cluster.cordoned(), ["cp1"]);
+
+    user.args("rollback --yes").run();
+    hosts.assert_version(old());
+    cluster.assert_restored();
+}
+
+#[test]
+fn nodes_are_drained_once_the_api_is_back_and_a_broken_app_fails_the_end() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2"]);
+    cluster.deploy(App::new("app"));
+    hosts.user(&cluster).upgrade().run();
+    let proxy = cluster.proxy(Mode::RejectRead("/readyz"));
+    let user = hosts.user(&cluster).through(&proxy);
+    let first = Breakpoint::new(&user);
+    let pause = format!("{}  become: false\n  when: inventory_hostname == 'w1'\n", first.task());
+    let user = user
+        .hook("after_node", &format!("{pause}{BREAK_APP}  when: inventory_hostname == 'cp1'\n"));
+
+    let mut run = user.args("rollback --yes").start();
+    first.wait(&mut run);
+    proxy.set(Mode::Forward);
+    first.release();
+
+    let output = run.exits_with(2);
+    output.assert_message("not checked whether");
+    output.assert_message("was healthy before and is not any more: default/deployments.apps/app");
+    assert_eq!(hosts.take_violations(), ["w1 got its kubelet without a drain"]);
+    hosts.assert_version(old());
 }

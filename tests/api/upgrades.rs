@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::cluster::{App, Call, Cluster, Hosts, Kind, number};
+use crate::cluster::{App, BREAK_APP, Call, Cluster, Hosts, Kind, number};
 use crate::support::released::WITH_SHARED_VARIABLES;
 use crate::support::test::Test;
 use crate::support::versions::{minor, new};
@@ -183,16 +183,43 @@ fn protection_that_is_skipped_by_accident_stops_the_run() {
 }
 
 #[test]
-fn kubelet_is_not_replaced_when_the_drain_was_skipped() {
+fn own_steps_do_not_run_when_a_protection_of_the_node_was_skipped() {
     let cluster = Cluster::start();
-    let hosts = cluster.hosts();
-    let user = hosts.user(&cluster);
-    let user = with_edit(&user, "tasks/node.yml", "when: kup.node.has_drain", "when: false");
+    for (file, text, skipped, protection) in [
+        ("tasks/node.yml", "when: kup.node.has_drain", "when: false", "drain"),
+        (
+            "tasks/node.yml",
+            "when: not ansible_check_mode and kup.node.has_drain",
+            "when: false",
+            "node test",
+        ),
+        ("tasks/baseline.yml", "run_once: true", "when: false", "baseline of health"),
+    ] {
+        let user = cluster.user();
+        let user = with_edit(&user.current_dir(user.directory()), file, text, skipped);
 
-    user.upgrade().code(2).run().assert_message("the drain was not done");
+        let output = user.maintenance("- fail:").code(2).run();
 
-    assert_eq!(hosts.take_violations(), [""; 0]);
-    assert_eq!(hosts.callers("systemd"), [""; 0]);
+        output.assert_message(&format!("the {protection} was not done"));
+        cluster.assert_restored();
+    }
+}
+
+#[test]
+fn own_look_at_the_health_does_not_replace_the_baseline() {
+    let cluster = Cluster::start();
+    cluster.deploy(App::new("app"));
+    let user = cluster.user();
+    let user = with_edit(
+        &user.current_dir(user.directory()),
+        "tasks/after-batch.yml",
+        "- import_tasks: data.yml",
+        "- k8s_health:",
+    );
+
+    let output = user.hook("after_node", BREAK_APP).maintenance("- ping:").code(2).run();
+
+    output.assert_message("was healthy before");
 }
 
 #[test]
@@ -264,7 +291,7 @@ fn upgrade_continues_what_a_person_has_begun() {
         // Each host is asked with its own variables of `become`, which select the scripted one.
         output.assert_no_message("rollback-state-missing w1");
         assert_upgraded(&cluster, &hosts);
-        assert_eq!(hosts.callers("etcd_snapshot"), ["cp1"]);
+        assert_eq!(hosts.callers("etcd_snapshot"), ["cp1"; 2]);
     }
 }
 

@@ -10,8 +10,7 @@
     - import_tasks: ../../tasks/etcd-plan.yml
       vars: {kup_etcd_work: {purpose: defragment}}
 
-    - name: Ask before changing anything
-      include_tasks: ../../tasks/confirm.yml
+    - import_tasks: ../../tasks/begin.yml
       vars:
         kup_confirmed: "{{ etcd_defragment_confirm }}"
         kup_answer_with: etcd_defragment_confirm
@@ -51,3 +50,5 @@
       run_once: true
 
     - import_tasks: ../../tasks/etcd-report.yml
+
+    - import_tasks: ../../tasks/end.yml

@@ -10,10 +10,10 @@
     - import_tasks: ../../tasks/etcd-plan.yml
       vars: {kup_etcd_work: {purpose: remove, host: "{{ etcd_remove_host }}"}}
 
-    - name: Ask before changing anything
-      include_tasks: ../../tasks/confirm.yml
+    - import_tasks: ../../tasks/begin.yml
       vars:
         kup_confirmed: "{{ etcd_remove_confirm }}"
+        kup_lost_nodes: ["{{ kup.etcd.name }}"]
         kup_answer_with: etcd_remove_confirm
         kup_question: "{{ etcd_remove_host }} will be removed from the cluster."
 
@@ -41,3 +41,5 @@
         msg: "Take {{ etcd_remove_host }} out of the inventory and the load balancer."
       run_once: true
       when: not ansible_check_mode
+
+    - import_tasks: ../../tasks/end.yml

@@ -15,8 +15,7 @@
       register: kup_joining
       when: kup.etcd.joins
 
-    - name: Ask before changing anything
-      include_tasks: ../../tasks/confirm.yml
+    - import_tasks: ../../tasks/begin.yml
       vars:
         kup_confirmed: "{{ etcd_replace_confirm }}"
         kup_answer_with: etcd_replace_confirm
@@ -88,3 +87,5 @@
       when: inventory_hostname == etcd_replace_host
 
     - import_tasks: ../../tasks/etcd-report.yml
+
+    - import_tasks: ../../tasks/end.yml

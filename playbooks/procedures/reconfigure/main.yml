@@ -73,6 +73,10 @@
 
             - import_tasks: ../../tasks/etcd-snapshot.yml
 
+        - name: Take a snapshot if etcd answers
+          safety_snapshot: {keep: "{{ backup_keep }}"}
+          when: not kup.reconfiguration.etcd
+
         - name: Store the configuration of kube-proxy
           cluster_settings: {state: begun, plan: "{{ kup.reconfiguration }}"}
           when: kup.reconfiguration.proxy
@@ -118,3 +122,5 @@
               kup-play reconfigure {{ kup_previous_settings.path | quote }} {{ kup_play_options }}
           run_once: true
           when: not ansible_check_mode
+
+        - import_tasks: ../../tasks/end.yml

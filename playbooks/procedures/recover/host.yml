@@ -29,6 +29,15 @@
       image_pull: {images: "{{ kup_own.images }}"}
       when: kup_own.images | length > 0
 
+    - name: Restart containerd
+      systemd: {name: containerd, state: restarted}
+      when: kup_own.restarts_containerd
+
+- name: Install a kubelet that the API servers support
+  include_tasks: packages.yml
+  vars: {kup_packages: "{{ kup.recovery.kubelets[inventory_hostname] }}"}
+  when: inventory_hostname in kup.recovery.kubelets
+
 - name: Look for certificates that have expired
   expired_certificates:
   register: kup_expired
@@ -55,4 +64,5 @@
   vars:
     kup_is_changed: >-
       {{ inventory_hostname in kup.recovery.hosts or kup_expired.kubelet
+         or inventory_hostname in kup.recovery.kubelets or inventory_hostname in kup.recovery.joined
          or not hostvars[kup.restored_hosts[0]].kup_restored.bumped | default(true) }}

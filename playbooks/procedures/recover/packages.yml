@@ -10,4 +10,4 @@
     packages: "{{ kup_packages.names }}"
     version: "{{ kup_packages.package_version }}"
     allow_downgrade: true
-    hold: "{{ kup_own.hold }}"
+    hold: "{{ kup_own.hold | default(false) }}"

@@ -5,6 +5,7 @@ argument_specs:
       recover_backup:
         type: path
         default: ""
+        feeds: [recovery_plan.origin]
         description: Directory of the backup on this machine.
       recover_gone:
         type: list

@@ -44,6 +44,9 @@
       loop: "{{ kup.recovery.gone_nodes }}"
       run_once: true
 
+    - name: Cordon the nodes that keep a newer kubelet
+      left_out_nodes: {newer: true}
+
     - import_tasks: ../../tasks/dns.yml
 
     # The pods of the network are still starting on a host that was installed anew.
@@ -54,14 +57,9 @@
       retries: "{{ (ready_timeout | int / 30) | int }}"
       delay: 5
 
-    - name: Read what works
-      k8s_health: {before: {}, timeout: 0, report: true}
-      register: kup_health_after
-      run_once: true
-
     - name: Show the results of the nodes, and what does not work yet
       debug:
-        msg: "{{ kup_tested.lines + kup_health_after.lines }}"
+        msg: "{{ kup_tested.lines }}"
       run_once: true
 
     - name: Check that all workers are back
@@ -71,3 +69,10 @@
           hint: join it with the command that 'kubeadm token create --print-join-command' prints on a control plane node
       when: kup.recovery.lost_workers | length > 0
       run_once: true
+
+    - name: Read what works
+      k8s_health: {before: "{{ kup.baseline or {} }}", timeout: "{{ ready_timeout }}", report: true}
+      run_once: true
+
+    - name: Check that the API servers support each schedulable node
+      left_out_nodes: {verify: true}

@@ -38,10 +38,10 @@
       run_once: true
       when: ansible_check_mode
 
-    - name: Ask before changing anything
-      include_tasks: ../../tasks/confirm.yml
+    - import_tasks: ../../tasks/begin.yml
       vars:
         kup_confirmed: "{{ renew_confirm }}"
+        kup_takes_snapshot: true
         kup_answer_with: renew_confirm
         kup_question: The certificates will be renewed unless they are marked as kept, and the components restarted.
 
@@ -51,9 +51,6 @@
   become: true
   gather_facts: false
   tasks:
-    - name: Watch the Services until the end of the run
-      watch_services:
-
     - import_tasks: files.yml
       when: inventory_hostname in kup.renewal.expired
 
@@ -128,3 +125,5 @@
         msg: "{{ kup_renewed.lines + ['Copies of admin.conf on other machines are not renewed: fetch it again.'] }}"
       run_once: true
       when: not ansible_check_mode
+
+    - import_tasks: ../../tasks/end.yml

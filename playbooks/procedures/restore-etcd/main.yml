@@ -66,3 +66,10 @@
           during the restore.
 
 - import_playbook: ../../restore-members.yml
+
+- name: Verify the cluster
+  hosts: kube_control_plane
+  become: true
+  gather_facts: false
+  tasks:
+    - import_tasks: ../../tasks/end.yml

@@ -2,20 +2,26 @@
 # Upgrades only etcd, to another patch version, one member at a time. Upgrades to Kubernetes 1.34 and 1.37
 # may require it first: see docs/reference/precheck.md.
 #   kup-play upgrade-etcd.yml -i inventory.yml -e etcd_image=registry.k8s.io/etcd:3.6.11-0
-- name: Upgrade etcd
+- name: Plan the upgrade of etcd
   hosts: kube_control_plane
-  serial: 1
+  any_errors_fatal: true
   become: true
   gather_facts: false
   vars:
-    kup_new_tag: "{{ etcd_image | split(':') | last }}"
-    kup_old_tag: "{{ kup_etcd_before.member.image | split(':') | last }}"
+    kup_new_tag: "{{ etcd_image | split('@') | first | split(':') | last }}"
+    kup_old_tag: "{{ kup_etcd_before.member.image | split('@') | first | split(':') | last }}"
+    kup_outdated: >-
+      {{ ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, ['kup_etcd_before', 'member', 'image']))
+         | rejectattr('1', 'equalto', etcd_image) | map('first') | list }}
   tasks:
     - name: Check that an image is given
       assert:
         that: etcd_image | length > 0
         fail_msg: "no image given: -e etcd_image=registry.k8s.io/etcd:3.6.11-0"
         quiet: true
+
+    - name: Lock the cluster until the end of the run
+      lock_cluster:
 
     - name: Read the etcd member
       etcd_status:
@@ -38,6 +44,29 @@
       register: kup_pulled
       failed_when: kup_pulled.refused | default({}) | length > 0
 
+    - when: kup_outdated | length > 0
+      block:
+        - name: Show the plan
+          debug:
+            msg: "etcd gets the image {{ etcd_image }} on {{ kup_outdated | join(', then ') }}."
+          run_once: true
+
+        - name: Leave time for Ctrl-C
+          confirm: {question: The upgrade of etcd will start., countdown: 10}
+
+        - import_tasks: ../../tasks/baseline.yml
+
+        - name: Find a healthy member of etcd
+          etcd_cluster: {purpose: backup}
+
+        - import_tasks: ../../tasks/etcd-snapshot.yml
+
+- name: Upgrade etcd
+  hosts: kube_control_plane
+  serial: 1
+  become: true
+  gather_facts: false
+  tasks:
     - name: Wait until this control plane node can be taken down
       upgrade_guard: {prometheus_url: "", max_unavailable: ""}
       when: kup_etcd_before.member.image != etcd_image
@@ -45,19 +74,15 @@
     # The next upgrade of Kubernetes writes the manifest anew, unless the etcd that belongs to it is older.
     - name: Change the image in the manifest
       static_pods: {name: etcd, state: started, image: "{{ etcd_image }}", timeout: "{{ ready_timeout }}"}
+
     - import_tasks: ../../tasks/node-name.yml
 
     - name: Wait until the member runs the new version
-      k8s_info:
-        api_version: v1
-        kind: Pod
-        namespace: kube-system
-        name: "etcd-{{ kup.node.name }}"
-        wait: true
-        wait_timeout: "{{ ready_timeout }}"
-        wait_definition:
-          spec:
-            containers:
-              - name: etcd
-                image: "{{ etcd_image }}"
-      when: not ansible_check_mode
+      control_plane_ready: {node: "{{ kup.node.name }}", components: [etcd], images: {etcd: "{{ etcd_image }}"}, timeout: "{{ ready_timeout }}"}
+
+- name: Verify the cluster
+  hosts: kube_control_plane
+  become: true
+  gather_facts: false
+  tasks:
+    - import_tasks: ../../tasks/end.yml

@@ -13,6 +13,7 @@ use crate::actions::{
 use crate::events::Event;
 use crate::kubernetes::{node, rights};
 use kup_host::module_utils::args::{Flag, Number};
+use kup_host::module_utils::{Needs, needs_nothing};
 
 /// Cordons, drains or uncordons a node. It waits for budgets and for the end of the pods like `kubectl_drain`, also
 /// without `wait_timeout`, and fails if it exceeds its time. If the run is interrupted, the node's scheduling state
@@ -77,6 +78,7 @@ impl Action for K8sDrain {
     .with_groups(&[Group::K8s])
     .with_part(Part::Drain)
     .connecting_with(Library::Python);
+    const NEEDS: Needs<Self> = needs_nothing();
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {

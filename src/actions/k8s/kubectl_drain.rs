@@ -32,7 +32,7 @@ use crate::kubernetes::recreation::Accepted;
 use crate::kubernetes::{Api, node};
 use crate::template;
 use kup_host::module_utils::args::{Flag, Number, TextList};
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Needs, Proof, Protection, Provider, SchemaOf, schema_of};
 
 /// Cordons a node, drains it, or restores its previous scheduling state.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -209,7 +209,15 @@ impl Action for KubectlDrain {
         Locking::TakesItself,
         ClusterEffect::Cordons,
     )
-    .with_part(Part::Drain);
+    .with_part(Part::Drain)
+    .providing(Protection::Drain, Provider::State(&["drained", "drain"]));
+    const NEEDS: Needs<Self> = Some(|task, situation| match task.state {
+        State::Drained if situation.is_node_step => {
+            vec![Protection::Baseline, Protection::Gate, Protection::NodeTest]
+        }
+        State::Drained => vec![Protection::Gate],
+        _ => Vec::new(),
+    });
     const INTERRUPTIBLE: bool = true;
     const NAMES_CLUSTER: bool = true;
     const RESULTS: &'static [SchemaOf] = &[
@@ -232,7 +240,8 @@ impl Action for KubectlDrain {
         };
         match self.state {
             State::Restored | State::Uncordoned | State::Schedulable => {
-                cordons::end(&api, &name, &cluster, self.state, context).await
+                let ended = cordons::end(&api, &name, &cluster, self.state, context).await?;
+                Ok(ended.proving(Protection::Drain.ended()))
             }
             State::Cordoned => {
                 let changed = cordon(&api, &name, &cluster, context).await?;
@@ -327,7 +336,7 @@ impl KubectlDrain {
             let reason = format!(
                 "kup-play runs on node {name}, which is to be drained: resume the run on another node"
             );
-            return Err(stop(context, reason).await);
+            return Err(stop(context, reason));
         }
         let cordoned = cordon(api, name, cluster, context).await?;
         let last = Mutex::new(String::new());
@@ -361,7 +370,10 @@ impl KubectlDrain {
         let doomed = plan.doomed.iter().map(|Survivor { pod, workload, reason }| {
             format!("evicted {pod}, the last working pod of {workload}, which cannot come back: {reason}")
         });
-        let warnings: Vec<_> = attached.chain(doomed).collect();
+        let unread = result.unread_volumes.iter().map(|reason| {
+            format!("cannot tell whether the volumes are detached from node {name}: {reason}")
+        });
+        let warnings: Vec<_> = attached.chain(unread).chain(doomed).collect();
         let outcome = Outcome::changed(cordoned || !result.evicted.is_empty());
         let outcome = match warnings.is_empty() {
             true => outcome,
@@ -373,7 +385,9 @@ impl KubectlDrain {
             .with_milestones([drained(name, &result)])
             .with_output(&Named { name })
             .with_output(&Evictions::new(&result, false))
-            .with_output(&Completed::from(&result)))
+            .with_output(&Completed::from(&result))
+            .proving(Protection::Drain.done())
+            .proving(Proof::Lost(result.lost.clone())))
     }
 }
 

@@ -22,10 +22,10 @@ use crate::kubernetes::node_test::{Measurement, Verdicts};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::{Api, Node};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
-use kup_host::module_utils::{SchemaOf, Unprotected, schema_of};
+use kup_host::module_utils::{
+    Needs, Protection, Provider, SchemaOf, Unprotected, needs_nothing, schema_of,
+};
 
-/// Name of the test among the protections of a run.
-const PROTECTION: &str = "node test";
 /// Longest time for which a rollback waits for a node.
 const ROLLBACK_TIME: Duration = Duration::from_secs(60);
 
@@ -108,7 +108,9 @@ fn default_timeout() -> Number {
 
 impl Action for NodeTest {
     const DECLARATION: Declaration =
-        Declaration::new("node_test", Repeat::Converges, Locking::Guards, ClusterEffect::Changes);
+        Declaration::new("node_test", Repeat::Converges, Locking::Guards, ClusterEffect::Changes)
+            .providing(Protection::NodeTest, Provider::State(&["measured"]));
+    const NEEDS: Needs<Self> = needs_nothing();
     const INTERRUPTIBLE: bool = true;
     const NAMES_CLUSTER: bool = true;
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Measured>, schema_of::<Checks>];
@@ -120,7 +122,12 @@ impl Action for NodeTest {
         match Box::pin(self.perform(context)).await {
             Err(error) if self.rollback.0 => {
                 let warning = format!("cannot test node {}: {}", context.host, error.message());
-                Ok(Outcome::default().with("warnings", [warning]))
+                let proof = Protection::NodeTest.impossible(&warning);
+                Ok(Outcome::default().with("warnings", [warning]).proving(proof))
+            }
+            // The outcome itself reports the checks that are waived or impossible.
+            Ok(outcome) if self.state == State::Measured => {
+                Ok(outcome.proving(Protection::NodeTest.done()))
             }
             result => result,
         }
@@ -211,7 +218,7 @@ async fn discard(api: &Api, node: &Node) -> Result<Outcome, Error> {
 /// Returns the line for the summary of a run about a test that the user does without.
 pub(crate) fn waiver(reason: String) -> Milestone {
     Milestone::Unprotected(Unprotected {
-        protection: PROTECTION.to_owned(),
+        protection: Protection::NodeTest.name().to_owned(),
         is_waived: true,
         reason,
     })
@@ -219,6 +226,8 @@ pub(crate) fn waiver(reason: String) -> Milestone {
 
 /// Returns the lines for the summary of a run about the parts of the network that are not tested.
 pub(crate) fn gaps(verdicts: &Verdicts) -> Vec<Milestone> {
-    let gap = |reason| Unprotected { protection: PROTECTION.to_owned(), is_waived: false, reason };
-    not_checked(verdicts).into_iter().map(gap).map(Milestone::Unprotected).collect()
+    not_checked(verdicts)
+        .into_iter()
+        .map(|reason| Milestone::without(Protection::NodeTest, reason))
+        .collect()
 }

@@ -27,7 +27,12 @@ pub(crate) async fn restore(tester: &Tester) -> Result<Release, ApiError> {
         && node.test_failure().is_none()
         && let Some(worked) = node.worked_before()?
     {
-        test(tester, &node, &worked, Patience::new(AFTER_FAILURE, false), &|_| {}).await?;
+        // Without a kubelet, each check would wait for its own time limit.
+        if tester.has_no_kubelet().await {
+            node::record_test(api, name, Stage::Pending, Some("its kubelet does not run")).await?;
+        } else {
+            test(tester, &node, &worked, Patience::new(AFTER_FAILURE, false), &|_| {}).await?;
+        }
         node = node::get(api, name).await?;
     }
 

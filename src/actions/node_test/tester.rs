@@ -21,6 +21,7 @@ use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, Node, node};
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::{Call, glob};
+use kup_node::kubelet_status::KubeletStatus;
 use kup_node::node_probe::{Kernel, NodeProbe};
 
 /// Time for the pod of a measurement to start.
@@ -310,6 +311,22 @@ impl Tester {
             errors.unwrap_or_default().into_iter().map(|line| format!("last error of {line}"));
         let failures = verdicts.failures().into_iter().map(|line| format!("- {line}"));
         failures.chain(errors).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Returns whether the host answers, and has no kubelet that keeps running.
+    pub(crate) async fn has_no_kubelet(&self) -> bool {
+        let poll = Poll::new(Duration::from_secs(5), Duration::from_secs(1));
+        while self
+            .ask(KubeletStatus::call())
+            .await
+            .is_ok_and(|age| age.node.is_some() && age.seconds < Some(3.0))
+        {
+            if poll.has_expired() {
+                return true;
+            }
+            poll.pause().await;
+        }
+        false
     }
 
     pub(super) async fn surroundings(&self) -> Result<Arc<Surroundings>, ApiError> {

@@ -147,7 +147,7 @@ impl Reporter for Listener {
                 answer.messages.push(format!("ERROR! {}: {message}", result.host));
             }
             Event::Message { text } => (self.1)(text),
-            Event::Warning { text } => answer.messages.push(format!("[WARNING]: {text}")),
+            Event::Warning { text } => eprintln!("[WARNING]: {text}"),
             Event::Error { text } => answer.messages.push(format!("ERROR! {text}")),
             _ => {}
         }

@@ -155,7 +155,7 @@ impl HostTask<'_> {
         }
         let module = AsyncStatus::DECLARATION.name;
         let outcome = context.module(module, arguments, Vec::new()).await;
-        context.keep_milestones(&outcome);
+        context.keep_outcome(&outcome);
         result::flatten(outcome, false)
     }
 

@@ -500,7 +500,10 @@ pub(crate) async fn run(
             None => Err(actions::Error::failed("this task is not run on a host")),
         },
     };
-    context.keep_milestones(&outcome);
+    if actions::milestones(&outcome).contains(&actions::Milestone::Stopped) {
+        interrupt.request();
+    }
+    context.keep_outcome(&outcome);
     task_result(invocation, outcome)
 }
 

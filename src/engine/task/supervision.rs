@@ -19,11 +19,11 @@ impl HostTask<'_> {
             return Ok(());
         };
         let milestones = supervisor.admit(&call)?;
-        context.keep_milestones(&Ok(Outcome::default().with_milestones(milestones)));
+        context.keep_outcome(&Ok(Outcome::default().with_milestones(milestones)));
         Ok(())
     }
 
-    /// Passes the result of an attempt to the supervisor. It is the module's own: `failed_when`
+    /// Passes the proofs of an attempt to the supervisor. They are the module's own: `failed_when`
     /// cannot turn a failed backup into one that is done.
     pub(super) fn tell_supervisor(
         &self,
@@ -39,7 +39,7 @@ impl HostTask<'_> {
             return Ok(());
         }
 
-        for change in supervisor.changes(&call, result)? {
+        for change in supervisor.changes(&call, context.take_proofs())? {
             context.effect(Effect::State(change));
         }
         Ok(())
@@ -52,12 +52,12 @@ impl HostTask<'_> {
         scope: &'a TaskScope,
     ) -> Option<(&'a dyn Supervisor, Call<'a>)> {
         let supervisor = self.services.settings.supervisor_of(self.task.span.path())?;
-        let (Invocation::Action { arguments, .. } | Invocation::Module { arguments, .. }) =
-            invocation
-        else {
-            return None;
+        let (needs, arguments) = match invocation {
+            Invocation::Action { spec, arguments, .. } => (spec.needs, arguments),
+            Invocation::Module { spec, arguments } => (spec.needs, arguments),
+            _ => return None,
         };
         let module = invocation.declaration().name;
-        Some((supervisor, Call { module, arguments, scope, check: context.check }))
+        Some((supervisor, Call { module, arguments, needs, scope, check: context.check }))
     }
 }

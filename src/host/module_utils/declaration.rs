@@ -2,6 +2,7 @@
 //! nothing else compares names of modules.
 
 use super::k8s::Library;
+use super::{Protection, Provider};
 use std::path::Path;
 
 use serde_json::{Map, Value as Json};
@@ -206,6 +207,7 @@ pub struct Declaration {
     pub cluster: ClusterEffect,
     pub groups: &'static [Group],
     pub part: Part,
+    pub provides: Option<(Protection, Provider)>,
     pub quirks: Quirks,
     /// Only other modules call the module.
     pub is_internal: bool,
@@ -232,6 +234,7 @@ impl Declaration {
             cluster,
             groups: &[],
             part: Part::Other,
+            provides: None,
             quirks: Quirks::NONE,
             is_internal: false,
             is_step: false,
@@ -252,6 +255,17 @@ impl Declaration {
 
     pub const fn with_part(self, part: Part) -> Self {
         Self { part, ..self }
+    }
+
+    pub const fn providing(self, protection: Protection, provider: Provider) -> Self {
+        Self { provides: Some((protection, provider)), ..self }
+    }
+
+    /// Returns whether the module has to declare its [`Needs`](super::Needs).
+    pub const fn must_declare_needs(&self) -> bool {
+        !self.is_internal
+            && !matches!(self.cluster, ClusterEffect::None)
+            && !matches!(self.locking, Locking::None)
     }
 
     pub const fn with_quirks(self, quirks: Quirks) -> Self {

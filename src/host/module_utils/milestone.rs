@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::Protection;
+
 /// An event in the upgrade or the rollback of a cluster, for reports and the progress line. The journal
 /// stores it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -21,12 +23,17 @@ pub enum Milestone {
     Plan(Plan),
     /// The user has not confirmed the plan.
     Declined,
+    /// The run stops at a point where nothing is half done.
+    Stopped,
     /// A rollback to this version is planned.
     Rollback {
         version: String,
         /// Nodes that are out of service at the same time.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         steps: Vec<PlannedStep>,
+        /// The workers, if the rollback has no control plane node.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        only: Vec<String>,
     },
     /// The state of the host is saved, so that a rollback can restore this version.
     Saved {
@@ -75,6 +82,12 @@ pub enum Milestone {
     ApiOutage {
         seconds: f64,
     },
+    /// The host's API server does not answer after a failure.
+    ApiDown,
+    /// The controller has a backup of the upgraded cluster.
+    FinalBackup {
+        directory: String,
+    },
     /// kubeadm's preflight checks have failed. It passes them if it ignores these, which include those that it did.
     FailedChecks {
         names: Vec<String>,
@@ -96,6 +109,15 @@ pub enum Milestone {
 }
 
 impl Milestone {
+    /// Returns the milestone for a protection that is impossible.
+    pub fn without(protection: Protection, reason: String) -> Self {
+        Self::Unprotected(Unprotected {
+            protection: protection.name().to_owned(),
+            is_waived: false,
+            reason,
+        })
+    }
+
     /// Returns the milestone for the names of failed checks, if there are any.
     pub fn failed_checks(
         failed: impl IntoIterator<Item = String>,

@@ -31,6 +31,7 @@ pub mod process;
 pub mod processes;
 pub mod programs;
 mod progress;
+pub mod protection;
 pub mod regex;
 pub mod resolve;
 mod search_path;
@@ -51,4 +52,5 @@ pub use declaration::{ClusterEffect, Declaration, Group, Locking, Part, Quirks, 
 pub use milestone::{Drained, Milestone, Origin, Plan, PlannedStep, Unprotected};
 pub use module::{Context, Diff, EXPLANATION, Failure, Module, Outcome, Reply, SkippedDiff};
 pub use progress::Progress;
+pub use protection::{Needs, Proof, Protection, Provider, Situation, needs_nothing};
 pub use spec::{SchemaOf, Spec, schema_of};

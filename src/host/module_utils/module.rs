@@ -10,7 +10,7 @@ use serde_json::{Map, Value as Json};
 use super::k8s::Connection;
 use super::process::Output;
 use super::spec::SchemaOf;
-use super::{Declaration, Milestone, Progress, Repeat, programs};
+use super::{Declaration, Milestone, Needs, Progress, Proof, Repeat, programs};
 
 /// A module: a struct of arguments with the code that applies them.
 ///
@@ -31,6 +31,7 @@ pub trait Module: DeserializeOwned + JsonSchema + 'static {
     const SECRETS: &'static [&'static str] = &[];
     /// Schemas of its results, for the reference.
     const RESULTS: &'static [SchemaOf] = &[];
+    const NEEDS: Needs<Self> = None;
 
     /// Returns the effect of running this task again.
     fn repeat(&self) -> Repeat {
@@ -81,6 +82,8 @@ pub struct Outcome {
     pub diff: Vec<Diff>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub milestones: Vec<Milestone>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub proofs: Vec<Proof>,
 }
 
 /// Key in a failed result for the message with its location and source line. Like all keys with
@@ -154,6 +157,16 @@ impl Outcome {
 
     pub fn with(mut self, key: &str, value: impl Into<Json>) -> Self {
         self.result.insert(key.to_owned(), value.into());
+        self
+    }
+
+    pub fn proving(mut self, proof: impl Into<Proof>) -> Self {
+        self.proofs.push(proof.into());
+        self
+    }
+
+    pub fn with_proofs(mut self, proofs: impl IntoIterator<Item = Proof>) -> Self {
+        self.proofs.extend(proofs);
         self
     }
 

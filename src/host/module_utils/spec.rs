@@ -4,10 +4,13 @@ use std::sync::LazyLock;
 
 use serde_json::{Map, Value as Json};
 
-use super::{Declaration, Repeat};
+use super::{Declaration, Protection, Repeat, Situation};
 
 /// A function that returns the schema of a type, such as [`schema_of`].
 pub type SchemaOf = fn() -> schemars::Schema;
+
+/// A function that returns the protections on which a task with these arguments depends.
+pub type NeedsOf = fn(Json, Situation) -> serde_json::Result<Vec<Protection>>;
 
 pub fn schema_of<T: schemars::JsonSchema>() -> schemars::Schema {
     schemars::schema_for!(T)
@@ -32,6 +35,7 @@ pub struct Spec<R = ()> {
     pub repeat: fn(Json) -> Repeat,
     /// Returns the user whom a task with these arguments removes.
     pub removed_user: fn(&Map<String, Json>) -> Option<&str>,
+    pub needs: Option<NeedsOf>,
     pub schema: SchemaOf,
     /// Schemas of its results, as far as they have types.
     pub results: &'static [SchemaOf],
@@ -61,6 +65,7 @@ impl Spec {
             validate: |_| Ok(()),
             repeat: |_| Repeat::Unsafe,
             removed_user: |_| None,
+            needs: None,
             schema: schemars::Schema::default,
             results: &[],
             defaults: || &NONE,
@@ -81,6 +86,7 @@ impl<R> Spec<R> {
             validate: self.validate,
             repeat: self.repeat,
             removed_user: self.removed_user,
+            needs: self.needs,
             schema: self.schema,
             results: self.results,
             defaults: self.defaults,

@@ -13,6 +13,7 @@ use crate::module_utils::k8s::Connection;
 use crate::module_utils::{
     Context, Declaration, Failure, Module, Outcome, Repeat, Spec, args, file_args, schema_of,
 };
+use crate::module_utils::{Protection, Situation};
 
 /// Runs a module on the host.
 pub type OnHost = fn(Json, &Context) -> Result<Outcome, Failure>;
@@ -40,6 +41,7 @@ impl Modules {
 
 /// Describes a module. Each module has a copy of the generic code, so that does only what needs its type.
 pub const fn spec<M: Module>() -> Spec<OnHost> {
+    assert!(M::NEEDS.is_some() || !M::DECLARATION.must_declare_needs(), "declare NEEDS");
     Spec {
         declaration: M::DECLARATION,
         free_form: M::FREE_FORM,
@@ -49,6 +51,12 @@ pub const fn spec<M: Module>() -> Spec<OnHost> {
         validate: |arguments| Runner::new::<M>().validate(arguments),
         repeat: |arguments| Runner::new::<M>().repeat(arguments),
         removed_user: M::removed_user,
+        needs: match M::NEEDS {
+            Some(_) => Some(|arguments, situation| {
+                Ok(Runner::new::<M>().parse(arguments)?.module.needs(situation))
+            }),
+            None => None,
+        },
         schema: schema_of::<M>,
         results: M::RESULTS,
         defaults: argument_defaults::<M>,
@@ -59,10 +67,15 @@ pub const fn spec<M: Module>() -> Spec<OnHost> {
 /// A module of any type, with its arguments.
 trait Task {
     fn repeat(&self) -> Repeat;
+    fn needs(&self, situation: Situation) -> Vec<Protection>;
     fn run(self: Box<Self>, context: &Context) -> Result<Outcome, Failure>;
 }
 
 impl<M: Module> Task for M {
+    fn needs(&self, situation: Situation) -> Vec<Protection> {
+        M::NEEDS.map_or_else(Vec::new, |needs| needs(self, situation))
+    }
+
     fn repeat(&self) -> Repeat {
         Module::repeat(self)
     }

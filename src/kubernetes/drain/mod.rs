@@ -36,6 +36,7 @@ use tokio::time::{sleep_until, timeout_at};
 use super::operators::Operators;
 use super::patience::Patience;
 use super::{Api, ApiError, Pod};
+use crate::api::unless_hidden;
 use budget::{Budget, Budgets};
 use eviction::{Cover, Eviction, EvictionContext};
 use handover::Handovers;
@@ -116,6 +117,8 @@ pub struct DrainResult {
     pub origins: Vec<Origin>,
     /// Volumes that are still attached to the node, each with its claim.
     pub attached: BTreeMap<String, String>,
+    /// Reason why that is not known.
+    pub unread_volumes: Option<String>,
 }
 
 /// Reason why a drain did not complete.
@@ -275,9 +278,9 @@ pub async fn drain(
     drop((place, moves));
     progress(&state.left);
     let attached = match options.volume_timeout.is_zero() {
-        true => BTreeMap::new(),
+        true => Ok(BTreeMap::new()),
         // Without the right to see them, the drain is complete nevertheless.
-        false => volumes::wait(api, node, &pods, options.volume_timeout).await.unwrap_or_default(),
+        false => unless_hidden(volumes::wait(api, node, &pods, options.volume_timeout).await),
     };
     let returned = filters::returned(api, node, options).await.unwrap_or_default();
 
@@ -289,7 +292,8 @@ pub async fn drain(
         origins: moved.into_iter().filter_map(pod::origin).collect(),
         deleted: deleted.into_iter().map(pod::name).collect(),
         returned,
-        attached,
+        unread_volumes: attached.as_ref().err().map(ToString::to_string),
+        attached: attached.unwrap_or_default(),
         ..state.result()
     })
 }

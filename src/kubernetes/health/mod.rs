@@ -2,6 +2,7 @@
 
 mod census;
 mod comparison;
+mod damage;
 mod pods;
 mod services;
 mod summary;
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use self::census::Census;
+pub use self::damage::Damage;
 use self::services::Services;
 pub(crate) use self::services::wants_no_pods;
 use super::catalog::Catalog;
@@ -89,7 +91,7 @@ impl Unhealthy {
     }
 
     /// Returns `NAMESPACE/NAME`.
-    fn short_name(&self) -> String {
+    pub fn short_name(&self) -> String {
         let mut parts = self.object.split('/');
         format!("{}/{}", parts.next().unwrap_or_default(), parts.next_back().unwrap_or_default())
     }

@@ -4,6 +4,7 @@ use kup_host::module_utils::glob;
 use serde_json::Value as Json;
 
 use super::text;
+use kup_node::image::Image;
 
 /// Locations of the pod in a pod, a workload and a CronJob.
 pub(super) const PODS: [&str; 3] =
@@ -146,12 +147,7 @@ pub(super) fn list<'a>(object: &'a Json, key: &str) -> impl Iterator<Item = &'a 
 
 /// Returns the image without tag and digest.
 fn repository(image: &str) -> &str {
-    let image = image.split('@').next().unwrap_or(image);
-    match image.rsplit_once(':') {
-        // Otherwise it is the port of the registry.
-        Some((repository, tag)) if !tag.contains('/') => repository,
-        _ => image,
-    }
+    Image::new(image).name
 }
 
 fn has_own_store(container: &Json) -> bool {

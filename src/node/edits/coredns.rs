@@ -5,8 +5,8 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::addons::PHASES_SINCE;
+use crate::image::Image;
 use crate::kubectl::Kubectl;
-use crate::static_pod::image_tag;
 use kup_host::module_utils::Context;
 use kup_host::module_utils::process::Process;
 use kup_host::version::Version;
@@ -24,7 +24,7 @@ pub struct Unknown {
 
 impl Unknown {
     pub(crate) fn new(image: &str, bundled: Version) -> Option<Self> {
-        let tag = image_tag(image).map(|tag| tag.trim_start_matches('v'));
+        let tag = Image::new(image).tag.map(|tag| tag.trim_start_matches('v'));
         let plain =
             tag.and_then(Version::parse).filter(|version| Some(&*version.to_string()) == tag);
         plain
@@ -60,7 +60,7 @@ pub(crate) fn bundled(context: &Context, kubeadm: &Path, version: Version) -> Op
     let words = ["config", "images", "list", &version];
     let output = Process::new(kubeadm).in_context(context).args(words).run().ok()?;
     let image = output.stdout.lines().find(|image| image.contains("/coredns"))?;
-    Version::parse(image_tag(image.trim())?)
+    Image::new(image.trim()).version()
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 use serde_json::Value as Json;
 
 use super::{Edit, KUBELET, flags, section};
+use crate::image::Image;
 
 /// Directories that kubeadm mounts if the host has them.
 pub(super) const CA_DIRECTORIES: [&str; 6] = [
@@ -75,9 +76,7 @@ const FIELDS_OF_OTHERS: [&str; 14] = [
 
 /// Returns an image without its tag, in the registry to which kubeadm has moved.
 pub(super) fn repository(image: &str) -> String {
-    let image = image.split('@').next().unwrap_or(image);
-    let name = image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
-    let name = name.map_or(image, |(name, _)| name);
+    let name = Image::new(image).name;
     name.replace("k8s.gcr.io/", "registry.k8s.io/").replace("/coredns/coredns", "/coredns")
 }
 

@@ -15,6 +15,7 @@ use serde_json::{Map, Value as Json, json};
 use super::document::{self, Documents};
 use super::patches::Patches;
 use super::{API_SERVER, ETCD, KUBELET, STATIC_PODS, coredns, defaults, file};
+use crate::image::Image;
 use crate::layout::Root;
 use crate::proxy::Proxy;
 use crate::static_pod::Manifest;
@@ -77,7 +78,7 @@ pub fn image(texts: &Texts, component: &str) -> Option<String> {
 
 /// Returns the version in the tag of a component's image.
 pub fn version(texts: &Texts, component: &str) -> Option<Version> {
-    Version::parse(image(texts, component)?.split('@').next()?.rsplit(':').next()?)
+    Image::new(&image(texts, component)?).version()
 }
 
 /// A program of kubeadm, with the settings of this node.

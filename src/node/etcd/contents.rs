@@ -40,6 +40,12 @@ pub struct Contents {
     pub authority: Option<String>,
     /// Whether etcd has raised the alarm CORRUPT.
     pub is_corrupt: bool,
+    /// Names of the Nodes.
+    #[serde(default)]
+    pub nodes: BTreeSet<String>,
+    /// UIDs of the pods, unless they are encrypted.
+    #[serde(default)]
+    pub pods: BTreeSet<String>,
 }
 
 impl Contents {
@@ -58,7 +64,11 @@ impl Contents {
         if reader.is_damaged {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "it has a damaged entry"));
         }
-        Ok(Self { keys: reader.encrypted.into_values().collect(), ..reader.contents })
+        Ok(Self {
+            keys: reader.encrypted.into_values().collect(),
+            pods: reader.pods.into_values().collect(),
+            ..reader.contents
+        })
     }
 }
 
@@ -83,6 +93,8 @@ struct Reader {
     contents: Contents,
     /// The key of each object whose latest revision is encrypted.
     encrypted: HashMap<Vec<u8>, String>,
+    /// The UID of each pod, by its key.
+    pods: HashMap<Vec<u8>, String>,
     is_damaged: bool,
 }
 
@@ -117,6 +129,7 @@ impl Reader {
             Some(name) => self.encrypted.insert(key.to_vec(), name),
             None => self.encrypted.remove(key),
         };
+        self.add_object(key, value);
         if key.ends_with(NAMESPACE) {
             static UID: LazyLock<Regex> =
                 LazyLock::new(|| pattern("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"));
@@ -128,6 +141,22 @@ impl Reader {
             self.contents.authority = find(&PEM, value);
         }
         Some(())
+    }
+
+    /// Notes a Node or a pod. The value of a deletion is empty.
+    fn add_object(&mut self, key: &[u8], value: &[u8]) {
+        // Number and length of the field in `ObjectMeta`.
+        static UID: LazyLock<Regex> = LazyLock::new(|| pattern(r"\x2a\x24[0-9a-f-]{36}"));
+
+        match String::from_utf8_lossy(key).split('/').collect::<Vec<_>>()[..] {
+            [.., "pods", _, _] => match find(&UID, value) {
+                Some(field) => drop(self.pods.insert(key.to_vec(), field[2..].to_owned())),
+                None => drop(self.pods.remove(key)),
+            },
+            [.., "minions", name] if value.is_empty() => drop(self.contents.nodes.remove(name)),
+            [.., "minions", name] => self.contents.nodes.extend([name.to_owned()]),
+            _ => {}
+        }
     }
 }
 

@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use crate::image::Image;
 use crate::images::{crio, snapshotter};
 use kup_host::module_utils::process::{Output, Process};
 use kup_host::module_utils::{Context, Failure, commands};
@@ -53,7 +54,7 @@ impl Tool {
     /// Finds a program of etcd's own minor version, preferably one that can raise the revision.
     /// With the data that another minor version writes, etcd may not start.
     pub(crate) fn find(context: &Context, image: &str) -> Result<Self, Failure> {
-        let etcd = image.rsplit_once(':').and_then(|(_, tag)| Version::parse(tag));
+        let etcd = Image::new(image).version();
         let minor = |version: Version| (version.major, version.minor);
         let mut first = None;
         for program in candidates(context, image, etcd) {
@@ -235,11 +236,11 @@ fn images(context: &Context, image: &str, etcd: Option<Version>) -> Vec<String> 
     let listed = ctr().args(["images", "list", "-q"]).in_context(context).timeout(TIMEOUT).run();
     let listed = listed.map(|output| output.stdout).unwrap_or_default();
     let is_similar = |other: &&str| {
-        let Some((name, tag)) = other.rsplit_once(':') else { return false };
+        let other = Image::new(other);
         let minor = |version: Version| (version.major, version.minor);
-        name.ends_with("/etcd")
+        other.name.ends_with("/etcd")
             && etcd.is_some()
-            && Version::parse(tag).map(minor) == etcd.map(minor)
+            && other.version().map(minor) == etcd.map(minor)
     };
     let lines = || listed.lines().map(str::trim);
     let own = lines().filter(|line| *line == image);

@@ -19,12 +19,14 @@ use crate::deletion::is_snapshot;
 use crate::etcd::data::free_space;
 use crate::etcd::tool::Tool;
 use crate::etcd::{Client, Contents, LocalMember};
+use crate::image::Image;
 use crate::layout::Root;
 use crate::profile::Profile;
 use kup_host::module_utils::args::{Flag, Number};
 use kup_host::module_utils::files::cannot;
 use kup_host::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part,
+    Protection, Provider, Repeat, SchemaOf, needs_nothing,
 };
 use restore::{Restore, cluster_text};
 pub use results::Snapshot;
@@ -97,7 +99,9 @@ impl Module for EtcdSnapshot {
         Locking::TakesUnless(&["checked"]),
         ClusterEffect::Changes,
     )
-    .with_part(Part::Backup);
+    .with_part(Part::Backup)
+    .providing(Protection::Snapshot, Provider::State(&["copied"]));
+    const NEEDS: Needs<Self> = needs_nothing();
     const RESULTS: &'static [SchemaOf] = results::ALL;
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
@@ -132,8 +136,7 @@ impl EtcdSnapshot {
     fn check(&self, context: &Context) -> Result<Outcome, Failure> {
         let (path, mut member) = (self.path()?, self.member(context));
         if let Some(tag) = self.image_tag.as_deref().filter(|tag| !tag.is_empty()) {
-            let name = member.image.rsplit_once(':').map_or(&*member.image, |(name, _)| name);
-            member.image = format!("{name}:{tag}");
+            member.image = Image::new(&member.image).with_tag(tag);
         }
         let snapshot = describe_snapshot(path)?;
         // Whoever names an etcd wants to restore the snapshot.

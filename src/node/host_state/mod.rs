@@ -31,8 +31,8 @@ use super::upgrade_process;
 use kup_host::module_utils::args::{Flag, HostPath, Text};
 use kup_host::module_utils::programs::SAVED_STATES;
 use kup_host::module_utils::{
-    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
-    declaration, schema_of,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome,
+    Protection, Provider, Repeat, SchemaOf, declaration, schema_of,
 };
 use kup_host::version::Version;
 pub(super) use previous::missing as missing_packages;
@@ -81,6 +81,9 @@ pub struct HostState {
     /// Default: false.
     #[serde(default)]
     snapshot: Flag,
+    /// Take [the shortcuts](guard.md#shorter-outages-of-the-api) that shorten an outage of the API server. Default: `true`.
+    #[serde(default = "Flag::yes")]
+    shorten_outages: Flag,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -166,7 +169,15 @@ impl Module for HostState {
         Locking::TakesUnless(&["listed", "checked"]),
         ClusterEffect::Changes,
     )
-    .with_part(declaration::Part::Backup);
+    .with_part(declaration::Part::Backup)
+    .providing(Protection::SavedState, Provider::State(&["saved"]));
+    const NEEDS: Needs<Self> = Some(|task, _| {
+        // A restore of etcd has stopped the control plane.
+        let restarts = task.state == State::Restored
+            && task.parts.contains(&Part::Manifests)
+            && !task.snapshot.0;
+        Vec::from_iter(restarts.then_some(Protection::Gate))
+    });
     const RESULTS: &'static [SchemaOf] = &[
         schema_of::<save::SavedState>,
         schema_of::<Listed>,
@@ -177,12 +188,14 @@ impl Module for HostState {
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         // An upgrade started by a killed run continues without it, and would be saved half-way or
         // overwritten.
-        upgrade_process::wait(KUBEADM)?;
+        upgrade_process::wait(KUBEADM, &context.progress)?;
         match self.state {
             State::Saved => {
                 let control_plane = self.control_plane.as_ref();
                 let control_plane = control_plane.and_then(|text| Version::parse(&text.0));
-                save::save(&self.folder, control_plane, self.backup.as_deref(), context)
+                let saved =
+                    save::save(&self.folder, control_plane, self.backup.as_deref(), context)?;
+                Ok(saved.proving(Protection::SavedState.done()))
             }
             State::Listed => {
                 let now = Now::read(context)?;
@@ -240,6 +253,7 @@ impl HostState {
             version: None,
             components: BTreeMap::new(),
             snapshot: Flag(false),
+            shorten_outages: Flag(true),
         }
     }
 

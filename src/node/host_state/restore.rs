@@ -34,7 +34,7 @@ impl HostState {
             let run = || restore.run(record, &self.parts);
             let outcome = match self.parts.contains(&Part::Manifests) && !context.check {
                 true => {
-                    let (restored, outage) = outage::replace_manifests(run);
+                    let (restored, outage) = outage::replace_manifests(self.shorten_outages.0, run);
                     restored?.with_milestones(outage)
                 }
                 false => run()?,

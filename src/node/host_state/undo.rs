@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 
 use super::{Part, files};
 use crate::changes::{self, Change, Side, State, Store, Undone};
+use crate::image::Image;
 use crate::static_pod::{Manifest, downgrade};
 use crate::{emulation, layout};
 use kup_host::module_utils::Failure;
@@ -84,8 +85,7 @@ impl Undo {
 fn with_tag(name: &str, file: &Json, tags: &BTreeMap<String, String>) -> Option<Json> {
     let (tag, image) =
         (tags.get(changes::files::component(name)?)?, changes::files::image(name, file)?);
-    let repository = image.split('@').next()?.rsplit_once(':')?.0;
-    let text = changes::files::text(file).replace(&image, &format!("{repository}:{tag}"));
+    let text = changes::files::text(file).replace(&image, &Image::new(&image).with_tag(tag));
     Some(changes::files::with_text(file, &text))
 }
 

@@ -1,5 +1,6 @@
 //! Names of images, as container runtimes complete them.
 
+use crate::image::Image;
 use std::fmt;
 
 const DEFAULT_REGISTRY: &str = "docker.io";
@@ -15,12 +16,7 @@ pub(crate) struct Reference {
 
 impl Reference {
     pub(crate) fn new(image: &str) -> Self {
-        let (name, digest) =
-            image.split_once('@').map_or((image, None), |(name, digest)| (name, Some(digest)));
-        let (name, tag) = match name.rsplit_once(':') {
-            Some((name, tag)) if !tag.contains('/') => (name, tag),
-            _ => (name, "latest"),
-        };
+        let Image { name, tag, digest } = Image::new(image);
         let (registry, repository) = match name.split_once('/') {
             Some((host, rest)) if host.contains(['.', ':']) || host == "localhost" => (host, rest),
             _ => (DEFAULT_REGISTRY, name),
@@ -30,7 +26,7 @@ impl Reference {
         Self {
             registry: registry.to_owned(),
             repository: format!("{}{repository}", if is_official { "library/" } else { "" }),
-            version: digest.unwrap_or(tag).to_owned(),
+            version: digest.or(tag).unwrap_or("latest").to_owned(),
         }
     }
 

@@ -9,7 +9,7 @@ use kup_host::module_utils::{Context, Failure, Outcome};
 impl Kubeadm {
     pub(crate) fn apply(&self, context: &Context) -> Result<Outcome, Failure> {
         let target = self.target()?;
-        upgrade_process::wait(self.timeout.0)?;
+        upgrade_process::wait(self.timeout.0, &context.progress)?;
         let before = ControlPlane::read()?;
         upgrade::check_version_step(&before, target, self.force.0)?;
         // Later steps of the upgrade may be missing even if all pods have the target version.

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::static_pod::logs;
+use super::progress::Causes;
 use kup_host::module_utils::Failure;
 use kup_host::module_utils::preflight;
 use kup_host::module_utils::process::Output;
@@ -24,15 +24,8 @@ pub(super) fn explain(what: &str, output: &Output, timeout: i64) -> Failure {
         msg += &format!(" after {timeout} seconds");
     }
     let pod = find_pod(output);
-    let mut log = Vec::new();
     if let Some(pod) = &pod {
-        log = logs::last_lines(pod);
         msg += &format!(": the static pod {pod} did not come up");
-        msg += &if log.is_empty() {
-            "; its log is empty".to_owned()
-        } else {
-            format!("; last lines of its log:\n{}", log.join("\n"))
-        };
     } else if errors.is_empty() {
         msg += &format!(": {}", last_lines(output));
     } else {
@@ -51,9 +44,21 @@ pub(super) fn explain(what: &str, output: &Output, timeout: i64) -> Failure {
     // "Moving".
     failure.changed = output.stdout.contains(" new manifest to \"");
     if let Some(pod) = pod {
-        failure = failure.with("pod", pod).with("log", log);
+        failure = failure.with("pod", pod).with("log", json!([]));
     }
     failure
+}
+
+/// Adds the evidence about the static pod that has not come up.
+pub(super) fn with_cause(mut failure: Failure, causes: &Causes) -> Failure {
+    let pod = failure.result.get("pod").and_then(|pod| pod.as_str());
+    let Some(cause) = pod.and_then(|pod| causes.get(pod)) else { return failure };
+
+    failure.msg += &format!(": {}", cause.line);
+    if cause.log.len() > 1 {
+        failure.msg += &format!("\nlast lines of its log:\n{}", cause.log.join("\n"));
+    }
+    failure.with("log", cause.log.clone())
 }
 
 fn last_lines(output: &Output) -> String {

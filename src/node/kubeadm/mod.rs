@@ -2,6 +2,7 @@
 
 mod apply;
 mod certs;
+mod components;
 mod diff;
 mod dry_run;
 mod failure;
@@ -37,8 +38,8 @@ use kup_host::module_utils::args::{self, Flag, Number, Text, TextList};
 pub(super) use kup_host::module_utils::preflight;
 use kup_host::module_utils::process::{Output, Process};
 use kup_host::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Part, Repeat, SchemaOf,
-    schema_of,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part,
+    Protection, Repeat, SchemaOf, Situation, schema_of,
 };
 use kup_host::version::Version;
 pub use preflight_host::{Checked, PreflightHost, Refusal};
@@ -91,6 +92,9 @@ pub(super) struct Kubeadm {
     /// interrupted upgrade. Default: `0`.
     #[serde(default)]
     ready_timeout: Number,
+    /// Take [the shortcuts](guard.md#shorter-outages-of-the-api) that shorten an outage of the API server. Default: `true`.
+    #[serde(default = "Flag::yes")]
+    shorten_outages: Flag,
     /// Whether the cluster's CoreDNS is unknown to kubeadm, and is left alone.
     #[serde(skip)]
     leaves_coredns: bool,
@@ -132,6 +136,7 @@ impl Module for Kubeadm {
     const DECLARATION: Declaration =
         Declaration::new("kubeadm", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
             .with_part(Part::Kubernetes);
+    const NEEDS: Needs<Self> = Some(Self::needs);
     const RESULTS: &'static [SchemaOf] = &[
         schema_of::<results::Installed>,
         schema_of::<results::Planned>,
@@ -166,6 +171,20 @@ impl Module for Kubeadm {
 }
 
 impl Kubeadm {
+    fn needs(&self, situation: Situation) -> Vec<Protection> {
+        use Protection::{Baseline, Edits, Gate, Record, Trial};
+
+        let others: &[Protection] = match self.command {
+            Command::Apply | Command::Node if situation.is_control_plane => {
+                &[Baseline, Trial, Edits, Record, Gate]
+            }
+            Command::Apply | Command::Node => &[Baseline, Edits],
+            Command::Kubeconfig => return Protection::DRAINED.to_vec(),
+            Command::Version | Command::Plan | Command::Diff | Command::Certs => return Vec::new(),
+        };
+        [&Protection::BACKUP, others].concat()
+    }
+
     /// Adds the arguments that keep the edits of this host.
     fn follow_record(&mut self) -> Result<(), Failure> {
         let Ok(target) = self.target() else { return Ok(()) };

@@ -10,7 +10,7 @@ use kup_host::module_utils::{Context, Failure, Outcome};
 impl Kubeadm {
     pub(crate) fn node(&self, context: &Context) -> Result<Outcome, Failure> {
         let target = self.target()?;
-        upgrade_process::wait(self.timeout.0)?;
+        upgrade_process::wait(self.timeout.0, &context.progress)?;
         let mut pods_are_done = true;
         if state::is_control_plane() {
             let before = ControlPlane::read()?;

@@ -1,45 +1,74 @@
 //! Reports which static pod an upgrade waits for. kubeadm replaces their manifests one at a time, and waits for each new pod.
 
-use std::sync::mpsc::{self, RecvTimeoutError};
+use std::collections::BTreeMap;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant, SystemTime};
 
-use crate::edits::render;
+use crate::edits::render::{self, Texts};
 use crate::layout::{Root, STATIC_PODS};
+use crate::static_pod::{self, logs};
 use kup_host::module_utils::Progress;
 
 /// Interval at which the manifests are read.
 const INTERVAL: Duration = Duration::from_millis(500);
+/// Interval at which the logs of a pod are read while kubeadm waits for it.
+const LOG_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The last evidence about each new pod that has taken long. When kubeadm has failed, the previous pods run again.
+pub(super) type Causes = BTreeMap<&'static str, logs::Cause>;
 
 /// Runs an upgrade, and reports each manifest that it replaces.
-pub(super) fn follow<T>(root: Root, progress: &Progress, upgrade: impl FnOnce() -> T) -> T {
+pub(super) fn follow<T>(
+    root: Root,
+    progress: &Progress,
+    upgrade: impl FnOnce() -> T,
+) -> (T, Causes) {
     let before = render::live(root);
-    let mut pending: Vec<_> =
-        STATIC_PODS.into_iter().filter(|name| before.contains_key(*name)).collect();
-    if pending.is_empty() {
-        return upgrade();
+    if !STATIC_PODS.iter().any(|name| before.contains_key(*name)) {
+        return (upgrade(), Causes::new());
     }
+
     progress.report("waiting for kubeadm's checks");
-
     thread::scope(|scope| {
-        let (is_running, end) = mpsc::channel::<()>();
-        scope.spawn(move || {
-            while end.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                let now = render::live(root);
-                pending.retain(|name| {
-                    let is_replaced = now.get(*name).is_some_and(|text| *text != before[*name]);
-                    if is_replaced {
-                        progress.report(&format!("waiting for the new {name} to be ready"));
-                    }
-                    !is_replaced
-                });
-            }
-        });
-
+        let (is_running, end) = mpsc::channel();
+        let watcher = scope.spawn(move || watch(root, &before, progress, &end));
         let result = upgrade();
         drop(is_running);
-        result
+        (result, watcher.join().unwrap_or_default())
     })
+}
+
+fn watch(root: Root, before: &Texts, progress: &Progress, end: &Receiver<()>) -> Causes {
+    let mut pending = STATIC_PODS.to_vec();
+    let mut causes = Causes::new();
+    let mut awaited = None;
+    let mut looked = Instant::now();
+    while end.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+        let now = render::live(root);
+        let is_new = |name: &str| {
+            now.get(name).zip(before.get(name)).is_some_and(|(now, before)| now != before)
+        };
+        for name in pending.extract_if(.., |name| is_new(name)) {
+            progress.report(&format!("waiting for the new {name} to be ready"));
+            awaited = Some((name, SystemTime::now() - INTERVAL));
+            looked = Instant::now();
+        }
+
+        let Some((name, since)) =
+            awaited.filter(|(name, _)| is_new(name) && looked.elapsed() >= LOG_INTERVAL)
+        else {
+            continue;
+        };
+        looked = Instant::now();
+        if let Some(cause) = logs::cause(name, since) {
+            if !static_pod::is_running(name) {
+                progress.report(&format!("the new {name} does not run: {}", cause.line));
+            }
+            causes.insert(name, cause);
+        }
+    }
+    causes
 }
 
 #[cfg(test)]

@@ -1,17 +1,17 @@
 //! Checks around a run of kubeadm. Before it, the files that kubeadm will write must have the host's edits. Afterwards
-//! they have them, and the cluster has its data; otherwise the previous files are restored.
+//! they have them, the components work, and the cluster has its data; otherwise the previous files are restored.
 
 use std::fs;
 use std::path::PathBuf;
 use std::sync::mpsc;
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::Kubeadm;
 use super::mark::{Mark, Problem};
+use super::{Kubeadm, components};
 use crate::edits::patches::Directory;
 use crate::edits::record::{self, APPLIED, FORMAT, PLANNED, PREVIOUS, Record};
 use crate::edits::render::{self, Configuration, Renderer, Texts};
@@ -29,6 +29,10 @@ use kup_host::version::Version;
 
 /// Time for which the files from before an interrupted run are restored. Later, the cluster has lived on with the new ones.
 const RESUMABLE: SignedDuration = SignedDuration::from_hours(1);
+/// Time for a new component to be healthy, as in its startup probe.
+const TIME_TO_WORK: Duration = Duration::from_mins(4);
+/// Time to tell which component has failed.
+const TIME_TO_TELL: Duration = Duration::from_secs(10);
 
 /// The host before kubeadm runs. It is stored, so that the checks also follow a run that was interrupted.
 #[derive(Debug, Serialize, Deserialize)]
@@ -43,6 +47,9 @@ struct Previous {
     expected: Vec<Edit>,
     /// Value of the mark, if one could be written.
     mark: Option<String>,
+    /// Components that worked.
+    #[serde(default)]
+    working: Vec<String>,
 }
 
 /// The files and the processes of the host on which kubeadm runs.
@@ -103,21 +110,16 @@ impl<'a> Safeguard<'a> {
         Ok(Self { host, context, module, target, record, previous, warning: None })
     }
 
-    /// Returns the phases to skip: CoreDNS is left to [`Self::finish`], and kubeadm must not replace an edited kube-proxy, even
-    /// for a moment, or give it the variables of a proxy.
+    /// Returns the phases to skip. The add-ons are left to [`Self::finish`], which checks the new components first.
     pub(super) fn skipped_phases(&self) -> Vec<&'static str> {
-        if self.skips_phases() && !self.module.upgrades_addons() {
-            return vec!["addon"];
-        }
-        let phases =
-            [(self.skips_phases(), "addon/coredns"), (self.skips_proxy(), "addon/kube-proxy")];
-        phases.into_iter().filter_map(|(is_skipped, phase)| is_skipped.then_some(phase)).collect()
+        Vec::from_iter(self.skips_phases().then_some("addon"))
     }
 
     fn skips_phases(&self) -> bool {
         self.target.minor >= addons::PHASES_SINCE && self.module.config.is_none()
     }
 
+    /// kubeadm must not replace an edited kube-proxy, even for a moment, or give it the variables of a proxy.
     fn skips_proxy(&self) -> bool {
         let would_change = |record: &Record| {
             let is_managed = record.configuration.cluster["proxy"]["disabled"] != true;
@@ -159,7 +161,7 @@ impl<'a> Safeguard<'a> {
         {
             self.forget()?;
         }
-        problem.map_or(result, |problem| Err(self.undo(&problem.to_string(), Some(seen))))
+        problem.map_or(result, |problem| Err(self.undo_for(&problem, Some(seen))))
     }
 
     fn begin(&mut self) -> Result<(), Failure> {
@@ -196,6 +198,7 @@ impl<'a> Safeguard<'a> {
             kubelet_flags,
             expected,
             mark,
+            working: components::working(self.host.root),
         };
         record::write(self.host.root, PREVIOUS, &previous)?;
         self.previous = Some(previous);
@@ -272,10 +275,13 @@ impl<'a> Safeguard<'a> {
         let (files, mut changed) = (render::live(self.host.root), false);
         if let Some(previous) = &self.previous {
             if let Some(problem) = self.mark().and_then(|mark| mark.wait(false).err()) {
-                return Err(self.undo(&Problem::to_string(&problem), None));
+                return Err(self.undo_for(&problem, None));
             }
             if let Some(lost) = missing(&previous.expected, &files)? {
-                return Err(self.undo(&format!("kubeadm has not written {lost}"), None));
+                return Err(for_edits(self.undo(&format!("kubeadm has not written {lost}"), None)));
+            }
+            if let Some(reason) = self.failed_component(TIME_TO_WORK) {
+                return Err(self.undo(&reason, None));
             }
             flags_file::restore(self.host.root, &previous.kubelet_flags)?;
         }
@@ -302,21 +308,28 @@ impl<'a> Safeguard<'a> {
         // The stored state also shows a run that was interrupted too long ago to be undone.
         let stored = record::read::<Previous>(self.host.root, PREVIOUS)?;
         let is_due = stored.is_some_and(|it| it.version == self.target.to_string());
+        if self.skips_phases() && is_due && !self.skips_proxy() {
+            self.upgrade_addon("kube-proxy")?;
+            changed |= addons::restore(&kubectl, edits)?;
+        }
         if self.skips_phases() && is_due && !self.module.leaves_coredns {
             self.context.progress.report("waiting for the new kube-proxy on all nodes");
             addons::await_proxy(&kubectl);
             self.context.progress.report("upgrading CoreDNS");
-            let mut words =
-                ["upgrade", "node", "phase", "addon", "coredns"].map(str::to_owned).to_vec();
-            words.push(format!("--kubeconfig={}", self.module.kubeconfig));
-            words.extend(self.module.patches.iter().map(|patches| format!("--patches={patches}")));
-            self.module.must(
-                self.module.process(self.context, &words).uninterrupted(),
-                "upgrade of CoreDNS",
-            )?;
+            self.upgrade_addon("coredns")?;
             changed |= addons::restore(&kubectl, edits)?;
         }
         Ok(changed)
+    }
+
+    fn upgrade_addon(&self, name: &str) -> Result<(), Failure> {
+        let mut words = ["upgrade", "node", "phase", "addon", name].map(str::to_owned).to_vec();
+        words.push(format!("--kubeconfig={}", self.module.kubeconfig));
+        // The phase of kube-proxy does not have the flag.
+        let patches = self.module.patches.iter().filter(|_| name == "coredns");
+        words.extend(patches.map(|patches| format!("--patches={patches}")));
+        let process = self.module.process(self.context, &words).uninterrupted();
+        self.module.must(process, &format!("upgrade of {name}")).map(drop)
     }
 
     /// Removes the stored state before the mark, which it would miss. So an interrupted run can leave a mark without a state.
@@ -328,6 +341,26 @@ impl<'a> Safeguard<'a> {
                 Mark::new(self.context, &self.module.kubeconfig, &files, String::new()).delete();
         }
         Ok(())
+    }
+
+    fn failed_component(&self, time: Duration) -> Option<String> {
+        let Previous { working, files, began, .. } = self.previous.as_ref()?;
+        components::failure(
+            self.host.root,
+            working,
+            files,
+            std::time::UNIX_EPOCH + Duration::from_secs(began.as_second().unsigned_abs()),
+            time,
+        )
+    }
+
+    fn undo_for(&self, problem: &Problem, seen: Option<Instant>) -> Failure {
+        if matches!(problem, Problem::Unavailable(_))
+            && let Some(reason) = self.failed_component(TIME_TO_TELL)
+        {
+            return self.undo(&reason, seen);
+        }
+        for_edits(self.undo(&problem.to_string(), seen))
     }
 
     /// Restores the previous files, and returns the failure of the task. `seen` is when the data were last there.
@@ -366,7 +399,9 @@ impl<'a> Safeguard<'a> {
                      hint: they are in {}/{PREVIOUS}; no data were deleted",
                     record::DIRECTORY
                 );
-                return Failure { changed: true, ..Failure::new(text) };
+                let is_down = previous.files.contains_key(API_SERVER);
+                return Failure { changed: true, ..Failure::new(text) }
+                    .with_milestones(is_down.then_some(Milestone::ApiDown));
             }
             (Ok(()), Some(_)) => {
                 let seconds = seen.unwrap_or(began).elapsed().as_secs();
@@ -382,9 +417,15 @@ impl<'a> Safeguard<'a> {
             (Ok(()), None) => text += "\nthe previous files are restored",
         }
         let _ = self.forget();
-        text += "\nhint: run kup-play precheck, which lists the edits that kubeadm does not know";
-        Failure { changed: true, ..Failure::new(text) }.with_milestones([Milestone::NewRunNeeded])
+        Failure { changed: true, ..Failure::new(text) }
     }
+}
+
+/// Adds the next step to a failure that an unknown edit can have caused.
+fn for_edits(mut failure: Failure) -> Failure {
+    failure.msg +=
+        "\nhint: run kup-play precheck, which lists the edits that kubeadm does not know";
+    failure.with_milestones([Milestone::NewRunNeeded])
 }
 
 /// Lists the values that the files lack, if there are any.
@@ -558,7 +599,7 @@ mod tests {
     #[test]
     fn coredns_is_upgraded_when_the_data_remain() {
         let upgrade = Upgrade::on_control_plane();
-        assert_eq!(upgrade.safeguard().skipped_phases(), ["addon/coredns"]);
+        assert_eq!(upgrade.safeguard().skipped_phases(), ["addon"]);
 
         let finished = upgrade.run(|node| {
             assert_ne!(node.read("mark").trim(), "");
@@ -569,6 +610,7 @@ mod tests {
         let commands = upgrade.node.commands();
         let position =
             |text: &str| commands.iter().position(|line| line.contains(text)).expect(text);
+        assert!(position("phase addon kube-proxy") < position("phase addon coredns"));
         assert!(position("daemonset/kube-proxy") < position("upgrade node phase addon coredns"));
         assert!(!upgrade.node.path("mark").exists() && !upgrade.has_record(PREVIOUS));
     }

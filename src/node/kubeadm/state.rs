@@ -5,7 +5,8 @@ use std::fs;
 use std::path::Path;
 
 use crate::edits::coredns;
-use crate::static_pod::{Manifest, image_tag};
+use crate::image::Image;
+use crate::static_pod::Manifest;
 use crate::{emulation, layout, tree};
 use kup_host::module_utils::process::Process;
 use kup_host::module_utils::{Context, Failure};
@@ -36,9 +37,13 @@ impl ControlPlane {
                 ))
             })?;
             let manifest = Manifest::parse(component, &text);
-            let tag = manifest.image().and_then(image_tag).ok_or_else(|| {
-                Failure::new(format!("cannot find the image of {component} in {}", path.display()))
-            })?;
+            let tag =
+                manifest.image().and_then(|image| Image::new(image).tag).ok_or_else(|| {
+                    Failure::new(format!(
+                        "cannot find the image of {component} in {}",
+                        path.display()
+                    ))
+                })?;
             tags.insert(component.to_owned(), tag.to_owned());
             emulates |= manifest.flag(emulation::VERSION).is_some();
         }
@@ -93,13 +98,13 @@ pub(super) fn cluster_version(
     let parsed = tree::read(&configuration).unwrap_or_default();
     let is_disabled = |addon: &str| parsed[addon]["disabled"] == true;
     if !proxy.is_empty() && !is_disabled("proxy") {
-        return (image_tag(proxy).and_then(Version::parse) == Some(version)).then_some(version);
+        return (Image::new(proxy).version() == Some(version)).then_some(version);
     }
     // A cluster without kube-proxy has CoreDNS, which is upgraded before it. Its users may have
     // installed a later version.
     let image = "jsonpath={.spec.template.spec.containers[?(@.name==\"coredns\")].image}";
     let dns = get(&["deployment", "coredns", "--ignore-not-found", "-o", image])?;
-    let dns = image_tag(dns.trim()).and_then(Version::parse);
+    let dns = Image::new(dns.trim()).version();
     (dns.is_none()
         || is_disabled("dns")
         || dns >= coredns::bundled(context, Path::new("kubeadm"), version))

@@ -6,7 +6,8 @@ use serde_json::json;
 
 use super::results::{Checks, DryRun, Manifests, Printed};
 use super::state::{self, ControlPlane};
-use super::{Kubeadm, Safeguard, dry_run, progress};
+use super::{Kubeadm, Safeguard, dry_run, failure, progress};
+use crate::kubectl::Kubectl;
 use crate::layout::Root;
 use crate::static_pod::{outage, revival};
 use crate::{changes, kubelet};
@@ -58,12 +59,16 @@ impl Kubeadm {
         }
         let (output, outage, has_changed_addons) = changes::files::record(target, || {
             kubelet::runtime::store_for(program)?;
-            let (output, outage) = revival::after_failure(|| {
+            let kubectl = Kubectl::new(context, &self.kubeconfig);
+            let (output, outage) = revival::after_failure(&kubectl, || {
                 safeguard.run(|| {
-                    let (output, outage) = progress::follow(Root::HOST, &context.progress, || {
-                        outage::shorten(|| self.run_upgrade(context, &words, what, process))
-                    });
-                    Ok((output?, outage))
+                    let ((output, outage), causes) =
+                        progress::follow(Root::HOST, &context.progress, || {
+                            outage::follow(self.shorten_outages.0, || {
+                                self.run_upgrade(context, &words, what, process)
+                            })
+                        });
+                    Ok((output.map_err(|error| failure::with_cause(error, &causes))?, outage))
                 })
             })?;
             Ok((output, outage, safeguard.finish()?))

@@ -4,6 +4,7 @@ pub(crate) mod flags_file;
 pub(crate) mod options;
 pub(crate) mod runtime;
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -72,6 +73,17 @@ pub(crate) fn registered_name() -> Option<String> {
 fn certified_name() -> Option<String> {
     let certificate = Parsed::read(Path::new(layout::KUBELET_CERTIFICATE))?;
     certificate.common_name.strip_prefix("system:node:").map(str::to_owned)
+}
+
+/// Returns the UIDs of the kubelet's pods. Static pods have a hash instead.
+pub(crate) fn pods() -> BTreeSet<String> {
+    let arguments = arguments();
+    let root = flags::last_value(&arguments, "root-dir").unwrap_or("/var/lib/kubelet");
+    let entries = fs::read_dir(Path::new(root).join("pods")).into_iter().flatten().flatten();
+    entries
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .filter(|name| name.contains('-'))
+        .collect()
 }
 
 pub(crate) fn host_name() -> String {

@@ -23,8 +23,8 @@ use kup_host::format::Format;
 use kup_host::module_utils::args::{Number, Text};
 use kup_host::module_utils::files::write_private;
 use kup_host::module_utils::{
-    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
-    schema_of,
+    Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Repeat,
+    SchemaOf, needs_nothing, schema_of,
 };
 pub use list::{Entry, Fate, KUBELET_CLIENT, KUBELET_SERVER, OF_SERVERS};
 
@@ -86,6 +86,7 @@ impl Module for NodeCertificates {
         ClusterEffect::Changes,
     )
     .step();
+    const NEEDS: Needs<Self> = needs_nothing();
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Listed>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {

@@ -1,6 +1,5 @@
 //! `node_probe`: the parts of a node's test that only its host can answer.
 
-mod journal;
 mod network;
 
 use std::fs;
@@ -88,7 +87,9 @@ impl Module for NodeProbe {
                 Outcome::from_output(&Kernel { boot_id: kernels::boot_id()?, forwards })
             }
             Question::Network(targets) => Outcome::from_output(&network::probe(&targets)?),
-            Question::Errors => Outcome::from_output(&Errors { lines: journal::errors(context) }),
+            Question::Errors => {
+                Outcome::from_output(&Errors { lines: crate::unit_log::node_errors() })
+            }
         })
     }
 }

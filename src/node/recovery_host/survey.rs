@@ -26,6 +26,11 @@ pub struct Survey {
     pub hostname: String,
     pub now: Now,
     pub has_runtime: bool,
+    pub has_containerd: bool,
+    /// Name of its node, if it has joined a cluster.
+    pub node: Option<String>,
+    /// UIDs of its pods, without static ones.
+    pub pods: BTreeSet<String>,
     /// The node with the host's own files.
     pub own: Profile,
     /// The node after the files of the backup are restored, if it has any for the host.
@@ -54,6 +59,9 @@ impl Survey {
         Ok(Self {
             hostname: kubelet::host_name(),
             now: Now::read(context)?,
+            has_containerd: !processes::by_program("containerd").is_empty(),
+            node: kubelet::registered_name(),
+            pods: kubelet::pods(),
             has_runtime: RUNTIMES.iter().any(|name| !processes::by_program(name).is_empty()),
             lost_addresses: addresses.copied().filter(|address| !is_own(*address)).collect(),
             etcd: own.member.as_ref().and_then(|_| etcd::status(context, Root::HOST)),

@@ -47,6 +47,9 @@ pub struct SettingsHost {
     /// Seconds to wait for each component.
     #[serde(default)]
     timeout: u64,
+    /// Whether outages of the API server are shortened.
+    #[serde(default)]
+    shorten: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -119,20 +122,38 @@ impl Module for SettingsHost {
 impl SettingsHost {
     /// Returns what a request would change on the host.
     pub fn preview(request: Request) -> Call<Plan> {
-        Call::new(&Self { state: State::Planned, request, plan: String::new(), timeout: 0 })
+        Call::new(&Self {
+            state: State::Planned,
+            request,
+            plan: String::new(),
+            timeout: 0,
+            shorten: false,
+        })
     }
 
-    pub fn change(request: Request, plan: String, timeout: u64) -> Call {
-        Call::new(&Self { state: State::Applied, request, plan, timeout })
+    pub fn change(request: Request, plan: String, timeout: u64, shorten: bool) -> Call {
+        Call::new(&Self { state: State::Applied, request, plan, timeout, shorten })
     }
 
-    pub fn restore(plan: String, timeout: u64) -> Call {
-        Call::new(&Self { state: State::Restored, request: Request::default(), plan, timeout })
+    pub fn restore(plan: String, timeout: u64, shorten: bool) -> Call {
+        Call::new(&Self {
+            state: State::Restored,
+            request: Request::default(),
+            plan,
+            timeout,
+            shorten,
+        })
     }
 
     pub fn complete() -> Call {
         let request = Request::default();
-        Call::new(&Self { state: State::Completed, request, plan: String::new(), timeout: 0 })
+        Call::new(&Self {
+            state: State::Completed,
+            request,
+            plan: String::new(),
+            timeout: 0,
+            shorten: false,
+        })
     }
 
     fn apply(&self, context: &Context, mut unstored: Unstored) -> Result<Outcome, Failure> {
@@ -170,7 +191,7 @@ impl SettingsHost {
         unstored: &Unstored,
         since: impl Fn(&Path) -> SystemTime,
     ) -> Result<Outcome, Failure> {
-        let (written, outage) = outage::shorten(|| {
+        let (written, outage) = outage::follow(self.shorten, || {
             replace(files)?;
             let manifest = |it: &Component| PathBuf::from(layout::manifest(it.name));
             let components = Component::all(Root::HOST).into_iter();

@@ -41,6 +41,11 @@ impl Component {
         self.process().filter(|process| processes::started(*process).is_some_and(|at| at < time))
     }
 
+    /// Returns whether the process of the manifest runs, and is healthy.
+    pub(crate) fn works(&self) -> bool {
+        self.process().is_some() && self.is_healthy()
+    }
+
     /// Asks the component as the kubelet does. Without a probe, it counts as healthy.
     fn is_healthy(&self) -> bool {
         let is_local = |address| matches!(address, "0.0.0.0" | "::");
@@ -60,12 +65,20 @@ impl Component {
     }
 
     /// Waits until a process that has started after `since` is healthy. Fails early if its container crash-loops.
-    pub(crate) fn wait(&self, since: SystemTime, limit: Duration) -> Result<(), Failure> {
-        let seconds = limit.as_secs();
+    pub(crate) fn wait(&self, since: SystemTime, time: Duration) -> Result<(), Failure> {
+        self.wait_within(since, time.as_secs(), Limit::new(time, PAUSE))
+    }
+
+    /// Waits like [`Self::wait`], also if the task is stopped, so that a failure is one of the component.
+    pub(crate) fn verify(&self, since: SystemTime, time: Duration) -> Result<(), Failure> {
+        self.wait_within(since, time.as_secs(), Limit::new(time, PAUSE).uninterrupted())
+    }
+
+    fn wait_within(&self, since: SystemTime, seconds: u64, limit: Limit) -> Result<(), Failure> {
         let mut health = Health::default();
         let mut restarts = Restarts::default();
 
-        let waited = wait::poll(Limit::new(limit, PAUSE), || {
+        let waited = wait::poll(limit, || {
             let process = self.process().filter(|_| self.process_before(since).is_none());
             let healthy = process.filter(|_| self.is_healthy());
             if health.observe(healthy, Instant::now()) >= STEADY {
@@ -79,16 +92,17 @@ impl Component {
                 Some(_) => Attempt::Pending(Err(format!("is not healthy after {seconds} seconds"))),
             }
         });
-        waited.map_err(|reason| self.failure(&reason))
+        waited.map_err(|reason| self.failure(&reason, since))
     }
 
-    /// Returns a failure with the last error in the component's log, or else with its last line.
-    fn failure(&self, reason: &str) -> Failure {
-        let log = logs::last_lines(self.name);
-        let error = log.iter().rev().find(|line| line.to_lowercase().contains("err"));
-        let line = error.or(log.last()).map_or("it has no log", String::as_str);
-
-        Failure::new(format!("{} {reason}: {line}", self.name)).with("log", log)
+    fn failure(&self, reason: &str, since: SystemTime) -> Failure {
+        match logs::cause(self.name, since) {
+            Some(cause) => Failure::new(format!("{} {reason}: {}", self.name, cause.line))
+                .with("log", cause.log),
+            None => {
+                Failure::new(format!("{} {reason}", self.name)).with("log", Vec::<String>::new())
+            }
+        }
     }
 }
 

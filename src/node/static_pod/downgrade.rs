@@ -1,6 +1,7 @@
 //! Manifests whose image is older than the kubeadm that has written their flags.
 
-use super::{Manifest, image_tag};
+use super::Manifest;
+use crate::image::Image;
 use crate::{emulation, etcd_flags, flags, layout, tree};
 use kup_host::version::Version;
 use kup_host::yaml;
@@ -26,7 +27,7 @@ pub(crate) fn without_emulation(component: &str, text: &str) -> Option<String> {
 }
 
 fn version(manifest: &Manifest) -> Option<Version> {
-    Version::parse(image_tag(manifest.image()?)?)
+    Image::new(manifest.image()?).version()
 }
 
 /// Changes the `command` and the `args` of a component. Returns `None` if they stay the same.

@@ -3,55 +3,71 @@
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
-use kup_host::module_utils::process::Process;
+use super::component::modified;
+use crate::{kubelet, unit_log};
 
 const LINES: usize = 10;
 /// Maximum number of bytes that are read from the end of a log.
 const MAX_BYTES: u64 = 64 * 1024;
 const PODS: &str = "/var/log/pods";
 
-/// Returns the last lines of the component's latest log in `/var/log/pods`, or else from crictl.
-pub(crate) fn last_lines(component: &str) -> Vec<String> {
-    let lines = from_files(Path::new(PODS), component);
-    if lines.is_empty() { from_crictl(component) } else { lines }
+/// The evidence about a container that does not work.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Cause {
+    /// The last error in its log, or else the last line, or else the kubelet's error.
+    pub line: String,
+    pub log: Vec<String>,
+}
+
+/// Returns the evidence about the containers of a component that were created after a time.
+pub(crate) fn cause(component: &str, since: SystemTime) -> Option<Cause> {
+    let log = last_lines(&directory(), component, since);
+    let error = log.iter().rev().find(|line| line.to_lowercase().contains("err"));
+    let line = error.or(log.last()).cloned().or_else(|| unit_log::start_error(component, since))?;
+    Some(Cause { line, log })
 }
 
 /// Returns how often the container of the component's latest pod was restarted, which is the name of its log.
 pub(crate) fn restarts(component: &str) -> Option<u32> {
-    latest(Path::new(PODS), component)?.file_stem()?.to_str()?.parse().ok()
+    logs(&directory(), component, SystemTime::UNIX_EPOCH).pop()?.file_stem()?.to_str()?.parse().ok()
 }
 
-fn from_files(pods: &Path, component: &str) -> Vec<String> {
-    latest(pods, component).map(|path| last(&read_tail(&path))).unwrap_or_default()
+fn directory() -> PathBuf {
+    kubelet::configuration()["podLogsDir"].as_str().unwrap_or(PODS).into()
 }
 
-fn latest(pods: &Path, component: &str) -> Option<PathBuf> {
-    let newest = |dir: &Path, matches: &dyn Fn(&str) -> bool| {
-        let entries = fs::read_dir(dir).ok()?.flatten();
-        entries
-            .filter(|entry| matches(&entry.file_name().to_string_lossy()))
-            // A container that has just started has not written anything.
-            .filter(|entry| entry.metadata().is_ok_and(|it| it.is_dir() || it.len() > 0))
-            .max_by_key(|entry| entry.metadata().and_then(|metadata| metadata.modified()).ok())
-            .map(|entry| entry.path())
-    };
+fn last_lines(pods: &Path, component: &str, since: SystemTime) -> Vec<String> {
+    // A container that has just started has not written anything.
+    let mut tails =
+        logs(pods, component, since).into_iter().rev().map(|path| last(&read_tail(&path)));
+    tails.find(|lines| !lines.is_empty()).unwrap_or_default()
+}
+
+/// Returns the logs of the component's latest pod that have begun after a time, the latest last.
+fn logs(pods: &Path, component: &str, since: SystemTime) -> Vec<PathBuf> {
     let prefix = format!("kube-system_{component}-");
-    newest(pods, &|name| name.starts_with(&prefix))
-        .and_then(|pod| newest(&pod, &|name| name == component))
-        .and_then(|container| newest(&container, &|name| name.ends_with(".log")))
+    let own = entries(pods).filter(|pod| {
+        pod.file_name().is_some_and(|name| name.to_string_lossy().starts_with(&prefix))
+    });
+    let mut logs: Vec<_> = own.flat_map(|pod| entries(&pod.join(component))).collect();
+    logs.retain(|path| {
+        path.extension().is_some_and(|ending| ending == "log") && created(path) >= since
+    });
+    logs.sort_by_cached_key(|path| created(path));
+
+    let latest = logs.last().cloned().unwrap_or_default();
+    logs.retain(|path| path.parent() == latest.parent());
+    logs
 }
 
-fn from_crictl(component: &str) -> Vec<String> {
-    let run = |words: &[&str]| Process::new("crictl").args(words).run().ok();
-    let listed = run(&["ps", "-a", "-q", "--name", component]);
-    let Some(id) = listed.and_then(|output| output.stdout.lines().next().map(str::to_owned)) else {
-        return Vec::new();
-    };
-    // crictl prints the stderr of a container to its own stderr.
-    let logs = run(&["logs", "--tail", &LINES.to_string(), &id])
-        .filter(kup_host::module_utils::process::Output::success);
-    logs.map(|output| last(&(output.stdout + &output.stderr))).unwrap_or_default()
+fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path())
+}
+
+fn created(path: &Path) -> SystemTime {
+    fs::metadata(path).and_then(|metadata| metadata.created()).unwrap_or_else(|_| modified(path))
 }
 
 fn read_tail(path: &Path) -> String {
@@ -99,8 +115,13 @@ mod tests {
         let lines: String =
             (0..20).map(|n| format!("2026-11-23T17:53:58.1Z stderr F line {n}\n")).collect();
         fs::write(dir.join("0.log"), lines).expect("write file");
-        let last = from_files(pods.path(), "kube-apiserver");
+        let last = last_lines(pods.path(), "kube-apiserver", SystemTime::UNIX_EPOCH);
         assert_eq!((last.len(), last[9].as_str()), (LINES, "line 19"));
-        assert!(from_files(pods.path(), "etcd").is_empty());
+        assert!(last_lines(pods.path(), "etcd", SystemTime::UNIX_EPOCH).is_empty());
+        let later = SystemTime::now() + std::time::Duration::from_secs(5);
+        assert!(
+            last_lines(pods.path(), "kube-apiserver", later).is_empty(),
+            "it is the log of the previous pod"
+        );
     }
 }

@@ -23,6 +23,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use super::layout::{self, Root};
+use crate::image::Image;
 pub(crate) use component::Component;
 use kup_host::module_utils::files::{self, cannot};
 use kup_host::module_utils::{Failure, processes};
@@ -59,14 +60,7 @@ pub(crate) fn images(root: Root) -> BTreeMap<String, String> {
 /// Returns the tags of the components' images by name.
 pub(crate) fn tags(root: Root) -> BTreeMap<String, String> {
     let images = images(root).into_iter();
-    images.filter_map(|(name, image)| Some((name, image_tag(&image)?.to_owned()))).collect()
-}
-
-/// Returns the tag of an image such as `registry:5000/kube-proxy:v1.21.2@sha256:…`.
-pub(crate) fn image_tag(image: &str) -> Option<&str> {
-    let image = image.split('@').next().unwrap_or(image);
-    let (name, tag) = image.rsplit_once(':')?;
-    (!tag.contains('/') && !name.is_empty()).then_some(tag)
+    images.filter_map(|(name, image)| Some((name, Image::new(&image).tag?.to_owned()))).collect()
 }
 
 /// Returns the names of the stopped components.
@@ -218,12 +212,5 @@ mod tests {
         assert_eq!(stop(node.root(), "kube-apiserver", false), Ok(false));
         let failure = start(node.root(), "kube-apiserver", false).expect_err("must fail");
         assert!(failure.msg.contains("cannot start kube-apiserver"), "{}", failure.msg);
-    }
-
-    #[test]
-    fn image_tag_ignores_ports_and_digests() {
-        assert_eq!(image_tag("registry:5000/x/kube-apiserver:v1.21.2"), Some("v1.21.2"));
-        assert_eq!(image_tag("r:5000/kube-scheduler:v1.30.2@sha256:00"), Some("v1.30.2"));
-        assert_eq!(image_tag("r:5000/kube-proxy"), None);
     }
 }

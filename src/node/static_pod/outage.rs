@@ -12,12 +12,13 @@
 //!   kubelet kills it after 30 seconds. Other requests are answered much earlier, and clients repeat watches.
 //!   When the next one is ready, the kubelet may not try again for up to a minute. A restart makes it do so at once.
 //!
-//! Today's kubelets also start each of the two pods only 10 to 15 seconds after its manifest has changed. They are
-//! restarted when the old process has ended: then they start the pod at once. With etcd, the API server is ended first,
-//! because it would name the mirror pod from its cache, and because a stopping etcd waits seven seconds for its clients.
-//! The controller manager and the scheduler are left to wait: a restart while the API answers would take the node's
-//! pods out of their Services until their next probe. For the same reason, a kubelet is not restarted while another API server
-//! answers it. An API server that also uses other etcd members does not need its own, and is not ended with it.
+//! Today's kubelets also start each of the two pods only 10 to 15 seconds after its manifest has changed. With them, the API server
+//! is ended with etcd, because it would name the mirror pod from its cache, and because a stopping etcd waits seven seconds for its
+//! clients. An API server that also uses other etcd members does not need its own, and is not ended with it.
+//!
+//! A restarted kubelet starts a pod at once. But until it has reached the API, it cannot replace a static pod again, which would
+//! defeat the undo of a change that fails. So only a rollback restarts it without an API. It does not while another API server
+//! answers: that would take the node's pods out of their Services until their next probe.
 
 use std::fs;
 use std::path::PathBuf;
@@ -44,9 +45,9 @@ const TIME_TO_RESTART: Duration = Duration::from_secs(10);
 /// Time for a new API server to be ready.
 pub(super) const TIME_TO_START: Duration = Duration::from_secs(120);
 
-/// Runs an upgrade with shorter outages. Also returns how long the API server was away.
-pub(crate) fn shorten<T>(upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) {
-    Host::new().follow(upgrade, Duration::ZERO)
+/// Runs an upgrade, with shorter outages if `shorten` is set. Also returns how long the API server was away.
+pub(crate) fn follow<T>(shorten: bool, upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+    if shorten { Host::new().follow(upgrade, Duration::ZERO) } else { measure_outage(upgrade) }
 }
 
 /// Runs a function, and also returns how long the API server was away.
@@ -66,10 +67,21 @@ fn measure<T>(probe: Option<Probe>, work: impl FnOnce() -> T) -> (T, Option<Mile
     })
 }
 
-/// Replaces manifests with shorter outages. If that of the API server changes, waits until the new one is ready and the
-/// kubelet uses it, or until it takes too long. Also returns how long the API server was away.
-pub(crate) fn replace_manifests<T>(replace: impl FnOnce() -> T) -> (T, Option<Milestone>) {
-    Host::new().follow(replace, TIME_TO_START)
+/// Restores manifests. With `shorten`, and if that of the API server changes, waits until the server is ready and the kubelet
+/// uses it, or until it takes too long. Also returns how long the API server was away.
+pub(crate) fn replace_manifests<T>(
+    shorten: bool,
+    replace: impl FnOnce() -> T,
+) -> (T, Option<Milestone>) {
+    let host = Host { is_rollback: true, ..Host::new() };
+    let own = fs::read_to_string(host.api_server()).ok().and_then(|text| probe(&text));
+    match own {
+        Some(probe) if !probe.is_ready() && !connections::is_listening(probe.port) => {
+            (host.replace_without_api(replace), None)
+        }
+        _ if shorten => host.follow(replace, TIME_TO_START),
+        _ => measure_outage(replace),
+    }
 }
 
 /// Replaces manifests, and ends all components of the control plane at once, also those that stay the same: their caches
@@ -112,8 +124,10 @@ struct Host<'a> {
     /// How long an API server that was told to stop can answer its last requests. The kubelet looks after 10 to 15
     /// seconds whether it can start the next one.
     time_to_answer: Duration,
-    /// Whether the kubelet is restarted to start a replaced pod.
+    /// Whether the kubelet waits before it starts a replaced pod.
     delays_pods: bool,
+    /// Whether the kubelet may be restarted without an API.
+    is_rollback: bool,
     restart_kubelet: Box<dyn Fn() + Sync>,
 }
 
@@ -124,6 +138,7 @@ impl Host<'_> {
             time_to_ask: Duration::from_secs(3),
             time_to_answer: Duration::from_secs(5),
             delays_pods: kubelet::delays_pods(),
+            is_rollback: false,
             restart_kubelet: Box::new(kubelet::restart),
         }
     }
@@ -158,6 +173,19 @@ impl Host<'_> {
         })
     }
 
+    /// Replaces manifests, and restarts the kubelet, which may not have reached the API since its start. It would then neither
+    /// start the restored pods, nor stop those that it does not know.
+    fn replace_without_api<T>(&self, replace: impl FnOnce() -> T) -> T {
+        let pods: Vec<_> =
+            layout::STATIC_PODS.into_iter().filter_map(|name| Pod::read(self.root, name)).collect();
+        let result = replace();
+        wait::until(Limit::new(TIME_TO_START, PAUSE), || {
+            !pods.iter().any(|pod| pod.is_replaced() && pod.is_running())
+        });
+        self.hurry_kubelet();
+        result
+    }
+
     /// Follows the replacement of etcd, and then that of the API server, until the channel closes.
     fn watch(&self, etcd: Option<Pod>, api_server: &Pod, end: &Receiver<()>) {
         let mut watch = etcd.map(|etcd| EtcdWatch::new(self, etcd, api_server));
@@ -181,8 +209,12 @@ impl Host<'_> {
         self.reconnect_kubelet(end);
     }
 
-    /// Restarts the kubelet after the end of this host's API server, unless another one answers it. Returns whether it has.
+    /// In a rollback, restarts the kubelet after the end of this host's API server, unless another one answers it. Returns whether it has.
     fn hurry_kubelet(&self) -> bool {
+        if !self.is_rollback {
+            return false;
+        }
+
         let server = Kubeconfig::server(&self.root.path(layout::KUBELET_CONF));
         let own = fs::read_to_string(self.api_server()).ok().and_then(|text| probe(&text));
         let is_served =
@@ -306,7 +338,7 @@ impl<'a> EtcdWatch<'a> {
         }
     }
 
-    /// Kills the API server, which would name the old mirror pod, and restarts the kubelet.
+    /// Kills the API server, which would name the old mirror pod, and hurries the kubelet.
     fn start_next_etcd(&mut self) {
         self.killed.extend(self.api_server.kill());
         let is_restarted = self.host.hurry_kubelet();
@@ -413,6 +445,7 @@ mod tests {
             time_to_ask: PAUSE,
             time_to_answer: Duration::from_millis(300),
             delays_pods: false,
+            is_rollback: false,
             restart_kubelet: Box::new(|| ()),
         }
     }
@@ -464,12 +497,12 @@ mod tests {
     }
 
     #[test]
-    fn kubelet_is_restarted_when_replaced_pods_have_ended() {
+    fn rollback_restarts_the_kubelet_when_replaced_pods_have_ended() {
         let port = ClosedPort::new();
         let node = node(port.number());
         let (restart, restarts) = mpsc::channel();
         let restart_kubelet = Box::new(move || restart.send(()).expect("a receiver"));
-        let host = Host { delays_pods: true, restart_kubelet, ..host(&node) };
+        let host = Host { delays_pods: true, restart_kubelet, is_rollback: true, ..host(&node) };
         let mut etcd = node.start(ETCD);
         let mut api_server = node.start(API_SERVER);
 
@@ -544,6 +577,19 @@ mod tests {
             let settings = format!("clusters: [{{cluster: {{server: 'https://{server}'}}}}]");
             node.write(layout::KUBELET_CONF, &settings);
             assert_eq!(host.port_for_kubelet(), Some(port));
+        }
+    }
+
+    #[test]
+    fn kubelet_is_restarted_without_an_api_only_in_a_rollback() {
+        for is_rollback in [false, true] {
+            let node = FakeNode::new();
+            let (restart, restarts) = mpsc::channel();
+            let restart_kubelet = Box::new(move || restart.send(()).expect("a receiver"));
+
+            Host { is_rollback, restart_kubelet, ..host(&node) }.replace_without_api(|| ());
+
+            assert_eq!(restarts.try_recv().is_ok(), is_rollback);
         }
     }
 }

@@ -90,6 +90,8 @@ struct Overview {
     last: Instant,
     /// The user is asked something, or the run has ended.
     is_paused: bool,
+    /// The run stops on request, which it has said.
+    is_stopped: bool,
     /// The plan as playbooks print it.
     plan: Vec<String>,
     /// The plan as a table, until it is printed: after the findings, before the question or the next phase.
@@ -111,6 +113,7 @@ impl Overview {
             unprinted: None,
             last: now,
             is_paused: false,
+            is_stopped: false,
             plan: Vec::new(),
             table: None,
             installed: HashMap::new(),
@@ -133,6 +136,10 @@ impl Overview {
             Event::ItemFinished(result) if result.task.declaration.quirks.displays => {
                 self.displayed(result);
             }
+            Event::HostFinished(result) if result.milestones.contains(&Milestone::Stopped) => {
+                self.is_stopped = true
+            }
+            Event::Interrupted if self.is_stopped => return,
             Event::HostFinished(result) => self.finished(result),
             Event::Asked { .. } | Event::Question { .. } => {
                 self.pause();

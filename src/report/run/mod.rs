@@ -113,6 +113,18 @@ pub(crate) struct RunReport {
     /// The user has not confirmed the plan.
     #[serde(skip)]
     pub is_declined: bool,
+    /// The run has stopped on request.
+    #[serde(skip)]
+    is_stopped: bool,
+    /// Host whose API server did not answer at the end of the run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    api_down: Option<String>,
+    /// The workers of a rollback that has no control plane node.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    only: Vec<String>,
+    /// Directory of the backup of the upgraded cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    final_backup: Option<String>,
     /// Number of nodes in the plan.
     #[serde(skip)]
     planned: usize,
@@ -313,7 +325,10 @@ impl RunReport {
 
     /// Whether the run is a rollback that has restored a version.
     pub(crate) fn is_complete_rollback(&self) -> bool {
-        self.kind == Kind::Rollback && self.result == State::Finished && self.has_changes
+        self.kind == Kind::Rollback
+            && self.result == State::Finished
+            && self.has_changes
+            && self.only.is_empty()
     }
 
     pub(crate) fn failures(&self) -> impl Iterator<Item = &Task> {

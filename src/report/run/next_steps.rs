@@ -30,7 +30,11 @@ impl RunReport {
             }
             _ => self.continuations(),
         };
-        forward.into_iter().chain(back).collect()
+        // An upgrade cannot continue without the API.
+        match self.api_down {
+            Some(_) => back.into_iter().chain(forward).collect(),
+            None => forward.into_iter().chain(back).collect(),
+        }
     }
 
     /// Returns the command that undoes a change of settings.

@@ -11,7 +11,7 @@ use super::rollback::Rollback;
 use super::{Backup, Kind, Phase, Remedy, RunReport, Span, Task, command, text};
 use crate::events::Status;
 use crate::events::UNHEALTHY;
-use crate::journal::{History, Key, NotedFailure, Record, Start, State};
+use crate::journal::{History, Interruption, Key, NotedFailure, Record, Start, State};
 use crate::report::cause::Cause;
 use kup_host::module_utils::{Milestone, Part};
 
@@ -80,6 +80,8 @@ impl Reader {
                 self.open.values_mut().for_each(|open| open.cause = Cause::default());
                 self.report.unrecorded.clear();
                 self.report.is_declined = false;
+                self.report.is_stopped = false;
+                self.report.api_down = None;
                 self.report.remedy = Remedy::Resume;
             }
             Record::Play { at, name, hosts } => {
@@ -273,7 +275,13 @@ impl Reader {
             Milestone::Rollback { version, .. } if report.kind == Kind::Upgrade => {
                 report.rolled_back = Some(version.clone());
             }
-            Milestone::Rollback { version, .. } => report.to = Some(version.clone()),
+            Milestone::Rollback { version, only, .. } => {
+                report.to = Some(version.clone());
+                report.only.clone_from(only);
+            }
+            Milestone::Stopped => report.is_stopped = true,
+            Milestone::ApiDown => report.api_down = Some(host.to_owned()),
+            Milestone::FinalBackup { directory } => report.final_backup = Some(directory.clone()),
             Milestone::Left { hosts, absent } => {
                 report.left.clone_from(hosts);
                 report.absent.clone_from(absent);
@@ -366,6 +374,11 @@ impl Reader {
             let (task, host) = (self.play.clone(), "*".to_owned());
             failures.push(self.noted_failure(NotedFailure { task, host, message }, now));
         }
+        if self.report.is_stopped {
+            let has_stopped = |task: &Task| task.message == Interruption::User.to_string();
+            failures.retain(|task| !has_stopped(task));
+            self.report.tasks.retain(|task| !has_stopped(task));
+        }
         self.report.unrecorded.extend(failures.iter().map(text::failure));
         self.report.tasks.extend(failures);
         self.report.nodes = self.nodes.finish(now, &ended);
@@ -381,6 +394,7 @@ impl Reader {
             self.report.not_restorable = missing;
         }
         self.report.is_restored = self.rollback.restored.is_some();
+        self.report.api_down.take_if(|_| self.report.is_restored);
         // The control planes already have the new version if an upgrade was started again.
         if self.report.from == self.report.to {
             self.report.from = self.rollback.oldest().or(self.report.from.take());

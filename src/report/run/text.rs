@@ -114,6 +114,9 @@ impl RunReport {
         if let Some(backup) = self.backups.last() {
             line("backup", &backup.directory);
         }
+        if let Some(directory) = &self.final_backup {
+            line("new state", directory);
+        }
         if self.is_upgraded() && !self.not_restorable.is_empty() {
             line("rollback", &format!("not possible: {}", self.not_restorable.join("; ")));
         }
@@ -176,6 +179,12 @@ impl RunReport {
 
     /// Describes the state in which an unfinished run has left the cluster.
     pub(crate) fn state(&self) -> Option<String> {
+        if let Some(host) = self.api_down.as_ref().filter(|_| self.result != State::Finished) {
+            return Some(format!(
+                "The API server on {host} is down: read 'journalctl -u kubelet' there, or roll back, which needs no API"
+            ));
+        }
+
         Some(match self.progress? {
             RunProgress::Complete => return None,
             _ if self.damage.is_some() => {
@@ -208,7 +217,7 @@ impl RunReport {
             }
             RunProgress::HalfDone => match (&self.to, self.planned) {
                 (Some(to), planned) if planned > 0 && self.kind == Kind::Upgrade => {
-                    let done = self.nodes.iter().filter(|node| node.to.as_ref() == Some(to));
+                    let done = self.nodes.iter().filter(|node| node.to.as_ref() == Some(to) && !node.is_still_cordoned);
                     format!("Half done: {} of {planned} nodes run {to}", done.count())
                 }
                 _ => "Half done: the run has made changes and is not complete".to_owned(),
@@ -300,7 +309,12 @@ impl RunReport {
 
     /// Returns the kind of run, its cluster and the versions, such as `upgrade of cluster prod from A to B`.
     pub(crate) fn subject(&self) -> String {
+        let workers = match self.only.len() {
+            ..=SHOWN => format!("rollback of only {}", self.only.join(", ")),
+            count => format!("rollback of only {count} workers"),
+        };
         let what = match self.kind {
+            Kind::Rollback if !self.only.is_empty() => &workers,
             Kind::Upgrade => "upgrade",
             Kind::Rollback => "rollback",
             Kind::Other if self.noun.is_empty() => "run",
@@ -327,6 +341,7 @@ impl RunReport {
         let result = match self.result {
             State::Dead => "was killed",
             State::Running => "is running",
+            State::Interrupted if self.is_stopped => "was stopped",
             State::Interrupted => "was interrupted",
             State::Unknown => "has an unknown result",
             State::Finished | State::Failed => self.result.word(),
@@ -399,6 +414,8 @@ fn node(node: &Node) -> String {
         let _ = write!(text, " from {from} to {to}");
     } else if let (Some(from), Some(installed)) = (&node.from, &node.installed) {
         let _ = write!(text, " runs {from}, {installed} is installed");
+    } else if let Some(to) = &node.to {
+        let _ = write!(text, " with {to}");
     }
     if !node.cordoned.is_empty() {
         let _ = write!(text, ", out of service for {}", duration(node.seconds()));

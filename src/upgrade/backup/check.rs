@@ -14,14 +14,15 @@ use sha2::Sha256;
 use tar::Archive;
 
 use super::directory::Backup;
-use super::{HOST_FILES, SNAPSHOT, SNAPSHOT_SUM, STATE, missing_hosts};
+use super::{HOST_FILES, NO_CONTROL_PLANE, SNAPSHOT, SNAPSHOT_SUM, STATE, missing_hosts};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, Roles,
 };
+use crate::events::Event;
 use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::restore;
 use kup_host::module_utils::args::Flag;
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Protection, Provider, SchemaOf, schema_of};
 
 /// Reads everything in a backup: the states of the hosts, the exported objects, and the snapshot of etcd,
 /// whose checksum is compared. Fails if anything is damaged. A backup that `backup_directory` has begun counts as
@@ -52,13 +53,18 @@ struct Readable {
     hosts: Vec<String>,
     /// Nodes of the inventory that the backup lacks.
     missing: Vec<String>,
+    /// Nodes among them whose files for a recovery it lacks too.
+    without_files: Vec<String>,
+    /// Reason why the backup cannot recover the cluster, if there is one.
+    no_recovery: Option<&'static str>,
     /// SHA-256 of the snapshot of etcd, if there is one.
     snapshot_sha256: Option<String>,
 }
 
 impl Action for BackupCheck {
     const DECLARATION: Declaration =
-        Declaration::new("backup_check", Repeat::Converges, Locking::None, ClusterEffect::None);
+        Declaration::new("backup_check", Repeat::Converges, Locking::None, ClusterEffect::None)
+            .providing(Protection::CheckedBackup, Provider::Always);
     const ONCE: bool = true;
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Readable>];
 
@@ -67,6 +73,7 @@ impl Action for BackupCheck {
         let shown = path.display().to_string();
         let check = context.check;
         let Roles { control_planes, workers } = context.session.roles(CONTROL_PLANES, WORKERS);
+        let planes = control_planes.clone();
         let read = tokio::task::spawn_blocking(move || {
             let content = read(&path)?;
             let mut missing = [control_planes, workers].concat();
@@ -87,13 +94,35 @@ impl Action for BackupCheck {
         let content = read.map_err(|error| error.to_string()).flatten();
         let (Content { objects, hosts, snapshot }, missing) = content
             .map_err(|why| Error::failed(format!("cannot read the backup {shown}: {why}")))?;
+        let mut without_files = missing.clone();
+        without_files.retain(|host| !Path::new(&shown).join(host).join(HOST_FILES).exists());
+        let no_recovery = match snapshot {
+            None => Some("it has no snapshot of etcd"),
+            Some(_) => {
+                planes.iter().all(|host| without_files.contains(host)).then_some(NO_CONTROL_PLANE)
+            }
+        };
+        if let Some(reason) = no_recovery.filter(|_| !planes.is_empty()) {
+            context.session.events.emit(Event::Warning {
+                text: format!("the backup {shown} cannot recover the cluster: {reason}"),
+            });
+        }
+
         let msg = format!(
             "{objects} objects, the states of {} hosts and {} are readable",
             hosts.len(),
             if snapshot.is_some() { "the snapshot of etcd" } else { "no snapshot" }
         );
-        Ok(Outcome::from_output(&Readable { objects, hosts, missing, snapshot_sha256: snapshot })
-            .with("msg", msg))
+        Ok(Outcome::from_output(&Readable {
+            objects,
+            hosts,
+            missing,
+            without_files,
+            no_recovery,
+            snapshot_sha256: snapshot,
+        })
+        .with("msg", msg)
+        .proving(Protection::CheckedBackup.done()))
     }
 }
 
@@ -118,6 +147,11 @@ fn complete(directory: &Path, hosts: Option<&[String]>, lacking: &[String]) -> R
     missing_hosts::write(directory, lacking).map_err(|error| error.to_string())?;
     let mark = directory.join(BACKUP_BEGUN);
     fs::remove_file(&mark).map_err(|error| format!("{}: {error}", mark.display()))
+}
+
+/// Reads everything in a backup.
+pub(super) fn verify(directory: &Path) -> Result<(), String> {
+    read(directory).map(drop)
 }
 
 fn read(directory: &Path) -> Result<Content, String> {

@@ -49,6 +49,9 @@ struct Chosen {
     path: String,
 }
 
+/// The time at which the backup of a run has begun.
+pub(crate) struct BackupStart(pub Timestamp);
+
 impl Action for BackupDirectory {
     const DECLARATION: Declaration = Declaration::new(
         "backup_directory",
@@ -103,7 +106,8 @@ impl Action for BackupDirectory {
         let shown = path.display().to_string();
         context.effect(Effect::Chosen(Map::from_iter([("backup_dir".to_owned(), json!(shown))])));
         let location = format!("{}:{shown}", crate::journal::operator());
-        Ok(Outcome::from_output(&Chosen { location, path: shown }))
+        Ok(Outcome::from_output(&Chosen { location, path: shown })
+            .proving(BackupStart(Timestamp::now())))
     }
 }
 

@@ -9,7 +9,7 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use kup_host::paths;
-use kup_node::deletion::{MISSING_HOSTS, Stored};
+use kup_node::deletion::{FINAL_BACKUP, MISSING_HOSTS, Stored};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tar::{Archive, Builder};
@@ -63,6 +63,12 @@ struct Readable {
     path: Option<String>,
     /// Whether the task has decrypted the backup.
     decrypted: bool,
+}
+
+impl BackupEncryption {
+    pub(super) fn encrypting(backup: &Path) -> Self {
+        Self { path: Some(backup.display().to_string()), state: State::Encrypted, vault_id: None }
+    }
 }
 
 impl Action for BackupEncryption {
@@ -165,7 +171,7 @@ async fn open_copy(
     let opened =
         opened.map_err(|error| Error::failed(format!("cannot decrypt {shown}: {error}")))?;
     let Some(copy) = opened else {
-        return Ok(Outcome::from_output(&Readable { path: Some(shown), decrypted: false }));
+        return Ok(opened_in(shown, false));
     };
     let directory = copy.path().display().to_string();
     let what = format!("the backup {shown}, which was decrypted in {directory}");
@@ -173,7 +179,15 @@ async fn open_copy(
     context.session.undo.register(what, move || {
         Box::pin(async move { copy.delete().map_err(|error| error.to_string()) })
     });
-    Ok(Outcome::from_output(&Readable { path: Some(directory), decrypted: true }))
+    Ok(opened_in(directory, true))
+}
+
+/// The directory from which a backup can be read.
+pub(crate) struct OpenedBackup(pub String);
+
+fn opened_in(directory: String, decrypted: bool) -> Outcome {
+    Outcome::from_output(&Readable { path: Some(directory.clone()), decrypted })
+        .proving(OpenedBackup(directory))
 }
 
 /// Returns the files of a backup that have to be encrypted. Files that are not part of it stay as they are.
@@ -183,7 +197,8 @@ fn plain_entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
         path.parent() == Some(directory)
             && (path.ends_with(ARCHIVE) || PLAIN.iter().any(|name| path.ends_with(name)))
     };
-    files.retain(|path| !stays(path));
+    // The backup of the upgraded cluster is encrypted on its own.
+    files.retain(|path| !stays(path) && !path.starts_with(directory.join(FINAL_BACKUP)));
     Ok(files)
 }
 

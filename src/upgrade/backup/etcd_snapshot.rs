@@ -10,15 +10,15 @@ use serde_json::{Map, Value as Json, json};
 use sha2::Sha256;
 
 use crate::actions::{
-    Action, Context, Declaration, Error, Failure, Milestone, Outcome, fetch, output,
+    Action, Context, Declaration, Error, Failure, Milestone, Outcome, cluster, fetch, output,
 };
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::files::digest_of;
-use kup_host::module_utils::{Module, SchemaOf};
+use kup_host::module_utils::{Module, Needs, Protection, SchemaOf, needs_nothing};
 use kup_node::etcd_snapshot::Snapshot;
 
 /// Takes, verifies, copies and restores snapshots of etcd.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct EtcdSnapshot {
     /// Operation to perform.
@@ -51,10 +51,11 @@ pub(crate) struct EtcdSnapshot {
     keys: Option<Flag>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum State {
     /// Take and verify a snapshot on the host.
+    #[default]
     Saved,
     /// Verify an existing snapshot.
     Checked,
@@ -67,8 +68,14 @@ enum State {
     Advanced,
 }
 
+/// A snapshot whose copy a host has verified.
+pub(crate) struct CheckedSnapshot {
+    pub sha256: String,
+}
+
 impl Action for EtcdSnapshot {
     const DECLARATION: Declaration = kup_node::etcd_snapshot::EtcdSnapshot::DECLARATION;
+    const NEEDS: Needs<Self> = needs_nothing();
     const RESULTS: &'static [SchemaOf] = kup_node::etcd_snapshot::EtcdSnapshot::RESULTS;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
@@ -81,7 +88,8 @@ impl Action for EtcdSnapshot {
         };
         let outcome = context.module("etcd_snapshot", self.arguments(), Vec::new()).await?;
         let Some(dest) = dest.filter(|_| !context.check) else {
-            return Ok(outcome);
+            let checked = self.sha256.filter(|_| self.state == State::Checked);
+            return Ok(outcome.with_proofs(checked.map(|sha256| CheckedSnapshot { sha256 }.into())));
         };
         let Snapshot { path: source, sha256, revision, .. } = output::parse(&outcome.result)?;
         fetch::download(context, Path::new(&source), &dest).await?;
@@ -102,11 +110,37 @@ impl Action for EtcdSnapshot {
             sha256: Some(sha256),
             revision: revision.try_into().ok(),
         };
-        Ok(outcome.with_milestones([backup]).with("dest", dest.display().to_string()))
+        Ok(outcome
+            .with_milestones([backup])
+            .with("dest", dest.display().to_string())
+            .proving(Protection::Snapshot.done()))
     }
 }
 
 impl EtcdSnapshot {
+    /// Takes a snapshot on the task's host, and moves it to this machine.
+    pub(super) async fn move_to(context: &Context, dest: &Path) -> Result<(), Error> {
+        let copy = Self {
+            state: State::Copied,
+            dest: Some(dest.display().to_string()),
+            ..Self::default()
+        };
+        let Snapshot { path, .. } = output::parse(&copy.run(context).await?.result)?;
+        let removal = [("path".to_owned(), json!(path)), ("state".to_owned(), json!("absent"))];
+        context.module("file", Map::from_iter(removal), Vec::new()).await.map(drop)
+    }
+
+    /// Takes a snapshot that stays on a host.
+    pub(super) async fn save_on(
+        context: &Context,
+        host: &str,
+        keep: Option<i64>,
+    ) -> Result<Snapshot, Error> {
+        let save = Self { keep: keep.map(Json::from), ..Self::default() };
+        let request = context.request(Self::DECLARATION.name, save.arguments());
+        output::parse(&cluster::remote(context, host)?.call(request, Vec::new()).await??.result)
+    }
+
     /// Returns the arguments of the host module.
     fn arguments(&self) -> Map<String, Json> {
         let state = match self.state {

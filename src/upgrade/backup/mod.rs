@@ -5,11 +5,13 @@ pub(crate) mod directory;
 pub(crate) mod encryption;
 pub(crate) mod etcd_snapshot;
 pub(crate) mod export;
+pub(crate) mod final_backup;
 pub(crate) mod host;
 pub(crate) mod identity;
 pub(crate) mod missing_hosts;
 pub(crate) mod restore;
 pub(crate) mod retention;
+pub(crate) mod safety_snapshot;
 
 /// Files of a backup: the snapshot of etcd, and its SHA-256.
 pub(crate) const SNAPSHOT: &str = "etcd-snapshot.db";
@@ -18,3 +20,6 @@ pub(crate) const SNAPSHOT_SUM: &str = "etcd-snapshot.db.sha256";
 pub(crate) const HOST_FILES: &str = "files.tar.gz";
 pub(crate) const HOST_DESCRIPTION: &str = "host.json";
 pub(crate) const STATE: &str = "state.tar.gz";
+
+/// Reason why a backup cannot recover a cluster.
+pub(crate) const NO_CONTROL_PLANE: &str = "it has the files of no control plane node";

@@ -17,7 +17,7 @@ use crate::kubernetes::restore::{self, Done, ObjectResult, Options};
 use kup_host::module_utils::Diff;
 use kup_host::module_utils::args::{Flag, TextList};
 use kup_host::module_utils::glob;
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Needs, SchemaOf, needs_nothing, schema_of};
 
 /// Maximum number of objects and fields that a warning names.
 const NAMED: usize = 10;
@@ -85,6 +85,7 @@ impl Action for K8sRestore {
         Locking::TakesItself,
         ClusterEffect::Changes,
     );
+    const NEEDS: Needs<Self> = needs_nothing();
     const NAMES_CLUSTER: bool = true;
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Restored>];
 

@@ -8,7 +8,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, lock,
 };
 use crate::kubernetes::node;
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Needs, SchemaOf, needs_nothing, schema_of};
 use kup_host::version::Version;
 
 /// Name of the marks in cleanup messages.
@@ -38,6 +38,7 @@ impl Action for AwaitingNodes {
         ClusterEffect::Changes,
     )
     .step();
+    const NEEDS: Needs<Self> = needs_nothing();
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
     const NAMES_CLUSTER: bool = true;

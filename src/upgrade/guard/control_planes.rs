@@ -9,6 +9,7 @@ use crate::upgrade::precheck;
 use kup_host::version::Version;
 use kup_node::etcd_status::Etcd;
 use kup_node::etcd_status::EtcdStatus;
+use kup_node::image::Image;
 
 const ADDRESS: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 
@@ -126,7 +127,7 @@ fn is_older(pod: &Json, kubelet: Version) -> Option<String> {
         ));
     }
     let image = pod.pointer("/spec/containers/0/image").and_then(Json::as_str)?;
-    let (_, tag) = image.split('@').next()?.rsplit_once(':')?;
+    let tag = Image::new(image).tag?;
     let version = Version::parse(tag).filter(|version| *version < kubelet)?;
     let node = node_of(pod)?;
     Some(format!("the API server on {node} runs {version}, and a kubelet must not be newer"))

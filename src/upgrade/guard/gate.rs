@@ -27,7 +27,9 @@ use crate::kubernetes::{Api, Node, node};
 use crate::playbook::serial;
 use crate::upgrade::precheck::{Ignore, Tolerated};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
+use kup_host::module_utils::{Protection, Provider};
 use kup_host::version::Version;
+use kup_node::kubelet_status::KubeletStatus;
 
 /// Time after which the reasons for waiting are printed without `-v`.
 const SILENCE: Duration = Duration::from_secs(10);
@@ -80,6 +82,9 @@ pub(crate) struct UpgradeGuard {
     extend_timeout: Flag,
     /// Registered result of `k8s_health`: objects that were healthy then have to be so. Default: they are not checked.
     health_before: Option<Json>,
+    /// [Record](../guides/failed-upgrade.md#a-second-try) those of these objects in the cluster that do not recover. Default: false.
+    #[serde(default)]
+    record_damage: Flag,
     /// Maximum time in seconds to wait for these objects. Default: as for the other conditions.
     health_timeout: Option<Number>,
     /// Patterns (`NAMESPACE/KIND.GROUP/NAME`) of objects that are not waited for. Default: none.
@@ -141,7 +146,8 @@ fn default_timeout() -> Number {
 
 impl Action for UpgradeGuard {
     const DECLARATION: Declaration =
-        Declaration::new("upgrade_guard", Repeat::Reads, Locking::Guards, ClusterEffect::None);
+        Declaration::new("upgrade_guard", Repeat::Reads, Locking::Guards, ClusterEffect::None)
+            .providing(Protection::Gate, Provider::Unless("conditions", "data"));
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
     const NAMES_CLUSTER: bool = true;
@@ -168,6 +174,7 @@ impl Action for UpgradeGuard {
         let poll = Poll::unlimited(PAUSE).with_backoff();
         let mut leaders = Leaders::default();
         let mut last = String::new();
+        let mut recorded = 0;
         loop {
             // In other runs, the wait for data follows a batch.
             if gate.conditions != Conditions::Data || self.rollback.0 {
@@ -176,9 +183,17 @@ impl Action for UpgradeGuard {
             let api = gate.api.clone().with_end(limits.deadline());
             let (mut reasons, mut warnings) =
                 Box::pin(gate.look(&api, &mut leaders, &mut data)).await?;
+            let broken = reasons.iter().filter(|reason| reason.kind == Kind::Health).count();
             limits.record(&mut reasons, &mut warnings);
+            if broken != recorded
+                && (poll.elapsed() >= workloads::TIME_TO_RECOVER
+                    || limits.expired(&reasons).is_some())
+            {
+                Box::pin(gate.record_damage()).await;
+                recorded = broken;
+            }
             if reasons.is_empty() {
-                let outcome = Outcome::default();
+                let outcome = Outcome::default().proving(Protection::Gate.done());
                 return Ok(if warnings.is_empty() {
                     outcome
                 } else {
@@ -226,6 +241,20 @@ fn describe(reasons: &[Reason]) -> String {
 }
 
 impl Gate<'_> {
+    async fn record_damage(&self) {
+        if let Some(before) = self.before.as_ref().filter(|_| self.settings.record_damage.0)
+            && let Ok(now) = Health::read(&self.api).await
+        {
+            workloads::record_damage(
+                self.context,
+                &self.api,
+                &now.without(&self.settings.health_ignore.0),
+                Some(before),
+            )
+            .await;
+        }
+    }
+
     /// Checks all conditions once; returns the reasons for waiting, and warnings.
     async fn look(
         &self,
@@ -325,7 +354,19 @@ impl Gate<'_> {
         let mut reasons: Vec<_> = new.reasons().collect();
         let mut slow = None;
         if let Some(plane) = batch.iter().find(|host| planes.contains(host)) {
+            // A rollback takes nothing away from a node that is down already, and may be what brings it back.
+            let is_down = settings.rollback.0
+                && context
+                    .call(plane, KubeletStatus::call())
+                    .await
+                    .is_ok_and(|status| status.lacks_api_server);
             match etcd(context, plane).await {
+                Ok(Some(etcd))
+                    if is_down
+                        && !etcd
+                            .members
+                            .iter()
+                            .any(|member| member.name == *plane && member.healthy) => {}
                 Ok(Some(etcd)) => {
                     refuse_split(context, planes, &etcd).await?;
                     reasons.extend(etcd_problems(&etcd));
@@ -338,7 +379,9 @@ impl Gate<'_> {
                 Err(why) => reasons.push(why),
             }
             let others = planes.iter().filter(|host| *host != plane);
-            reasons.extend(apiservers(context, api, others).await);
+            if !is_down {
+                reasons.extend(apiservers(context, api, others).await);
+            }
         } else if !new.recent.is_empty() {
             reasons.extend(apiservers(context, api, new.recent.iter()).await);
         }

@@ -10,7 +10,7 @@ use crate::actions::{
 use crate::upgrade::precheck::host_work::RebootPolicy;
 use crate::upgrade::precheck::{FINDINGS_WIDTH, Ignore, Report, boot};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Needs, SchemaOf, schema_of};
 use kup_node::node_probe::NodeProbe;
 
 /// Reboots the host, unless it has booted since `boot_id` was read. Fails instead if its node would certainly not work
@@ -38,15 +38,24 @@ pub(crate) struct Rebooted {
     pub rebooted: bool,
 }
 
+/// The result of a host's last reboot step.
+pub(crate) struct HostRebooted {
+    pub host: String,
+    pub rebooted: bool,
+}
+
 impl Action for HostReboot {
     const DECLARATION: Declaration =
         Declaration::new(rebooting::MODULE, Repeat::Converges, Locking::None, ClusterEffect::None)
             .step();
+    const NEEDS: Needs<Self> = Some(|_, situation| situation.drained());
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Rebooted>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let rebooted = self.reboot.reboots(self.required.0);
-        let outcome = Outcome::changed(rebooted).with_output(&Rebooted { rebooted });
+        let outcome = Outcome::changed(rebooted)
+            .with_output(&Rebooted { rebooted })
+            .proving(HostRebooted { host: context.host.clone(), rebooted });
         if !rebooted || context.check {
             return Ok(outcome);
         }

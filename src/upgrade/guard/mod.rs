@@ -10,6 +10,7 @@ pub(super) mod host_reboot;
 mod kured;
 pub(crate) mod maintenance_window;
 mod new_kubelets;
+pub(crate) mod node_protections;
 pub(super) mod proxy_rollout;
 mod reason;
 pub(super) mod stop_request;

@@ -14,6 +14,7 @@ use crate::actions::{
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Node, Pod, Query, node};
 use kup_host::module_utils::args::Number;
+use kup_host::module_utils::{Needs, needs_nothing};
 
 static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 const PAUSE: Duration = Duration::from_secs(1);
@@ -35,6 +36,7 @@ impl Action for ProxyRollout {
         ClusterEffect::Changes,
     )
     .step();
+    const NEEDS: Needs<Self> = needs_nothing();
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
     const NAMES_CLUSTER: bool = true;

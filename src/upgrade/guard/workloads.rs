@@ -1,12 +1,18 @@
 //! Objects that were healthy at the start of the run.
 
+use std::time::Duration;
+
 use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::reason::{Kind, Reason};
-use crate::actions::Error;
-use crate::kubernetes::health::{self, Health, Unhealthy};
+use crate::actions::{Context, Error};
+use crate::events::Event;
+use crate::kubernetes::health::{self, Damage, Health, Unhealthy};
 use crate::kubernetes::{Api, ApiError};
+
+/// Time after which an object that a run waits for counts as broken. The run can be interrupted at any moment.
+pub(crate) const TIME_TO_RECOVER: Duration = Duration::from_secs(10);
 
 /// Reads a registered result of `k8s_health`. A task that was skipped has registered no health.
 pub(crate) fn baseline(result: Option<&Json>) -> Result<Option<Health>, Error> {
@@ -37,4 +43,28 @@ pub(super) async fn reasons(
         state: None,
     });
     Ok(broken.iter().map(reason).chain(startup).collect())
+}
+
+/// Updates the cluster's record of broken objects. A failure only warns, because the record must not stop a repair.
+pub(crate) async fn record_damage(
+    context: &Context,
+    api: &Api,
+    now: &Health,
+    before: Option<&Health>,
+) {
+    if context.check {
+        return;
+    }
+
+    let api = api.clone().with_patience(TIME_TO_RECOVER);
+    let update = async {
+        let known = Damage::read(&api).await?;
+        let damage = known.updated(now, before);
+        if damage == known { Ok(()) } else { damage.write(&api).await }
+    };
+    if let Err(error) = update.await {
+        context.session.events.emit(Event::Warning {
+            text: format!("cannot update the record of broken objects: {error}"),
+        });
+    }
 }

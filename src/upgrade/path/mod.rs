@@ -206,7 +206,7 @@ fn choose(context: &Context, path: &Path) -> Result<Outcome, Error> {
     let variables = variables.map(|(name, version)| (name.to_owned(), json!(version)));
     let rollback = path.is_later_part.then(|| ("rollback_automatically".to_owned(), json!(false)));
     context.effect(Effect::Chosen(variables.into_iter().chain(rollback).collect()));
-    output::outcome(path)
+    output::proving(path.clone())
 }
 
 impl UpgradePath {

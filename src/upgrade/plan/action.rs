@@ -80,7 +80,7 @@ impl Action for UpgradePlan {
         if !reasons.is_empty() {
             return Err(Error::failed(format!("cannot upgrade to {target}:{}", reasons.concat())));
         }
-        output::outcome(&Plan::new(&observed, &request).for_hosts(&names))
+        output::proving(Plan::new(&observed, &request).for_hosts(&names))
     }
 }
 
@@ -89,7 +89,7 @@ impl UpgradePlan {
         let api = cluster::api(context).await?;
         let (nodes, pods, emulated) =
             try_join3(node::all(&api), system_pods(&api), emulation::of_apiservers(&api)).await?;
-        let configuration = cluster_configuration(&api).await;
+        let configuration = cluster_configuration(&api).await?;
         let view = ApiView {
             version: "",
             nodes: &nodes,

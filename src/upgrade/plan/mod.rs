@@ -6,6 +6,8 @@ mod observed;
 #[cfg(test)]
 mod properties;
 mod refusal;
+#[cfg(test)]
+mod sequences;
 mod skew;
 
 use std::collections::BTreeSet;
@@ -19,7 +21,7 @@ pub(crate) use self::observed::{
 };
 use self::observed::{Node, Role};
 pub(crate) use self::refusal::{Refusal, refusals};
-pub(crate) use self::skew::kubeadm_skew;
+pub(crate) use self::skew::{kubeadm_skew, kubelet_skew};
 use crate::actions::NodeNames;
 use kup_host::version::Version;
 use kup_node::emulation::Step;

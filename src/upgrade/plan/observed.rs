@@ -10,6 +10,7 @@ use crate::kubernetes::{self, Api, ApiError, CollectionPath, ObjectPath, Pod, Qu
 use kup_host::version::Version;
 use kup_node::emulation;
 use kup_node::host_state::Versions;
+use kup_node::image::Image;
 use kup_node::layout::COMPONENTS;
 
 static SYSTEM_PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
@@ -212,10 +213,10 @@ pub(crate) async fn system_pods(api: &Api) -> Result<Vec<Pod>, ApiError> {
 }
 
 /// Returns kubeadm's `ClusterConfiguration`; null if it cannot be read.
-pub(crate) async fn cluster_configuration(api: &Api) -> Json {
-    let map = api.get_opt(&KUBEADM_CONFIG).await.ok().flatten().unwrap_or(Json::Null);
+pub(crate) async fn cluster_configuration(api: &Api) -> Result<Json, ApiError> {
+    let map = api.get_opt(&KUBEADM_CONFIG).await?.unwrap_or(Json::Null);
     let text = map["data"]["ClusterConfiguration"].as_str().unwrap_or_default();
-    serde_yaml::from_str(text).unwrap_or(Json::Null)
+    Ok(serde_yaml::from_str(text).unwrap_or(Json::Null))
 }
 
 /// Returns the version that kubeadm's configuration lets the control plane emulate.
@@ -262,7 +263,7 @@ fn proxy(api: &ApiView<'_>) -> Option<Version> {
 /// Returns the version in the tag of a pod's first image.
 fn image_version(pod: &Pod) -> Option<Version> {
     let image = &pod.spec.containers.first()?.image;
-    let (_, tag) = image.split('@').next()?.rsplit_once(':')?;
+    let tag = Image::new(image).tag?;
     Version::parse(tag)
 }
 

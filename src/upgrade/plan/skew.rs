@@ -1,7 +1,7 @@
 //! The version skew policy of Kubernetes.
 
 /// Returns by how many minor versions a kubelet may be older than an API server of this minor version.
-pub(super) fn kubelet_skew(apiserver: u32) -> u32 {
+pub(crate) fn kubelet_skew(apiserver: u32) -> u32 {
     if apiserver >= 28 { 3 } else { 2 }
 }
 

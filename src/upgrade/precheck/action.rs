@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::drain_plan::Drains;
 use super::drains::settings::DrainSettings;
 use super::drains::{self, batches, pools};
 use super::host_work::HostsWork;
@@ -35,7 +36,7 @@ use crate::upgrade::precheck;
 use kup_host::module_utils::Call;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::programs::{SAVED_STATES, Source};
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Proof, SchemaOf, schema_of};
 use kup_host::version::Version;
 use kup_node::emulation::Step;
 use kup_node::image_pull::{ImagePull, Pulled};
@@ -324,6 +325,29 @@ pub(crate) struct Output {
     pub lost: BTreeSet<String>,
 }
 
+/// The findings of a precheck that lets the upgrade begin.
+pub(crate) struct Checked {
+    pub findings: Vec<String>,
+    pub missing_images: BTreeMap<String, Vec<String>>,
+}
+
+impl Output {
+    fn proofs(&self) -> impl Iterator<Item = Proof> {
+        let checked =
+            Checked { findings: self.lines.clone(), missing_images: self.missing_images.clone() };
+        let drains = Drains {
+            nodes: self.upgrade.iter().flat_map(|plan| plan.drained.clone()).collect(),
+            workers: self.workers.clone(),
+            serial: self.serial.clone(),
+            absent: self.absent.clone(),
+            blocked: Vec::new(),
+            lines: self.plan.clone(),
+        };
+        let proofs = [checked.into(), drains.into(), Proof::Lost(self.lost.clone())];
+        proofs.into_iter().chain(self.upgrade.clone().map(Proof::from))
+    }
+}
+
 impl Precheck {
     /// Returns the version of the packages.
     fn package(&self, target: Version) -> String {
@@ -489,7 +513,7 @@ impl Precheck {
     }
 }
 
-/// Examines the planned drains, and whether kubeadm's own pod would start.
+/// Examines the planned drains, the damage of earlier runs, and whether kubeadm's own pod would start.
 async fn examine_workloads(context: &Context, world: &mut World) {
     let reached: Vec<_> = world.facts().map(|(host, _)| host.to_owned()).collect();
     if world.cluster.is_ok()
@@ -497,6 +521,14 @@ async fn examine_workloads(context: &Context, world: &mut World) {
     {
         drains::collect(context, &api, world, &reached).await;
         kubeadm::collect(&api, world).await;
+        let damage = super::damage::examine(&api, &world.plan.drain.health_ignore).await;
+        if let Ok(cluster) = &mut world.cluster {
+            cluster.unread.extend(
+                damage.as_ref().err().map(|error| format!("the damage of earlier runs ({error})")),
+            );
+            cluster.damage = damage.unwrap_or_default();
+            cluster.add_unread(context.requests().take_unread());
+        }
     }
 }
 
@@ -572,7 +604,7 @@ fn outcome(report: &Report, changed: bool, output: &Output) -> Result<Outcome, E
     if report.errors == 0 {
         result.extend(output::outcome(output)?.result);
         let outcome = Outcome { result, changed, milestones, ..Outcome::default() };
-        return Ok(outcome.with("msg", report.counts()));
+        return Ok(outcome.with("msg", report.counts()).with_proofs(output.proofs()));
     }
 
     let explanation =

@@ -12,6 +12,7 @@ use super::input::{Cluster, World};
 use crate::source::suggest;
 use kup_host::module_utils::args::{Flag, TextList};
 use kup_host::version::Version;
+use kup_node::image::Image;
 
 /// Add-ons by name.
 pub(crate) type Addons = BTreeMap<String, Addon>;
@@ -173,8 +174,8 @@ impl Addon {
     fn installed(&self, cluster: &Cluster) -> Option<Version> {
         let containers = cluster.pods.iter().flat_map(|pod| &pod.spec.containers);
         let releases = containers.filter_map(|container| {
-            let image = container.image.split('@').next()?;
-            let (name, tag) = image.rsplit_once(':')?;
+            let Image { name, tag, .. } = Image::new(&container.image);
+            let tag = tag?;
             let is_own = |own: &String| {
                 name.strip_suffix(own.as_str())
                     .is_some_and(|rest| rest.is_empty() || rest.ends_with('/'))

@@ -50,7 +50,7 @@ pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, Api
         Err(error) => unread.note("metrics of the API server", &error.to_string()),
     }
     cluster.emulated = emulation::of_apiservers(api).await?;
-    cluster.configuration = cluster_configuration(api).await;
+    cluster.configuration = unread.or_none("kubeadm-config", cluster_configuration(api).await);
     cluster.feature_gates = feature_gates(api).await;
     let releases = all.with_labels(HELM_SELECTOR);
     for secret in unread.or_none("Secrets of Helm", api.list(&SECRETS, &releases).await) {
@@ -115,10 +115,10 @@ impl Unread {
         }
     }
 
-    fn or_none<T>(&mut self, what: &str, read: Result<Vec<T>, ApiError>) -> Vec<T> {
+    fn or_none<T: Default>(&mut self, what: &str, read: Result<T, ApiError>) -> T {
         read.unwrap_or_else(|error| {
             self.note(what, &error.to_string());
-            Vec::new()
+            T::default()
         })
     }
 }

@@ -28,7 +28,7 @@ use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
 use crate::upgrade::plan::usual_roles;
 use kup_host::module_utils::args::{Flag, Number, TextList};
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Proof, SchemaOf, schema_of};
 use kup_host::version::Version;
 
 /// Interval between checks while data may recover.
@@ -139,14 +139,15 @@ impl Action for DrainPlan {
             if finding.fix.is_empty() { line } else { format!("{line}; {}", finding.fix) }
         };
         let lines = report.findings.iter().map(line).chain(report.forecast.lines());
-        let lines: Vec<_> = lines.chain(reviewed.lines).collect();
+        let order = self.order(&world.plan).filter(|_| self.repair.0);
+        let lines: Vec<_> = order.into_iter().chain(lines).chain(reviewed.lines).collect();
         let serial = world.plan.serial();
         let lost = Lost { lost: report.lost(&world) };
         let workers = world.plan.names.hosts(&world.plan.workers);
         let blocked = if report.errors > 0 { self.nodes.0.clone() } else { Vec::new() };
         let drains =
             Drains { blocked, nodes: self.nodes.0, workers, serial, absent: world.absent(), lines };
-        Ok(output::outcome(&drains)?.with_output(&lost))
+        Ok(output::proving(drains)?.with_output(&lost).proving(Proof::Lost(lost.lost)))
     }
 }
 
@@ -176,6 +177,21 @@ struct Lost {
 }
 
 impl DrainPlan {
+    /// Describes the batches of the workers, if there are several.
+    fn order(&self, plan: &Plan) -> Option<String> {
+        let batches = plan
+            .batches
+            .iter()
+            .skip(plan.control_planes.len())
+            .map(|batch| plan.names.hosts::<Vec<_>>(batch));
+        let batches: Vec<_> = batches
+            .filter(|hosts| hosts.iter().any(|host| self.nodes.0.contains(host)))
+            .map(super::few)
+            .collect();
+        (batches.len() > 1)
+            .then(|| format!("the workers are drained in these batches: {}", batches.join("; ")))
+    }
+
     fn settings(&self, context: &Context) -> DrainSettings {
         // Copies of earlier playbooks pass only the variable.
         let force = self.force.map_or_else(
@@ -234,6 +250,9 @@ impl DrainPlan {
         // A repair does not wait for hosts that may be down.
         drains::collect(context, api, &mut world, if self.repair.0 { &[] } else { of_play }).await;
 
+        if let Ok(cluster) = &mut world.cluster {
+            cluster.add_unread(context.requests().take_unread());
+        }
         let mut findings = Vec::new();
         if let Ok(cluster) = &world.cluster
             && !self.nodes.0.is_empty()

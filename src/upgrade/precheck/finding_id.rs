@@ -213,9 +213,13 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: upgrade the release, or `helm mapkubeapis`.
     RemovedApiHelm,
-    /// Objects that the precheck was not allowed to read.
+    /// Objects that [an earlier run has seen break](../guides/failed-upgrade.md#a-second-try), and that are still broken.
+    /// Severity: error.
+    /// Fix: repair, delete or scale down the workload, or add it to `health_ignore`.
+    StillBroken,
+    /// Objects that the precheck could not read, so that their checks are missing.
     /// Severity: warning.
-    /// Fix: a kubeconfig with more rights.
+    /// Fix: a kubeconfig with more rights, or a repair of that API.
     ApiNotRead,
     /// Flags, feature gates, admission plugins and API versions that the target does not accept, feature gates that
     /// it locks to the other value, and removed flags of etcd: in kubeadm's `extraArgs`, in the ConfigMaps

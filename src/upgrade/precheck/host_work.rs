@@ -82,6 +82,16 @@ pub(crate) struct HostWork {
 /// The work of each host.
 pub(crate) type HostsWork = BTreeMap<String, HostWork>;
 
+/// The work of one host.
+pub(crate) struct PlannedWork {
+    pub host: String,
+    pub work: HostWork,
+}
+
+fn planned(context: &Context, work: HostWork) -> Result<Outcome, Error> {
+    Ok(output::outcome(&work)?.proving(PlannedWork { host: context.host.clone(), work }))
+}
+
 impl Action for PlanHostWork {
     const DECLARATION: Declaration =
         Declaration::new("host_work", Repeat::Reads, Locking::None, ClusterEffect::None).step();
@@ -96,9 +106,9 @@ impl Action for PlanHostWork {
                 let (reason, hint) = message.split_once("\nhint: ").unwrap_or((&message, ""));
                 let finding =
                     Finding::error(Id::HostUpdatesUnknown, &context.host, reason).fix(hint);
-                output::outcome(&HostWork { findings: vec![finding], ..HostWork::default() })
+                planned(context, HostWork { findings: vec![finding], ..HostWork::default() })
             }
-            work => output::outcome(&work?),
+            work => planned(context, work?),
         }
     }
 }

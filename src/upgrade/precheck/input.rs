@@ -161,6 +161,8 @@ pub(crate) struct Cluster {
     pub volumes: BTreeMap<(String, String), Volume>,
     /// Findings about the objects of operators, webhooks that refuse evictions, data on nodes, and pods that cannot come back.
     pub found: Vec<Finding>,
+    /// Findings about objects that an earlier run has seen break.
+    pub damage: Vec<Finding>,
     /// Labels of the namespaces, by name.
     pub namespaces: BTreeMap<String, Json>,
     /// Webhooks that refuse new pods while they do not respond.
@@ -184,8 +186,14 @@ impl Cluster {
     pub(super) fn unread_finding(&self) -> Option<Finding> {
         let evidence = format!("some resources could not be read: {}", few(&self.unread));
         let finding = Finding::warning(Id::ApiNotRead, "cluster", evidence)
-            .fix("use a kubeconfig that has the cluster-admin role");
+            .fix("their checks are missing: use a kubeconfig that has the cluster-admin role, or repair that API");
         (!self.unread.is_empty()).then_some(finding)
+    }
+
+    /// Adds the errors of reads by their paths, unless a check has reported them itself.
+    pub(super) fn add_unread(&mut self, mut errors: BTreeMap<String, String>) {
+        errors.retain(|_, error| !self.unread.iter().any(|known| known.contains(error.as_str())));
+        self.unread.extend(errors.iter().map(|(path, error)| format!("{path} ({error})")));
     }
 
     /// Returns the volumes of a pod's claims.

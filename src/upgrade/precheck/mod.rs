@@ -8,6 +8,7 @@ mod certificates;
 mod collect;
 mod conditions;
 pub(super) mod convert;
+mod damage;
 mod disk;
 pub(super) mod drain_plan;
 mod drains;
@@ -84,7 +85,10 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
                 addons::check,
             ];
             let found = checks.into_iter().flat_map(|check| check(world, cluster));
-            found.chain(load_balancer::check(world, cluster)).collect()
+            found
+                .chain(load_balancer::check(world, cluster))
+                .chain(cluster.damage.clone())
+                .collect()
         }
         Err(why) => vec![
             Finding::error(Id::ClusterUnreachable, "cluster", why)

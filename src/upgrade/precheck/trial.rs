@@ -107,7 +107,17 @@ pub(crate) async fn examine(current: &Api, new: &Api) -> Result<Examination, Api
         if !remains {
             let path = CollectionPath::new(&version, None, &served.plural)?;
             // Reviews cannot be listed.
-            let count = current.count(&path).await.unwrap_or_default();
+            let count = match current.count(&path).await {
+                Ok(count) => count,
+                Err(error) if matches!(error.code(), Some(404 | 405)) => 0,
+                Err(error) => {
+                    let evidence = format!(
+                        "the new API server does not serve the kind, and its objects cannot be counted: {error}"
+                    );
+                    examination.findings.push(Finding::warning(Id::ApiNotRead, object, evidence));
+                    continue;
+                }
+            };
             if count > 0 {
                 let evidence =
                     format!("the new API server does not serve the kind of {count} objects");

@@ -11,9 +11,11 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
 use crate::inventory::{CONTROL_PLANES, WORKERS};
-use crate::upgrade::backup::identity;
+use crate::upgrade::backup::{directory, identity};
 use kup_host::module_utils::args::{Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::paths;
+use kup_node::deletion::FINAL_BACKUP;
 use kup_node::recovery_host::{ARCHIVE, RecoveryHost, Survey};
 
 /// Verifies a backup, examines all hosts, and fails unless the cluster needs a recovery and that can succeed. It changes nothing.
@@ -22,6 +24,8 @@ use kup_node::recovery_host::{ARCHIVE, RecoveryHost, Survey};
 pub(crate) struct RecoveryPlan {
     /// Directory of the backup on this machine, or of its decrypted copy.
     path: String,
+    /// Directory of the backup itself, in which there can be a newer one. Default: `path`.
+    origin: Option<String>,
     /// Hosts, and etcd members, that never return. Default: none.
     #[serde(default)]
     gone: TextList,
@@ -63,7 +67,12 @@ impl Action for RecoveryPlan {
         let hosts = roles.control_planes.iter().chain(&roles.workers);
         let surveys = on_hosts(hosts.map(|host| survey(context, &backup, host)).collect());
         let (surveys, live_uid) = tokio::join!(surveys, identity::live_uid(context));
+        let newer =
+            paths::expand_home(self.origin.as_ref().unwrap_or(&self.path)).join(FINAL_BACKUP);
+        let is_complete =
+            matches!(directory::Backup::read(&newer), Ok(directory::Backup::Complete(_)));
         let world = World {
+            newer_backup: is_complete.then_some(newer),
             surveys: surveys.into_iter().collect(),
             live_uid: live_uid.ok(),
             backup,
@@ -73,7 +82,7 @@ impl Action for RecoveryPlan {
             now: Timestamp::now(),
             options: context.repeated_options(),
         };
-        output::outcome(&Recovery::new(&world).map_err(|refusal| refuse(&refusal))?)
+        output::proving(Recovery::new(&world).map_err(|refusal| refuse(&refusal))?)
     }
 }
 

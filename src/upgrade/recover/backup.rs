@@ -174,7 +174,10 @@ impl Backup {
     pub(super) fn mismatches(&self, now: Timestamp) -> Vec<String> {
         let mut found = Vec::new();
         if self.control_planes().next().is_none() {
-            found.push("it has the files of no control plane node".to_owned());
+            found.push(format!(
+                "{}\nhint: use an earlier backup, such as that of the upgrade's first part",
+                backup::NO_CONTROL_PLANE
+            ));
         }
         if let Some(uid) = self.data.uid.as_ref().filter(|uid| **uid != self.cluster.uid) {
             found.push(format!("its snapshot is of another cluster, with the UID {uid}"));

@@ -7,6 +7,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use kup_host::module_utils::args::Flag;
+use kup_host::module_utils::{Needs, needs_nothing};
 use kup_host::paths;
 use kup_node::recovery_host::{ARCHIVE, RecoveryHost};
 
@@ -32,6 +33,7 @@ impl Action for RecoveryFiles {
         ClusterEffect::Changes,
     )
     .step();
+    const NEEDS: Needs<Self> = needs_nothing();
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let restore = RecoveryHost::restore(self.only_sources.0, self.aside.into());

@@ -27,17 +27,27 @@ pub(super) struct HostPlan {
     hold: bool,
     /// Images of the static pods.
     images: Vec<String>,
+    /// Whether containerd is restarted: it does not notice a directory of CNI that was deleted and created again.
+    #[serde(default)]
+    restarts_containerd: bool,
 }
 
 /// Packages of one version.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
-struct Packages {
+pub(super) struct Packages {
     /// Names of the packages.
     names: Vec<String>,
     /// Version of Kubernetes.
-    version: String,
+    pub version: String,
     /// Version for the package manager.
     package_version: String,
+}
+
+impl Packages {
+    /// Returns the packages of a node for a version.
+    pub(super) fn new(names: Vec<String>, version: Version) -> Self {
+        Self { names, version: version.to_string(), package_version: format!("{version}-*") }
+    }
 }
 
 /// A host that answers.
@@ -142,6 +152,22 @@ impl<'a> Host<'a> {
         found
     }
 
+    /// Returns the version of the kubelet after the files and packages of the backup are restored.
+    pub(super) fn kubelet(&self, data: &Data) -> Option<Version> {
+        self.restored(data)
+            .map_or_else(|| Version::parse(self.survey.now.kubelet.as_ref()?), SavedHost::kubelet)
+    }
+
+    pub(super) fn describe(&self, packages: &Packages) -> String {
+        let Packages { names, version, .. } = packages;
+        let installed =
+            names.iter().filter_map(|name| Version::parse(self.survey.now.packages.get(name)?));
+        match self.survey.own.is_node && installed.max() > Version::parse(version) {
+            true => format!("downgrade {} to {version} without a drain", names.join(", ")),
+            false => format!("install {} {version}", names.join(", ")),
+        }
+    }
+
     /// Returns the work on the host, and a sentence about it.
     pub(super) fn plan(&self, saved: &SavedHost) -> (HostPlan, String) {
         let mut by_version: BTreeMap<_, Vec<String>> = BTreeMap::new();
@@ -161,9 +187,7 @@ impl<'a> Host<'a> {
         });
         let packages: Vec<_> = packages.collect();
 
-        let installs = packages
-            .iter()
-            .map(|group| format!("install {} {}", group.names.join(", "), group.version));
+        let installs = packages.iter().map(|group| self.describe(group));
         let files = match self.survey.own.is_node {
             true => "restore the files, keeping those that differ",
             false => "restore the files",
@@ -174,6 +198,7 @@ impl<'a> Host<'a> {
             node: saved.node.clone(),
             packages,
             hold: saved.is_held,
+            restarts_containerd: self.survey.has_containerd && !self.survey.own.is_node,
             images: saved.profile.images.values().cloned().collect(),
         };
         (plan, parts.join("; "))
@@ -196,7 +221,7 @@ pub(super) fn outdated_files(world: &World) -> Option<Refusal> {
     let backup = &world.backup;
     let files = backup.control_planes().filter_map(|(_, saved)| saved.profile.version()).min()?;
     let kubelet = backup.hosts.values().filter_map(SavedHost::kubelet).max()?;
-    (kubelet.minor > files.minor).then(|| {
+    (kubelet.minor > files.minor && earlier_files(world).is_some()).then(|| {
         let reason = format!("the backup has the files of {API_SERVER} {files}, which is too old for its {KUBELET} {kubelet}");
         Refusal::new([reason]).with_hint("use a backup from before that upgrade, or from after it")
     })

@@ -7,7 +7,10 @@ mod data;
 pub(crate) mod files;
 mod hosts;
 pub(crate) mod plan;
+#[cfg(test)]
+mod sequences;
 pub(crate) mod snapshot;
 #[cfg(test)]
 mod tests;
 pub(crate) mod trial;
+mod workers;

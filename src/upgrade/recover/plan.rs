@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
+use std::path::PathBuf;
 
 use indexmap::IndexSet;
 use jiff::Timestamp;
@@ -11,16 +12,22 @@ use serde_json::Value as Json;
 
 use super::backup::Backup;
 use super::data::Data;
-use super::hosts::{self, Host, HostPlan};
+use super::hosts::{self, Host, HostPlan, Packages};
+use super::workers;
 use crate::actions::Roles;
+use crate::journal::quoted;
 use crate::upgrade::precheck::few;
 use kup_node::profile;
 use kup_node::recovery_host::Survey;
+
+const NEW_KEY: &str = "after a new installation, remove the old key with ssh-keygen -R ADDRESS, and connect once to accept the new one";
 
 /// Everything that the plan depends on.
 #[derive(Debug, Default)]
 pub(super) struct World {
     pub backup: Backup,
+    /// Directory of the backup with which the upgrade of this one has ended.
+    pub newer_backup: Option<PathBuf>,
     pub roles: Roles,
     /// The hosts that were asked, each with the reason if it has not answered.
     pub surveys: BTreeMap<String, Result<Survey, String>>,
@@ -55,6 +62,13 @@ pub(crate) struct Recovery {
     /// The hosts that get their files from the backup, each with its `packages` and `images`.
     #[schemars(with = "serde_json::Map<String, Json>")]
     pub(super) hosts: BTreeMap<String, HostPlan>,
+    /// The `names` and the `version` of the packages for each worker whose kubelet the API servers would not support.
+    #[serde(default)]
+    #[schemars(with = "serde_json::Map<String, Json>")]
+    pub(super) kubelets: BTreeMap<String, Packages>,
+    /// Hosts whose Node is newer than the data. Their kubelet is restarted, so that it registers again.
+    #[serde(default)]
+    pub(super) joined: Vec<String>,
     /// Workers that have lost their files, which the backup does not have either.
     pub(super) lost_workers: Vec<String>,
     /// The part of kubeadm's `ClusterConfiguration` that certificates depend on.
@@ -104,7 +118,7 @@ impl World {
     }
 
     /// Returns the hosts that have answered and are not gone, control plane nodes first.
-    fn hosts(&self) -> impl Iterator<Item = Host<'_>> {
+    pub(super) fn hosts(&self) -> impl Iterator<Item = Host<'_>> {
         let Roles { control_planes, workers } = &self.roles;
         let names = control_planes.iter().chain(workers).filter(|name| !self.is_gone(name));
         names.filter_map(|name| {
@@ -178,6 +192,12 @@ impl World {
         let silent =
             silent.filter_map(|host| Some((host, self.surveys.get(host)?.as_ref().err()?)));
         let silent: Vec<_> = silent.collect();
+        // A host that was installed anew has a new key, and is not gone.
+        let (with_new_key, silent): (Vec<_>, Vec<_>) =
+            silent.into_iter().partition(|(_, why)| why.to_lowercase().contains("host key"));
+        let with_new_key = with_new_key.into_iter().map(|(host, _)| {
+            Refusal::new([format!("ssh does not accept the host key of {host}")]).with_hint(NEW_KEY)
+        });
 
         let names = self.gone.iter().chain(&self.roles.control_planes);
         let known: BTreeSet<_> =
@@ -197,7 +217,9 @@ impl World {
              never starts again and add {}",
             options.join(" ")
         );
-        Vec::from_iter((!reasons.is_empty()).then(|| Refusal::new(reasons).with_hint(hint)))
+        with_new_key
+            .chain((!reasons.is_empty()).then(|| Refusal::new(reasons).with_hint(hint)))
+            .collect()
     }
 }
 
@@ -242,6 +264,14 @@ impl Recovery {
                 .with_hint("install one of them again, with its former name and address"));
         }
         plan.lines.extend(hosts::earlier_files(world).filter(|_| data.source.is_none()));
+        let newer = world.newer_backup.iter().map(|path| {
+            format!(
+                "The upgrade has ended with a newer backup: kup-play recover {}{}",
+                quoted(&path.display().to_string()),
+                world.options
+            )
+        });
+        plan.lines.extend(newer.chain(workers::describe_pods(world, &data)));
         plan.add_hosts(world, &data);
         Ok(plan)
     }
@@ -249,19 +279,32 @@ impl Recovery {
     fn add_hosts(&mut self, world: &World, data: &Data) {
         let mut by_work: indexmap::IndexMap<String, Vec<&str>> = indexmap::IndexMap::new();
         for host in world.hosts() {
-            let work = match host.restored(data) {
+            let packages = host.supported_packages(world, data);
+            let is_undisturbed =
+                packages.is_none() && !host.has_joined(data) && host.newer_pods(data) == 0;
+            let mut work = match host.restored(data) {
                 Some(saved) => {
                     let (plan, work) = host.plan(saved);
                     self.hosts.insert(host.name.to_owned(), plan);
                     work
                 }
-                None if host.is_control_plane => "the files stay".to_owned(),
+                None if host.is_control_plane || host.is_intact() && !is_undisturbed => {
+                    "the files stay".to_owned()
+                }
                 None if host.is_intact() => "the files and the running pods stay".to_owned(),
                 None => {
                     self.lost_workers.push(host.name.to_owned());
                     "not in the backup, so a new join is necessary".to_owned()
                 }
             };
+            if let Some(packages) = packages.filter(|_| host.is_intact() || host.saved.is_some()) {
+                work += &format!("; {}", host.describe(&packages));
+                self.kubelets.insert(host.name.to_owned(), packages);
+            }
+            if host.has_joined(data) {
+                work += "; it has joined since, so it registers again, without the labels and taints that people have given it";
+                self.joined.push(host.name.to_owned());
+            }
             by_work.entry(work).or_default().push(host.name);
         }
         let is_silent = |host: &&String| {

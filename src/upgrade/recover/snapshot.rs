@@ -23,9 +23,9 @@ pub(crate) struct RecoverySnapshot {
 }
 
 #[derive(Serialize, JsonSchema)]
-struct Copied {
+pub(crate) struct Copied {
     /// Directory on this machine that has the snapshot, as `etcd-snapshot.db`.
-    path: String,
+    pub path: String,
 }
 
 impl Action for RecoverySnapshot {
@@ -50,6 +50,7 @@ impl Action for RecoverySnapshot {
         context.session.undo.register(format!("the copy of etcd's data in {path}"), move || {
             Box::pin(async move { copy.delete().map_err(|error| error.to_string()) })
         });
-        Ok(outcome.with_output(&Copied { path }))
+        let copied = Copied { path };
+        Ok(outcome.with_output(&copied).proving(copied))
     }
 }

@@ -22,7 +22,7 @@ fn packages(version: &str) -> BTreeMap<String, String> {
     ["kubeadm", "kubelet"].map(|name| (name.to_owned(), format!("{version}-1.1"))).into()
 }
 
-fn profile(host: &str, version: &str) -> Profile {
+pub(super) fn profile(host: &str, version: &str) -> Profile {
     let worker = Profile { is_node: true, authority: authority("own"), ..Profile::default() };
     if host.starts_with('w') {
         return worker;
@@ -38,13 +38,15 @@ fn profile(host: &str, version: &str) -> Profile {
     }
 }
 
-fn data(revision: i64) -> Contents {
+pub(super) fn data(revision: i64) -> Contents {
     Contents {
         revision,
         members: HOSTS[..3].iter().map(|host| format!("https://{host}.lab:2380")).collect(),
         keys: [KEY.to_owned()].into(),
         uid: Some("uid".to_owned()),
         authority: authority("own"),
+        nodes: HOSTS.map(str::to_owned).into(),
+        pods: ["old".to_owned()].into(),
         is_corrupt: false,
     }
 }
@@ -246,4 +248,39 @@ fn directory_of_backups_is_not_a_backup() {
     let reason = Backup::read(root.path().to_owned()).expect_err("a reason");
 
     assert!(reason.ends_with("/20260101T000000Z"), "{reason}");
+}
+
+#[test]
+fn worker_that_has_joined_since_is_downgraded_and_registers_again() {
+    let mut world = World::lost().with_survivor("w1", "1.33.4");
+    world.backup.hosts.remove("w1");
+    world.backup.data.nodes.remove("w1");
+    world.survey("w1").node = Some("w1".to_owned());
+    world.survey("w1").pods = ["old", "new"].map(str::to_owned).into();
+    world.newer_backup = Some("/b/after-upgrade".into());
+
+    let plan = world.plan();
+
+    assert_eq!(
+        (plan.kubelets["w1"].version.as_str(), plan.joined),
+        ("1.32.3", vec!["w1".to_owned()])
+    );
+    let text = plan.lines.concat();
+    for part in [
+        "On w1: the files stay; downgrade",
+        "newer than these data: 1.",
+        "kup-play recover /b/after-upgrade",
+    ] {
+        assert!(text.contains(part), "{text}");
+    }
+}
+
+#[test]
+fn host_with_a_new_key_is_not_taken_for_gone() {
+    let mut world = World::lost();
+    world.surveys.insert("cp1".to_owned(), Err("Host key verification failed.".to_owned()));
+
+    let refusal = world.refusal();
+
+    assert!(refusal.contains("ssh-keygen -R") && !refusal.contains("--gone"), "{refusal}");
 }

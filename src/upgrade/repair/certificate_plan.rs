@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::{by_line, outcome};
+use super::{by_line, proving};
 use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
@@ -119,7 +119,7 @@ impl Action for CertificatePlan {
         let mut missed = cluster::hosts_in(context, "ansible_play_hosts_all");
         missed.retain(|host| !hosts.contains(host));
         let missed = (!missed.is_empty()).then_some(Milestone::Missed { hosts: missed });
-        Ok(outcome(&Renewal { plan, api: has_api, configuration })?.with_milestones(missed))
+        Ok(proving(Renewal { plan, api: has_api, configuration })?.with_milestones(missed))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Module `control_plane_ready`: waits for the static pods of a control plane node.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -12,7 +13,7 @@ use crate::actions::{
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, ready};
-use kup_host::module_utils::args::{Number, Text};
+use kup_host::module_utils::args::{Number, Text, TextList};
 use kup_node::layout::STATIC_PODS;
 
 static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
@@ -30,6 +31,11 @@ pub(crate) struct ControlPlaneReady {
     node: Text,
     /// Maximum time to wait for each pod, in seconds.
     timeout: Number,
+    /// Components to wait for. Default: all four.
+    components: Option<TextList>,
+    /// Images that the components have to run, by name. Default: any.
+    #[serde(default)]
+    images: BTreeMap<String, String>,
 }
 
 #[derive(Debug, PartialEq)]
@@ -51,19 +57,24 @@ impl Action for ControlPlaneReady {
             return Ok(Outcome::default());
         }
         let api = cluster::api(context).await?;
-        for component in STATIC_PODS {
-            self.wait(context, &api, &format!("{component}-{}", self.node.0)).await?;
+        let components = self
+            .components
+            .clone()
+            .map_or_else(|| STATIC_PODS.map(str::to_owned).to_vec(), |names| names.0);
+        for component in components {
+            self.wait(context, &api, &component).await?;
         }
         Ok(Outcome::default())
     }
 }
 
 impl ControlPlaneReady {
-    async fn wait(&self, context: &Context, api: &Api, pod: &str) -> Result<(), Error> {
+    async fn wait(&self, context: &Context, api: &Api, component: &str) -> Result<(), Error> {
+        let pod = &format!("{component}-{}", self.node.0);
         let poll = Poll::from_seconds(self.timeout.0, PAUSE);
         loop {
             // The API server that answers can be the one that is starting.
-            let state = State::read(api, pod).await;
+            let state = State::read(api, pod, self.images.get(component)).await;
             let reason = match state.unwrap_or_else(|error| State::Waiting(error.to_string())) {
                 State::Ready => return Ok(()),
                 State::Failed(reason) if poll.elapsed() >= REPORTED || poll.has_expired() => {
@@ -89,9 +100,17 @@ impl ControlPlaneReady {
 }
 
 impl State {
-    async fn read(api: &Api, name: &str) -> Result<Self, ApiError> {
+    async fn read(api: &Api, name: &str, image: Option<&String>) -> Result<Self, ApiError> {
         if let Some(pod) = api.get_opt(&*PODS.object(name)?).await? {
-            return Ok(Self::from_pod(&pod));
+            let mut containers = pod["spec"]["containers"].as_array().into_iter().flatten();
+            return Ok(
+                match image.filter(|image| {
+                    !containers.any(|container| container["image"] == image.as_str())
+                }) {
+                    Some(image) => Self::Waiting(format!("it does not run {image} yet")),
+                    None => Self::from_pod(&pod),
+                },
+            );
         }
 
         // A static pod that the kubelet has rejected gets no mirror pod, only an event.

@@ -15,7 +15,7 @@ use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, Node, node};
 use crate::upgrade::edits::edit_plan;
 use kup_host::module_utils::args::{Text, TextList};
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Needs, SchemaOf, needs_nothing, schema_of};
 use kup_node::join_host::{Description, JoinHost};
 
 /// Number of seconds within which the cluster notices that a node has lost its kubelet.
@@ -66,6 +66,7 @@ impl Action for ControlPlaneJoin {
         ClusterEffect::Changes,
     )
     .step();
+    const NEEDS: Needs<Self> = needs_nothing();
     const ONCE: bool = true;
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Checked>];
 

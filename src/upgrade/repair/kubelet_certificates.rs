@@ -8,6 +8,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, control_planes,
 };
 use kup_host::module_utils::args::Text;
+use kup_host::module_utils::{Needs, needs_nothing};
 use kup_node::node_certificates::KubeletHost;
 
 /// Renews the certificates of this host's kubelet, which has to be restarted afterwards. The key is in no result.
@@ -43,6 +44,7 @@ impl Action for KubeletCertificates {
         ClusterEffect::Changes,
     )
     .step();
+    const NEEDS: Needs<Self> = needs_nothing();
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if context.check {

@@ -11,7 +11,7 @@ pub(super) mod reconfigure;
 use std::collections::BTreeMap;
 
 use super::precheck::few;
-use crate::actions::output::outcome;
+use crate::actions::output::proving;
 
 /// Returns each distinct line once, below the hosts that have it.
 fn by_line<'a>(lines: impl IntoIterator<Item = (&'a str, String)>) -> Vec<String> {

@@ -19,16 +19,20 @@ use crate::actions::{
 use crate::events::EXPLANATION;
 use crate::kubernetes::cluster::Cluster;
 use crate::kubernetes::{Api, ApiError, discovery, node};
+use crate::upgrade::plan::{apiservers, cluster_configuration, system_pods};
+use crate::upgrade::precheck::few;
 use kup_host::module_utils::PlannedStep;
 use kup_host::module_utils::args::{self, Flag, Text, TextList};
 use kup_host::module_utils::programs::SAVED_STATES;
 use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::version::Version;
 use kup_node::changes::Side;
 use kup_node::etcd_status::EtcdStatus;
 use kup_node::host_state::HostState;
+use kup_node::kubelet_status::KubeletStatus;
 
 /// Number of attempts to reach the API, and the delay between them.
-const TRIES: usize = 3;
+const TRIES: usize = 6;
 const PAUSE: Duration = Duration::from_secs(3);
 /// Minutes that the rollback of a node takes, for the progress line.
 const MINUTES_PER_NODE: u64 = 1;
@@ -99,15 +103,19 @@ impl Action for RollbackPlan {
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let given = self.version.as_ref().map(|text| text.0.as_str()).filter(|t| !t.is_empty());
         let wanted = given.map(args::version);
-        let inventory = &context.session.hosts;
         let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
         let Roles { mut control_planes, mut workers } =
             context.session.roles(&self.control_planes.0, &self.workers.0);
+        let inventory = [control_planes.as_slice(), &workers].concat();
         workers.retain(|host| of_play.contains(host));
-        control_planes.retain(|host| of_play.contains(host));
+        let unselected = control_planes.extract_if(.., |host| !of_play.contains(host)).collect();
         let all = control_planes.iter().chain(&workers).cloned().collect();
-        let (hosts, api, names) =
-            tokio::join!(self.hosts(context, all), self.api(context), context.node_names());
+        let (hosts, unselected, api, names) = tokio::join!(
+            self.hosts(context, all),
+            self.hosts(context, unselected),
+            self.api(context),
+            context.node_names()
+        );
         let (cluster, nodes) = match &api {
             Ok(api) => read_cluster(api).await.map_or_else(
                 |error| (Err(error.to_string()), BTreeMap::new()),
@@ -120,6 +128,8 @@ impl Action for RollbackPlan {
             workers,
             hosts,
             cluster,
+            unselected: unselected.into_iter().map(|(name, host)| (name, host.ok())).collect(),
+            configured: None,
             backups: Vec::new(),
             named: self.named().is_some(),
             alternatives: Vec::new(),
@@ -134,7 +144,7 @@ impl Action for RollbackPlan {
                 .into_iter()
                 .map(|(name, node)| (names.host(&name).to_owned(), node))
                 .collect(),
-            inventory: inventory.group("all"),
+            inventory,
             names,
         };
         let plan = Box::pin(self.plan(context, api.as_ref().ok(), &mut world)).await?;
@@ -155,8 +165,14 @@ impl Action for RollbackPlan {
                 let version =
                     world.version().map(|version| version.to_string()).unwrap_or_default();
                 let current = world.current();
-                let plan = Plan { current, version, problems, ..Plan::default() };
-                output::outcome(&Rollback { plan, msg: explanation, lines: Vec::new(), left })
+                let plan = Plan {
+                    current,
+                    version,
+                    problems,
+                    api: world.cluster.is_ok(),
+                    ..Plan::default()
+                };
+                output::proving(Rollback { plan, msg: explanation, lines: Vec::new(), left })
             }
         }
     }
@@ -176,6 +192,11 @@ impl RollbackPlan {
         };
         if world.named {
             world.alternatives = backups::all(&self.backups, world, drop).unwrap_or_default();
+        }
+        if let Some(api) = api.filter(|_| world.cluster.is_ok()) {
+            world.configured = cluster_configuration(api).await?["kubernetesVersion"]
+                .as_str()
+                .and_then(Version::parse);
         }
         if let Some(version) = world.version() {
             if self.prefer.is_some() {
@@ -218,7 +239,9 @@ impl RollbackPlan {
         // An unresponsive member is one of the failures that a rollback has to handle.
         let etcd = context.call(name, EtcdStatus::call()).await.ok();
 
+        let status = context.call(name, KubeletStatus::call()).await?;
         Ok(Host {
+            lacks_api_server: status.lacks_api_server,
             now: listed.now,
             certificates: listed.certificates,
             saved: listed.saved,
@@ -247,9 +270,15 @@ async fn read_cluster(api: &Api) -> Result<(Cluster, BTreeMap<String, Node>), Ap
     let (mut cluster, foreign, nodes) =
         tokio::try_join!(Cluster::read(api), discovery::foreign_groups(api), node::all(api))?;
     cluster.served.retain(|kind| !foreign.contains(&kind.group));
+    let apiservers = apiservers(&system_pods(api).await?);
     let nodes = nodes.iter().map(|node| {
         let created = node.metadata.creation_timestamp;
-        let state = Node { created, kubelet: node.kubelet(), is_ready: node.is_ready() };
+        let state = Node {
+            created,
+            kubelet: node.kubelet(),
+            apiserver: apiservers.get(node.name()).copied(),
+            is_ready: node.is_ready(),
+        };
         (node.name().to_owned(), state)
     });
     Ok((cluster, nodes.collect()))
@@ -273,6 +302,11 @@ fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, 
     }
     let word = match plan.case {
         Case::Nothing => "nothing to roll back".to_owned(),
+        case if world.control_planes.is_empty() => format!(
+            "case {case:?}, roll back only {} to {}",
+            few(&world.workers),
+            plan.kubelet_version
+        ),
         case => format!("case {case:?}, roll back to {}", plan.version),
     };
     let msg = format!("{word}: {}", plan.reasons.join("; "));
@@ -285,14 +319,17 @@ fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, 
     let lines =
         plan.notes.iter().cloned().chain(conflicts).chain(plan.kept_lines.clone()).collect();
 
-    let version = plan.then.last().unwrap_or(&plan.version).clone();
-    let milestone = Milestone::Rollback { version, steps: steps(&plan, world) };
-    Ok(output::outcome(&Rollback { plan, msg, lines, left })?.with_milestones([milestone]))
+    let (version, only) = match world.control_planes.is_empty() {
+        true => (plan.kubelet_version.clone(), world.workers.clone()),
+        false => (plan.then.last().unwrap_or(&plan.version).clone(), Vec::new()),
+    };
+    let milestone = Milestone::Rollback { version, only, steps: steps(&plan, world) };
+    Ok(output::proving(Rollback { plan, msg, lines, left })?.with_milestones([milestone]))
 }
 
 /// Returns the nodes that are drained, in their order. Each of them is a step.
 fn steps(plan: &Plan, world: &World) -> Vec<PlannedStep> {
-    let hosts = world.workers.iter().chain(world.control_planes.iter().rev());
+    let hosts = world.workers.iter().chain(&plan.control_planes);
     let drained =
         hosts.filter(|host| plan.api && plan.hosts.get(*host).is_some_and(|back| back.kubelet));
     let step = |host: &String| PlannedStep {

@@ -30,6 +30,19 @@ pub(crate) enum Case {
 impl Plan {
     /// Chooses the case, and gives the reasons.
     pub(super) fn decide(&mut self, world: &World, version: Version) {
+        let any_change = self.hosts.values().any(|back| {
+            back.kubelet || !back.changes.is_empty() || !back.pods.is_empty() || back.repository
+        });
+        if world.control_planes.is_empty() {
+            self.case = if any_change { Case::A } else { Case::Nothing };
+            let reason = if any_change {
+                "the control plane stays as it is"
+            } else {
+                "the selected hosts are not upgraded"
+            };
+            return self.reasons.push(reason.to_owned());
+        }
+
         let upgraded: Vec<_> = self
             .hosts
             .iter()
@@ -47,13 +60,11 @@ impl Plan {
             )),
             None => {}
         }
-        let any_change = self
-            .hosts
-            .values()
-            .any(|back| !back.changes.is_empty() || !back.pods.is_empty() || back.repository);
-        // An interrupted rollback can have restored the hosts, and not yet the objects.
-        let has_objects =
-            world.recorded.as_ref().is_some_and(super::objects::Recorded::has_changes);
+        // An interrupted rollback can have restored the hosts, and not yet the objects. So has a failed upgrade.
+        let has_objects = world
+            .recorded
+            .as_ref()
+            .is_some_and(|recorded| recorded.has_changes() || world.configured > Some(version));
         let case = match (restores.is_empty(), upgraded.is_empty() && !has_objects, any_change) {
             (false, _, _) => Case::C,
             (true, false, _) => Case::B,
@@ -71,6 +82,9 @@ impl Plan {
             _ => case,
         };
         self.reasons.extend(match self.case {
+            Case::Nothing | Case::A if !world.unselected.is_empty() => {
+                vec![format!("the selected API servers run {version}")]
+            }
             Case::Nothing => vec![format!("every host runs {version}")],
             Case::A => vec![format!("every API server still runs {version}")],
             Case::B if upgraded.is_empty() => {
@@ -78,7 +92,10 @@ impl Plan {
             }
             Case::B => vec![
                 format!("upgraded control plane nodes: {}", upgraded.join(", ")),
-                format!("{version} can read all stored objects"),
+                match world.cluster.is_ok() && world.before(version).is_some() {
+                    true => format!("{version} can read all stored objects"),
+                    false => format!("not checked whether {version} can read all stored objects"),
+                },
             ],
             Case::C => Vec::new(),
         });
@@ -101,9 +118,7 @@ fn reasons_to_restore(world: &World, version: Version) -> Vec<String> {
         .flat_map(|etcd| etcd.alarms.iter().filter(|alarm| alarm.is_corrupt()))
         .collect();
     reasons.extend(alarms.into_iter().map(|alarm| format!("etcd reports the alarm {alarm}")));
-    let apiservers = world
-        .reachable_control_planes()
-        .filter_map(|(_, host)| Version::parse(host.now.components.get("kube-apiserver")?));
+    let apiservers = world.reachable_control_planes().filter_map(|(_, host)| host.apiserver());
     let newest = apiservers.max();
     if let Some(newest) = newest
         && (newest.major, newest.minor) > (version.major, version.minor + 1)

@@ -7,6 +7,7 @@ use serde_json::{Map, json};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat, Roles,
+    output,
 };
 use crate::upgrade::plan::usual_roles;
 use kup_host::module_utils::args::{Flag, Number};
@@ -119,9 +120,9 @@ impl Decision {
 }
 
 #[derive(Serialize, JsonSchema)]
-struct Decided {
+pub(crate) struct Decided {
     /// Reasons to roll back; empty if the upgrade continues.
-    reasons: Vec<String>,
+    pub reasons: Vec<String>,
 }
 
 impl Action for RollbackDecision {
@@ -148,7 +149,7 @@ impl Action for RollbackDecision {
         let variables =
             [(REASONS.to_owned(), json!(reasons)), ("failed_steps".to_owned(), json!(failed))];
         context.effect(Effect::Chosen(Map::from_iter(variables)));
-        Ok(Outcome::from_output(&Decided { reasons }))
+        output::proving(Decided { reasons })
     }
 }
 

@@ -8,6 +8,7 @@ use crate::actions::{
 };
 use crate::kubernetes::emulation;
 use crate::upgrade::edits::{edit_plan, emulate};
+use kup_host::module_utils::{Needs, needs_nothing};
 
 /// Removes the flags of an emulation from the ConfigMap `kubeadm-config`, unless an API server emulates a version.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -22,6 +23,7 @@ impl Action for UnusedEmulation {
         ClusterEffect::Changes,
     )
     .step();
+    const NEEDS: Needs<Self> = needs_nothing();
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {

@@ -12,6 +12,7 @@ use kup_host::version::Version;
 use kup_node::changes::Side;
 use kup_node::etcd_status::Etcd;
 use kup_node::host_state::{Now, Record};
+use kup_node::layout::API_SERVER;
 use kup_node::precheck_host::Certificate;
 
 use super::Case;
@@ -25,6 +26,10 @@ pub(crate) struct World {
     pub workers: Vec<String>,
     /// Results of the hosts that were queried; an error holds the reason.
     pub hosts: BTreeMap<String, Result<Host, String>>,
+    /// Control plane nodes that `--limit` leaves out, with their state if they have answered.
+    pub unselected: BTreeMap<String, Option<Host>>,
+    /// Version in kubeadm's configuration, if it is known.
+    pub configured: Option<Version>,
     /// State of the cluster, or the reason why the API is not available.
     pub cluster: Result<Cluster, String>,
     /// Backups on this machine, oldest first.
@@ -49,7 +54,7 @@ pub(crate) struct World {
     pub unreadable: BTreeMap<String, Vec<String>>,
     /// Nodes of the cluster by the names of their hosts, if the API responds.
     pub nodes: BTreeMap<String, Node>,
-    /// All hosts of the inventory, also those that the run leaves out.
+    /// All nodes of the inventory, also those that the run leaves out.
     pub inventory: Vec<String>,
     pub names: Arc<NodeNames>,
 }
@@ -58,6 +63,7 @@ pub(crate) struct World {
 pub(crate) struct Node {
     pub created: Option<Timestamp>,
     pub kubelet: Option<Version>,
+    pub apiserver: Option<Version>,
     pub is_ready: bool,
 }
 
@@ -75,6 +81,8 @@ pub(crate) struct Host {
     pub etcd: Option<Etcd>,
     /// The host has no etcd member, neither a static pod nor a service.
     pub has_no_member: bool,
+    /// No process of an API server runs.
+    pub lacks_api_server: bool,
     /// Time at which the host has joined the cluster. After a new installation, its Node can be older.
     pub joined: Option<Timestamp>,
 }
@@ -88,6 +96,13 @@ pub(crate) struct Backup {
     pub snapshot: Option<PathBuf>,
 }
 
+impl Host {
+    /// Returns the version in the manifest of its API server.
+    pub(super) fn apiserver(&self) -> Option<Version> {
+        Version::parse(self.now.components.get(API_SERVER)?)
+    }
+}
+
 impl World {
     /// Returns whether the description of a cluster has the node of a host.
     pub(super) fn is_node_of(&self, cluster: &Cluster, host: &str) -> bool {
@@ -96,14 +111,33 @@ impl World {
 
     /// Returns the hosts that responded.
     pub(crate) fn reachable(&self) -> impl Iterator<Item = (&str, &Host)> {
-        self.hosts.iter().filter_map(|(name, host)| Some((name.as_str(), host.as_ref().ok()?)))
+        let selected =
+            self.hosts.iter().filter_map(|(name, host)| Some((name.as_str(), host.as_ref().ok()?)));
+        selected.chain(self.reachable_unselected())
     }
 
-    /// Returns the control plane nodes that responded, in the order of the inventory.
+    /// Returns the control plane nodes that responded, the selected ones first.
     pub(crate) fn reachable_control_planes(&self) -> impl Iterator<Item = (&str, &Host)> {
-        self.control_planes.iter().filter_map(|name| {
+        let selected = self.control_planes.iter().filter_map(|name| {
             let host = self.hosts.get(name)?.as_ref().ok()?;
             Some((name.as_str(), host))
-        })
+        });
+        selected.chain(self.reachable_unselected())
+    }
+
+    fn reachable_unselected(&self) -> impl Iterator<Item = (&str, &Host)> {
+        self.unselected.iter().filter_map(|(name, host)| Some((name.as_str(), host.as_ref()?)))
+    }
+
+    /// Returns the versions of the API servers that the rollback does not change, by host.
+    pub(super) fn staying_apiservers(&self) -> BTreeMap<&str, Version> {
+        let nodes = self.nodes.iter().filter(|(name, _)| !self.control_planes.contains(name));
+        let of_api = nodes.filter_map(|(name, node)| Some((name.as_str(), node.apiserver?)));
+        of_api
+            .chain(
+                self.reachable_unselected()
+                    .filter_map(|(name, host)| Some((name, host.apiserver()?))),
+            )
+            .collect()
     }
 }

@@ -14,9 +14,13 @@ mod losses;
 mod node_marks;
 mod nodes;
 pub(super) mod objects;
+mod phases;
 mod plan;
 mod preview;
 pub(super) mod restore_plan;
+mod selection;
+#[cfg(test)]
+mod sequences;
 mod steps;
 mod storage;
 #[cfg(test)]

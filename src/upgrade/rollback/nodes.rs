@@ -4,6 +4,7 @@ use jiff::Timestamp;
 
 use super::input::{Host, World};
 use crate::kubernetes::cluster::Cluster;
+use crate::upgrade::precheck::few;
 use kup_host::version::Version;
 use kup_node::host_state::{Now, Record};
 
@@ -72,11 +73,16 @@ pub(super) fn ahead(world: &World, version: Version) -> impl Iterator<Item = (&S
     kubelets.filter(move |(_, kubelet)| kubelet.minor > version.minor)
 }
 
-/// Returns the problem of a rollback to a version that would leave the API servers newer.
-pub(super) fn without_control_plane(world: &World, version: Version) -> Option<String> {
-    let running = Version::parse(&world.current()?)?;
-    (running > version && world.control_planes.is_empty()).then(|| {
-        format!("the API servers run {running}, and no control plane node is selected; add the control plane nodes to --limit")
+/// Returns the problems of selected control plane nodes that have lost their files.
+pub(super) fn wiped(world: &World) -> impl Iterator<Item = String> {
+    let planes = world.reachable_control_planes();
+    let wiped = planes
+        .filter(|(name, host)| host.now.components.is_empty() && world.hosts.contains_key(*name));
+    wiped.map(|(name, _)| {
+        format!(
+            "{name} has lost its control plane; leave it out with --limit '!{name}', \
+             or first run kup-play etcd replace-member {name}"
+        )
     })
 }
 
@@ -101,6 +107,11 @@ pub(super) fn left_out(
                 "{text}: it stays cordoned until a rollback with --limit {name} restores it"
             ));
         }
+    }
+    let unasked: Vec<_> =
+        world.inventory.iter().filter(|name| !world.hosts.contains_key(*name)).collect();
+    if world.cluster.is_err() && !unasked.is_empty() {
+        notes.push(format!("the kubelets of {} are not checked: one that is newer than the API servers is cordoned at the end", few(unasked)));
     }
     let planes = world.control_planes.iter().filter(|name| has_left(world, name));
     problems.extend(
@@ -156,7 +167,10 @@ mod tests {
             Plan::from_world(&world)
         };
 
-        assert_eq!(plan("2024-01-01T00:00:00Z").expect_err("refused"), ["cp2 has no saved state"]);
+        assert_eq!(
+            plan("2024-01-01T00:00:00Z").expect_err("refused"),
+            ["cp2 has no saved state; complete the upgrade instead"]
+        );
 
         let back = &plan("2024-05-01T18:00:00Z").expect("a plan").hosts["cp2"];
         assert!(back.joined && back.pods["kube-apiserver"].1 == "v1.20.2", "{back:?}");
@@ -176,24 +190,12 @@ mod tests {
     #[test]
     fn newer_node_outside_of_the_inventory_is_a_problem() {
         let mut world = upgraded_world();
-        let node = Node { kubelet: Version::parse("1.21.2"), is_ready: true, created: None };
+        let node = Node { kubelet: Version::parse("1.21.2"), is_ready: true, ..Node::default() };
         world.nodes.insert("w9".to_owned(), node);
         let problems = Plan::from_world(&world).expect_err("refused");
         assert!(problems[0].contains("w9 would be newer"), "{problems:?}");
         world.inventory.push("w9".to_owned());
         let plan = Plan::from_world(&world).expect("it is left out on purpose");
         assert_eq!((plan.notes.len(), plan.ahead), (1, vec!["w9".to_owned()]));
-    }
-
-    #[test]
-    fn worker_alone_is_refused_until_the_api_servers_are_rolled_back() {
-        let mut world = upgraded_world();
-        world.control_planes.clear();
-        world.hosts.remove("cp1");
-        let problems = Plan::from_world(&world).expect_err("refused");
-        assert!(problems[0].contains("no control plane node is selected"), "{problems:?}");
-
-        world.cluster.as_mut().expect("a cluster").version = "v1.20.2".to_owned();
-        assert!(Plan::from_world(&world).expect("a plan").hosts["w1"].kubelet);
     }
 }

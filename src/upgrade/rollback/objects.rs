@@ -15,7 +15,7 @@ use crate::kubernetes::{Api, ApiError, Query, Resource, discovery, node};
 use crate::upgrade::plan::cluster_configuration;
 use kup_host::module_utils::args::{self, Text, TextList};
 use kup_host::module_utils::glob;
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Needs, Protection, Provider, SchemaOf, needs_nothing, schema_of};
 use kup_host::version::Version;
 use kup_node::changes::objects::ChangesHost;
 use kup_node::changes::{Change, Side, State, Undone};
@@ -93,7 +93,9 @@ impl Action for ClusterChanges {
         Locking::TakesUnless(&["listed"]),
         ClusterEffect::Changes,
     )
-    .step();
+    .step()
+    .providing(Protection::Record, Provider::State(&["begun"]));
+    const NEEDS: Needs<Self> = needs_nothing();
     const ONCE: bool = true;
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Restored>];
 
@@ -133,7 +135,8 @@ impl Action for ClusterChanges {
         let planes = cluster::control_plane_names(context);
         let answers = join_all(planes.iter().map(|host| context.perform(host, call.clone()))).await;
         answers.into_iter().reduce(Result::or).transpose()?;
-        Ok(Outcome::default())
+        Ok(Outcome::default()
+            .with_proofs((self.state == Step::Begun).then(|| Protection::Record.done())))
     }
 }
 
@@ -181,7 +184,7 @@ async fn relabel(context: &Context, version: Version) -> Result<Outcome, Error> 
     let api = cluster::api(context).await?;
 
     // For a node that has joined since, or an upgrade that was not recorded.
-    if !has_instance_file(version, &cluster_configuration(&api).await) {
+    if !has_instance_file(version, &cluster_configuration(&api).await?) {
         let planes = cluster::control_plane_names(context).into_iter();
         let calls = planes.map(|host| (host, ChangesHost::list(version))).collect();
         for (host, answer) in context.call_all(calls).await {

@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 use super::case::Case;
 use super::host_plan::{HostPlan, host_plan};
 use super::input::World;
+use super::phases::Phases;
 use super::versions::{kubelet_version, versions_between};
-use super::{backups, certificates, nodes, storage};
+use super::{backups, certificates, nodes, selection, storage};
 use crate::kubernetes::cluster::Cluster;
 use kup_host::version::Version;
 
@@ -32,13 +33,17 @@ pub(crate) struct Plan {
     pub reasons: Vec<String>,
     /// Steps of the rollback, in order.
     pub steps: Vec<String>,
+    /// The phases that run.
+    pub phases: Phases,
+    /// The selected control plane nodes in their order: those without a running API server, then the others from last to first.
+    pub control_planes: Vec<String>,
     /// The part of each host, as in `kup.node.rollback`.
     pub hosts: BTreeMap<String, HostPlan>,
     /// Workers that keep their kubelet, or get another one than the others, because they had it before the upgrade.
     pub unchanged: Vec<String>,
     /// Nodes that are left out and cordoned, because their kubelet is newer than the restored version.
     pub ahead: Vec<String>,
-    /// True if the API responds.
+    /// True if the API responded when the plan was made.
     pub api: bool,
     /// Directory of the backup on this machine.
     pub backup: Option<PathBuf>,
@@ -69,6 +74,15 @@ pub(crate) struct Plan {
 }
 
 impl World {
+    /// A node that is down comes first, because the others wait for it.
+    fn control_planes_in_order(&self) -> Vec<String> {
+        let mut names: Vec<_> = self.control_planes.iter().rev().cloned().collect();
+        names.sort_by_key(
+            |name| !matches!(self.hosts.get(name), Some(Ok(host)) if host.lacks_api_server),
+        );
+        names
+    }
+
     /// Returns the description of the cluster before the upgrade.
     pub(super) fn before(&self, version: Version) -> Option<&Cluster> {
         let recorded = self.recorded.as_ref().map(super::objects::Recorded::cluster);
@@ -92,6 +106,7 @@ impl Plan {
                 host.as_ref().err().map(|why| format!("cannot query {name}: {why}"))
             })
             .collect();
+        problems.extend(nodes::wiped(world));
         let Some(version) = world.version() else {
             problems.push(
                 "cannot roll back: no host has a saved state, which backup.yml creates".to_owned(),
@@ -113,18 +128,21 @@ impl Plan {
                     hosts.insert(name.clone(), HostPlan::default());
                     unchanged.push(name.clone());
                 }
-                Err(why) => problems.push(format!("{name} {why}")),
+                Err(why) if world.workers.contains(name) => {
+                    problems.push(format!("{name} {why}; leave it out with --limit '!{name}'"))
+                }
+                Err(why) => problems.push(format!("{name} {why}; complete the upgrade instead")),
             }
         }
         let mut plan = Self {
             version: version.to_string(),
             kubelet_version: kubelet.to_string(),
-            then: versions_between(world, version, kubelet),
+            control_planes: world.control_planes_in_order(),
             api: world.cluster.is_ok(),
             current: world.cluster.as_ref().ok().map(|now| now.version.clone()),
             recorded: world.recorded.is_some(),
             notes: unchanged.iter().map(|name| format!(
-                "warning: {name} keeps its kubelet, which was newer than {version} before the upgrade"
+                "warning: {name} keeps its kubelet, which was newer than {version} before the upgrade; it is cordoned at the end"
             )).collect(),
             hosts,
             unchanged,
@@ -134,15 +152,18 @@ impl Plan {
         plan.unchanged.extend(own.map(|(name, _)| name.clone()));
         let backup = backups::latest(world, version);
         plan.decide(world, version);
+        plan.phases = Phases::new(world, &plan, version);
+        // An API server that keeps its version would be too far ahead.
+        if plan.phases.records {
+            plan.then = versions_between(world, version, kubelet);
+        }
         if let Some(backup) = backup {
             plan.backup = Some(backup.directory.clone());
             plan.resources = Some(backup.directory.join("resources"));
             plan.snapshot = backup.snapshot.clone();
             plan.taken.clone_from(&backup.cluster.at);
         }
-        problems.extend(
-            nodes::without_control_plane(world, version).filter(|_| plan.case != Case::Nothing),
-        );
+        problems.extend(selection::problems(world, &plan, version));
         problems.extend(plan.missing_backup(world, version));
         if plan.case == Case::C {
             problems.extend(without_members(world, &plan));

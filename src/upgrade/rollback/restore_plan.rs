@@ -90,7 +90,7 @@ impl Action for RestorePlan {
                 diagnosis.hint(&options)
             )));
         }
-        output::outcome(&members)
+        output::proving(members)
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::case::Case;
 use super::host_plan::HostPlan;
 use super::input::World;
 use super::plan::Plan;
@@ -11,12 +10,12 @@ use super::plan::Plan;
 /// be newer than its API server.
 pub(super) fn list(world: &World, plan: &Plan) -> Vec<String> {
     let mut steps = Vec::new();
-    if plan.case == Case::Nothing {
+    if !plan.phases.packages {
         return steps;
     }
     let back = |host: &String| plan.hosts.get(host);
     let workers = world.workers.iter();
-    let planes = || world.control_planes.iter().rev();
+    let planes = || plan.control_planes.iter();
     for host in workers.chain(planes()) {
         if let Some(back) = back(host)
             && (!back.changes.is_empty() || back.kubelet)
@@ -29,7 +28,7 @@ pub(super) fn list(world: &World, plan: &Plan) -> Vec<String> {
     if let Some(version) = &plan.etcd_downgrade {
         steps.push(format!("convert the data of etcd to {version}, without losing any"));
     }
-    if matches!(plan.case, Case::A | Case::B) {
+    if plan.phases.static_pods {
         for host in planes() {
             if let Some(back) = back(host).filter(|back| !back.pods.is_empty()) {
                 let pods = changes(&back.pods);
@@ -43,21 +42,23 @@ pub(super) fn list(world: &World, plan: &Plan) -> Vec<String> {
             }
         }
     }
-    match plan.case {
-        Case::B => {
-            let objects = "the ConfigMaps of kubeadm, kubelet, kube-proxy and CoreDNS";
-            steps.push(match &plan.resources {
+    if plan.phases.objects {
+        let objects = "the ConfigMaps of kubeadm, kubelet, kube-proxy and CoreDNS";
+        steps.push(match &plan.resources {
                 _ if world.objects.is_empty() => format!("keep {objects}: rollback_objects is empty"),
                 Some(directory) if !plan.recorded => {
                     format!("restore {objects}, and the objects of kube-proxy and CoreDNS, from {}", directory.display())
                 }
                 _ => format!("restore what the upgrade has changed in {objects}, and in the objects of kube-proxy and CoreDNS"),
             });
-        }
-        Case::C => steps.extend(restore(world, plan)),
-        Case::A | Case::Nothing => {}
     }
-    steps.push(format!("verify that every node is Ready with {}", plan.kubelet_version));
+    if plan.phases.etcd {
+        steps.extend(restore(world, plan));
+    }
+    steps.push(format!(
+        "verify that the selected nodes are Ready with {}, and that what works now still does",
+        plan.kubelet_version
+    ));
     if !plan.then.is_empty() {
         let then = plan.then.join(", then ");
         steps.push(format!("roll back the control plane nodes to {then}, in the same way"));
@@ -106,7 +107,7 @@ fn packages(host: &str, back: &HostPlan, api: bool) -> String {
         }
         (true, false) => {
             format!(
-                "{host}: {packages}; restart the kubelet, without a drain because the API does not respond"
+                "{host}: {packages}; restart the kubelet, without a drain unless the API responds by then"
             )
         }
         (false, _) => format!("{host}: {packages}"),
@@ -123,6 +124,7 @@ fn changes(changes: &BTreeMap<String, (String, String)>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::upgrade::rollback::Case;
     use crate::upgrade::rollback::testing::{host, upgraded, world};
 
     #[test]

@@ -68,6 +68,8 @@ pub(crate) fn world(hosts: &[(&str, Host)]) -> World {
             cluster: cluster(OLD),
             snapshot: Some(PathBuf::from("/backups/1/etcd-snapshot.db")),
         }],
+        unselected: BTreeMap::new(),
+        configured: None,
         named: false,
         alternatives: Vec::new(),
         wanted: None,

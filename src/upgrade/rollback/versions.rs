@@ -35,9 +35,12 @@ fn previous_version(world: &World) -> Option<Version> {
         .filter(|(_, host)| host.repository_switched)
         .filter_map(|(_, host)| host.now.whole())
         .collect();
+    // A kubelet that earlier rollbacks have left out must not lead the API servers forwards.
+    let served = world.reachable_control_planes().filter_map(|(_, host)| host.apiserver()).max();
     let is_older = |record: &&Record| {
         let version = version(record);
-        version < reached || version.is_some_and(|version| left.contains(&version))
+        (served.is_none() || version <= served)
+            && (version < reached || version.is_some_and(|version| left.contains(&version)))
     };
     let latest = |states: &mut dyn Iterator<Item = &Record>| {
         states.max_by(|a, b| a.at.cmp(&b.at)).and_then(version)

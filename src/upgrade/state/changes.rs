@@ -1,160 +1,84 @@
-//! The changes of the state that follow from the results of modules.
+//! The changes of the state that follow from the proofs of modules.
 
-use std::collections::BTreeSet;
-
-use jiff::Timestamp;
 use serde::Deserialize;
-use serde_json::{Map, Value as Json};
+use serde_json::{Value as Json, json};
 
-use super::Change;
 use super::node::is_control_plane;
-use super::protections::{Evidence, Hosts, Status, Step};
+use super::protections::Evidence;
+use super::{
+    Change, Drains, Etcd, Members, Path, Plan, Reconfiguration, Recovery, Renewal, Rollback,
+};
 use crate::actions::Error;
 use crate::actions::output::parse;
 use crate::engine::Call;
-use crate::upgrade::guard::host_reboot::Rebooted;
-use crate::upgrade::precheck::drain_plan::Drains;
-use crate::upgrade::precheck::{self, Finding, Id};
-use crate::upgrade::rollback::decision::{FailedPart, Failure};
-use kup_node::kubelet_status::Age;
+use crate::upgrade::backup::directory::BackupStart;
+use crate::upgrade::backup::encryption::OpenedBackup;
+use crate::upgrade::backup::etcd_snapshot::CheckedSnapshot;
+use crate::upgrade::guard::host_reboot::HostRebooted;
+use crate::upgrade::precheck::action::Checked;
+use crate::upgrade::precheck::host_work::PlannedWork;
+use crate::upgrade::recover::snapshot::Copied;
+use crate::upgrade::rollback::decision::{Decided, FailedPart, Failure};
+use crate::upgrade::trial::Tried;
+use crate::upgrade::verify::api_ready::{ApiAnswer, Restored};
+use crate::upgrade::verify::health::Baseline;
+use kup_host::module_utils::Proof;
 
-/// Returns the changes after a module has succeeded.
-pub(super) fn from_result(
-    call: &Call<'_>,
-    result: &Map<String, Json>,
-) -> Result<Vec<Change>, Error> {
-    let mut changes = of_state(call, result)?;
-    changes.extend(lost(call, result)?.map(Change::Lost));
-    changes.extend(evidence(call, result)?.map(Change::Protection));
-    Ok(changes)
+/// Lets modules return values of these types as proofs.
+macro_rules! proofs {
+    ($(|$value:tt: $type:ty| $change:expr,)*) => {$(
+        impl From<$type> for Proof {
+            fn from($value: $type) -> Self {
+                Self::State(json!($change))
+            }
+        }
+    )*};
 }
 
-fn of_state(call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Change>, Error> {
-    let host = || call.scope.host().to_owned();
-    let change = match (call.module, text(call, "state")) {
-        ("api_ready", _) => Change::Restored,
-        ("backup_directory", _) => Change::BackupBegan(Timestamp::now().as_second()),
-        ("backup_encryption", Some("opened")) => {
-            Change::BackupOpened(parse::<Opened>(result)?.path)
+proofs! {
+    |answer: ApiAnswer| Change::Api(answer.is_ready),
+    |start: BackupStart| Change::BackupBegan(start.0.as_second()),
+    |baseline: Baseline| Change::Baseline(baseline.result.into()),
+    |checked: Checked| Change::Checked { findings: checked.findings, missing_images: checked.missing_images },
+    |snapshot: CheckedSnapshot| Change::SnapshotChecked(snapshot.sha256),
+    |snapshot: Copied| Change::MemberSnapshot(snapshot.path),
+    |decided: Decided| Change::Decided(decided.reasons),
+    |drains: Drains| Change::Drains(drains),
+    |etcd: Etcd| Change::Etcd(etcd.into()),
+    |step: HostRebooted| Change::Rebooted { host: step.host, rebooted: step.rebooted },
+    |members: Members| Change::Restore(members),
+    |backup: OpenedBackup| Change::BackupOpened(backup.0),
+    |path: Path| Change::Path(path),
+    |plan: Plan| Change::Plan(plan),
+    |planned: PlannedWork| Change::HostWork { host: planned.host, work: planned.work },
+    |plan: Reconfiguration| Change::Reconfiguration(plan.into()),
+    |plan: Recovery| Change::Recovery(plan.into()),
+    |plan: Renewal| Change::Renewal(plan.into()),
+    |_: Restored| Change::Restored,
+    |plan: Rollback| Change::Rollback(plan.into()),
+    |trial: Tried| Change::Tried(trial.lines),
+}
+
+/// Returns the changes after a module has succeeded, as the journal stores them.
+pub(super) fn from_proofs(call: &Call<'_>, proofs: Vec<Proof>) -> Result<Vec<Json>, Error> {
+    let changes = proofs.into_iter().filter_map(|proof| from_proof(call, proof));
+    Ok(changes.chain(failure(call)?.map(|failure| json!(Change::Failed(failure)))).collect())
+}
+
+fn from_proof(call: &Call<'_>, proof: Proof) -> Option<Json> {
+    let host = call.scope.host().to_owned();
+    let change = match proof {
+        Proof::State(change) => return Some(change),
+        Proof::Protection(protection, status) => {
+            Change::Protection(Evidence::new(protection, status, call.scope))
         }
-        ("certificate_plan", _) => Change::Renewal(parse(result)?),
-        ("cluster_settings", Some("planned")) => Change::Reconfiguration(parse(result)?),
-        ("confirm", _) => {
-            return Ok(Vec::from_iter(owned(call, "variable").map(Change::Confirmed)));
-        }
-        ("drain_plan", _) => Change::Drains(parse(result)?),
-        ("etcd_cluster", _) => Change::Etcd(parse(result)?),
-        ("etcd_snapshot", Some("checked")) => {
-            return Ok(Vec::from_iter(owned(call, "sha256").map(Change::SnapshotChecked)));
-        }
-        ("host_reboot", _) => {
-            Change::Rebooted { host: host(), rebooted: parse::<Rebooted>(result)?.rebooted }
-        }
-        ("host_work", _) => Change::HostWork { host: host(), work: parse(result)? },
-        ("k8s_health", _) if is_baseline(call) => Change::Baseline(result.clone().into()),
-        ("kube_images", _) => {
-            let Listed { images } = parse(result)?;
-            Change::Images { host: host(), images }
-        }
-        ("kubelet_status", _) => {
-            let node = parse::<Age>(result)?.node;
-            return Ok(Vec::from_iter(node.map(|node| Change::NodeName { host: host(), node })));
-        }
-        ("precheck", _) => return Ok(checked(parse(result)?)),
-        ("recovery_plan", _) => Change::Recovery(parse(result)?),
-        ("recovery_snapshot", _) => Change::MemberSnapshot(parse::<Opened>(result)?.path),
-        ("restore_plan", _) => Change::Restore(parse(result)?),
-        ("rollback_decision", _) => Change::Decided(parse::<Decided>(result)?.reasons),
-        ("rollback_plan", _) => Change::Rollback(parse(result)?),
-        ("set_fact", _) => return Ok(Vec::from_iter(failure(call)?.map(Change::Failed))),
-        ("trial", _) => Change::Tried(parse::<Tried>(result)?.into_lines()),
-        ("upgrade_path", _) => Change::Path(parse(result)?),
-        ("upgrade_plan", _) => Change::Plan(parse(result)?),
-        _ => return Ok(Vec::new()),
+        Proof::Confirmed(setting) => Change::Confirmed(setting),
+        Proof::NodeName(node) => Change::NodeName { host, node },
+        Proof::Images(images) => Change::Images { host, images },
+        Proof::Lost(workloads) if workloads.is_empty() => return None,
+        Proof::Lost(workloads) => Change::Lost(workloads),
     };
-    Ok(vec![change])
-}
-
-#[derive(Deserialize)]
-struct Opened {
-    path: String,
-}
-
-#[derive(Deserialize)]
-struct Listed {
-    images: Vec<String>,
-}
-
-#[derive(Deserialize)]
-struct Decided {
-    reasons: Vec<String>,
-}
-
-#[derive(Deserialize)]
-struct Tried {
-    findings: Vec<Finding>,
-    lines: Vec<String>,
-    target: String,
-    objects: usize,
-}
-
-impl Tried {
-    /// Returns the findings, or else a sentence about what the trial has shown.
-    fn into_lines(self) -> Vec<String> {
-        let Self { lines, target, objects, .. } = self;
-        if !lines.is_empty() {
-            return lines;
-        }
-        vec![format!("{target} starts on a copy of the cluster, and reads all {objects} objects")]
-    }
-}
-
-fn text<'a>(call: &Call<'a>, argument: &str) -> Option<&'a str> {
-    call.arguments.get(argument)?.as_str()
-}
-
-fn owned(call: &Call<'_>, argument: &str) -> Option<String> {
-    text(call, argument).map(str::to_owned)
-}
-
-/// Returns whether `k8s_health` reads the run's own cluster, without comparing it.
-fn is_baseline(call: &Call<'_>) -> bool {
-    !["before", "kubeconfig"].iter().any(|argument| call.arguments.contains_key(*argument))
-}
-
-fn checked(output: precheck::action::Output) -> Vec<Change> {
-    let precheck::action::Output {
-        lines,
-        plan,
-        missing_images,
-        upgrade,
-        workers,
-        serial,
-        absent,
-        ..
-    } = output;
-    let nodes = upgrade.iter().flat_map(|plan| plan.drained.clone()).collect();
-
-    let mut changes = vec![
-        Change::Checked { findings: lines, missing_images },
-        Change::Drains(Drains { nodes, workers, serial, absent, blocked: Vec::new(), lines: plan }),
-    ];
-    changes.extend(upgrade.map(Change::Plan));
-    changes
-}
-
-/// Returns the workloads whose pods are known not to come back, so that nothing waits for them.
-fn lost(call: &Call<'_>, result: &Map<String, Json>) -> Result<Option<BTreeSet<String>>, Error> {
-    #[derive(Deserialize)]
-    struct Lost {
-        #[serde(default)]
-        lost: BTreeSet<String>,
-    }
-
-    if !["drain_plan", "kubectl_drain", "precheck"].contains(&call.module) {
-        return Ok(None);
-    }
-    Ok(Some(parse::<Lost>(result)?.lost).filter(|lost| !lost.is_empty()))
+    Some(json!(change))
 }
 
 /// Returns the failure that `tasks/failure.yml` records.
@@ -173,39 +97,4 @@ fn failure(call: &Call<'_>) -> Result<Option<Failure>, Error> {
         false => FailedPart::Worker,
     };
     Ok(Some(Failure { host: call.scope.host().to_owned(), part, message }))
-}
-
-/// Returns what a result proves about a protection.
-fn evidence(call: &Call<'_>, result: &Map<String, Json>) -> Result<Option<Evidence>, Error> {
-    let host = || Hosts::Some(vec![call.scope.host().to_owned()]);
-    let batch = call.scope.batch();
-
-    if call.module == "etcd_status" {
-        let is_absent = ["member", "etcd"].iter().all(|key| result.get(*key) == Some(&Json::Null));
-        let status = Status::Impossible("etcd is external, and the host has no etcdctl".to_owned());
-        return Ok(is_absent.then_some(Evidence::new(Step::Snapshot, Hosts::All, status)));
-    }
-    if call.module == "kubectl_drain" && text(call, "state") == Some("restored") {
-        return Ok(Some(Evidence::new(Step::Drain, host(), Status::Undone)));
-    }
-
-    let Some(step) = Step::from_module(call.module, text(call, "state")) else { return Ok(None) };
-    let (hosts, status) = match step {
-        Step::SavedState => (host(), Status::Done),
-        Step::Snapshot | Step::CheckedBackup | Step::Record => (Hosts::All, Status::Done),
-        Step::Trial => {
-            let findings = parse::<Tried>(result)?.findings.into_iter();
-            let mut skipped = findings.filter(|finding| finding.id == Id::TrialSkipped);
-            let reason = skipped.next().map(|finding| finding.evidence);
-            (Hosts::All, reason.map_or(Status::Done, Status::Impossible))
-        }
-        Step::Edits if call.arguments.get("keep") == Some(&Json::Bool(false)) => {
-            (Hosts::All, Status::Waived("keep_edits is false".to_owned()))
-        }
-        Step::Edits => (Hosts::Some(batch.play_hosts.clone()), Status::Done),
-        Step::Gate => (Hosts::Some(batch.batch.clone()), Status::Done),
-        Step::Drain if result.get("node_skipped") == Some(&Json::Bool(true)) => return Ok(None),
-        Step::Drain => (host(), Status::Done),
-    };
-    Ok(Some(Evidence::new(step, hosts, status)))
 }

@@ -1,5 +1,5 @@
 //! The state of a run of the built-in playbooks. They read it from the variable `kup`, and only the
-//! results of their own tasks change it.
+//! proofs of their own tasks change it.
 
 mod changes;
 mod node;
@@ -60,6 +60,11 @@ struct RunState {
     drains: Drains,
     /// Result of `k8s_health` from before the first change.
     baseline: Option<Json>,
+    /// Whether a later task cannot replace the baseline.
+    #[serde(skip)]
+    is_baseline_final: bool,
+    /// False if the API did not answer when a rollback last asked it.
+    has_api: bool,
     /// Workloads and Services whose pods do not come back. The baseline has them too.
     #[serde(skip)]
     lost: BTreeSet<String>,
@@ -108,6 +113,7 @@ enum Change {
     Rebooted { host: String, rebooted: bool },
     Drains(Drains),
     Baseline(Json),
+    Api(bool),
     Lost(BTreeSet<String>),
     BackupBegan(i64),
     BackupOpened(String),
@@ -141,6 +147,8 @@ impl RunState {
             host_work: HostsWork::new(),
             drains: unplanned_drains(),
             baseline: None,
+            is_baseline_final: false,
+            has_api: true,
             lost: BTreeSet::new(),
             backup_began: None,
             backup_suffix: format!("{:06x}", rand::random::<u32>() >> 8),
@@ -159,9 +167,15 @@ impl RunState {
         }
     }
 
-    /// Returns the state for the next minor version. The user is asked only once.
+    /// Returns the state for the next minor version. The user is asked only once, and a rollback compares its end with its start.
     fn next_round(&self) -> Self {
-        Self { confirmed: self.confirmed.clone(), ..Self::new(self.only_asks) }
+        let mut next = Self { confirmed: self.confirmed.clone(), ..Self::new(self.only_asks) };
+        if self.rollback.is_some() {
+            next.baseline.clone_from(&self.baseline);
+            next.is_baseline_final = self.is_baseline_final;
+            next.lost.clone_from(&self.lost);
+        }
+        next
     }
 
     fn apply(&mut self, change: Change) {
@@ -170,6 +184,8 @@ impl RunState {
             Change::Path(path) => self.path = Some(path),
             Change::Plan(plan) => self.plan = Some(plan),
             Change::Checked { findings, missing_images } => {
+                // An upgrade that follows other work, as in a rehearsal, has its own baseline.
+                self.is_baseline_final &= self.plan.is_some();
                 self.findings = findings;
                 self.missing_images = missing_images;
             }
@@ -178,7 +194,12 @@ impl RunState {
             Change::NodeName { host, node } => self.node_names.extend([(host, node)]),
             Change::Rebooted { host, rebooted } => self.rebooted.extend([(host, rebooted)]),
             Change::Drains(drains) => self.drains = drains,
-            Change::Baseline(health) => self.baseline = Some(health),
+            Change::Baseline(health) => {
+                if !std::mem::replace(&mut self.is_baseline_final, true) {
+                    self.baseline = Some(health);
+                }
+            }
+            Change::Api(is_ready) => self.has_api = is_ready,
             Change::Lost(workloads) => self.lost.extend(workloads),
             Change::BackupBegan(seconds) => self.backup_began = Some(seconds),
             Change::BackupOpened(path) => self.opened_backup = Some(path),
@@ -187,6 +208,7 @@ impl RunState {
             Change::Failed(failure) => self.decision.failures.push(failure),
             Change::Decided(reasons) => self.decision.reasons = reasons,
             Change::Rollback(rollback) => {
+                self.has_api = rollback.plan.api;
                 self.rollback = Some(*rollback);
                 self.drains = unplanned_drains();
             }

@@ -15,6 +15,7 @@ use crate::upgrade::repair::reconfigure::plan::Node as NodeSettings;
 use crate::upgrade::rollback::HostPlan;
 use crate::vars::TaskScope;
 use kup_host::boolean;
+use kup_host::module_utils::Situation;
 
 const UPGRADE: &str = "upgrade";
 const ROLLBACK: &str = "rollback";
@@ -39,6 +40,8 @@ pub(super) struct NodeState {
     needs_containerd: bool,
     /// The work on its operating system; empty in a rollback.
     work: HostWork,
+    /// Whether it gets that work, `containerd_version` or `node_tasks`.
+    has_host_steps: bool,
     /// Whether it was rebooted while it was drained.
     has_rebooted: bool,
     /// Images of the next version that it does not have.
@@ -122,9 +125,10 @@ impl NodeState {
         };
         let is_repair = procedure.is_some_and(|name| REPAIRS.contains(&name));
         let gate = if is_repair { "data" } else { "drain" };
-        let has_api = parameters.has_api.or(rollback.map(|plan| plan.api)).unwrap_or(true);
+        let has_api = parameters.has_api.unwrap_or(state.has_api);
 
         let images = state.images.get(host).cloned().unwrap_or_default();
+        let needs_containerd = plan.is_some_and(|plan| plan.containerd.contains(host));
         let batch = scope.batch();
         let settings = state.reconfiguration.as_ref();
         Self {
@@ -139,7 +143,10 @@ impl NodeState {
                 .is_some_and(|last| batch.batch.contains(last)),
             needs_kubeadm: plan.is_some_and(|plan| plan.hosts.contains(host)),
             needs_drain,
-            needs_containerd: plan.is_some_and(|plan| plan.containerd.contains(host)),
+            needs_containerd,
+            has_host_steps: needs_containerd
+                || parameters.tasks_file.is_some()
+                || state.host_work.get(host).is_some_and(|work| work.is_enabled),
             work: state
                 .host_work
                 .get(host)
@@ -159,6 +166,17 @@ impl NodeState {
             procedure: parameters.procedure,
             rollback: back,
             reconfiguration: settings.and_then(|plan| plan.nodes.get(host)).cloned(),
+        }
+    }
+
+    pub(super) fn situation(&self, state: &RunState, scope: &TaskScope) -> Situation {
+        Situation {
+            is_control_plane: is_control_plane(scope),
+            is_upgrade: state.plan.is_some() && state.rollback.is_none(),
+            needs_drain: self.needs_drain,
+            is_node_step: self.procedure.is_some(),
+            has_gate: self.has_api,
+            has_drain: self.has_drain,
         }
     }
 }

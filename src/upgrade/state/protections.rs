@@ -4,86 +4,37 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
 
-use super::RunState;
-use super::node::{NodeState, is_control_plane};
-use crate::engine::{Call, Omission};
+use crate::engine::Omission;
 use crate::playbook::Task;
 use crate::source::Node;
-use kup_host::module_utils::Unprotected;
+use crate::vars::TaskScope;
+use kup_host::module_utils::protection::Status;
+use kup_host::module_utils::{Protection, Provider, Unprotected};
 
-const BACKUP: [Step; 3] = [Step::SavedState, Step::Snapshot, Step::CheckedBackup];
-
-/// A step of the playbooks that protects later ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Step {
-    SavedState,
-    Snapshot,
-    CheckedBackup,
-    Trial,
-    Edits,
-    Record,
-    Gate,
-    Drain,
-}
-
-impl Step {
-    /// Returns the step that a module takes with this argument `state`.
-    pub(super) fn from_module(module: &str, state: Option<&str>) -> Option<Self> {
-        Some(match (module, state) {
-            ("host_state", Some("saved")) => Self::SavedState,
-            ("etcd_snapshot", Some("copied")) => Self::Snapshot,
-            ("backup_check", _) => Self::CheckedBackup,
-            ("trial", _) => Self::Trial,
-            ("keep_edits", _) => Self::Edits,
-            ("cluster_changes", Some("begun")) => Self::Record,
-            ("upgrade_guard", _) => Self::Gate,
-            ("kubectl_drain", Some("drained" | "drain")) => Self::Drain,
-            _ => return None,
-        })
-    }
-
-    fn from_task(task: &Task) -> Option<Self> {
-        let argument = |name| task.arguments.as_ref()?.get(name).and_then(Node::as_str);
-        // The wait for databases after a node is not a gate.
-        let step = Self::from_module(&task.module, argument("state"));
-        step.filter(|_| argument("conditions") != Some("data"))
-    }
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::SavedState => "backup",
-            Self::Snapshot => "snapshot of etcd",
-            Self::CheckedBackup => "check of the backup",
-            Self::Trial => "trial",
-            Self::Edits => "comparison of edits",
-            Self::Record => "record for a rollback",
-            Self::Gate => "gate",
-            Self::Drain => "drain",
+/// Returns the protection that a task provides.
+fn provided_by(task: &Task) -> Option<Protection> {
+    let (protection, provider) = task.declaration.provides?;
+    let argument = |name| task.arguments.as_ref()?.get(name);
+    let provides = match provider {
+        Provider::Always => true,
+        Provider::State(states) => {
+            argument("state").and_then(Node::as_str).is_some_and(|state| states.contains(&state))
         }
-    }
-
-    /// Returns whether it protects only the steps of its own play.
-    fn is_of_play(self) -> bool {
-        matches!(self, Self::Gate | Self::Drain)
-    }
+        Provider::Without(names) => names.iter().all(|name| argument(name).is_none()),
+        Provider::Unless(name, value) => argument(name).and_then(Node::as_str) != Some(value),
+    };
+    provides.then_some(protection)
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Status {
-    Done,
-    Waived(String),
-    Impossible(String),
-    /// It was done and has ended, as a drain does with the uncordon.
-    Undone,
+/// Returns whether a protection covers only the steps of its own play.
+fn is_of_play(protection: Protection) -> bool {
+    matches!(protection, Protection::Gate | Protection::NodeTest | Protection::Drain)
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Hosts {
+enum Hosts {
     All,
     Some(Vec<String>),
 }
@@ -91,13 +42,25 @@ pub(super) enum Hosts {
 /// The status that a task's result gives a protection.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Evidence {
-    step: Step,
+    step: Protection,
     hosts: Hosts,
     status: Status,
 }
 
 impl Evidence {
-    pub(super) fn new(step: Step, hosts: Hosts, status: Status) -> Self {
+    pub(super) fn new(step: Protection, status: Status, scope: &TaskScope) -> Self {
+        let hosts = match step {
+            Protection::Snapshot
+            | Protection::CheckedBackup
+            | Protection::Baseline
+            | Protection::Trial
+            | Protection::Record => Hosts::All,
+            Protection::Edits => Hosts::Some(scope.batch().play_hosts.clone()),
+            Protection::Gate => Hosts::Some(scope.batch().batch.clone()),
+            Protection::SavedState | Protection::NodeTest | Protection::Drain => {
+                Hosts::Some(vec![scope.host().to_owned()])
+            }
+        };
         Self { step, hosts, status }
     }
 }
@@ -106,18 +69,22 @@ impl Evidence {
 #[derive(Debug, Default)]
 pub(super) struct Protections {
     /// Steps of the plays so far, each with the reason if the user has left it out.
-    steps: BTreeMap<Step, Option<Omission>>,
+    steps: BTreeMap<Protection, Option<Omission>>,
     /// Status by step and host; without a host for the whole cluster.
-    statuses: BTreeMap<(Step, Option<String>), Status>,
+    statuses: BTreeMap<(Protection, Option<String>), Status>,
 }
 
 impl Protections {
     pub(super) fn begin_play(&mut self, tasks: &[(&Task, Option<Omission>)]) {
-        self.steps.retain(|step, _| !step.is_of_play());
-        self.statuses.retain(|(step, _), _| !step.is_of_play());
+        self.steps.retain(|step, _| !is_of_play(*step));
+        self.statuses.retain(|(step, _), _| !is_of_play(*step));
 
         for (task, omission) in tasks {
-            if let Some(step) = Step::from_task(task) {
+            if let Some(step) = provided_by(task) {
+                // A look at the health after a node is not a baseline.
+                if step == Protection::Baseline && self.steps.contains_key(&Protection::Gate) {
+                    continue;
+                }
                 // One task that is selected makes the step due.
                 let known = self.steps.entry(step).or_insert(*omission);
                 *known = known.and(*omission);
@@ -138,9 +105,9 @@ impl Protections {
     /// without. `excuse` returns the status that the settings or the procedure give one.
     pub(super) fn check(
         &self,
-        required: &[Step],
+        required: &[Protection],
         host: &str,
-        excuse: impl Fn(Step) -> Option<Status>,
+        excuse: impl Fn(Protection) -> Option<Status>,
     ) -> Result<Vec<Unprotected>, Missing> {
         let mut unprotected = Vec::new();
         let mut has_backup = true;
@@ -154,26 +121,26 @@ impl Protections {
             };
 
             // Without a backup, its parts need no line of their own.
-            if has_backup || !BACKUP.contains(&step) {
+            if has_backup || !Protection::BACKUP.contains(&step) {
                 unprotected.push(Unprotected {
                     protection: step.name().to_owned(),
                     is_waived,
                     reason,
                 });
             }
-            has_backup &= step != Step::SavedState;
+            has_backup &= step != Protection::SavedState;
         }
         Ok(unprotected)
     }
 
-    fn recorded(&self, step: Step, host: &str) -> Option<Status> {
+    fn recorded(&self, step: Protection, host: &str) -> Option<Status> {
         let of_host = self.statuses.get(&(step, Some(host.to_owned())));
         let status = of_host.or_else(|| self.statuses.get(&(step, None)))?;
         (*status != Status::Undone).then(|| status.clone())
     }
 
     /// Returns the way in which the user has left a step out.
-    fn waiver(&self, step: Step) -> Option<Status> {
+    fn waiver(&self, step: Protection) -> Option<Status> {
         let reason = match self.steps.get(&step) {
             None => "the playbooks do not have it",
             Some(Some(Omission::Tags)) => "the tags leave it out",
@@ -194,61 +161,6 @@ impl Protections {
 )]
 pub(super) struct Missing(&'static str);
 
-/// Returns whether a module can depend on a protection.
-pub(super) fn is_protected(module: &str) -> bool {
-    let modules = [
-        "host_reboot",
-        "host_state",
-        "host_updates",
-        "keep_edits",
-        "kube_packages",
-        "kubeadm",
-        "kubectl_drain",
-        "reboot",
-    ];
-    modules.contains(&module)
-}
-
-/// Returns the protections that a call depends on.
-pub(super) fn required(call: &Call<'_>, state: &RunState, node: &NodeState) -> Vec<Step> {
-    let text = |argument: &str| call.arguments.get(argument).and_then(Json::as_str);
-    let lists = |argument: &str, item: &str| match call.arguments.get(argument) {
-        Some(Json::Array(items)) => items.iter().any(|own| own == item),
-        own => own.is_some_and(|own| own == item),
-    };
-    let is_rollback = state.rollback.is_some();
-    let backup: &[Step] = if state.plan.is_some() && !is_rollback { &BACKUP } else { &[] };
-
-    match (call.module, text("state").or(text("command"))) {
-        ("kubeadm", Some("apply" | "node")) if is_control_plane(call.scope) => {
-            [&BACKUP[..], &[Step::Trial, Step::Edits, Step::Record, Step::Gate]].concat()
-        }
-        ("kubeadm", Some("node")) => [&BACKUP[..], &[Step::Edits]].concat(),
-        ("kubeadm", Some("kubeconfig")) => vec![Step::Gate, Step::Drain],
-        ("kube_packages", None | Some("installed")) => {
-            // A rollback also installs the kubelet that a host has already.
-            let replaces_kubelet = lists("packages", "kubelet")
-                && if is_rollback { node.needs_drain } else { state.plan.is_some() };
-            let drain: &[Step] = if replaces_kubelet { &[Step::Gate, Step::Drain] } else { &[] };
-            [backup, drain].concat()
-        }
-        ("keep_edits", _) => backup.to_vec(),
-        ("host_updates", Some("installed")) | ("reboot" | "host_reboot", _)
-            if node.procedure.is_some() =>
-        {
-            vec![Step::Gate, Step::Drain]
-        }
-        // A restore of etcd has stopped the control plane.
-        ("host_state", Some("restored"))
-            if lists("parts", "manifests") && !call.arguments.contains_key("snapshot") =>
-        {
-            vec![Step::Gate]
-        }
-        ("kubectl_drain", Some("drained" | "drain")) => vec![Step::Gate],
-        _ => Vec::new(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::path::Path;
@@ -256,32 +168,33 @@ mod tests {
 
     use super::*;
     use crate::source::load_str;
-    use kup_host::module_utils::Declaration;
+    use crate::upgrade::MODULES;
 
     fn task(module: &str, arguments: &str) -> Task {
         let arguments = load_str(arguments, Path::new("test.yml")).expect("valid YAML");
-        let task = Task::new(module, Declaration::EXTERNAL, Arc::default(), arguments.span.clone());
+        let task =
+            Task::new(module, MODULES.declaration(module), Arc::default(), arguments.span.clone());
         Task { arguments: Some(arguments), ..task }
     }
 
-    fn reasons(protections: &Protections, required: &[Step]) -> Result<Vec<String>, Missing> {
+    fn reasons(protections: &Protections, required: &[Protection]) -> Result<Vec<String>, Missing> {
         let unprotected = protections.check(required, "w1", |_| None)?;
         Ok(unprotected.iter().map(|one| format!("{}: {}", one.protection, one.reason)).collect())
     }
 
-    fn done(step: Step, host: &str) -> Evidence {
-        Evidence::new(step, Hosts::Some(vec![host.to_owned()]), Status::Done)
+    fn done(step: Protection, host: &str) -> Evidence {
+        Evidence { step, hosts: Hosts::Some(vec![host.to_owned()]), status: Status::Done }
     }
 
     #[test]
     fn selected_step_has_to_be_done_on_the_host() {
         let mut protections = Protections::default();
         protections.begin_play(&[(&task("host_state", "state: saved"), None)]);
-        protections.record(&done(Step::SavedState, "w2"));
-        assert_eq!(reasons(&protections, &[Step::SavedState]), Err(Missing("backup")));
+        protections.record(&done(Protection::SavedState, "w2"));
+        assert_eq!(reasons(&protections, &[Protection::SavedState]), Err(Missing("backup")));
 
-        protections.record(&done(Step::SavedState, "w1"));
-        assert_eq!(reasons(&protections, &[Step::SavedState]), Ok(Vec::new()));
+        protections.record(&done(Protection::SavedState, "w1"));
+        assert_eq!(reasons(&protections, &[Protection::SavedState]), Ok(Vec::new()));
     }
 
     #[test]
@@ -290,7 +203,8 @@ mod tests {
         let saved = task("host_state", "state: saved");
         protections.begin_play(&[(&saved, Some(Omission::Tags))]);
 
-        let listed = reasons(&protections, &[&BACKUP[..], &[Step::Trial]].concat());
+        let listed =
+            reasons(&protections, &[&Protection::BACKUP[..], &[Protection::Trial]].concat());
 
         let expected = ["backup: the tags leave it out", "trial: the playbooks do not have it"];
         assert_eq!(listed.expect("waivers"), expected);
@@ -304,7 +218,7 @@ mod tests {
             for omission in omissions {
                 protections.begin_play(&[(&trial, omission)]);
             }
-            assert_eq!(reasons(&protections, &[Step::Trial]), Err(Missing("trial")));
+            assert_eq!(reasons(&protections, &[Protection::Trial]), Err(Missing("trial")));
         }
     }
 
@@ -313,21 +227,21 @@ mod tests {
         let mut protections = Protections::default();
         let gate = task("upgrade_guard", "{}");
         protections.begin_play(&[(&gate, None)]);
-        protections.record(&done(Step::Gate, "w1"));
+        protections.record(&done(Protection::Gate, "w1"));
 
         protections.begin_play(&[(&gate, None)]);
 
-        assert_eq!(reasons(&protections, &[Step::Gate]), Err(Missing("gate")));
+        assert_eq!(reasons(&protections, &[Protection::Gate]), Err(Missing("gate")));
     }
 
     #[test]
     fn drain_ends_with_the_uncordon() {
         let mut protections = Protections::default();
         protections.begin_play(&[(&task("kubectl_drain", "state: drained"), None)]);
-        protections.record(&done(Step::Drain, "w1"));
+        protections.record(&done(Protection::Drain, "w1"));
 
-        protections.record(&Evidence { status: Status::Undone, ..done(Step::Drain, "w1") });
+        protections.record(&Evidence { status: Status::Undone, ..done(Protection::Drain, "w1") });
 
-        assert_eq!(reasons(&protections, &[Step::Drain]), Err(Missing("drain")));
+        assert_eq!(reasons(&protections, &[Protection::Drain]), Err(Missing("drain")));
     }
 }

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::node::{self, NodeState, Parameters};
-use super::protections::{self, Protections, Status, Step};
+use super::protections::Protections;
 use super::variable::{self, Kup};
 use super::{Change, RunState, changes};
 use crate::actions::{Action, Failure, Milestone};
@@ -19,10 +19,15 @@ use crate::template::{Layer, Scope, Value, layer_of};
 use crate::upgrade::plan::action::UpgradePlan;
 use crate::upgrade::playbooks::current::CurrentFiles;
 use crate::vars::{Declarations, StateVariable, TaskScope, node_of};
+use kup_host::module_utils::protection::Status;
+use kup_host::module_utils::{Proof, Protection, args};
 
 const IS_ROLLBACK: &str = "{{ kup.rollback is not none }}";
 /// Arguments that come from the state, as the settings feed others: module, argument and template.
-const FED_BY_STATE: [(&str, &str, &str); 11] = [
+const FED_BY_STATE: [(&str, &str, &str); 14] = [
+    ("api_ready", "was_ready", "{{ kup.has_api }}"),
+    ("k8s_health", "damage", "{{ 'fails' if kup.demands_repairs else 'recorded' }}"),
+    ("upgrade_guard", "record_damage", "{{ kup.baseline is not none }}"),
     ("drain_plan", "host_work", "{{ {} if kup.rollback else kup.host_work }}"),
     ("precheck", "host_work", "{{ kup.host_work }}"),
     ("upgrade_guard", "absent", "{{ kup.drains.absent }}"),
@@ -164,28 +169,36 @@ impl Supervisor for RunSupervisor {
     }
 
     fn admit(&self, call: &Call<'_>) -> Result<Vec<Milestone>, Failure> {
-        if call.check || !protections::is_protected(call.module) {
-            return Ok(Vec::new());
-        }
+        let Some(needs) = call.needs.filter(|_| !call.check) else { return Ok(Vec::new()) };
         let parameters = Parameters::read(call.scope)?;
         let wants_trial = wants_trial(call.scope)?;
 
         let state = self.state.lock();
         let node = NodeState::new(&state.run, call.scope, parameters);
         let excuse = |step| match step {
-            Step::Trial if !wants_trial => Some(Status::Waived("trial is false".to_owned())),
-            Step::Gate | Step::Drain if !node.has_api => {
+            Protection::Baseline if state.run.baseline.is_some() => Some(Status::Done),
+            Protection::Trial if !wants_trial => Some(Status::Waived("trial is false".to_owned())),
+            Protection::Gate | Protection::Drain if !node.has_api => {
                 Some(Status::Impossible("the API does not answer".to_owned()))
             }
-            Step::Drain if !node.has_drain => {
+            Protection::Drain if !node.has_drain => {
                 Some(Status::Waived("the playbook passes node_drain: false".to_owned()))
             }
             _ => None,
         };
 
         let host = call.scope.host();
-        let required = protections::required(call, &state.run, &node);
-        match state.protections.check(&required, host, excuse) {
+        let required = needs(call.arguments.clone().into(), node.situation(&state.run, call.scope));
+        let required = required.map_err(|error| args::wrong(call.module, &error))?;
+        let decision = state.protections.check(&required, host, excuse);
+        tracing::debug!(
+            module = call.module,
+            host,
+            ?required,
+            ?decision,
+            "checked the protections"
+        );
+        match decision {
             Ok(unprotected) => Ok(unprotected.into_iter().map(Milestone::Unprotected).collect()),
             Err(missing) => {
                 Err(Failure::new(format!("cannot run {} on {host}: {missing}", call.module)))
@@ -193,15 +206,24 @@ impl Supervisor for RunSupervisor {
         }
     }
 
-    fn changes(&self, call: &Call<'_>, result: &Map<String, Json>) -> Result<Vec<Json>, Failure> {
-        match changes::from_result(call, result) {
-            Ok(changes) => Ok(changes.iter().map(|change| json!(change)).collect()),
-            Err(error) => Err(Failure::new(format!("{}: {}", call.module, error.message()))),
-        }
+    fn changes(&self, call: &Call<'_>, proofs: Vec<Proof>) -> Result<Vec<Json>, Failure> {
+        changes::from_proofs(call, proofs)
+            .map_err(|error| Failure::new(format!("{}: {}", call.module, error.message())))
     }
 
     fn apply(&self, change: &Json) -> Result<(), serde_json::Error> {
         let mut state = self.state.lock();
+        // Plans can have the values of settings.
+        let kind = change
+            .as_object()
+            .and_then(|change| change.keys().next())
+            .map(String::as_str)
+            .or(change.as_str());
+        tracing::debug!(
+            kind,
+            protection = change.get("protection").map(ToString::to_string),
+            "changed the state"
+        );
         match Change::deserialize(change)? {
             Change::Protection(evidence) => state.protections.record(&evidence),
             // Each host has this change, and only `kup.node` shows it.

@@ -36,6 +36,8 @@ struct Conclusions {
     is_upgrading: bool,
     /// Whether `rollback_automatically` has decided to roll back.
     is_rolling_back: bool,
+    /// Whether objects that an earlier run has seen break fail this one: in an upgrade, and in a verification on its own.
+    demands_repairs: bool,
     /// False in a soak, and for a version that the kubelets skip.
     upgrades_kubelets: bool,
     /// For the keyword `stand_ins`: the control plane nodes once an upgrade or a rollback is planned, and none before.
@@ -51,6 +53,9 @@ impl Conclusions {
         Self {
             has_work: plan.is_none_or(|plan| plan.is_needed),
             is_upgrading: plan.is_some_and(|plan| plan.is_needed) && state.rollback.is_none(),
+            demands_repairs: state.rollback.is_none()
+                && state.restore.is_none()
+                && (plan.is_some() || state.path.is_some() || state.baseline.is_none()),
             is_rolling_back: !state.decision.reasons.is_empty(),
             upgrades_kubelets: plan.map(|plan| plan.upgrades_kubelets).or(of_path).unwrap_or(true),
             stand_ins: Vec::from_iter(

@@ -14,7 +14,9 @@ use serde_json::Value as Json;
 use self::copy::Copy;
 use super::edits::edit_plan;
 use super::edits::{Plan, Settings};
-use super::precheck::{Examination, Finding, Ignore, Report, edit_findings, examine, refused};
+use super::precheck::{
+    self, Examination, Finding, Ignore, Report, edit_findings, examine, refused,
+};
 use super::preflight::Preflight;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Remote, Repeat, Roles,
@@ -24,7 +26,7 @@ use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::{Api, ApiPath};
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Protection, Provider, SchemaOf, schema_of};
 use kup_host::version::Version;
 use kup_node::emulation::Step;
 use kup_node::new_kubeadm::Packages;
@@ -81,9 +83,28 @@ fn switch() -> Text {
     Text("switch".to_owned())
 }
 
+/// The findings of a trial, or else a sentence about what it has shown.
+pub(crate) struct Tried {
+    pub lines: Vec<String>,
+}
+
+impl Tried {
+    fn new(report: &Report, objects: usize) -> Self {
+        let mut lines: Vec<_> = report.findings.iter().map(precheck::Finding::line).collect();
+        if lines.is_empty() {
+            lines.push(format!(
+                "{} starts on a copy of the cluster, and reads all {objects} objects",
+                report.target
+            ));
+        }
+        Self { lines }
+    }
+}
+
 impl Action for Trial {
     const DECLARATION: Declaration =
-        Declaration::new("trial", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("trial", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .providing(Protection::Trial, Provider::Always);
     const ONCE: bool = true;
     const INTERRUPTIBLE: bool = true;
     const NAMES_CLUSTER: bool = true;
@@ -130,7 +151,18 @@ impl Action for Trial {
         }
         let (hosts, findings) = (vec![remote.host.clone()], examination.findings.clone());
         let report = Report::new(version, target.to_string(), hosts, findings, &ignore);
-        copy::outcome(&report, &examination, if examination.kinds > 0 { objects.len() } else { 0 })
+        let outcome = copy::outcome(
+            &report,
+            &examination,
+            if examination.kinds > 0 { objects.len() } else { 0 },
+        )?;
+
+        let skipped =
+            report.findings.iter().find(|finding| finding.id == precheck::Id::TrialSkipped);
+        let proof = skipped.map_or(Protection::Trial.done(), |finding| {
+            Protection::Trial.impossible(&finding.evidence)
+        });
+        Ok(outcome.proving(proof).proving(Tried::new(&report, examination.objects)))
     }
 }
 

@@ -1,5 +1,6 @@
-//! Module `api_ready`: waits for an API server that a restore has started.
+//! Module `api_ready`: waits for an API server that a restore has started, or asks whether one answers.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -9,7 +10,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use crate::kubernetes::poll::Poll;
-use kup_host::module_utils::args::Number;
+use kup_host::module_utils::args::{Flag, Number};
 
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -21,6 +22,19 @@ pub(crate) struct ApiReady {
     /// Seconds to wait. Default: 300.
     #[serde(default = "super::default_timeout")]
     timeout: Number,
+    /// Only ask: succeed in any case, and set `kup.has_api`. Default: false.
+    #[serde(default)]
+    optional: Flag,
+    /// With `optional`, whether the API was ready when it was last asked. Otherwise it is not waited for. Default: true.
+    #[serde(default = "Flag::yes")]
+    was_ready: Flag,
+}
+
+/// The API is ready again after a restore of etcd.
+pub(crate) struct Restored;
+
+pub(crate) struct ApiAnswer {
+    pub is_ready: bool,
 }
 
 impl Action for ApiReady {
@@ -30,25 +44,38 @@ impl Action for ApiReady {
     const INTERRUPTIBLE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        if context.check {
-            return Ok(Outcome::default());
+        if self.optional.0 {
+            let seconds = if self.was_ready.0 && !context.check { self.timeout.0 } else { 0 };
+            return Ok(Outcome::default()
+                .proving(ApiAnswer { is_ready: wait(context, seconds).await.is_ok() }));
         }
-        // The clients can have certificates that have been replaced.
-        context.session.clusters.lock().await.clear();
 
-        let poll = Poll::from_seconds(self.timeout.0, PAUSE);
-        while let Err(error) = cluster::is_up(context, &context.access).await {
-            let reason = error.message();
-            if poll.has_expired() {
+        if !context.check {
+            // The clients can have certificates that have been replaced.
+            context.session.clusters.lock().await.clear();
+            context.session.is_outage_reported.store(true, Ordering::Relaxed);
+            if let Err(reason) = wait(context, self.timeout.0).await {
                 return Err(Error::failed(format!(
                     "the API is not ready after {} seconds: {reason}\n\
                      hint: read the log of kube-apiserver in /var/log/pods, and check the load balancer",
                     self.timeout.0
                 )));
             }
-            context.progress(format!("waiting for the API: {reason}"));
-            poll.pause().await;
         }
-        Ok(Outcome::default())
+        Ok(Outcome::default().proving(Restored).proving(ApiAnswer { is_ready: true }))
     }
+}
+
+/// Waits until the API is ready. The error is the last reason why it is not.
+async fn wait(context: &Context, seconds: i64) -> Result<(), String> {
+    let poll = Poll::from_seconds(seconds, PAUSE);
+    while let Err(error) = cluster::is_up(context, &context.access).await {
+        let reason = error.message();
+        if poll.has_expired() {
+            return Err(reason);
+        }
+        context.progress(format!("waiting for the API: {reason}"));
+        poll.pause().await;
+    }
+    Ok(())
 }

@@ -76,6 +76,11 @@ impl Action for ClusterTest {
     const NAMES_CLUSTER: bool = true;
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Output>];
 
+    fn repeat(&self) -> Repeat {
+        // A resumed run can have nodes that were not back before.
+        if self.state == State::Reported { Repeat::InRun } else { Self::DECLARATION.repeat }
+    }
+
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if context.check || !self.enabled.0 && self.state != State::Listed {
             return Ok(Outcome::from_output(&Output::default()));

@@ -5,21 +5,25 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::{Map, Value as Json, json};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
 };
 use crate::events::UNHEALTHY;
-use crate::kubernetes::health::{self, Health, Unhealthy};
+use crate::kubernetes::health::{self, Damage, Health, Unhealthy};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::poll::Poll;
-use crate::upgrade::guard::workloads::baseline;
+use crate::kubernetes::{Api, pod};
+use crate::upgrade::guard::workloads::{TIME_TO_RECOVER, baseline, record_damage};
+use crate::upgrade::precheck::{Id, Ignore};
 use kup_host::module_utils::args::{Flag, Number, TextList};
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Milestone, Proof, Protection, Provider, SchemaOf, schema_of};
 
 /// Longest interval between checks while objects may recover.
 const PAUSE: Duration = Duration::from_secs(3);
+/// Time for which an optional baseline waits for the API.
+const OPTIONAL_PATIENCE: Duration = Duration::from_secs(15);
 /// Number of objects that the message names.
 const NAMED: usize = 10;
 
@@ -48,32 +52,134 @@ pub(crate) struct K8sHealth {
     /// List the unhealthy objects in the summary of the run. Default: false.
     #[serde(default)]
     report: Flag,
+    /// With `before`, the use of [the record](../guides/failed-upgrade.md#a-second-try) of objects that runs have seen break. Default: none.
+    damage: Option<DamageUse>,
+    /// Findings that the precheck ignores: objects of `still-broken` leave that record. Default: none.
+    #[serde(default)]
+    ignore_findings: TextList,
+    /// Without `before`, succeed also if the API does not answer, and tell so in the summary. Default: false.
+    #[serde(default)]
+    optional: Flag,
+    /// Without `before`: etcd has just been restored, so the run does not demand what is unhealthy in its data. Default: false.
+    #[serde(default)]
+    restored: Flag,
+    /// Without `before`, nodes that do not come back. The run does not demand their workloads. Default: none.
+    #[serde(default)]
+    lost_nodes: TextList,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum DamageUse {
+    /// Keep it up to date.
+    Recorded,
+    /// Also fail for its objects.
+    Fails,
+}
+
+/// The health before the first change of a run.
+pub(crate) struct Baseline {
+    pub result: Map<String, Json>,
 }
 
 impl Action for K8sHealth {
     const DECLARATION: Declaration =
-        Declaration::new("k8s_health", Repeat::Reads, Locking::None, ClusterEffect::None);
+        Declaration::new("k8s_health", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .providing(Protection::Baseline, Provider::Without(&["before", "kubeconfig"]));
     const INTERRUPTIBLE: bool = true;
     const NAMES_CLUSTER: bool = true;
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Health>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        if self.before.is_some() {
+            return Box::pin(self.compare(context)).await;
+        }
+
+        match Box::pin(self.read(context)).await {
+            Err(error) if self.optional.0 => {
+                let reason = error.message().lines().next().unwrap_or_default().to_owned();
+                let outcome = Outcome::default().proving(Protection::Baseline.impossible(&reason));
+                Ok(outcome.with_milestones([Milestone::without(Protection::Baseline, reason)]))
+            }
+            result => result,
+        }
+    }
+}
+
+impl K8sHealth {
+    async fn read(&self, context: &Context) -> Result<Outcome, Error> {
+        let mut api = cluster::api(context).await?;
+        if self.optional.0 {
+            api = api.with_patience(OPTIONAL_PATIENCE);
+        }
+        let health = Health::read_baseline(&api).await?.without(&self.ignore.0);
+        let outcome = self.with_report(outcome(&health, &[], None)?, &health);
+        if context.access.kubeconfig.is_some() {
+            return Ok(outcome);
+        }
+
+        let baseline = Baseline { result: outcome.result.clone() };
+        Ok(outcome.proving(baseline).proving(Proof::Lost(self.lost(&api, &health).await?)))
+    }
+
+    /// Returns the workloads and Services that the run cannot bring back.
+    async fn lost(&self, api: &Api, health: &Health) -> Result<BTreeSet<String>, Error> {
+        let mut lost: BTreeSet<_> = health
+            .unhealthy
+            .iter()
+            .filter(|_| self.restored.0)
+            .map(Unhealthy::short_name)
+            .collect();
+        if !self.lost_nodes.0.is_empty() {
+            let pods = pod::all(api)
+                .await?
+                .into_iter()
+                .filter(|pod| self.lost_nodes.0.contains(&pod.spec.node_name));
+            lost.extend(pods.filter_map(|pod| pod.workload()));
+        }
+        Ok(lost)
+    }
+
+    /// Returns whether this run has accepted the state of an object.
+    fn is_excused(&self, one: &Unhealthy, before: Option<&Health>) -> bool {
+        self.accept_rollouts.0 && one.rolled_out.is_some()
+            || before.is_some_and(|before| before.lost.contains(&one.short_name()))
+    }
+
+    fn with_report(&self, outcome: Outcome, health: &Health) -> Outcome {
+        let lines: Vec<_> = health.unhealthy.iter().map(Unhealthy::line).collect();
+        if self.report.0 { outcome.with(UNHEALTHY, lines) } else { outcome }
+    }
+
+    /// Waits until everything works that worked before.
+    async fn compare(&self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
         let before = baseline(self.before.as_ref())?;
-        let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
-        let timeout = Duration::from_secs(seconds);
+        let accepted = Ignore::from_names(&self.ignore_findings.0).map_err(Error::failed)?;
+        let record = self.damage.filter(|_| context.access.kubeconfig.is_none());
+        let demanded = if record == Some(DamageUse::Fails) {
+            Damage::read(&api).await?
+        } else {
+            Damage::default()
+        };
+
+        let timeout = Duration::from_secs(u64::try_from(self.timeout.0).unwrap_or(0));
         let mut patience = Patience::new(timeout, self.extend_timeout.0);
         let mut rollouts = Rollouts::default();
         let poll = Poll::unlimited(PAUSE).with_backoff();
         loop {
             let health = match &before {
                 Some(before) => Health::read_since(&api, before).await?,
-                None if self.before.is_some() => Health::read(&api).await?,
-                None => Health::read_baseline(&api).await?,
+                None => Health::read(&api).await?,
             };
             let health = health.without(&self.ignore.0);
-            let broken = before.as_ref().map(|before| health.broken_since(before));
-            let mut broken = broken.unwrap_or_default();
+            let mut broken =
+                before.as_ref().map(|before| health.broken_since(before)).unwrap_or_default();
+            let mut unaccepted = health.clone();
+            unaccepted.unhealthy.retain(|one| {
+                !accepted.iter().any(|finding| finding.covers(Id::StillBroken, &one.object))
+            });
+
             // With many nodes, a rollout takes hours.
             if rollouts.advance(&broken) {
                 patience = Patience::new(timeout, self.extend_timeout.0);
@@ -86,13 +192,32 @@ impl Action for K8sHealth {
             if startup.is_some() {
                 patience.prolong();
             }
-            if broken.is_empty() || patience.has_expired() {
-                let outcome = outcome(&health, &broken, before.as_ref())?;
-                let lines: Vec<_> = health.unhealthy.iter().map(Unhealthy::line).collect();
-                return Ok(if self.report.0 { outcome.with(UNHEALTHY, lines) } else { outcome });
+
+            // The objects of an earlier run have had their time.
+            let earlier: Vec<_> = demanded
+                .remaining(&unaccepted)
+                .filter(|one| !self.is_excused(one, before.as_ref()))
+                .cloned()
+                .collect();
+            let has_ended = patience.has_expired()
+                || broken.is_empty() && (earlier.is_empty() || poll.elapsed() >= TIME_TO_RECOVER);
+            if record.is_some() && (has_ended || poll.elapsed() >= TIME_TO_RECOVER) {
+                unaccepted
+                    .unhealthy
+                    .retain(|one| !self.is_excused(one, before.as_ref()) || broken.contains(one));
+                record_damage(context, &api, &unaccepted, before.as_ref()).await;
             }
+            if has_ended {
+                let outcome =
+                    self.with_report(outcome(&health, &broken, before.as_ref())?, &health);
+                return if earlier.is_empty() { Ok(outcome) } else { Err(still_broken(&earlier)) };
+            }
+
             let cause = startup.map(|startup| format!("; {startup}")).unwrap_or_default();
-            context.progress(format!("waiting for {}{cause}", named(&broken)));
+            context.progress(format!(
+                "waiting for {}{cause}",
+                named(if broken.is_empty() { &earlier } else { &broken })
+            ));
             poll.pause_before(patience.deadline()).await;
         }
     }
@@ -134,7 +259,7 @@ fn lines(health: &Health, before: Option<&Health>) -> Vec<String> {
     };
     let (old, new): (Vec<_>, Vec<_>) = health.unhealthy.iter().partition(was_unhealthy);
     let groups = [
-        ("These objects did not work before the upgrade either:", old),
+        ("These objects did not work at the start of this run either:", old),
         ("These objects do not work:", new),
     ];
     let lines =
@@ -167,6 +292,16 @@ fn outcome(
     Err(Failure { msg, changed: false, result, ..Failure::default() }
         .with("broken", json!(broken))
         .into())
+}
+
+fn still_broken(objects: &[Unhealthy]) -> Error {
+    let names: Vec<_> = objects.iter().map(|one| one.object.as_str()).collect();
+    let msg = format!(
+        "these objects broke during an earlier run, and are still broken: {}\nhint: repair them or roll back; to accept them as they are, add -e health_ignore={}",
+        named(objects),
+        names.join(",")
+    );
+    Failure::new(msg).with("broken", json!(objects)).into()
 }
 
 fn named(objects: &[Unhealthy]) -> String {

@@ -64,7 +64,14 @@ impl Action for NodeReady {
             };
             let Some(reason) = reason else { return Ok(Outcome::default()) };
             if poll.has_expired() {
-                let errors = Tester::new(context, &api, name).explain(&Verdicts::default()).await;
+                let tester = Tester::new(context, &api, name);
+                // The Node has the last report of the previous kubelet.
+                let reason = if tester.has_no_kubelet().await {
+                    "its kubelet does not run"
+                } else {
+                    &reason
+                };
+                let errors = tester.explain(&Verdicts::default()).await;
                 let reason = format!("{reason}\n{errors}");
                 let reason = reason.trim_end();
                 return Err(Error::failed(format!(

@@ -9,6 +9,7 @@ use crate::actions::{
 };
 use crate::kubernetes::parts;
 use kup_host::module_utils::args::{Flag, TextList};
+use kup_host::module_utils::{Needs, needs_nothing};
 use kup_host::version::Version;
 
 /// Records in the cluster that an upgrade has left hosts for a later part, which then keeps its version. Without such hosts,
@@ -33,6 +34,7 @@ impl Action for UpgradePart {
     const DECLARATION: Declaration =
         Declaration::new("upgrade_part", Repeat::Converges, Locking::Takes, ClusterEffect::Changes)
             .step();
+    const NEEDS: Needs<Self> = needs_nothing();
     const ONCE: bool = true;
     const NAMES_CLUSTER: bool = true;
 

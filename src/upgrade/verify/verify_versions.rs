@@ -14,9 +14,11 @@ use crate::actions::{
 use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{CollectionPath, Node, Query, components, is_ready, node};
+use crate::upgrade::rollback::left_out::{is_newer, oldest_served, skew_violation};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_node::emulation;
+use kup_node::image::Image;
 use kup_node::layout::{COMPONENTS, STATIC_PODS};
 
 /// Longest interval between checks.
@@ -44,7 +46,8 @@ pub(crate) struct VerifyVersions {
     /// Seconds to wait for components, and for nodes that were Ready a moment ago. Default: 300.
     #[serde(default = "super::default_timeout")]
     timeout: Number,
-    /// The task belongs to a rollback, which only warns about a node that stays cordoned after its test. Default: false.
+    /// The task belongs to a rollback, which only warns about a node that has to stay cordoned, and fails for any schedulable one
+    /// whose kubelet is newer than an API server. Default: false.
     #[serde(default)]
     rollback: Flag,
 }
@@ -97,6 +100,12 @@ impl Action for VerifyVersions {
                 Err(_) if context.check => return Ok(Outcome::default()),
                 version => version?,
             };
+            let served = if self.rollback.0 { oldest_served(&api).await? } else { None };
+            let unsupported: Vec<_> = nodes
+                .iter()
+                .filter_map(|node| skew_violation(node, served))
+                .map(|text| Problem { text, may_heal: false })
+                .collect();
             // Other nodes were not changed.
             nodes.retain(|node| selected.contains(node.name()));
             let kubelet =
@@ -113,10 +122,13 @@ impl Action for VerifyVersions {
             let emulates = emulating.and_then(|it| it.emulates.as_deref());
             let version =
                 emulating.filter(|_| self.version.0.is_empty()).map_or(&own, |it| &it.version);
-            let problems = nodes.iter().filter_map(|node| too_new(node, emulates?));
+            let problems = unsupported
+                .into_iter()
+                .chain(nodes.iter().filter_map(|node| too_new(node, emulates?)));
             let problems = problems.chain(nodes.iter().filter_map(|node| {
                 let is_exempt = exempt.contains(&node.metadata.name);
-                let cordon = left_cordoned(node).filter(|_| !(self.rollback.0 && node.is_held()));
+                let cordon = left_cordoned(node)
+                    .filter(|_| !(self.rollback.0 && node.is_held() || is_newer(node, served)));
                 cordon.or_else(|| node_problem(node, if is_exempt { "" } else { kubelet }, waits))
             }));
             let problems: Vec<_> =
@@ -192,7 +204,7 @@ fn too_new(node: &Node, emulated: &str) -> Option<Problem> {
 fn pod_problem(pod: &Json, version: &str) -> Option<Problem> {
     let text = |pointer: &str| pod.pointer(pointer).and_then(Json::as_str).unwrap_or_default();
     let (name, image) = (text("/metadata/name"), text("/spec/containers/0/image"));
-    let is_other = !image.split('@').next()?.ends_with(&format!(":v{version}"));
+    let is_other = Image::new(image).tag != Some(&format!("v{version}"));
     if is_other && COMPONENTS.contains(&text("/metadata/labels/component")) {
         return Some(Problem {
             text: format!("{name} runs {image}, not v{version}"),

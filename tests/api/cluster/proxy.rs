@@ -27,6 +27,8 @@ pub(crate) enum Mode {
     /// Rejects the first two requests with each method and path.
     RejectTwice,
     RejectAll,
+    /// Rejects the reads of one path, with a status that is not retried.
+    RejectRead(&'static str),
     /// Closes open connections, and new ones without a response.
     Disconnect,
 }
@@ -80,6 +82,12 @@ impl Proxy {
         failures.iter().filter(|(key, _)| key.starts_with(prefix)).map(|(_, count)| count).sum()
     }
 
+    /// Returns the paths that have been read.
+    pub(crate) fn reads(&self) -> Vec<String> {
+        let failures = self.failures.lock().expect("not poisoned");
+        failures.keys().filter_map(|key| key.strip_prefix("GET ").map(str::to_owned)).collect()
+    }
+
     async fn serve(self, connection: TcpStream) {
         let mut mode = self.mode.subscribe();
         let lost =
@@ -100,6 +108,10 @@ impl Proxy {
         let mode = *self.mode.borrow();
         match self.count_failure(mode, format!("{} {}", head.method, head.uri.path())) {
             Some(_) if mode == Mode::Disconnect => Err(io::ErrorKind::ConnectionReset.into()),
+            Some(_) if matches!(mode, Mode::RejectRead(_)) => Response::builder()
+                .status(400)
+                .body(Body::from(b"the scripted refusal".to_vec()))
+                .map_err(io::Error::other),
             Some(earlier) => Ok(rejection(&head.method, earlier)),
             None => {
                 head.headers.remove(header::HOST);
@@ -112,9 +124,14 @@ impl Proxy {
     /// Decides whether a request fails. If so, returns how often it has failed before.
     fn count_failure(&self, mode: Mode, request: String) -> Option<usize> {
         let mut failures = self.failures.lock().expect("not poisoned");
-        let count = failures.entry(request).or_default();
+        let count = failures.entry(request.clone()).or_default();
         let earlier = *count;
-        let fails = mode != Mode::Forward && (mode != Mode::RejectTwice || earlier < 2);
+        let fails = match mode {
+            Mode::Forward => false,
+            Mode::RejectTwice => earlier < 2,
+            Mode::RejectRead(path) => request.strip_prefix("GET ") == Some(path),
+            Mode::RejectAll | Mode::Disconnect => true,
+        };
         *count += usize::from(fails);
         fails.then_some(earlier)
     }

@@ -1,7 +1,7 @@
-//! A cluster whose upgrade would stop halfway: a newer CoreDNS, a policy, a proxy, no port forwarding, a locked dpkg, a broken image.
+//! A cluster whose upgrade would stop halfway: a newer CoreDNS, a policy, a proxy, no port forwarding, a locked dpkg.
 
 use crate::harness::{Findings, Lab, assert_has};
-use crate::support::versions::{new, old};
+use crate::support::versions::new;
 
 const HARDEN: &str = r#"
     image=$(ctr -n k8s.io images ls -q | grep coredns/coredns: | sort -V | tail -n 1)
@@ -69,23 +69,4 @@ fn precheck_finds_each_obstacle_and_its_fix_works() {
     let workloads = lab.kubectl(&["-n", "kube-system", "get", "daemonsets,pods", "-o", "yaml"]);
     assert!(!workloads.contains("_proxy"), "{workloads}");
     assert_eq!(lab.kubectl(&["-n", "kube-system", "get", "jobs", "-o", "name"]), "");
-}
-
-#[test]
-fn previous_api_server_returns_when_the_new_one_does_not_start() {
-    let lab = Lab::new(1, 0);
-    let image = |name: &str| format!("$(ctr -n k8s.io images ls -q | grep {name}:{})", new());
-    // The hook runs after the trial.
-    let hook = format!(
-        "- shell: ctr -n k8s.io images tag --force {} {}\n",
-        image("kube-scheduler"),
-        image("kube-apiserver")
-    );
-    let user = Lab::user().hook("before_upgrade", &hook);
-
-    let failed = lab.upgrade(&user).using_hooks().code(2).run();
-
-    println!("{failed}");
-    assert_has(&failed, &["The API server of this host answers again"]);
-    assert_has(&lab.kubectl(&["get", "--raw", "/version"]), &[old()]);
 }

@@ -5,6 +5,7 @@ mod harness;
 mod support;
 
 mod automatic_rollback;
+mod broken_components;
 mod dist;
 mod edits;
 mod fleets;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::kubernetes::kured;
 use crate::upgrade::precheck::finding::{Finding, Id};
 use crate::upgrade::precheck::input::{Cluster, World};
+use kup_node::image::Image;
 
 /// The last part of the name of an image, the program, and what it does.
 const KNOWN: [(&str, &str, &str); 9] = [
@@ -41,9 +42,7 @@ fn describe(image: &str) -> Option<(String, &'static str)> {
         return Some((evidence.to_owned(), fix));
     }
 
-    let name = image.split('@').next()?;
-    let name =
-        name.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(name, |(name, _)| name);
+    let name = Image::new(image).name;
     let is_named = |end: &str| {
         name.strip_suffix(end).is_some_and(|rest| rest.is_empty() || rest.ends_with('/'))
     };

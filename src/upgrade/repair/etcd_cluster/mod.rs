@@ -14,7 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use self::hosts::Hosts;
-use super::outcome;
+use super::proving;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
@@ -98,7 +98,7 @@ impl Action for EtcdCluster {
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let (hosts, host) = (Hosts::ask(context).await, &self.host.0);
         let (work, status) = match self.purpose {
-            Purpose::Status => return outcome(&hosts.status(None)),
+            Purpose::Status => return proving(hosts.status(None)),
             Purpose::Backup => {
                 let working = cluster::hosts_in(context, "ansible_play_hosts");
                 ("take a snapshot of etcd".to_owned(), hosts.back_up(&working))
@@ -108,7 +108,7 @@ impl Action for EtcdCluster {
             Purpose::Replace => (format!("replace the member of {host}"), hosts.replace(host)),
             Purpose::Remove => (format!("remove the member of {host}"), hosts.remove(host)),
         };
-        outcome(&status.map_err(|reason| Error::failed(format!("cannot {work}: {reason}")))?)
+        proving(status.map_err(|reason| Error::failed(format!("cannot {work}: {reason}")))?)
     }
 }
 

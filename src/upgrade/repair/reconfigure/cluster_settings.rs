@@ -16,11 +16,12 @@ use crate::actions::{
 };
 use crate::upgrade::edits::edit_plan;
 use crate::upgrade::precheck::{Examination, Finding, Id, few, read_all};
-use crate::upgrade::repair::{by_line, outcome};
+use crate::upgrade::repair::{by_line, proving};
 use crate::upgrade::trial::copy::Copy;
 use kup_host::module_utils::Milestone;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::files::write_private;
+use kup_host::module_utils::{Needs, needs_nothing};
 use kup_node::edits::Edit;
 use kup_node::settings_host::SettingsHost;
 use kup_node::trial_host::TrialHost;
@@ -70,6 +71,7 @@ impl Action for ClusterSettings {
         ClusterEffect::Changes,
     )
     .step();
+    const NEEDS: Needs<Self> = needs_nothing();
     const ONCE: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
@@ -79,7 +81,7 @@ impl Action for ClusterSettings {
                 let file = std::path::absolute(&self.file.0).map(|path| path.display().to_string());
                 let input =
                     Input { file: file.unwrap_or_default(), patches: self.patches.map(|it| it.0) };
-                return outcome(&Plan::new(context, input, self.drop.0).await?);
+                return proving(Plan::new(context, input, self.drop.0).await?);
             }
             _ => {}
         }

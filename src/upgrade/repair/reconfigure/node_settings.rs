@@ -13,7 +13,8 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
 };
 use kup_host::module_utils::Milestone;
-use kup_host::module_utils::args::Number;
+use kup_host::module_utils::args::{Flag, Number};
+use kup_host::module_utils::{Needs, needs_nothing};
 use kup_node::settings_host::SettingsHost;
 
 /// Gives one part of this node the settings of a plan, and waits until it runs with them. The kubelet is not restarted.
@@ -28,6 +29,9 @@ pub(crate) struct NodeSettings {
     plan: Json,
     /// Seconds to wait for each component. Default: `120`.
     timeout: Option<Number>,
+    /// Take [the shortcuts](guard.md#shorter-outages-of-the-api) that shorten an outage of the API server. Default: `true`.
+    #[serde(default = "Flag::yes")]
+    shorten_outages: Flag,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -54,6 +58,7 @@ impl Action for NodeSettings {
         ClusterEffect::Changes,
     )
     .step();
+    const NEEDS: Needs<Self> = needs_nothing();
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let plan = Plan::from_result(&self.plan)?;
@@ -76,9 +81,14 @@ impl Action for NodeSettings {
             settings.check(&plan.digests)?;
             let places =
                 plan.nodes.get(&context.host).map(|node| node.places.clone()).unwrap_or_default();
-            SettingsHost::change(settings.request(&places), plan.id.clone(), timeout)
+            SettingsHost::change(
+                settings.request(&places),
+                plan.id.clone(),
+                timeout,
+                self.shorten_outages.0,
+            )
         } else {
-            SettingsHost::restore(plan.id.clone(), timeout)
+            SettingsHost::restore(plan.id.clone(), timeout, self.shorten_outages.0)
         };
         let outcome = context.perform(&context.host, call).await?;
         Ok(outcome.with_milestones(restored))

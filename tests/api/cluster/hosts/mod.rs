@@ -72,6 +72,8 @@ pub(crate) struct Host {
     /// End of the validity of its only certificate; `None` if it has none.
     pub(crate) certificate: Option<&'static str>,
     pub(crate) fault: Option<Fault>,
+    /// Nothing listens at the address in its admin.conf.
+    pub(crate) has_no_api_server: bool,
     /// ID of the cluster of etcd that its member belongs to.
     pub(crate) etcd_id: &'static str,
     /// A component to which each change of settings adds a flag.
@@ -108,6 +110,7 @@ impl Host {
             member: Member::default(),
             certificate: Some("2999-01-01T00:00:00Z"),
             fault: None,
+            has_no_api_server: false,
             etcd_id: "first",
             reconfigured: None,
             has_broken_etcd: false,

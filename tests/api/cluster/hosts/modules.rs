@@ -17,7 +17,7 @@ use super::{Fault, Host, Script, System, number};
 use crate::support::versions::minor;
 use kup_host::agent::protocol::Request;
 use kup_host::module_utils::files::digest_of;
-use kup_host::module_utils::{Failure, Milestone, Outcome, Reply};
+use kup_host::module_utils::{Failure, Milestone, Outcome, Proof, Reply};
 use kup_host::version::Version;
 use kup_node::directory_probe::{Directories, Storage};
 use kup_node::edits::survey::Survey;
@@ -64,6 +64,10 @@ impl Script {
         let before = host.clone();
         let mut outcome = match request.module.as_str() {
             "host_state" => self.host_state(name, host, &arguments)?,
+            "kube_images" => {
+                let images = vec!["pause:3.10".to_owned()];
+                Outcome::default().with("images", images.clone()).proving(Proof::Images(images))
+            }
             _ => Outcome::from_output(&self.change(name, host, request, &arguments)?),
         };
         if !request.check {
@@ -134,6 +138,7 @@ impl Script {
             }
             ("settings_host", Some("applied")) => {
                 host.has_broken_etcd = host.reconfigured == Some("etcd");
+                host.reconfigured.take_if(|component| *component == "kubelet");
                 json!({})
             }
             ("node_probe", _) => self.probe(name, &arguments["question"]),
@@ -163,8 +168,10 @@ impl Script {
             "boot_host" => json!({"obstacles": host.system.obstacles}),
             "containerd_change" => System::containerd(),
             "kube_versions" => json!({"versions": self.offered, "errors": {}}),
-            "kube_images" => json!({"images": ["pause:3.10"]}),
-            "kubelet_status" => json!({"seconds": 3600, "node": (!is_wiped).then_some(name)}),
+
+            "kubelet_status" => {
+                json!({"seconds": 3600, "lacks_api_server": host.has_no_api_server, "node": (!is_wiped).then_some(name)})
+            }
             "etcd_status" => json!(etcd_status(name, &self.hosts)),
             "recovery_host" => json!(Packed {
                 description: Description::default(),
@@ -221,6 +228,9 @@ impl Script {
                 let mut kubeconfig: Json = serde_json::from_str(&self.admin_conf).expect("JSON");
                 if host.fault == Some(Fault::Expired) {
                     kubeconfig["users"][0]["user"]["token"] = json!("expired");
+                }
+                if host.has_no_api_server {
+                    kubeconfig["clusters"][0]["cluster"]["server"] = json!("https://127.0.0.1:9");
                 }
                 json!({"content": STANDARD.encode(kubeconfig.to_string())})
             }

@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Fault, Host, Script, number};
 use crate::support::versions::minor;
-use kup_host::module_utils::{Failure, Milestone, Outcome, Reply};
+use kup_host::module_utils::{Failure, Milestone, Outcome, Protection, Reply};
 use kup_node::changes::{Change, objects};
 use kup_node::host_state::{Checked, Listed, Now, Record, Undone, Versions};
 
@@ -88,7 +88,10 @@ impl Script {
                 let Record { version, at, path, .. } = states.save(host, arguments).clone();
                 let result = json!({"archive": archive, "path": path, "version": version, "saved_at": at, "packages": host.packages});
                 let saved = Milestone::Saved { version, at, is_repository_switched: is_switched };
-                Ok(Outcome::changed(true).with_output(&result).with_milestones([saved]))
+                Ok(Outcome::changed(true)
+                    .with_output(&result)
+                    .with_milestones([saved])
+                    .proving(Protection::SavedState.done()))
             }
             Some("checked") => {
                 states.find(&arguments["path"])?;

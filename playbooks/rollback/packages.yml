@@ -1,0 +1,96 @@
+# kup-play: rollback/packages.yml
+# Also on hosts where nothing else was changed yet. A node is then out of service only for its restart, and if a download
+# fails, nothing was rolled back.
+- name: Check the package repositories
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  vars: &packages_exist
+    # With --check, the package sources are not restored, so that they do not have the versions.
+    kup_has_packages: "{{ not (ansible_check_mode and (kup_sources is changed or kup.node.rollback.joined)) }}"
+  tasks:
+    - name: Check that the saved versions are available
+      when: kup.node.rollback.restores
+      block:
+        - name: Restore the package sources
+          host_state: {state: restored, parts: [sources]}
+          args: "{{ kup.node.rollback.restore_kubelet }}"
+          register: kup_sources
+
+        # The saved key can have expired since.
+        - name: Renew the key of the package repository
+          kube_repository_key:
+          failed_when: false
+          when: renew_repository_key
+
+        # The saved sources can be those of the next version, if they were switched by hand before the backup. They are
+        # then switched to the previous one.
+        - name: Check that the previous version is available
+          kube_repository:
+            version: "{{ kup.rollback.kubelet_version }}"
+            address: "{{ 'keep' if kube_repository == 'keep' else 'switch' }}"
+          register: kup_previous_repository
+          failed_when: kup_previous_repository is failed and not kup_sources.packages_cached
+          when: not ansible_check_mode
+
+        # The kubelet can have deleted them since.
+        - name: Pull the images of the static pods
+          image_pull: {images: "{{ kup.node.rollback.images }}"}
+          register: kup_pulled
+          failed_when: kup_pulled.refused | default({}) | length > 0 and not kup_pulled.kubelet_may_pull
+          when: kup.node.rollback.images | length > 0
+
+        - name: Download the saved versions
+          kube_packages:
+            packages: ["{{ item.key }}"]
+            version: "{{ item.value }}"
+            state: downloaded
+            allow_downgrade: true
+            repository: null
+          loop: "{{ kup.node.rollback.packages | dict2items }}"
+          loop_control:
+            label: "{{ item.key }} {{ item.value }}"
+          when: kup.node.rollback.changes | length > 0 and kup_has_packages
+
+# A dead worker can return at any time.
+- name: Cordon the nodes that are left out
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Cordon the nodes that keep a newer kubelet
+      left_out_nodes: {nodes: "{{ kup.rollback.ahead }}"}
+      when: kup.rollback.ahead | length > 0
+
+# A kubelet must not be newer than its API server, so all kubelets are rolled back first: those of the workers, then those of
+# the control plane nodes. If a node fails, the run ends.
+- name: Roll back the workers' packages
+  hosts: "{{ kup.drains.workers }}"
+  # Without the API, it was unknown which nodes can be away together.
+  serial: "{{ kup.drains.serial or 1 }}"
+  max_fail_percentage: 0
+  become: true
+  gather_facts: false
+  vars: *packages_exist
+  tasks:
+    - import_tasks: api.yml
+
+    - name: Let evicted pods prefer restored nodes
+      awaiting_nodes: {version: "{{ kup.rollback.kubelet_version }}"}
+      # The rollback works without it.
+      failed_when: false
+      when: kup.has_api and kup.node.rollback.kubelet
+
+    - import_tasks: node.yml
+
+- name: Roll back the control plane's packages
+  hosts: "{{ kup.rollback.control_planes | default('kube_control_plane', true) }}"
+  serial: 1
+  become: true
+  gather_facts: false
+  vars: *packages_exist
+  tasks:
+    - import_tasks: api.yml
+
+    - import_tasks: node.yml

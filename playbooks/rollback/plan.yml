@@ -1,0 +1,73 @@
+# kup-play: rollback/plan.yml
+- name: Plan the rollback
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  vars:
+    # The answer for the first of several versions also counts for the others, unless data are lost.
+    kup_is_confirmed: "{{ rollback_confirm | bool or 'rollback_confirm' in kup.confirmed and not kup.rollback.phases.etcd }}"
+  tasks:
+    - name: Lock the cluster until the end of the run
+      lock_cluster:
+
+    - import_tasks: ../tasks/rollback-plan.yml
+
+    - name: Gather facts about the hosts that are still nodes
+      setup:
+      when: inventory_hostname not in kup.rollback.left
+
+    - name: Check that the cluster can be rolled back
+      fail:
+        msg: "{{ kup.rollback.msg }}"
+      when: kup.rollback.problems is defined
+      run_once: true
+
+    - name: Plan the drains
+      drain_plan:
+        nodes: "{{ kup.rollback.hosts | dict2items | selectattr('value.kubelet') | map(attribute='key') | list }}"
+        serial: "{{ worker_serial }}"
+        pools: "{{ worker_pools }}"
+        repair: true
+      register: drains
+      # The rollback works without it.
+      failed_when: false
+      when: kup.rollback.phases.packages and kup.has_api
+
+    - name: Show the plan
+      debug:
+        msg: "{{ [kup.rollback.msg] + kup.rollback.steps + kup.rollback.lines + kup.drains.lines }}"
+      run_once: true
+
+    # An upgrade that rolls back by itself has nobody to ask.
+    - name: Check that no conflict is decided unseen
+      fail:
+        msg: |-
+          cannot roll back: the upgrade and somebody else have changed {{ kup.rollback.conflicts | join('; ') }}
+          hint: add --prefer previous or --prefer current
+      when: kup.rollback.conflicts | length > 0 and kup_is_confirmed and not (rollback_prefer or kup.is_rolling_back)
+      run_once: true
+
+    # restore-members.yml restores the decrypted snapshot.
+    - name: Decrypt the backup until the run ends
+      backup_encryption:
+        state: opened
+        path: "{{ kup.rollback.backup }}"
+      check_mode: false
+      when: kup.rollback.backup is not none and (kup.rollback.phases.etcd or kup.rollback.phases.objects and not kup.rollback.recorded)
+
+    - import_tasks: ../tasks/begin.yml
+      vars:
+        kup_takes_snapshot: "{{ kup.rollback.phases.static_pods }}"
+        kup_confirmed: "{{ kup_is_confirmed }}"
+        kup_answer_with: rollback_confirm
+        kup_question: >-
+          Case {{ kup.rollback.case }} ({{ {'A': 'packages', 'B': 'components', 'C': 'snapshot'}[kup.rollback.case] }}):
+          {{ 'the cluster' if kup.rollback.control_planes else 'the selected workers' }} will be rolled back to
+          {{ kup.rollback.version if kup.rollback.control_planes else kup.rollback.kubelet_version }}
+          {{ ('and then to ' ~ kup.rollback.then | join(', ') ~ ' ') if kup.rollback.then else '' }}
+          {{- 'and lose everything written since the snapshot ' if kup.rollback.phases.etcd else '' }}as shown above.
+      when: kup.rollback.phases.packages
+
+    - import_tasks: ../tasks/rollback-trial.yml
+      when: trial and kup.rollback.phases.packages

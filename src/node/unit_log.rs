@@ -1,0 +1,152 @@
+//! Errors of the kubelet and of the container runtime in the system's journal. Both log many errors that mean nothing, so only
+//! those are taken that explain a failure.
+
+use std::time::{Duration, SystemTime};
+
+use crate::layout::KUBELET;
+use kup_host::module_utils::process::Process;
+use kup_host::module_utils::processes;
+
+const UNITS: [&str; 4] = [KUBELET, "containerd", "crio", "cri-docker"];
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Age of the oldest errors of a node.
+const RECENT: Duration = Duration::from_mins(6);
+/// Time after which a kubelet has got past its settings.
+const STARTED: Duration = Duration::from_secs(5);
+/// Number of characters of an error.
+const LENGTH: usize = 600;
+/// Words in the errors of a running kubelet or runtime that keep a node or its pods from working.
+const OBSTACLES: [&str; 7] = [
+    "register node",
+    "Unauthorized",
+    "x509",
+    "network not ready",
+    "PodSandbox for",
+    "CreatePodSandbox",
+    "StartContainer",
+];
+
+/// Returns the error with which the kubelet has exited, or else the last obstacle of each unit since the kubelet has started.
+pub(crate) fn node_errors() -> Vec<String> {
+    let recently = SystemTime::now() - RECENT;
+    let started = processes::outside_of_containers(KUBELET).find_map(processes::started);
+    let Some(started) = started.filter(|time| time.elapsed().is_ok_and(|age| age >= STARTED))
+    else {
+        return Vec::from_iter(
+            exit_reason(&read(KUBELET, recently)).map(|error| format!("{KUBELET}: {error}")),
+        );
+    };
+
+    let errors = UNITS.into_iter().filter_map(|unit| {
+        Some(format!("{unit}: {}", obstacle(&read(unit, started.max(recently)))?))
+    });
+    errors.collect()
+}
+
+/// Returns the reason why the kubelet has not started the container of a component since a time.
+pub(crate) fn start_error(component: &str, since: SystemTime) -> Option<String> {
+    let log = read(KUBELET, since);
+    if processes::outside_of_containers(KUBELET).next().is_none() {
+        let reason = exit_reason(&log).map(|error| format!(": {error}")).unwrap_or_default();
+        return Some(format!("the kubelet does not run{reason}"));
+    }
+    pod_error(&log, component)
+}
+
+fn read(unit: &str, since: SystemTime) -> String {
+    let seconds = since.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+    let since = format!("--since=@{seconds}");
+    let journal = Process::new("journalctl").args([
+        "-u",
+        unit,
+        &since,
+        "-n",
+        "5000",
+        "--no-pager",
+        "-q",
+        "-o",
+        "cat",
+    ]);
+    journal.timeout(TIMEOUT).run().map(|output| output.stdout).unwrap_or_default()
+}
+
+/// Returns the last error of the last process that has failed.
+fn exit_reason(log: &str) -> Option<String> {
+    let (before, _) = log.rsplit_once(": Main process exited, code=exited")?;
+    last_error(before.rsplit(": Main process exited").next()?, |_| true)
+}
+
+fn obstacle(log: &str) -> Option<String> {
+    last_error(log, |error| OBSTACLES.iter().any(|word| error.contains(word)))
+}
+
+fn pod_error(log: &str, component: &str) -> Option<String> {
+    let pod = format!("{component}-");
+    let error = last_error(log, |error| {
+        let is_of_pod = error.contains(&pod) && error.contains("kube-system");
+        is_of_pod && error.contains("Error syncing pod") && !error.contains("BackOff")
+    })?;
+    let field = error.split_once(" err=\"").and_then(|(_, rest)| rest.split("\" pod=").next());
+    Some(field.unwrap_or(&error).to_owned())
+}
+
+fn last_error(log: &str, is_related: impl Fn(&str) -> bool) -> Option<String> {
+    let error = log.lines().rev().filter_map(error_text).find(|error| is_related(error))?;
+    Some(error.replace('\\', "").chars().take(LENGTH).collect())
+}
+
+/// Returns the message of a line of klog, logrus, cobra or systemd, if it is an error.
+fn error_text(line: &str) -> Option<&str> {
+    let is_klog = line.starts_with(['E', 'F'])
+        && line.get(1..5).is_some_and(|date| date.bytes().all(|byte| byte.is_ascii_digit()));
+    if is_klog {
+        return line.split_once("] ").map(|(_, message)| message);
+    }
+
+    let of_logrus = line.split_once("level=error ").or_else(|| line.split_once("level=fatal "));
+    let of_systemd = line.contains(": Failed at step").then_some(line);
+    of_logrus.map(|(_, message)| message).or(line.strip_prefix("Error: ")).or(of_systemd)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const UNRELATED: &str = "E1230 10:00:09.000001  7 watch.go:1] cannot watch kube-system/etcd-cp1: connection refused\n";
+
+    #[test]
+    fn kubelet_that_exits_is_explained_by_its_own_error() {
+        let log = "E1230 10:00:00.000001  7 run.go:72] unknown flag: --no-such-flag\n\
+                   kubelet.service: Main process exited, code=exited, status=1/FAILURE\n\
+                   kubelet.service: Failed with result 'exit-code'.\n";
+
+        assert_eq!(
+            exit_reason(&[UNRELATED, log, UNRELATED].concat()).as_deref(),
+            Some("unknown flag: --no-such-flag")
+        );
+        assert_eq!(exit_reason(UNRELATED), None);
+    }
+
+    #[test]
+    fn unrelated_errors_explain_nothing() {
+        let of_runtime = r#"time="now" level=error msg="RunPodSandbox for web: no \"bridge\"""#;
+
+        assert_eq!(
+            obstacle(&format!("{of_runtime}\n{UNRELATED}")).as_deref(),
+            Some(r#"msg="RunPodSandbox for web: no "bridge"""#)
+        );
+        assert_eq!((obstacle(UNRELATED), pod_error(UNRELATED, "etcd")), (None, None));
+    }
+
+    #[test]
+    fn pod_is_explained_by_its_start_and_not_by_the_pause_after_it() {
+        let log = "E1230 10:00:00.000001  7 pod.go:1] Error syncing pod kube-system/etcd-cp1: not found\n\
+                   E1230 10:00:01.000001  7 pod.go:1] Error syncing pod kube-system/etcd-cp1: CrashLoopBackOff\n";
+
+        assert!(pod_error(log, "etcd").expect("an error").ends_with("not found"));
+        assert_eq!(pod_error(log, "kube-scheduler"), None);
+
+        let log = r#"E1230 p.go:1] "Error syncing pod" err="no file" pod="kube-system/etcd-cp1""#;
+        assert_eq!(pod_error(log, "etcd").as_deref(), Some("no file"));
+    }
+}

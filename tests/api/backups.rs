@@ -1,0 +1,43 @@
+//! The backups of an upgrade, on scripted hosts.
+
+use std::fs;
+use std::path::PathBuf;
+
+use crate::cluster::{Call, Cluster};
+use crate::support::test::Test;
+
+fn backups(user: &Test) -> Vec<PathBuf> {
+    let entries = fs::read_dir(user.path("backups")).expect("backups").flatten();
+    let mut paths: Vec<_> =
+        entries.map(|entry| entry.path()).filter(|path| path.is_dir()).collect();
+    paths.sort();
+    paths
+}
+
+#[test]
+fn each_part_has_the_control_plane_and_ends_with_a_backup() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2"]);
+    let user = hosts.user(&cluster).file("password", "fish\n");
+
+    hosts.fail(Call { turn: 1, ..Call::first("cp1", "etcd_snapshot") });
+    user.upgrade().args("--limit cp1").run().assert_message("cannot back up the upgraded cluster");
+    user.upgrade().args("--limit w1").run().assert_message("/after-upgrade");
+    user.upgrade().args("-e backup_encrypt=true --vault-password-file password").run();
+
+    let [failed, plain, encrypted] = &backups(&user)[..] else { panic!("{:?}", backups(&user)) };
+    assert!(!failed.join("after-upgrade").exists());
+    for file in
+        ["cp1/files.tar.gz", "w1/files.tar.gz", "etcd-snapshot.db", "resources/cluster.json"]
+    {
+        assert!(
+            plain.join(file).exists() && plain.join("after-upgrade").join(file).exists(),
+            "{file}"
+        );
+        assert!(!encrypted.join("after-upgrade").join(file).exists(), "{file}");
+    }
+    assert!(encrypted.join("after-upgrade/backup.tar.gz.vault").exists());
+
+    user.args("backup --limit w1").run().assert_message("cannot recover the cluster");
+    user.args("backup -e backups_keep=1").run();
+    assert_eq!(backups(&user).len(), 1);
+}

@@ -1,0 +1,84 @@
+//! After a failure: a second try, an API that is down, and a read that fails.
+
+use serde_json::json;
+
+use crate::cluster::{App, BREAK_APP, Cluster, Kind, Mode};
+use crate::support::versions::{minor, new, old};
+
+const RECORD: &str = "kube-system/kup-play-damage";
+
+#[test]
+fn app_that_an_upgrade_has_broken_fails_later_runs_until_it_is_dealt_with() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
+    cluster.deploy(App::new("app").with_service());
+    let hook = format!("{BREAK_APP}  when: inventory_hostname == 'w1'\n");
+    hosts
+        .user(&cluster)
+        .hook("after_node", &hook)
+        .upgrade()
+        .code(2)
+        .run()
+        .assert_message("healthy before");
+    let mut record = cluster.get(Kind::CONFIG_MAP, RECORD);
+    record["metadata"] = json!({"namespace": "kube-system", "name": "kup-play-damage"});
+
+    let colleague = hosts.user(&cluster);
+    let verify = colleague.arg("verify");
+    colleague.upgrade().args("-e precheck_settle=0").code(2).run().assert_message("still-broken");
+    for command in ["backup", "renew-certificates --yes -e renew_kubelets=false", "rollback --yes"]
+    {
+        colleague.args(command).run();
+    }
+    assert_eq!(hosts.kubelets(), [old(); 2]);
+    let refusal = verify.code(2).run();
+    refusal.assert_message("broke during an earlier run");
+
+    let text = refusal.unwrapped();
+    let acceptance =
+        text.split(' ').find(|word| word.starts_with("health_ignore=")).expect("a hint");
+    verify.arg("-e").arg(acceptance).run();
+    verify.run();
+
+    let remedies: [&dyn Fn(); 2] =
+        [&|| cluster.patch(Kind::DEPLOYMENT, "app", json!({"spec": {"replicas": 0}})), &|| {
+            cluster.delete(Kind::DEPLOYMENT, "app")
+        }];
+    for remedy in remedies {
+        cluster.apply(&record);
+        remedy();
+        cluster.wait_for(Kind::DEPLOYMENT, "app", |app| app["status"]["replicas"].is_null());
+        verify.run();
+        assert!(cluster.get(Kind::CONFIG_MAP, RECORD).is_null());
+    }
+}
+
+#[test]
+fn each_command_says_that_the_api_is_down_while_it_waits() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
+    hosts.change("cp1", |host| host.has_no_api_server = true);
+    let upgrade = format!("upgrade --yes --to {}", minor(new()));
+
+    for command in
+        ["verify", "versions", "watch --once", "stop", "backup", "rollback --check", &upgrade]
+    {
+        let mut run = hosts.user(&cluster).without_env("K8S_AUTH_KUBECONFIG").args(command).start();
+        run.wait_for_message("no API server runs on cp1");
+    }
+}
+
+#[test]
+fn precheck_reports_each_read_that_fails() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2"]);
+    cluster.deploy(App::new("web").replicas(2).with_service().min_available(1));
+    let proxy = cluster.proxy(Mode::Forward);
+    let precheck = hosts.user(&cluster).through(&proxy).args("precheck --to").arg(minor(new()));
+    precheck.run().assert_no_message("api-not-read");
+
+    let mut silent = proxy.reads();
+    assert!(silent.len() > 15, "{silent:?}");
+    silent.retain(|path| {
+        proxy.set(Mode::RejectRead(path.clone().leak()));
+        !precheck.start().end().unwrapped().contains("the scripted refusal")
+    });
+    assert_eq!(silent, [""; 0]);
+}
