@@ -60,7 +60,7 @@ impl Done {
 /// Returns true if it is safe to run a task again. Older journals do not record that the module has
 /// judged its arguments; their flag is reliable only for commands, and the module's own properties
 /// decide otherwise.
-fn may_run_again(module: Declaration, again: bool, judged: bool) -> bool {
+fn may_run_again(module: &Declaration, again: bool, judged: bool) -> bool {
     match module.repeat {
         _ if judged => again,
         Repeat::Command => again,
@@ -90,7 +90,7 @@ impl Progress {
             Record::Resumed { .. } => self.forget_in_vain(),
             Record::Begun { key, name, module, again, judged, .. } => {
                 self.done.remove(key);
-                let again = may_run_again(declaration(module), *again, *judged);
+                let again = may_run_again(&declaration(module), *again, *judged);
                 let (key, name, module) = (key.clone(), name.clone(), module.clone());
                 let unfinished = Unfinished { key: key.clone(), name, module, again, ended: false };
                 self.begun.insert(key, unfinished);
@@ -101,7 +101,7 @@ impl Progress {
                         self.steps_done.insert(node.clone());
                     }
                 }
-                self.take_end(record, declaration(module));
+                self.take_end(record, &declaration(module));
             }
             Record::Task { key, status, rescued, .. } => {
                 let rescued = *rescued && !self.interrupted.contains(key);
@@ -152,7 +152,7 @@ impl Progress {
         is_interrupted
     }
 
-    fn take_end(&mut self, record: &Record, declaration: Declaration) {
+    fn take_end(&mut self, record: &Record, declaration: &Declaration) {
         let Record::Ended {
             key,
             name,

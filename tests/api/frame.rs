@@ -50,7 +50,7 @@ fn each_procedure_meets_a_lock_a_missing_answer_and_an_app_that_breaks() {
         let snapshots = hosts.callers("etcd_snapshot").len();
 
         while_locked(&cluster, || {
-            command.arg("--yes").code(4).run().assert_message("cannot lock the cluster")
+            command.arg("--yes").code(4).run().assert_message("cannot lock the cluster");
         });
         if procedure.asks {
             command.code(2).run().assert_message("not confirmed");

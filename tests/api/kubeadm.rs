@@ -133,7 +133,7 @@ fn former_feature_gate_of_kubeadm_is_only_reported() {
     let cluster = Cluster::start();
     let node = cluster.kubeadm_node("cp1");
     cluster.configure(|configuration| {
-        configuration["featureGates"] = json!({"EtcdLearnerMode": true})
+        configuration["featureGates"] = json!({"EtcdLearnerMode": true});
     });
 
     let found = node.keep_edits();
@@ -162,7 +162,7 @@ fn rollback_restores_the_annotation_of_the_runtime() {
     let cluster = Cluster::start();
     let node = cluster.kubeadm_node("cp1");
     let annotate = |name, value| {
-        cluster.patch(Kind::NODE, name, json!({"metadata": {"annotations": {ANNOTATION: value}}}))
+        cluster.patch(Kind::NODE, name, json!({"metadata": {"annotations": {ANNOTATION: value}}}));
     };
     annotate("w1", json!("unix:///recorded.sock"));
     // As a node that joins later.

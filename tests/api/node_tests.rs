@@ -100,7 +100,7 @@ fn node_that_a_person_has_accepted_is_not_drained_again() {
 fn daemon_set_may_leave_a_node_only_to_a_successor() {
     let cluster = Cluster::start();
     let set_kernel = |kernel: &str| {
-        cluster.patch(Kind::NODE, "w1", json!({"metadata": {"labels": {"kernel": kernel}}}))
+        cluster.patch(Kind::NODE, "w1", json!({"metadata": {"labels": {"kernel": kernel}}}));
     };
     set_kernel("old");
     for kernel in ["old", "new"] {

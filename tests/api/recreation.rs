@@ -237,7 +237,7 @@ fn plan_and_drain_tell_what_happens_to_each_pod() {
 fn drain_names_the_pod_that_returns_to_its_node() {
     let cluster = Cluster::start();
     start(&cluster, Kind::DEPLOYMENT, "pinned", |spec| {
-        spec["template"]["spec"]["nodeName"] = json!("w1")
+        spec["template"]["spec"]["nodeName"] = json!("w1");
     });
     cluster.hold("pinned", Hold::Terminating);
 

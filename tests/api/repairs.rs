@@ -109,7 +109,7 @@ fn plan_removes_no_name_that_kubeadm_always_adds() {
     let cluster = Cluster::start();
     let node = cluster.kubeadm_node("cp1");
     cluster.configure(|configuration| {
-        configuration["apiServer"]["certSANs"] = json!(["cp1", "old.example"])
+        configuration["apiServer"]["certSANs"] = json!(["cp1", "old.example"]);
     });
     let settings =
         "{apiVersion: kubeadm.k8s.io/v1beta4, kind: ClusterConfiguration, apiServer: {}}";

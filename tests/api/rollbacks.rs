@@ -12,7 +12,7 @@ fn only_packages_are_restored_before_kubeadm_has_run() {
     user.arg("backup").run();
     rollback.run().assert_message("nothing to roll back");
     hosts.change("cp1", |host| {
-        host.packages.extend([("kubeadm".to_owned(), number(new()).to_owned())])
+        host.packages.extend([("kubeadm".to_owned(), number(new()).to_owned())]);
     });
     let nodes = cluster.history(Kind::NODE);
 

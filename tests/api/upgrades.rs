@@ -270,8 +270,9 @@ fn upgrade_continues_what_a_person_has_begun() {
     let install_kubeadm =
         || hosts.change("cp1", |host| host.packages.extend([("kubeadm".to_owned(), target())]));
     let replace_api_server = || {
-        hosts
-            .change("cp1", |host| host.components.extend([("kube-apiserver".to_owned(), target())]))
+        hosts.change("cp1", |host| {
+            host.components.extend([("kube-apiserver".to_owned(), target())])
+        });
     };
 
     let cases: [(&dyn Fn(), &str); 4] = [

@@ -99,7 +99,7 @@ impl HostTask<'_> {
     pub(super) fn can_record_together(&self) -> bool {
         let module = self.task.declaration;
         !self.services.recorder.has_journal()
-            || declared_repeat(self.task, module, module.repeat).is_harmless()
+            || declared_repeat(self.task, &module, module.repeat).is_harmless()
     }
 
     /// Returns the effects of running the task again, which its module determines from the
@@ -117,7 +117,7 @@ impl HostTask<'_> {
             | Invocation::Facts(_)
             | Invocation::Include(_) => (self.task.declaration, self.task.declaration.repeat),
         };
-        repetition(self.task, module, repeat)
+        repetition(self.task, &module, repeat)
     }
 
     /// Takes the cluster lock again for a task that had taken it. `outcome` is the recorded
@@ -148,7 +148,7 @@ impl HostTask<'_> {
 
 /// Returns the effects of running a task again. `repeat` is the effect that its module determines
 /// from the arguments.
-fn repetition(task: &Task, module: Declaration, repeat: Repeat) -> Repetition {
+fn repetition(task: &Task, module: &Declaration, repeat: Repeat) -> Repetition {
     // `creates` and `removes` do not make a completed command harmless, because the file may have
     // changed since then.
     let completed = match module.repeat {
@@ -163,7 +163,7 @@ fn repetition(task: &Task, module: Declaration, repeat: Repeat) -> Repetition {
 
 /// Returns the effect of running the task again, considering a user's declaration that it never
 /// changes anything. Modules that change clusters ignore the declaration.
-fn declared_repeat(task: &Task, module: Declaration, repeat: Repeat) -> Repeat {
+fn declared_repeat(task: &Task, module: &Declaration, repeat: Repeat) -> Repeat {
     match module.cluster {
         ClusterEffect::None if is_read_only(task) => Repeat::Reads,
         _ => repeat,
@@ -199,21 +199,21 @@ mod tests {
 
     #[test]
     fn completed_command_with_creates_is_not_repeated() {
-        let found = repetition(&task("result.rc == 0"), COMMAND, Repeat::Converges);
+        let found = repetition(&task("result.rc == 0"), &COMMAND, Repeat::Converges);
         assert!(found.interrupted.is_harmless());
         assert!(!found.completed.is_harmless());
     }
 
     #[test]
     fn command_that_never_changes_anything_is_repeated() {
-        let found = repetition(&task("false"), COMMAND, Repeat::Command);
+        let found = repetition(&task("false"), &COMMAND, Repeat::Command);
         assert!(found.interrupted.is_harmless() && found.completed.is_harmless());
     }
 
     #[test]
     fn module_that_changes_clusters_ignores_the_declaration() {
         let module = Declaration { cluster: ClusterEffect::Changes, ..COMMAND };
-        let found = repetition(&task("false"), module, Repeat::Command);
+        let found = repetition(&task("false"), &module, Repeat::Command);
         assert!(!found.interrupted.is_harmless() && !found.completed.is_harmless());
     }
 }

@@ -137,7 +137,7 @@ impl Overview {
                 self.displayed(result);
             }
             Event::HostFinished(result) if result.milestones.contains(&Milestone::Stopped) => {
-                self.is_stopped = true
+                self.is_stopped = true;
             }
             Event::Interrupted if self.is_stopped => return,
             Event::HostFinished(result) => self.finished(result),

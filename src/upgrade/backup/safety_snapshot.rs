@@ -46,7 +46,7 @@ impl Action for SafetySnapshot {
                     reason = Some(format!(
                         "{host}: {}",
                         error.message().lines().next().unwrap_or_default()
-                    ))
+                    ));
                 }
             }
         }

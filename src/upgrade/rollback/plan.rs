@@ -129,7 +129,7 @@ impl Plan {
                     unchanged.push(name.clone());
                 }
                 Err(why) if world.workers.contains(name) => {
-                    problems.push(format!("{name} {why}; leave it out with --limit '!{name}'"))
+                    problems.push(format!("{name} {why}; leave it out with --limit '!{name}'"));
                 }
                 Err(why) => problems.push(format!("{name} {why}; complete the upgrade instead")),
             }

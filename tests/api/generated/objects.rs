@@ -117,11 +117,11 @@ impl Workload {
                 Trait::NeedsSsd => spec["nodeSelector"][SSD] = json!("true"),
                 Trait::Tolerant => {
                     spec["tolerations"] =
-                        json!([{"key": TAINT}, {"key": "node-role.kubernetes.io/control-plane"}])
+                        json!([{"key": TAINT}, {"key": "node-role.kubernetes.io/control-plane"}]);
                 }
                 Trait::Large => container["resources"] = json!({"requests": {"cpu": "5"}}),
                 Trait::HostPort => {
-                    container["ports"] = json!([{"containerPort": 80, "hostPort": 80}])
+                    container["ports"] = json!([{"containerPort": 80, "hostPort": 80}]);
                 }
                 _ => {}
             }

@@ -163,7 +163,7 @@ impl<'a> CiPod<'a> {
         self.is_killed.set(self.cluster.pods("ci").is_empty());
         match self.cordoned_at.get() {
             None => {
-                self.cordoned_at.set(self.cluster.is_cordoned_by_run(self.node).then(Instant::now))
+                self.cordoned_at.set(self.cluster.is_cordoned_by_run(self.node).then(Instant::now));
             }
             Some(time) if time.elapsed() > CI_JOB => {
                 self.cluster.hold("ci", Hold::Finished);

@@ -22,7 +22,7 @@ impl Blueprint {
             match (node.name, node.is_tainted) {
                 ("cp1", true) => {}
                 (_, true) => {
-                    patch["spec"] = json!({"taints": [{"key": TAINT, "effect": "NoSchedule"}]})
+                    patch["spec"] = json!({"taints": [{"key": TAINT, "effect": "NoSchedule"}]});
                 }
                 (_, false) => patch["spec"] = json!({"taints": null}),
             }

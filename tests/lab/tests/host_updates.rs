@@ -4,7 +4,7 @@ use crate::harness::{Lab, assert_has};
 use crate::support::versions::new;
 
 /// Installs three packages, and offers a later version of each. That of `linux-image-lab` has a kernel.
-const OFFER: &str = r#"
+const OFFER: &str = r"
 mkdir -p /srv/updates && cd /srv/updates
 for version in 1 2; do
     for name in tool driver linux-image-lab; do
@@ -19,7 +19,7 @@ for version in 1 2; do
     [ $version = 2 ] || dpkg -i *.deb
 done
 echo 'deb [trusted=yes] file:/srv/updates ./' >/etc/apt/sources.list.d/updates.list
-apt-mark unhold kubeadm kubelet kubectl"#;
+apt-mark unhold kubeadm kubelet kubectl";
 /// Makes the kernel's settings permanent, as the guide of kubeadm does.
 const KERNEL: &str = "mkdir -p /etc/modules-load.d /etc/sysctl.d && echo br_netfilter >/etc/modules-load.d/k8s.conf && echo net.ipv4.ip_forward=1 >/etc/sysctl.d/k8s.conf";
 /// The host's journal does not survive a boot.

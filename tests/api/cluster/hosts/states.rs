@@ -30,7 +30,7 @@ impl States {
         let objects = serde_json::from_value(arguments["objects"].clone()).expect("objects");
         match (arguments["state"].as_str(), &mut self.change) {
             (Some("begun"), None) => {
-                self.change.insert(Change::new(objects)).cluster = arguments["cluster"].clone()
+                self.change.insert(Change::new(objects)).cluster = arguments["cluster"].clone();
             }
             (Some("begun"), Some(change)) => change.is_complete = false,
             (Some("ended"), Some(change)) => {
