@@ -39,7 +39,7 @@ fn later_parts_keep_the_version_and_have_their_own_snapshot() {
     let second = user.upgrade().args("--limit w1").run();
     second.assert_message("1 node is left");
     second.assert_no_message("waived");
-    assert_eq!(hosts.callers("etcd_snapshot"), ["cp1", "cp1"]);
+    assert_eq!(hosts.callers("etcd_snapshot"), ["cp1"; 4], "one before and one after each part");
     assert_eq!(kubelets(&cluster), [new(), new(), old()]);
     cluster.assert_restored();
     user.upgrade().args("--limit w1").run().assert_message("the selected nodes already run");

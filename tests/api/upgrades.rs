@@ -271,7 +271,7 @@ fn upgrade_continues_what_a_person_has_begun() {
         || hosts.change("cp1", |host| host.packages.extend([("kubeadm".to_owned(), target())]));
     let replace_api_server = || {
         hosts.change("cp1", |host| {
-            host.components.extend([("kube-apiserver".to_owned(), target())])
+            host.components.extend([("kube-apiserver".to_owned(), target())]);
         });
     };
 
