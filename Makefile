@@ -22,7 +22,7 @@ TARGET = $(or $(CARGO_TARGET_DIR),target)/$(shell rustc -vV | sed -n 's/host: //
 
 build:
 	KUP_PLAY_AGENT=attached $(CARGO) build --locked --release --package kup-play --package kup-node
-	sh src/transport/attach-agent.sh $(TARGET)/release/kup-play-agent $(TARGET)/release/kup-play
+	sh src/runner/transport/attach-agent.sh $(TARGET)/release/kup-play-agent $(TARGET)/release/kup-play
 
 # SIGN_KEY signs the checksums with an ssh key.
 .PHONY: dist test-dist

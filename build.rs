@@ -26,8 +26,8 @@ fn main() -> io::Result<()> {
         }
         Err(_) => {}
     }
-    println!("cargo:rerun-if-changed=src/host");
-    println!("cargo:rerun-if-changed=src/node");
+    println!("cargo:rerun-if-changed=src/runner/host");
+    println!("cargo:rerun-if-changed=src/upgrade/node");
     match compile() {
         Ok(()) => println!("cargo:rustc-cfg=compiled_agent"),
         Err(error) => println!("cargo:warning=the program has no separate agent: {error}"),
@@ -83,7 +83,7 @@ fn compile() -> Result<(), String> {
     let project = PathBuf::from(variable("CARGO_MANIFEST_DIR")?);
     // Next to this package if both come from a registry.
     let registry = project.with_file_name(format!("kup-node-{}", variable("CARGO_PKG_VERSION")?));
-    let sources = [project.join("src/node"), registry];
+    let sources = [project.join("src/upgrade/node"), registry];
     let source = sources.iter().find(|path| path.join("Cargo.toml").is_file());
     let source = source.ok_or("cannot find the sources of kup-node")?;
     let directory = out.join("target");
@@ -98,7 +98,7 @@ fn compile() -> Result<(), String> {
     let agent = directory.join(target).join("release/kup-play-agent");
     let attached = out.join("agent");
     fs::write(&attached, "").map_err(|error| format!("{}: {error}", attached.display()))?;
-    let script = project.join("src/transport/attach-agent.sh");
+    let script = project.join("src/runner/transport/attach-agent.sh");
     run(Command::new("sh").args([&*script, &*agent, Path::new(&attached)]))
 }
 

@@ -1,25 +1,17 @@
 //! The controller side of kup-play. The crate is internal: only the program, its tests and its
 //! benchmarks use it, and it changes without notice. `docs/architecture.md` describes the whole.
 
-// First, for its macros.
+// Its macros for output replace those of the standard library.
 #[macro_use]
-mod terminal;
+extern crate kup_runner;
 
-mod actions;
 pub mod cli;
-pub mod engine;
-mod events;
-mod exit_code;
-pub mod inventory;
-mod journal;
 mod operator;
-pub mod playbook;
-mod report;
-pub mod settings;
-pub mod transport;
 mod upgrade;
-pub mod vars;
 
 pub(crate) use kup_kubernetes as kubernetes;
-pub(crate) use kup_language::{binary, collections, encoding};
+pub(crate) use kup_language::encoding;
 pub use kup_language::{secret, source, template, vault};
+pub(crate) use kup_runner::{actions, events, exit_code, journal, report, terminal};
+pub use kup_runner::{engine, inventory, playbook, settings, transport, vars};
+pub use upgrade::engine_settings;

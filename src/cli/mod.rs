@@ -27,6 +27,8 @@ pub fn main() -> ExitCode {
     if let Some(code) = askpass::main(&arguments).or_else(|| agent::main(&arguments)) {
         return code;
     }
+    #[cfg(compiled_agent)]
+    crate::transport::set_compiled_agent(include_bytes!(concat!(env!("OUT_DIR"), "/agent")));
     commands::completions::answer();
     if let Err(error) = debug_log::start() {
         return error::CommandError::from(error).report().into();

@@ -12,8 +12,8 @@ use crate::cli::options::completers;
 use crate::journal::testing::written;
 use crate::journal::{History, State, Summary};
 use crate::playbook::{Item, Loader, Names, Tasks};
-use crate::report::RunReport;
 use crate::source::{Error, Node};
+use crate::upgrade::report::RunReport;
 use kup_host::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Group, Locking, Milestone, Module, Needs,
     Outcome, Part, Repeat, Spec, needs_nothing,
@@ -69,13 +69,15 @@ const REGISTRY: Registry = Registry {
     on_hosts: modules::Modules(&[&[modules::spec::<KubeletSwap>()]]),
 };
 
-impl Names for Registry {
+struct NewNames;
+
+impl Names for NewNames {
     fn module(&self, name: &str) -> Option<Spec> {
-        self.find(name).map(|spec| spec.run_by(()))
+        REGISTRY.find(name).map(|spec| spec.run_by(()))
     }
 
     fn modules(&self) -> Vec<String> {
-        self.names().into_iter().map(str::to_owned).collect()
+        REGISTRY.names().into_iter().map(str::to_owned).collect()
     }
 
     fn check_template(&self, _: &Node) -> Result<(), Error> {
@@ -110,7 +112,7 @@ fn module_defaults_of_groups_reach_new_modules() {
     let playbook = "- hosts: all\n  module_defaults:\n    group/kubernetes.core.k8s: {version: \"1\"}\n    \
                     group/helm: {kubeconfig: a.conf}\n  tasks:\n    - kubelet_swap: {}\n    - pod_move: {}\n";
     std::fs::write(&path, playbook).expect("cannot write the playbook");
-    let plays = Loader::new(&REGISTRY).playbook(&path).expect("a playbook");
+    let plays = Loader::new(&NewNames).playbook(&path).expect("a playbook");
     let tasks =
         plays.iter().flat_map(|play| &play.tasks).flat_map(|item: &Item| item.tasks(Tasks::All));
     let arguments = tasks.map(|task| task.arguments.as_ref().map(Node::to_json));

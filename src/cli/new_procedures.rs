@@ -7,9 +7,9 @@ use serde_json::json;
 use super::commands;
 use crate::journal::testing::written;
 use crate::journal::{History, State, Summary};
-use crate::report::RunReport;
 use crate::upgrade::playbooks::builtin;
 use crate::upgrade::procedures::Procedure;
+use crate::upgrade::report::RunReport;
 
 const PROCEDURES: &[Procedure] =
     &[Procedure::new("rotate-keys", "key rotation", "Replaces the keys")

@@ -11,7 +11,7 @@ use crate::kubernetes::health::UPGRADE_LABEL;
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::ready::obstacle;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, node};
-use crate::report::failure_in_log;
+use crate::upgrade::report::failure_in_log;
 
 /// Exit codes of a process that SIGKILL or SIGTERM has ended.
 const KILLED: [i64; 2] = [137, 143];

@@ -4,14 +4,13 @@ use std::path::Path;
 
 use super::resource::ClusterUpgradeSpec;
 use crate::source;
+use crate::upgrade::declarations;
 use crate::upgrade::settings;
-use crate::vars::Declarations;
-
 /// Checks the values of settings. Returns a warning for each name that seems to be misspelt, and for keys without effect.
 pub(super) fn check(spec: &ClusterUpgradeSpec) -> Result<Vec<String>, String> {
     let mut warnings = Vec::new();
     for (name, value) in &spec.variables {
-        if Declarations::get().setting(name).is_none() {
+        if declarations::get().setting(name).is_none() {
             warnings.extend(unknown(spec, name));
             continue;
         }
@@ -28,7 +27,7 @@ pub(super) fn check(spec: &ClusterUpgradeSpec) -> Result<Vec<String>, String> {
 }
 
 fn unknown(spec: &ClusterUpgradeSpec, name: &str) -> Option<String> {
-    let declarations = Declarations::get();
+    let declarations = declarations::get();
     if let Some(known) = declarations.similar(name) {
         return Some(format!("unknown variable {name}: did you mean {known}?"));
     }

@@ -10,10 +10,11 @@ use super::edits::Plan;
 use super::edits::edit_plan;
 use super::precheck::{self, FINDINGS_WIDTH, Found, Ignore, Report};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::Api;
+use crate::upgrade::cluster;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{Needs, Protection, Provider, Quirks, SchemaOf, schema_of};

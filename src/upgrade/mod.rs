@@ -1,14 +1,18 @@
 //! The upgrade of a cluster and the other procedures: their playbooks, settings and actions. The host modules
 //! that they call are in `kup_node`.
 //!
-//! Imports go one way: `settings`, `state`, `playbooks`, `procedures`, the phases, `precheck`, `edits`, `plan`.
+//! Imports go one way: `settings`, `state`, `playbooks`, `procedures`, the phases, `precheck`, `edits`, `plan`, `cluster`.
 
 mod backup;
+pub(crate) mod cluster;
+pub(crate) mod declarations;
 mod edits;
 pub(crate) mod guard;
+pub(crate) mod inventory;
 mod keep_edits;
 #[cfg(test)]
 mod model;
+pub(crate) mod options;
 pub(crate) mod path;
 mod plan;
 pub(crate) mod playbooks;
@@ -17,6 +21,7 @@ mod preflight;
 pub(crate) mod procedures;
 pub(crate) mod recover;
 pub(crate) mod repair;
+pub(crate) mod report;
 mod rollback;
 #[cfg(test)]
 mod sequences;
@@ -26,11 +31,25 @@ mod trial;
 mod verify;
 
 use crate::actions::{self, OnController, Registry, spec};
+use crate::engine::Settings;
 use kup_host::module_utils::Spec;
 
 /// All built-in modules.
-pub(crate) static MODULES: Registry =
-    Registry { actions: &[actions::ACTIONS, ACTIONS], on_hosts: kup_node::HOST_MODULES };
+pub(crate) static MODULES: Registry = Registry {
+    actions: &[actions::ACTIONS, cluster::ACTIONS, ACTIONS],
+    on_hosts: kup_node::HOST_MODULES,
+};
+
+/// Returns the default settings of the runner, with all that kup-play adds to it.
+pub fn engine_settings() -> Settings {
+    Settings {
+        modules: MODULES,
+        extension: Some(cluster::Clusters::start),
+        cluster_source: Some(&inventory::Nodes),
+        declarations: Some(declarations::get),
+        ..Settings::default()
+    }
+}
 
 /// The actions of the upgrade. To add an action, add it here.
 static ACTIONS: &[Spec<OnController>] = &[
@@ -97,6 +116,8 @@ static ACTIONS: &[Spec<OnController>] = &[
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value as Json, json};
+
     use super::*;
 
     #[test]
@@ -109,6 +130,61 @@ mod tests {
         assert!(both.len() > 3, "{}", both.len());
         for (action, module) in both {
             assert_eq!(action, module);
+        }
+    }
+
+    #[test]
+    fn repeat_effect_depends_on_arguments() {
+        let repeat = |name: &str, arguments: Json| {
+            let module = MODULES.find(name).expect("a module");
+            (module.repeat)(arguments).is_harmless()
+        };
+        let line = |regexp: &str, line: &str, backrefs: bool| {
+            let arguments =
+                json!({"path": "/f", "regexp": regexp, "line": line, "backrefs": backrefs});
+            repeat("lineinfile", arguments)
+        };
+        let replace = |regexp: &str, new: &str| {
+            repeat("replace", json!({"path": "/f", "regexp": regexp, "replace": new}))
+        };
+        let patch = |operation: Json| {
+            let object = json!({"kind": "Pod", "name": "p", "patch": [operation]});
+            repeat("k8s_json_patch", object)
+        };
+        let uri = |method: &str| repeat("uri", json!({"url": "http://a", "method": method}));
+        let archive =
+            |remove| repeat("archive", json!({"path": "/a", "dest": "/b", "remove": remove}));
+        let harmless = [
+            ("command", repeat("command", json!({"cmd": "a", "creates": "/b"}))),
+            ("line that matches", line("^a=", "a=2", false)),
+            ("stable replacement", replace("a=\\d", "a=2")),
+            ("replaced value", patch(json!({"op": "replace", "path": "/spec/a/0", "value": 1}))),
+            (
+                "added field",
+                patch(json!({"op": "add", "path": "/metadata/labels/a", "value": "b"})),
+            ),
+            ("uri GET", uri("get")),
+            ("uri PUT", uri("PUT")),
+            ("archive", archive(false)),
+            ("k8s", repeat("k8s", json!({"kind": "Pod", "name": "p"}))),
+        ];
+        for (name, is_harmless) in harmless {
+            assert!(is_harmless, "{name}");
+        }
+        let harmful = [
+            ("command", repeat("command", json!({"cmd": "a", "creates": ""}))),
+            ("line that does not match", line("^a=1", "a=2", false)),
+            ("line with a group", line("^(.*)$", "#\\1", true)),
+            ("growing replacement", replace("a", "aa")),
+            ("replacement with a group", replace("(a)", "#\\1")),
+            ("added element", patch(json!({"op": "add", "path": "/spec/a/-", "value": 1}))),
+            ("removed element", patch(json!({"op": "remove", "path": "/spec/a/0"}))),
+            ("uri POST", uri("POST")),
+            ("archive", archive(true)),
+            ("k8s_rollback", repeat("k8s_rollback", json!({"kind": "Deployment", "name": "a"}))),
+        ];
+        for (name, is_harmless) in harmful {
+            assert!(!is_harmless, "{name}");
         }
     }
 }

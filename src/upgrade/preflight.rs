@@ -8,10 +8,11 @@ use super::edits::edit_plan;
 use super::precheck::{self, FINDINGS_WIDTH, Finding, Id, Ignore, Report};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
-    Repeat, cluster,
+    Repeat,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::Api;
+use crate::upgrade::cluster;
 use kup_host::module_utils::args::{Text, TextList};
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{SchemaOf, schema_of};

@@ -65,7 +65,7 @@ fn every_setting_has_a_class() {
         [works(name), is_harmless, warns].into_iter().filter(|is_it| *is_it).count() != 1
     };
     let unclear: Vec<_> = settings.iter().filter(is_unclear).collect();
-    assert!(unclear.is_empty(), "not in exactly one class of src/settings: {unclear:?}");
+    assert!(unclear.is_empty(), "not in exactly one class of src/runner/settings: {unclear:?}");
 }
 
 #[test]

@@ -15,6 +15,7 @@ fn load_sources(
     playbook_dir: Option<PathBuf>,
 ) -> Result<(Inventory, Vec<String>), Error> {
     let mut reading = Reading::from_config(&Config::default())?;
+    reading.cluster_source = kup_play::engine_settings().cluster_source;
     reading.playbook_dir = playbook_dir;
     Inventory::load(sources, &reading)
 }

@@ -8,7 +8,7 @@ use kup_play::template::{Layer, Variable};
 use crate::support::test::Test;
 
 fn prepare(test: &Test) -> Result<Prepared, String> {
-    let settings = Settings { inventory: vec!["h1,".to_owned()], ..Settings::default() };
+    let settings = Settings { inventory: vec!["h1,".to_owned()], ..kup_play::engine_settings() };
     let prepared = Prepared::load(&[test.path("site.yml")], settings, Layer::new());
     let directory = format!("{}/", test.directory().display());
     prepared.map_err(|error| error.to_string().replace(&directory, ""))

@@ -12,9 +12,8 @@ use crate::playbook::normalise;
 use crate::settings::Config;
 use crate::source::suggest;
 use crate::upgrade::MODULES;
+use crate::upgrade::declarations;
 use crate::upgrade::precheck::Id;
-use crate::vars::Declarations;
-
 /// Indent of a description below its name.
 const INDENT: &str = "      ";
 
@@ -108,7 +107,7 @@ impl Subject {
     /// Returns all names, each with its description.
     fn summaries(self) -> Vec<(String, String)> {
         match self {
-            Self::Setting => Declarations::get()
+            Self::Setting => declarations::get()
                 .settings()
                 .map(|(name, setting)| (name.to_owned(), setting.description.clone()))
                 .collect(),
@@ -137,7 +136,7 @@ impl Subject {
 }
 
 fn setting_page(name: &str) -> Option<String> {
-    let setting = Declarations::get().setting(name)?;
+    let setting = declarations::get().setting(name)?;
     let mut text = format!("{name} (setting)\n\n{}\n", paragraph(&setting.description, ""));
     text += &paragraph(&format!("Type: {}", setting_docs::kind(setting)), "");
     text += &paragraph(&format!("Default: {}", setting_docs::default(setting)), "");

@@ -11,7 +11,7 @@ use crate::cli::options::common::Common;
 use crate::cli::options::repair::RepairOptions;
 use crate::cli::runner::procedure::Assignment;
 use crate::cli::runner::question::{self, Question};
-use crate::journal::quoted;
+use crate::upgrade::options::quoted;
 use crate::upgrade::procedures::{DEFRAGMENT, REMOVE_MEMBER, REPLACE_MEMBER, RESTORE_ETCD};
 use crate::upgrade::repair::etcd_cluster::Status;
 

@@ -13,14 +13,15 @@ use crate::cli::error::CommandResult;
 use crate::cli::options::common;
 use crate::encoding;
 use crate::engine::{Prepared, Settings};
-use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::report;
 use crate::settings::Config;
 use crate::source;
 use crate::template::{self, Layer, Variable};
+use crate::upgrade::declarations;
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::playbooks::builtin::FILES;
 use crate::upgrade::playbooks::variables_file;
-use crate::vars::{Declarations, node_of};
+use crate::vars::node_of;
 use kup_host::yaml;
 
 const INVENTORY: &str = "inventory.yml";
@@ -115,7 +116,7 @@ fn hosts_of(source: &str) -> Result<String> {
     let settings = Settings {
         inventory: vec![source.to_owned()],
         config: config.into(),
-        ..Settings::default()
+        ..crate::engine_settings()
     };
     let prepared = Prepared::load_inventory(Path::new("."), settings, Layer::default())?;
     for text in &prepared.warnings {
@@ -193,7 +194,7 @@ fn variable_changes(path: &Path) -> Result<String> {
     }
     let (mut text, mut repeated) = (String::new(), Vec::new());
     let set = template::layer_of(&source::load(path)?);
-    for (name, setting) in Declarations::get().settings() {
+    for (name, setting) in declarations::get().settings() {
         let Some(node) = set.get(name).and_then(node_of) else { continue };
         match node.to_json() {
             value if value == setting.default => repeated.push(name),

@@ -11,8 +11,9 @@ use crate::cli::options::Format;
 use crate::cli::options::common::Common;
 use crate::cli::options::target::{HostOptions, TargetOptions};
 use crate::journal::{State, Store};
-use crate::report::{RunReport, duration};
+use crate::report::duration;
 use crate::upgrade::precheck::Report;
+use crate::upgrade::report::RunReport;
 
 /// Shows the steps of an upgrade: the nodes, the pods that move, and how long it took last time.
 #[derive(Debug, Parser)]

@@ -10,7 +10,7 @@ use crate::cli::options::Format;
 use crate::cli::options::repair::RepairOptions;
 use crate::cli::runner::procedure::Assignment;
 use crate::cli::runner::question::{self, Question};
-use crate::journal::quoted;
+use crate::upgrade::options::quoted;
 use crate::upgrade::procedures::RECOVER;
 use crate::upgrade::recover::trial::Proof;
 

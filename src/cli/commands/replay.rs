@@ -10,6 +10,7 @@ use crate::cli::runner::start;
 use crate::report::{self, OutputOptions};
 use crate::settings::Config;
 use crate::upgrade::MODULES;
+use crate::upgrade::report::replay;
 
 /// Prints the results of a run again.
 #[derive(Debug, Parser)]
@@ -39,7 +40,7 @@ fn print(options: &Options) -> Result<()> {
         ..start::report_settings(verbosity, false, &config, output)
     };
     let mut reporters = report::reporters(settings);
-    for event in report::replay(&history, |name| MODULES.declaration(name))? {
+    for event in replay(&history, |name| MODULES.declaration(name))? {
         reporters.iter_mut().for_each(|reporter| reporter.event(&event));
     }
     Ok(())

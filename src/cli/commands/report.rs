@@ -5,7 +5,7 @@ use clap::{Parser, ValueEnum};
 
 use crate::cli::error::CommandResult;
 use crate::cli::journals;
-use crate::report::RunReport;
+use crate::upgrade::report::RunReport;
 
 /// Reports what a run did: versions, nodes, time out of service, failures, backup.
 #[derive(Debug, Parser)]

@@ -13,8 +13,8 @@ use crate::cli::journals::{none_with, warn_about_damage};
 use crate::cli::options::Format;
 use crate::journal::{History, Record, Store, Summary};
 use crate::kubernetes::availability::Observation;
-use crate::report::RunReport;
 use crate::terminal::on_one_line;
+use crate::upgrade::report::RunReport;
 
 /// Lists the runs that have a journal, latest last.
 #[derive(Debug, Parser)]
@@ -174,15 +174,20 @@ fn line(out: &mut String, record: &Record) {
             let error = error.as_ref().map(|text| format!(": {}", on_one_line(text)));
             writeln!(out, "{at}  finished with exit code {code}{}", error.unwrap_or_default())
         }
-        Record::Services { at, observation: Observation::Down { service } } => {
-            writeln!(out, "{at}    Service {service} has no ready pod")
+        Record::Services { at, observation } => {
+            match serde::Deserialize::deserialize(observation) {
+                Ok(Observation::Down { service }) => {
+                    writeln!(out, "{at}    Service {service} has no ready pod")
+                }
+                Ok(Observation::AlreadyDown { service }) => {
+                    writeln!(out, "{at}    Service {service} had no ready pod at the start")
+                }
+                Ok(Observation::Up { service }) => {
+                    writeln!(out, "{at}    Service {service} has a ready pod again")
+                }
+                _ => Ok(()),
+            }
         }
-        Record::Services { at, observation: Observation::AlreadyDown { service } } => {
-            writeln!(out, "{at}    Service {service} had no ready pod at the start")
-        }
-        Record::Services { at, observation: Observation::Up { service } } => {
-            writeln!(out, "{at}    Service {service} has a ready pod again")
-        }
-        Record::Ended { .. } | Record::Block { .. } | Record::Services { .. } => Ok(()),
+        Record::Ended { .. } | Record::Block { .. } => Ok(()),
     };
 }

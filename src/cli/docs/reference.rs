@@ -7,9 +7,10 @@ use super::module_docs::{self, ModuleDoc};
 use super::{module_lists, setting_docs};
 use crate::settings::{Config, Kind, unused};
 use crate::upgrade::MODULES;
+use crate::upgrade::declarations;
 use crate::upgrade::precheck::Id;
 use crate::upgrade::state::{fed_arguments, schema};
-use crate::vars::{Argument, Declarations, STATE};
+use crate::vars::{Argument, STATE};
 use pages::update;
 
 #[path = "../../../tests/support/pages.rs"]
@@ -139,7 +140,7 @@ fn state_section(path: &str, part: &serde_json::Value) -> String {
 
 #[test]
 fn variables_page_matches_the_declarations() {
-    let sections = &Declarations::get().sections;
+    let sections = &declarations::get().sections;
     let sections: Vec<_> = sections
         .iter()
         .map(|section| {

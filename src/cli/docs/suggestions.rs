@@ -7,17 +7,13 @@ use clap::error::ErrorKind;
 use regex::Regex;
 
 use crate::cli::commands;
-use crate::inventory::{CONTROL_PLANES, WORKERS};
-use crate::vars::Declarations;
-
+use crate::upgrade::declarations;
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 /// Directories whose messages people read during the built-in procedures, where arguments of modules are of no use.
-const PROCEDURES: [&str; 7] = [
+const PROCEDURES: [&str; 4] = [
     "playbooks",
-    "src/actions/node_test",
-    "src/host/module_utils/dpkg.rs",
-    "src/host/module_utils/packages",
-    "src/node",
-    "src/kubernetes",
+    "src/runner/host/module_utils/dpkg.rs",
+    "src/runner/host/module_utils/packages",
     "src/upgrade",
 ];
 
@@ -135,12 +131,19 @@ fn suggested_settings_exist() {
         r"(?:\b(?:[Ss]et|increase|raise|to|in|with|setting|or|use)|-e) ([a-z]+(?:_[a-z]+)+)\b",
     );
     let setting = setting.expect("a pattern");
-    let declarations = Declarations::get();
+    let declarations = declarations::get();
     let is_key =
         |name: &str| declarations.settings().any(|(_, setting)| setting.options.contains_key(name));
     let mut count = 0;
 
     for (file, message) in messages(&PROCEDURES) {
+        // These are for the authors of playbooks.
+        if file.to_string_lossy().contains("upgrade/cluster/")
+            && !file.to_string_lossy().contains("node_test")
+        {
+            continue;
+        }
+
         for found in setting.captures_iter(&message) {
             let name = &found[1];
             let is_of_inventory =

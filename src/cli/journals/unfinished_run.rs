@@ -10,10 +10,10 @@ use crate::cli::journals;
 use crate::cli::options::common;
 use crate::exit_code;
 use crate::journal::{History, State, Store, Summary};
-use crate::report::RunReport;
 use crate::settings::Config;
 use crate::terminal::{is_yes, on_one_line};
 use crate::upgrade::procedures::Procedure;
+use crate::upgrade::report::RunReport;
 
 /// Returns the latest unfinished run with this inventory. Without one, takes those with the default inventory, or else
 /// all, if they belong to one cluster. Asks on a terminal.

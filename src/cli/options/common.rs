@@ -210,7 +210,6 @@ impl Common {
             no_python_plugins: self.python_plugins(config)? == PythonPlugins::Never,
             prefers_python: self.python_plugins(config)? == PythonPlugins::First,
             gathering: gathering(config)?,
-            modules: crate::upgrade::MODULES,
             facts_modules: config.list("FACTS_MODULES"),
             fact_cache: fact_cache(config)?,
             flush_cache: self.flush_cache,
@@ -218,10 +217,10 @@ impl Common {
                 .flag("RETRY_FILES_ENABLED")
                 .then(|| config.path("RETRY_FILES_SAVE_PATH")),
             config_file: config.file().map(PathBuf::from),
-            repeated_options: crate::journal::repeated_options(&serde_json::json!(self)),
+            repeated_options: crate::upgrade::options::repeated_options(&serde_json::json!(self)),
             config: Arc::new(config.clone()),
             is_ansible: super::is_ansible(),
-            ..Settings::default()
+            ..crate::engine_settings()
         })
     }
 

@@ -13,14 +13,13 @@ use super::common;
 use crate::actions::Registry;
 use crate::engine::{Prepared, Settings};
 use crate::journal::{State, Store, Summary};
-use crate::report::RunReport;
 use crate::settings::Config;
 use crate::template::Layer;
 use crate::upgrade::MODULES;
+use crate::upgrade::declarations;
 use crate::upgrade::playbooks::builtin;
 use crate::upgrade::precheck::Id;
-use crate::vars::Declarations;
-
+use crate::upgrade::report::RunReport;
 /// Completers get only the word that they complete.
 static TYPED: OnceLock<Typed> = OnceLock::new();
 
@@ -47,8 +46,7 @@ impl Typed {
             inventory: common::sources(&self.inventory, &config),
             tags: ["never", "all"].map(str::to_owned).to_vec(),
             config: config.into(),
-            modules: MODULES,
-            ..Settings::default()
+            ..crate::engine_settings()
         };
         builtin::resolve(&mut self.playbooks).ok()?;
         match self.playbooks.is_empty() {
@@ -116,7 +114,7 @@ pub(crate) fn module_names(current: &OsStr) -> Vec<CompletionCandidate> {
 pub(crate) fn documented_names(current: &OsStr) -> Vec<CompletionCandidate> {
     let findings: Vec<_> = Id::value_variants().iter().map(|id| id.name()).collect();
     let mut names: BTreeSet<&str> = MODULES.names().into_iter().collect();
-    names.extend(Declarations::get().settings().map(|(name, _)| name));
+    names.extend(declarations::get().settings().map(|(name, _)| name));
     names.extend(findings.iter().map(String::as_str));
     candidates(current, names)
 }

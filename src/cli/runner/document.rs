@@ -13,8 +13,8 @@ use super::playbook::{self, Ended};
 use crate::cli::error::{self, CommandResult, exit_with};
 use crate::cli::options::playbook::Options;
 use crate::journal::{State, Store};
-use crate::report::RunReport;
 use crate::terminal;
+use crate::upgrade::report::RunReport;
 
 #[derive(Default, Serialize)]
 struct Document {

@@ -20,9 +20,10 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::cli::error::{CommandError, CommandResult, exit_with};
 use crate::exit_code;
-use crate::inventory::{DirectoryEntry, cluster_name};
-use crate::report::{failure_in_log, next_in_log};
+use crate::inventory::DirectoryEntry;
+use crate::upgrade::inventory::cluster_name;
 use crate::upgrade::precheck::Report;
+use crate::upgrade::report::{failure_in_log, next_in_log};
 
 /// Number of clusters that are checked or upgraded at the same time.
 const PARALLEL: usize = 4;

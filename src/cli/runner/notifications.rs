@@ -2,8 +2,9 @@
 
 use super::cluster_name::cluster_name;
 use crate::engine::{self, Prepared};
-use crate::report::{Notifier, Reporter, Target};
+use crate::report::Reporter;
 use crate::template;
+use crate::upgrade::report::{Notifier, Target};
 
 /// Creates the reporter for the variable `notifications`. A check sends none.
 pub(crate) fn reporter(prepared: &Prepared) -> Result<Option<Box<dyn Reporter>>, String> {

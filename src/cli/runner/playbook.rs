@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use super::{hosts, journal_start, list, notifications, start, summary};
-use crate::actions::lock::BreakLock;
+use crate::actions::BreakLock;
 use crate::cli::error::{self, CommandError, CommandResult, exit_with};
 use crate::cli::options::passwords::Passwords;
 use crate::cli::options::playbook::{BreakWhen, Options};
@@ -180,7 +180,7 @@ fn output_options(options: &Options, config: &Config) -> Result<OutputOptions, S
     let asks_for_tasks =
         options.common.verbosity(config) > 0 || config.is_set("DEFAULT_STDOUT_CALLBACK");
     if options.of_command && !asks_for_tasks {
-        output.callback = Callback::Overview;
+        output.callback = Callback::Own;
     }
     Ok(output)
 }

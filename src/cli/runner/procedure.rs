@@ -13,8 +13,9 @@ use crate::cli::options::repair::RepairOptions;
 use crate::cli::options::target::IgnoreOptions;
 use crate::cli::options::{Format, extra_vars};
 use crate::source::Node;
+use crate::upgrade::declarations;
 use crate::upgrade::procedures::Procedure;
-use crate::vars::{Declarations, node_of};
+use crate::vars::node_of;
 
 /// A playbook that a command runs.
 pub(crate) struct Invocation {
@@ -149,7 +150,7 @@ pub(crate) fn number(version: &str) -> &str {
 
 /// Returns whether an option and a variable have the same value.
 fn is_same(name: &str, value: &Json, given: &Node) -> bool {
-    let setting = Declarations::get().setting(name);
+    let setting = declarations::get().setting(name);
     let converted = setting.and_then(|setting| setting.convert(name, given).ok().flatten());
     let given = converted.map_or_else(|| given.to_json(), |node| node.to_json());
     let plain =

@@ -2,6 +2,7 @@
 
 use std::io::IsTerminal;
 use std::path::Path;
+use std::sync::Arc;
 
 use crate::cli::error::CommandResult;
 use crate::cli::options::common::Common;
@@ -12,7 +13,18 @@ use crate::report::{
     Watchers,
 };
 use crate::settings::Config;
-use crate::transport::AGENT_WARNING;
+use crate::upgrade::report::{NodeProgress, OverviewReporter, milestones};
+
+/// Warning of a build that can only copy itself to hosts, and is linked with the C library of the machine
+/// that built it.
+const AGENT_WARNING: Option<&str> = if cfg!(any(compiled_agent, target_feature = "crt-static")) {
+    None
+} else {
+    Some(
+        "kup-play was built without its agent, and fails on hosts with an older C library than this \
+             machine's: build it with 'make build' or 'cargo install'",
+    )
+};
 
 /// Runs the plays to the end; returns the exit code.
 pub(crate) fn run(
@@ -25,15 +37,19 @@ pub(crate) fn run(
     let mut config = config.clone();
     config.warnings.extend(output.enabled.warnings.iter().cloned());
     config.warnings.extend(AGENT_WARNING.map(str::to_owned));
-    let mut reporters: Vec<Box<dyn Reporter>> = Vec::new();
-    let earlier = prepared.recording.as_ref().map(|recording| recording.history.milestones());
-    let earlier = earlier.unwrap_or_default();
-    // The overview reports its progress itself.
-    if !std::io::stdout().is_terminal() && output.callback != Callback::Overview {
-        reporters.push(Box::new(Heartbeat::start(&earlier)));
+
+    let earlier = prepared.recording.as_ref().map(|recording| milestones(&recording.history));
+    let progress = NodeProgress::new(&earlier.unwrap_or_default());
+    let mut settings = report_settings(common.verbosity(&config), common.check, &config, output);
+    settings.position = Some(Arc::new(progress.clone()));
+
+    let mut reporters: Vec<Box<dyn Reporter>> = vec![Box::new(progress.clone())];
+    if settings.output.callback == Callback::Own {
+        reporters.push(Box::new(OverviewReporter::start(&settings, progress)));
+    } else if !std::io::stdout().is_terminal() {
+        reporters.push(Box::new(Heartbeat::start(settings.position.clone())));
     }
-    let settings = report_settings(common.verbosity(&config), common.check, &config, output);
-    reporters.extend(report::reporters(report::Settings { earlier, ..settings }));
+    reporters.extend(report::reporters(settings));
     reporters.extend(additional);
     if common.timing {
         reporters.push(Box::new(TimingReporter::start()));
@@ -84,7 +100,7 @@ pub(crate) fn report_settings(
         live: terminal.then(Live::start),
         output,
         log: config.path("DEFAULT_LOG_PATH").and_then(|path| log(&path, config)),
-        earlier: Vec::new(),
+        position: None,
     }
 }
 

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 
 use crate::journal::Store;
-use crate::report::RunReport;
+use crate::upgrade::report::RunReport;
 
 /// Prints the summary of a run that has just ended, if it was about a cluster or the user has given a command for one.
 /// Programs may read standard output, so it goes to standard error. A run that was not confirmed leaves no journal.

@@ -16,11 +16,12 @@ use tar::Archive;
 use super::directory::Backup;
 use super::{HOST_FILES, NO_CONTROL_PLANE, SNAPSHOT, SNAPSHOT_SUM, STATE, missing_hosts};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, Roles,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::events::Event;
-use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::restore;
+use crate::upgrade::cluster::Roles;
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::{Protection, Provider, SchemaOf, schema_of};
 
@@ -72,7 +73,8 @@ impl Action for BackupCheck {
         let path = paths::expand_home(&self.path);
         let shown = path.display().to_string();
         let check = context.check;
-        let Roles { control_planes, workers } = context.session.roles(CONTROL_PLANES, WORKERS);
+        let Roles { control_planes, workers } =
+            Roles::from_groups(context, CONTROL_PLANES, WORKERS);
         let planes = control_planes.clone();
         let read = tokio::task::spawn_blocking(move || {
             let content = read(&path)?;

@@ -16,11 +16,11 @@ use serde_json::{Map, json};
 use tempfile::NamedTempFile;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat, Roles,
-    cluster, lock,
+    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat,
 };
-use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
+use crate::upgrade::cluster::{self, ClusterContext, Roles, lock};
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Format version of the mark of an incomplete backup.
@@ -84,7 +84,7 @@ impl Action for BackupDirectory {
                     hosts,
                 };
                 let Roles { control_planes, workers } =
-                    context.session.roles(CONTROL_PLANES, WORKERS);
+                    Roles::from_groups(context, CONTROL_PLANES, WORKERS);
                 let is_whole =
                     control_planes.iter().chain(&workers).all(|host| begun.hosts.contains(host));
                 let path = create(&wanted, &begun, &now, is_whole).map_err(|error| {

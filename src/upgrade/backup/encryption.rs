@@ -15,12 +15,12 @@ use serde::{Deserialize, Serialize};
 use tar::{Archive, Builder};
 
 use super::SNAPSHOT_SUM;
-use crate::actions::decrypted_copy::DecryptedCopy;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::cluster::CLUSTER;
 use crate::secret::Secret;
+use crate::upgrade::cluster::decrypted_copy::DecryptedCopy;
 use crate::vault::{self, Sealer};
 use kup_host::module_utils::{SchemaOf, schema_of};
 

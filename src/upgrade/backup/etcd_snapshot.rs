@@ -10,7 +10,7 @@ use serde_json::{Map, Value as Json, json};
 use sha2::Sha256;
 
 use crate::actions::{
-    Action, Context, Declaration, Error, Failure, Milestone, Outcome, cluster, fetch, output,
+    Action, Context, Declaration, Error, Failure, Milestone, Outcome, fetch, output,
 };
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::files::digest_of;
@@ -138,7 +138,7 @@ impl EtcdSnapshot {
     ) -> Result<Snapshot, Error> {
         let save = Self { keep: keep.map(Json::from), ..Self::default() };
         let request = context.request(Self::DECLARATION.name, save.arguments());
-        output::parse(&cluster::remote(context, host)?.call(request, Vec::new()).await??.result)
+        output::parse(&context.other_host(host)?.call(request, Vec::new()).await??.result)
     }
 
     /// Returns the arguments of the host module.

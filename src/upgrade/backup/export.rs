@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Part, Repeat,
-    cluster,
 };
 use crate::kubernetes::export;
+use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::{SchemaOf, schema_of};
 

@@ -10,9 +10,9 @@ use super::etcd_snapshot::EtcdSnapshot;
 use super::{HOST_FILES, NO_CONTROL_PLANE, SNAPSHOT, check, host};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Part, Repeat,
-    Roles, cluster,
 };
 use crate::kubernetes::export;
+use crate::upgrade::cluster::{self, ClusterContext, Roles};
 use crate::upgrade::plan::usual_roles;
 use kup_host::module_utils::args::{Flag, TextList};
 use kup_host::module_utils::files::cannot;

@@ -15,9 +15,10 @@ use tar::Archive;
 
 use super::STATE;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT, KUBE_SYSTEM};
+use crate::upgrade::cluster;
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::{SchemaOf, schema_of};
 

@@ -7,13 +7,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use crate::actions::selectors::Selectors;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
-    lock,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
 use crate::events::Event;
 use crate::kubernetes::restore::{self, Done, ObjectResult, Options};
+use crate::upgrade::cluster::selectors::Selectors;
+use crate::upgrade::cluster::{self, lock};
 use kup_host::module_utils::Diff;
 use kup_host::module_utils::args::{Flag, TextList};
 use kup_host::module_utils::glob;

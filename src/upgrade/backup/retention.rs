@@ -13,8 +13,9 @@ use serde::{Deserialize, Serialize};
 use super::directory::{Backup, Begun, delete, time_of};
 use super::missing_hosts;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, lock,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
+use crate::upgrade::cluster::lock;
 
 /// Deletes the oldest backups of the cluster in a directory, and those that are incomplete or lack a host if they are older
 /// than those that are kept. Backups of other clusters, and those that do not tell their cluster, neither count nor are deleted.

@@ -6,8 +6,8 @@ use serde::Deserialize;
 use super::etcd_snapshot::EtcdSnapshot;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Repeat,
-    cluster,
 };
+use crate::upgrade::cluster;
 use kup_host::module_utils::Protection;
 use kup_host::module_utils::args::Number;
 use kup_node::etcd_status::EtcdStatus;

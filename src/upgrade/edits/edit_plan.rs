@@ -8,8 +8,9 @@ use serde_json::Value as Json;
 
 use super::addons::is_dns_managed;
 use super::{ADDONS, CLUSTER_MAP, LeftAlone, Maps, OBJECTS, Plan, Settings, kubelet_map};
-use crate::actions::{Context, Error, cluster};
+use crate::actions::{Context, Error};
 use crate::kubernetes::{Api, ApiError, CollectionPath, ObjectPath, node};
+use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::Call;
 use kup_host::module_utils::args::{Flag, HostPath, Text, TextList};
 use kup_host::module_utils::programs::Source;

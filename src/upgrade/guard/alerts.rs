@@ -2,7 +2,8 @@
 
 use serde_json::{Map, Value as Json, json};
 
-use crate::actions::{Context, Error, control_planes};
+use crate::actions::{Context, Error};
+use crate::upgrade::cluster::control_planes;
 use kup_host::agent::protocol::Request;
 
 /// Number of alerts that are named.

@@ -5,9 +5,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, lock,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::node;
+use crate::upgrade::cluster::{self, ClusterContext, lock};
 use kup_host::module_utils::{Needs, SchemaOf, needs_nothing, schema_of};
 use kup_host::version::Version;
 

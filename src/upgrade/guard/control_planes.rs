@@ -2,9 +2,10 @@
 
 use serde_json::Value as Json;
 
-use crate::actions::{Context, Error, Failure, cluster};
+use crate::actions::{Context, Error, Failure};
 use crate::kubernetes::drain::pod;
 use crate::kubernetes::{Api, emulation};
+use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::precheck;
 use kup_host::version::Version;
 use kup_node::etcd_status::Etcd;
@@ -32,10 +33,10 @@ pub(super) async fn refuse_split(
         return Ok(());
     }
 
-    let asked = planes.iter().filter(|plane| !context.session.silent_hosts.contains(plane));
+    let asked = planes.iter().filter(|plane| !context.clusters().silent_hosts.contains(plane));
     let answers =
         context.call_all(asked.map(|plane| (plane.clone(), EtcdStatus::call())).collect()).await;
-    answers.iter().for_each(|(host, answer)| context.session.silent_hosts.record(host, answer));
+    answers.iter().for_each(|(host, answer)| context.clusters().silent_hosts.record(host, answer));
     let views = answers
         .iter()
         .filter_map(|(host, answer)| Some((host.as_str(), answer.as_ref().ok()?.etcd.as_ref()?)));

@@ -11,6 +11,7 @@ use crate::kubernetes::Api;
 use crate::kubernetes::catalog::Catalog;
 use crate::kubernetes::conditions::{Condition, ConditionError, Evaluator, Verdict};
 use crate::kubernetes::operators::{Answer, Operators, Question};
+use crate::upgrade::cluster::ClusterContext;
 use crate::upgrade::precheck::Tolerated;
 
 /// Time for which a request is retried; the next look follows soon.
@@ -41,8 +42,10 @@ impl Data {
     ) -> Self {
         let api = api.clone().with_patience(PATIENCE);
         let evaluator = Evaluator::new(Catalog::new(&api), &context.templar);
-        let statuses =
-            Statuses { uncordoned: context.session.guard.last_uncordon(), ..Statuses::default() };
+        let statuses = Statuses {
+            uncordoned: context.clusters().guard.last_uncordon(),
+            ..Statuses::default()
+        };
         Self { evaluator, operators, tolerated, statuses }
     }
 

@@ -15,8 +15,7 @@ use super::reason::{Kind, Limits, Reason};
 use super::workers::{availability_problem, control_plane_among, untested};
 use super::{addons, alerts, kured, workloads};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, Roles,
-    cluster, lock, stop,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::health::Health;
@@ -25,6 +24,7 @@ use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, Node, node};
 use crate::playbook::serial;
+use crate::upgrade::cluster::{self, ClusterContext, Roles, lock, stop};
 use crate::upgrade::precheck::{Ignore, Tolerated};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{Protection, Provider};
@@ -406,7 +406,7 @@ impl UpgradeGuard {
     /// Checks the arguments and the batch, and locks the cluster.
     async fn gate<'a>(&'a self, context: &'a Context) -> Result<Gate<'a>, Error> {
         let Roles { control_planes: planes, workers } =
-            context.session.roles(&self.control_planes.0, &self.workers.0);
+            Roles::from_groups(context, &self.control_planes.0, &self.workers.0);
         let batch = cluster::hosts_in(context, "ansible_play_batch");
         if let Some(host) =
             batch.iter().find(|host| !planes.contains(host) && !workers.contains(host))

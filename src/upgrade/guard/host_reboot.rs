@@ -5,8 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::actions::reboot::Reboot;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, rebooting,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
+use crate::upgrade::cluster::rebooting;
 use crate::upgrade::precheck::host_work::RebootPolicy;
 use crate::upgrade::precheck::{FINDINGS_WIDTH, Ignore, Report, boot};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};

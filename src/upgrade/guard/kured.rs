@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use super::reason::Reason;
-use crate::actions::{Context, cluster, lock};
+use crate::actions::Context;
 use crate::kubernetes::kured::{self, Lock};
 use crate::kubernetes::{Api, ApiError, node};
+use crate::upgrade::cluster::{self, lock};
 
 /// Time for which a repair tries to take the lock.
 const ATTEMPT: Duration = Duration::from_secs(5);

@@ -9,10 +9,11 @@ use serde_json::{Value as Json, json};
 
 use super::addons::{PROXY, proxy_problem};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Node, Pod, Query, node};
+use crate::upgrade::cluster;
 use kup_host::module_utils::args::Number;
 use kup_host::module_utils::{Needs, needs_nothing};
 

@@ -4,10 +4,11 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::journal;
 use crate::kubernetes::lease::{self, CLUSTER_LOCK};
+use crate::upgrade::cluster;
 
 /// Asks the run that holds the cluster lock to stop at its next gate, and returns without waiting for that. Fails if no run holds
 /// the lock.

@@ -14,10 +14,11 @@ use self::parts::{NodeVersions, Parts};
 use super::plan::{self, component_versions, system_pods, usual_roles};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Effect, Error, Failure, Locking, Milestone,
-    Outcome, Part, Repeat, Roles, cluster, control_planes, output,
+    Outcome, Part, Repeat, output,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::{self, Api, ApiPath, Node, node};
+use crate::upgrade::cluster::{self, ClusterContext, Roles, control_planes};
 use kup_host::module_utils::args::{Flag, Text};
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{SchemaOf, schema_of};

@@ -4,9 +4,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::node;
+use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::plan::{component_versions, is_other_containerd, system_pods};
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::{SchemaOf, schema_of};

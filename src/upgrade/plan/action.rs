@@ -11,10 +11,10 @@ use super::{
     system_pods, usual_roles,
 };
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, NodeNames, Outcome, Repeat,
-    cluster, output,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
 use crate::kubernetes::{emulation, node};
+use crate::upgrade::cluster::{self, ClusterContext, NodeNames};
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::version::Version;

@@ -22,7 +22,7 @@ pub(crate) use self::observed::{
 use self::observed::{Node, Role};
 pub(crate) use self::refusal::{Refusal, refusals};
 pub(crate) use self::skew::{kubeadm_skew, kubelet_skew};
-use crate::actions::NodeNames;
+use crate::upgrade::cluster::NodeNames;
 use kup_host::version::Version;
 use kup_node::emulation::Step;
 

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use crate::actions::{Context, Roles};
-use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::actions::Context;
 use crate::kubernetes::{self, Api, ApiError, CollectionPath, ObjectPath, Pod, Query};
+use crate::upgrade::cluster::Roles;
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::version::Version;
 use kup_node::emulation;
 use kup_node::host_state::Versions;
@@ -95,7 +96,7 @@ pub(crate) struct ApiView<'a> {
 
 /// Returns the hosts in the usual groups.
 pub(crate) fn usual_roles(context: &Context) -> Roles {
-    context.session.roles(CONTROL_PLANES, WORKERS)
+    Roles::from_groups(context, CONTROL_PLANES, WORKERS)
 }
 
 impl Role {

@@ -14,9 +14,8 @@ use super::current::{self, CurrentFiles, FORMAT_FILE};
 use crate::engine::UsedSettings;
 use crate::source;
 use crate::template::normal_path;
+use crate::upgrade::declarations;
 use crate::upgrade::procedures::ROLLBACK;
-use crate::vars::Declarations;
-
 /// Start of the line that marks a file; its path in the built-in playbooks follows.
 pub(super) const MARK: &str = "# kup-play: ";
 /// Keywords and variables whose line names another file of the playbook.
@@ -281,7 +280,7 @@ impl Unused {
     }
 
     pub(crate) fn settings(&self) -> UsedSettings {
-        Declarations::names().filter(|name| self.contains(name)).collect()
+        declarations::names().filter(|name| self.contains(name)).collect()
     }
 
     /// Returns whether another playbook of the copy uses a setting or a moment.
@@ -309,7 +308,7 @@ pub(crate) fn settings_in(text: &str) -> UsedSettings {
 }
 
 fn settings_among(words: &BTreeSet<&str>) -> UsedSettings {
-    Declarations::names().filter(|name| words.contains(name)).collect()
+    declarations::names().filter(|name| words.contains(name)).collect()
 }
 
 /// Returns the words in the code of a file. A current file also uses the settings that feed its
@@ -325,8 +324,10 @@ fn words_in(text: &str, is_current: bool) -> BTreeSet<&str> {
     let before_colons = code().flat_map(|line| line.rsplit(':').skip(1));
     let keys: BTreeSet<_> =
         before_colons.filter_map(|text| text.rsplit(is_separator).next()).collect();
-    let settings = Declarations::get().settings();
-    let fed = settings.filter(|(_, setting)| setting.fed_modules().any(|name| keys.contains(name)));
+    let settings = declarations::get().settings();
+    let fed = settings.filter(|(_, setting)| {
+        declarations::feeds::modules(setting).any(|name| keys.contains(name))
+    });
     words.extend(fed.map(|(name, _)| -> &str { name }));
 
     for (part, setting) in [("kup.hook", "hooks_dir"), ("kup.node.tasks_file", "node_tasks")] {

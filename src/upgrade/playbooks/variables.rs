@@ -163,8 +163,9 @@ mod tests {
     use super::*;
     use crate::source::load_str;
     use crate::template::Settings;
+    use crate::upgrade::declarations;
     use crate::upgrade::playbooks::builtin::FILES;
-    use crate::vars::{Declarations, STATE, is_magic};
+    use crate::vars::{STATE, is_magic};
 
     fn read(text: &str) -> Variables {
         let document = load_str(text, Path::new("test.yml")).expect("valid YAML");
@@ -197,7 +198,7 @@ mod tests {
         let mut problems = Vec::new();
         for (path, variables) in &files {
             for name in variables.references.iter().map(Reference::name) {
-                let is_given = Declarations::get().setting(name).is_some()
+                let is_given = declarations::get().setting(name).is_some()
                     || is_magic(name)
                     || templar.is_global(name)
                     // The first is in the name of a task, the second in that of an import.

@@ -5,8 +5,7 @@ use std::fmt::Write;
 use serde_json::Value as Json;
 
 use crate::template::Variable;
-use crate::vars::Declarations;
-
+use crate::upgrade::declarations;
 /// Path of the file, from the playbooks.
 pub(crate) const PATH: &str = "group_vars/all.yml";
 
@@ -19,7 +18,7 @@ pub(crate) fn template() -> String {
     let mut text = "# Settings of the playbooks, with their defaults. Set here only what you change: a value in this file \
                     overrides\n# the inventory's variables for all hosts.\n"
         .to_owned();
-    for section in &Declarations::get().sections {
+    for section in &declarations::get().sections {
         // Writing to a String cannot fail, here and below.
         let _ = write!(text, "\n\n# --- {} ---\n", section.title);
         for (name, setting) in &section.options {
@@ -39,7 +38,7 @@ pub(crate) fn template() -> String {
 /// those with which it began.
 pub(crate) fn defaults() -> String {
     let mut text = String::new();
-    for (name, value) in &*Declarations::get().defaults {
+    for (name, value) in &*declarations::get().defaults {
         if let Variable::Source(node) = value {
             let _ = writeln!(text, "{name}: {}", node.to_json());
         }
@@ -90,7 +89,7 @@ mod tests {
         let values: Vec<_> = text.lines().filter(is_value).map(|line| &line[1..]).collect();
         let parsed =
             source::load_str(&values.join("\n"), Path::new("all.yml")).expect("valid YAML");
-        for (name, setting) in Declarations::get().settings() {
+        for (name, setting) in declarations::get().settings() {
             let value = parsed.get(name).map(source::Node::to_json);
             assert_eq!(value.as_ref(), Some(&setting.default), "{name}");
         }
@@ -100,7 +99,7 @@ mod tests {
     #[test]
     fn defaults_are_read_as_they_are_declared() {
         let parsed = source::load_str(&defaults(), Path::new("all.yml")).expect("valid YAML");
-        for (name, value) in &*Declarations::get().defaults {
+        for (name, value) in &*declarations::get().defaults {
             let Variable::Source(node) = value else { panic!("{name} has no source") };
             assert_eq!(parsed.get(name).map(source::Node::to_json), Some(node.to_json()), "{name}");
         }

@@ -18,10 +18,9 @@ use super::{
 };
 use super::{PoolSetting, conditions, kubeadm};
 use crate::actions::call::{on_hosts, parse_response};
-use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
-    Repeat, Roles, cluster, output,
+    Repeat, output,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::conditions::Condition;
@@ -29,6 +28,8 @@ use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
+use crate::upgrade::cluster::k8s::kubectl_drain::{NamespacePolicy, policies};
+use crate::upgrade::cluster::{self, ClusterContext, Roles};
 use crate::upgrade::edits;
 use crate::upgrade::edits::edit_plan;
 use crate::upgrade::plan::{self, Request};
@@ -386,7 +387,7 @@ impl Precheck {
             && self.workers == cluster::worker_group();
         let hosts = &context.session.hosts;
         let Roles { control_planes, workers } =
-            context.session.roles(&self.control_planes.0, &self.workers.0);
+            Roles::from_groups(context, &self.control_planes.0, &self.workers.0);
         let address =
             |host: &String| Some(hosts.variable(host, "ansible_host")?.as_str()?.to_owned());
         let names = context.known_node_names();
@@ -542,7 +543,7 @@ fn names(context: &Context, plan: &Plan) -> Vec<String> {
 
 /// Queries a host, and records the controller's clock before and after.
 async fn ask(context: &Context, host: &str, call: Call<Facts>) -> Result<Host, Error> {
-    let remote = cluster::remote(context, host)?;
+    let remote = context.other_host(host)?;
     let request = context.request_for(call);
     // Connect before reading the clock.
     let agent = remote.pool.agent(&remote.endpoint, remote.become_.as_ref()).await?;

@@ -1,11 +1,12 @@
 //! The user's settings that select objects for the gate and for drains, checked before the first node needs them.
 
 use super::finding::{Finding, Id};
-use crate::actions::{Context, Error, cluster};
+use crate::actions::{Context, Error};
 use crate::kubernetes::catalog::Catalog;
 use crate::kubernetes::conditions::{Condition, ConditionError, Evaluator, Review};
 use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::{Api, ApiError, CollectionPath, pod};
+use crate::upgrade::cluster;
 
 /// The settings that select objects.
 pub(super) struct Selections<'a> {

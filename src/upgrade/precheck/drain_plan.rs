@@ -15,10 +15,8 @@ use super::host_work::{self, HostsWork};
 use super::{
     FINDINGS_WIDTH, Finding, Ignore, Plan, PoolSetting, Report, World, collect, conditions,
 };
-use crate::actions::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, Roles, cluster,
-    output,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
 use crate::kubernetes::Api;
 use crate::kubernetes::conditions::Condition;
@@ -26,6 +24,8 @@ use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
+use crate::upgrade::cluster::k8s::kubectl_drain::{NamespacePolicy, policies};
+use crate::upgrade::cluster::{self, ClusterContext, Roles};
 use crate::upgrade::plan::usual_roles;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{Proof, SchemaOf, schema_of};

@@ -4,10 +4,10 @@ use serde_json::{Value as Json, json};
 
 use super::finding::{Finding, Id};
 use super::input::{Cluster, World, text};
-use crate::journal::ignoring_checks;
 use crate::kubernetes::Api;
 use crate::kubernetes::node::RUNTIME_ANNOTATION;
 use crate::kubernetes::recreation;
+use crate::upgrade::options::ignoring_checks;
 use kup_host::version::Version;
 use kup_node::emulation::Step;
 use kup_node::has_instance_file;

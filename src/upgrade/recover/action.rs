@@ -10,8 +10,10 @@ use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
-use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::backup::{directory, identity};
+use crate::upgrade::cluster::ClusterContext;
+use crate::upgrade::cluster::Roles;
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::module_utils::args::{Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::paths;
@@ -49,7 +51,7 @@ impl Action for RecoveryPlan {
         let backup =
             backup.map_err(|reason| refuse(&format!("the backup cannot be used: {reason}")))?;
 
-        let mut roles = context.session.roles(CONTROL_PLANES, WORKERS);
+        let mut roles = Roles::from_groups(context, CONTROL_PLANES, WORKERS);
         let inventory = &context.session.hosts;
         let selected = inventory.within_limit(roles.control_planes.clone());
         if roles
@@ -94,6 +96,6 @@ async fn survey(
     let archive =
         backup.hosts.get(host).map(|saved| (ARCHIVE, backup.directory.join(&saved.archive)));
     let answer = context.call_with_files(host, RecoveryHost::survey(), archive).await;
-    context.session.silent_hosts.record(host, &answer);
+    context.clusters().silent_hosts.record(host, &answer);
     (host.to_owned(), answer.map_err(Error::message))
 }

@@ -3,7 +3,7 @@
 use super::backup::{Backup, SavedHost};
 use super::plan::{Recovery, World};
 use super::tests::{data, profile};
-use crate::actions::Roles;
+use crate::upgrade::cluster::Roles;
 use crate::upgrade::model::{Machine, Model, Snapshot, Stop};
 use kup_host::version::Version;
 use kup_node::etcd_status::Contents;

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::actions::decrypted_copy::DecryptedCopy;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, fetch,
 };
 use crate::upgrade::backup::SNAPSHOT;
+use crate::upgrade::cluster::decrypted_copy::DecryptedCopy;
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_node::recovery_host::RecoveryHost;
 

@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::backup::{Backup, SavedHost};
 use super::plan::{Recovery, World};
-use crate::actions::Roles;
 use crate::kubernetes::cluster::Cluster;
+use crate::upgrade::cluster::Roles;
 use kup_node::etcd_status::{Contents, Etcd, LocalMember};
 use kup_node::host_state::Now;
 use kup_node::profile::Profile;

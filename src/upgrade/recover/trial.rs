@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 use super::backup::{self, Backup, SavedHost};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Remote, Repeat,
-    cluster, control_planes,
 };
 use crate::kubernetes::{Source, connect};
 use crate::secret::Secret;
 use crate::upgrade::backup::SNAPSHOT;
+use crate::upgrade::cluster::{self, control_planes};
 use crate::upgrade::precheck::{few, read_all};
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::{SchemaOf, schema_of};
@@ -221,6 +221,6 @@ impl Proof {
 /// Returns the first control plane host that answers and that `--limit` selects.
 async fn choose_host(context: &Context) -> Result<Remote, Error> {
     let selected = context.session.hosts.within_limit(cluster::control_plane_names(context));
-    let remotes = selected.iter().map(|host| cluster::remote(context, host));
+    let remotes = selected.iter().map(|host| context.other_host(host));
     control_planes::first_reachable(context, remotes.collect::<Result<_, _>>()?).await
 }

@@ -11,8 +11,9 @@ use serde_json::Value as Json;
 use super::{by_line, proving};
 use crate::actions::call::on_hosts;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
+use crate::upgrade::cluster;
 use crate::upgrade::edits::edit_plan;
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::args::{Flag, Text};

@@ -8,11 +8,12 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, ready};
+use crate::upgrade::cluster;
 use kup_host::module_utils::args::{Number, Text, TextList};
 use kup_node::layout::STATIC_PODS;
 

@@ -8,11 +8,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::node::Taint;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, Node, node};
+use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::edits::edit_plan;
 use kup_host::module_utils::args::{Text, TextList};
 use kup_host::module_utils::{Needs, SchemaOf, needs_nothing, schema_of};

@@ -5,8 +5,9 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, control_planes,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
+use crate::upgrade::cluster::control_planes;
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::{Needs, needs_nothing};
 use kup_node::node_certificates::KubeletHost;

@@ -7,13 +7,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::drain::pod::apiservers;
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::service::Services;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Node, Pod, Query, node};
+use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::{SchemaOf, schema_of};

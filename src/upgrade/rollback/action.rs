@@ -14,11 +14,12 @@ use super::{Case, Host, Plan, World, backups, losses, nodes, preview};
 use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
-    Repeat, Roles, cluster, output,
+    Repeat, output,
 };
 use crate::events::EXPLANATION;
 use crate::kubernetes::cluster::Cluster;
 use crate::kubernetes::{Api, ApiError, discovery, node};
+use crate::upgrade::cluster::{self, ClusterContext, Roles};
 use crate::upgrade::plan::{apiservers, cluster_configuration, system_pods};
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::PlannedStep;
@@ -105,7 +106,7 @@ impl Action for RollbackPlan {
         let wanted = given.map(args::version);
         let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
         let Roles { mut control_planes, mut workers } =
-            context.session.roles(&self.control_planes.0, &self.workers.0);
+            Roles::from_groups(context, &self.control_planes.0, &self.workers.0);
         let inventory = [control_planes.as_slice(), &workers].concat();
         workers.retain(|host| of_play.contains(host));
         let unselected = control_planes.extract_if(.., |host| !of_play.contains(host)).collect();

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, json};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat, Roles,
-    output,
+    Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat, output,
 };
+use crate::upgrade::cluster::Roles;
 use crate::upgrade::plan::usual_roles;
 use kup_host::module_utils::args::{Flag, Number};
 use kup_host::module_utils::{SchemaOf, schema_of};

@@ -4,9 +4,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::emulation;
+use crate::upgrade::cluster;
 use crate::upgrade::edits::{edit_plan, emulate};
 use kup_host::module_utils::{Needs, needs_nothing};
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use crate::actions::NodeNames;
 use crate::kubernetes::cluster::Cluster;
+use crate::upgrade::cluster::NodeNames;
 use kup_host::version::Version;
 use kup_node::changes::Side;
 use kup_node::etcd_status::Etcd;

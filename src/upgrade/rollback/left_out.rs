@@ -4,9 +4,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::{Api, ApiError, Node, emulation, node};
+use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::plan::{apiservers, system_pods};
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::Quirks;

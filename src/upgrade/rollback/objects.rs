@@ -7,11 +7,12 @@ use serde_json::{Value as Json, json};
 
 use super::node_marks::NodeMarks;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::cluster::Cluster;
 use crate::kubernetes::objects::recreatable;
 use crate::kubernetes::{Api, ApiError, Query, Resource, discovery, node};
+use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::plan::cluster_configuration;
 use kup_host::module_utils::args::{self, Text, TextList};
 use kup_host::module_utils::glob;
@@ -184,7 +185,7 @@ async fn relabel(context: &Context, version: Version) -> Result<Outcome, Error> 
     let api = cluster::api(context).await?;
 
     // For a node that has joined since, or an upgrade that was not recorded.
-    if !has_instance_file(version, &cluster_configuration(&api).await?) {
+    if !has_instance_file(version, &*cluster_configuration(&api).await?) {
         let planes = cluster::control_plane_names(context).into_iter();
         let calls = planes.map(|host| (host, ChangesHost::list(version))).collect();
         for (host, answer) in context.call_all(calls).await {

@@ -6,11 +6,12 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::actions::diagnosis::{Diagnosis, Fault};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, output,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
-use crate::inventory::CONTROL_PLANES;
+use crate::upgrade::cluster;
+use crate::upgrade::cluster::diagnosis::{Diagnosis, Fault};
+use crate::upgrade::inventory::CONTROL_PLANES;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_node::etcd_status::{EtcdStatus, Status};

@@ -10,8 +10,9 @@ use super::losses;
 use super::plan::Plan;
 use crate::actions::call::on_hosts;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
+use crate::upgrade::cluster;
 use crate::upgrade::precheck::{Examination, Finding, Id, Ignore, Report, read_all};
 use crate::upgrade::trial::copy::{self, Copy};
 use kup_host::module_utils::args::HostPath;
@@ -122,7 +123,7 @@ impl RollbackTrial {
                 previous,
                 ..TrialHost::default()
             };
-            let copy = Copy::start(context, cluster::remote(context, name)?, arguments).await?;
+            let copy = Copy::start(context, context.other_host(name)?, arguments).await?;
             let examined = match copy.is_running() && reads {
                 true => examine(context, &copy, &plan.version).await,
                 false => Ok(Examination::default()),

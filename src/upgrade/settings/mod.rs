@@ -19,8 +19,9 @@ use crate::inventory::Level;
 use crate::playbook::Play;
 use crate::source::{Error, Node, Yaml};
 use crate::template::{self, Layer, Scope, Templar, Variable};
+use crate::upgrade::declarations;
 use crate::upgrade::playbooks::copies::Copy;
-use crate::vars::{BatchVars, Declarations, TaskLayers, error_at, node_of};
+use crate::vars::{BatchVars, TaskLayers, error_at, node_of};
 
 /// Settings that apply to the whole run, so that values of single hosts have no effect.
 const OF_RUN: [&str; 7] = [
@@ -69,7 +70,7 @@ pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), 
 
 /// Checks the value of a setting without an inventory; returns warnings. Templates are left to the run.
 pub(crate) fn check_value(name: &str, value: &Node) -> Result<Vec<Error>, Error> {
-    let Some(setting) = Declarations::get().setting(name) else { return Ok(Vec::new()) };
+    let Some(setting) = declarations::get().setting(name) else { return Ok(Vec::new()) };
     let converted = setting.convert(name, value)?;
     let literal = |value: &Node| (!is_template(value)).then(|| value.clone());
     readers::check(name, converted.as_ref().unwrap_or(value), &literal)
@@ -80,7 +81,7 @@ pub(crate) fn check_value(name: &str, value: &Node) -> Result<Vec<Error>, Error>
 pub(crate) fn typed(prepared: &Prepared, name: &str, value: &Node) -> Json {
     let is_used = prepared.settings.used_settings.as_ref().is_some_and(|used| used.contains(name));
     let is_collection = matches!(value.value, Yaml::Seq(_) | Yaml::Map(_));
-    let setting = (is_used && is_collection).then(|| Declarations::get().setting(name)).flatten();
+    let setting = (is_used && is_collection).then(|| declarations::get().setting(name)).flatten();
     let converted = setting.and_then(|setting| setting.convert(name, value).ok().flatten());
     converted.as_ref().unwrap_or(value).to_json()
 }
@@ -135,7 +136,7 @@ impl Settings<'_> {
     /// Returns warnings about names that resemble that of a setting, and about values that others
     /// override.
     fn name_warnings(&self) -> Vec<String> {
-        let declarations = Declarations::get();
+        let declarations = declarations::get();
         let mut warnings = BTreeMap::new();
         let mut layers = HashSet::new();
         for host in std::iter::once(RUN).chain(self.hosts.iter().map(String::as_str)) {
@@ -170,7 +171,7 @@ impl Settings<'_> {
         let mut warnings = Vec::new();
         for (name, value) in &**all {
             let (Some(setting), Variable::Source(value)) =
-                (Declarations::get().setting(name), value)
+                (declarations::get().setting(name), value)
             else {
                 continue;
             };

@@ -5,14 +5,15 @@ use serde_json::{Value as Json, json};
 
 use super::app_checks;
 use crate::playbook::serial;
-use crate::report::Target;
 use crate::source::{Error, Node, Yaml};
 use crate::upgrade::MODULES;
+use crate::upgrade::declarations;
 use crate::upgrade::guard::gate;
 use crate::upgrade::guard::maintenance_window::MaintenanceWindow;
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::precheck::{self, Addons, Ignore, PoolSetting};
-use crate::vars::{Declarations, Kind, error_at};
+use crate::upgrade::report::Target;
+use crate::vars::{Kind, error_at};
 use kup_host::module_utils::args::TextList;
 
 /// Reasons why a value has no effect, or the reason why it cannot be used.
@@ -90,7 +91,7 @@ pub(crate) fn check(
 
 /// Splits a collection of mappings into collections with one each, so that errors have their name and their place.
 fn parts(name: &str, value: &Node) -> Vec<(String, Node)> {
-    let elements = Declarations::get().setting(name).and_then(|setting| setting.elements);
+    let elements = declarations::get().setting(name).and_then(|setting| setting.elements);
     match (&value.value, elements) {
         (Yaml::Seq(items), Some(Kind::Dict)) => {
             let part = |(index, item): (usize, &Node)| {
@@ -246,7 +247,7 @@ mod tests {
 
     #[test]
     fn each_setting_with_keys_has_a_reader() {
-        for (name, setting) in Declarations::get().settings() {
+        for (name, setting) in declarations::get().settings() {
             let has_keys = setting.kind == Kind::Dict || setting.elements == Some(Kind::Dict);
             // The inventory reads `kube_groups` before the settings are checked.
             assert!(!has_keys || reader(name).is_some() || name == "kube_groups", "{name}");
@@ -255,7 +256,7 @@ mod tests {
 
     #[test]
     fn readers_accept_the_defaults() {
-        for (name, setting) in Declarations::get().settings() {
+        for (name, setting) in declarations::get().settings() {
             let verdict = reader(name).map_or(Ok(Vec::new()), |read| read(&setting.default));
             assert_eq!(verdict, Ok(Vec::new()), "{name}");
         }

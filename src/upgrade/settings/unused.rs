@@ -5,9 +5,10 @@ use std::path::PathBuf;
 
 use super::{Settings, UserSetting};
 use crate::source::Error;
+use crate::upgrade::declarations;
 use crate::upgrade::playbooks::copies::Copy;
 use crate::upgrade::procedures::Procedure;
-use crate::vars::{Declarations, error_at};
+use crate::vars::error_at;
 
 /// Settings whose other value only switches a step off, so that a copy without the step obeys them.
 const SWITCHES: [&str; 4] = ["keep_edits", "renew_repository_key", "trial", "verify_pod"];
@@ -54,7 +55,7 @@ impl Settings<'_> {
 /// Returns whether a setting asks for something that playbooks without it do not do anyway.
 fn has_effect(setting: &UserSetting) -> bool {
     let UserSetting { name, value, .. } = setting;
-    let Some(declared) = Declarations::get().setting(name) else { return false };
+    let Some(declared) = declarations::get().setting(name) else { return false };
     let converted = declared.convert(name, value).ok().flatten();
 
     converted.as_ref().unwrap_or(value).to_json() != declared.default

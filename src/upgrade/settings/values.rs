@@ -4,12 +4,14 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::{Settings, UserSetting, readers};
-use crate::actions::Roles;
-use crate::inventory::{CONTROL_PLANES, Pattern, WORKERS};
+use crate::inventory::Pattern;
 use crate::playbook::serial;
 use crate::source::{Error, Node, suggest};
+use crate::upgrade::cluster::Roles;
+use crate::upgrade::declarations;
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::precheck::PoolSetting;
-use crate::vars::{Declarations, Kind, error_at, node_of};
+use crate::vars::{Kind, error_at, node_of};
 
 /// Size of a batch with all workers, for people who want that.
 const ALL: &str = "100%";
@@ -19,7 +21,7 @@ impl Settings<'_> {
     /// yet are checked when they are used.
     pub(super) fn check(&self, user_setting: &UserSetting) -> Result<Vec<Error>, Error> {
         let UserSetting { name, host, value: given } = user_setting;
-        let Some(setting) = Declarations::get().setting(name) else { return Ok(Vec::new()) };
+        let Some(setting) = declarations::get().setting(name) else { return Ok(Vec::new()) };
         setting.convert(name, given)?;
         if let Some(value) = self.rendered(given, host) {
             let is_duration = setting.kind == Kind::Seconds
@@ -57,7 +59,7 @@ impl Settings<'_> {
     fn idle(&self, UserSetting { name, host, value }: &UserSetting) -> Option<String> {
         // Old copies of the playbooks set everything to its default.
         if super::is_template(value)
-            || Declarations::get().setting(name)?.default == value.to_json()
+            || declarations::get().setting(name)?.default == value.to_json()
         {
             return None;
         }

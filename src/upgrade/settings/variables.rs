@@ -8,11 +8,12 @@ use std::sync::Arc;
 use super::{RUN, Settings, at};
 use crate::source::{self, Error, suggest};
 use crate::template::Layer;
+use crate::upgrade::declarations;
 use crate::upgrade::playbooks::builtin::FILES;
 use crate::upgrade::playbooks::current::FORMAT_FILE;
 use crate::upgrade::playbooks::variables::{Reference, Variables};
 use crate::upgrade::state::{hook_variables, schema};
-use crate::vars::{Declarations, STATE, error_at, is_magic};
+use crate::vars::{STATE, error_at, is_magic};
 
 /// Beginning of the variables that the playbooks use among their own tasks.
 const RESERVED: &str = "kup_";
@@ -137,7 +138,7 @@ impl Settings<'_> {
         defined.extend(all().flat_map(|file| &file.definitions).map(|found| &*found.name));
         defined.extend(all().flat_map(|file| &file.optional).map(String::as_str));
         defined.extend(layers.iter().flat_map(|layer| layer.keys()).map(String::as_str));
-        defined.extend(Declarations::get().defaults.keys().map(String::as_str));
+        defined.extend(declarations::get().defaults.keys().map(String::as_str));
         if self.prepared.settings.supervisor.is_some() {
             defined.extend(hook_variables().keys().map(String::as_str).chain([STATE]));
         }

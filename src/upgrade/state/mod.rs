@@ -29,7 +29,7 @@ use super::repair::reconfigure::plan::Plan as Reconfiguration;
 use super::rollback::action::Rollback;
 use super::rollback::decision::{Decision, Failure};
 use super::rollback::restore_plan::Members;
-use crate::inventory::{CONTROL_PLANES, WORKERS};
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 
 /// The results of a run's earlier tasks. Each is none until its task has run.
 #[derive(Debug, Serialize, JsonSchema)]

@@ -8,8 +8,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::RunState;
-use crate::inventory::CONTROL_PLANES;
 use crate::template::{self, Scope, TemplateError, Value, Variable, python_text};
+use crate::upgrade::inventory::CONTROL_PLANES;
 use crate::upgrade::precheck::host_work::HostWork;
 use crate::upgrade::repair::reconfigure::plan::Node as NodeSettings;
 use crate::upgrade::rollback::HostPlan;

@@ -16,9 +16,10 @@ use crate::engine::{Call, Omission, Supervisor};
 use crate::playbook::{Play, Task, Tasks};
 use crate::source::{self, Node};
 use crate::template::{Layer, Scope, Value, layer_of};
+use crate::upgrade::declarations;
 use crate::upgrade::plan::action::UpgradePlan;
 use crate::upgrade::playbooks::current::CurrentFiles;
-use crate::vars::{Declarations, StateVariable, TaskScope, node_of};
+use crate::vars::{StateVariable, TaskScope, node_of};
 use kup_host::module_utils::protection::Status;
 use kup_host::module_utils::{Proof, Protection, args};
 
@@ -47,7 +48,7 @@ const FED_BY_STATE: [(&str, &str, &str); 14] = [
 
 /// Returns the templates of the arguments that the settings and the state feed, by module.
 pub(crate) fn fed_arguments() -> BTreeMap<String, Map<String, Json>> {
-    let mut fed = Declarations::get().fed_arguments();
+    let mut fed = declarations::feeds::arguments();
     for (module, argument, template) in FED_BY_STATE {
         fed.entry(module.to_owned()).or_default().insert(argument.to_owned(), json!(template));
     }

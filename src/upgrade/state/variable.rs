@@ -9,8 +9,8 @@ use serde::Serialize;
 use super::RunState;
 use super::node::{self, NodeState, Parameters};
 use super::supervisor::SharedState;
-use crate::inventory::CONTROL_PLANES;
 use crate::template::{self, TemplateError, Value};
+use crate::upgrade::inventory::CONTROL_PLANES;
 use crate::vars::TaskScope;
 
 /// The state of a run.

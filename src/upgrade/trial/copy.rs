@@ -5,10 +5,11 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::actions::{Context, Error, Failure, Outcome, Remote, cluster};
+use crate::actions::{Context, Error, Failure, Outcome, Remote};
 use crate::events::EXPLANATION;
 use crate::kubernetes::{Api, Source, connect};
 use crate::secret::Secret;
+use crate::upgrade::cluster;
 use crate::upgrade::precheck::{Examination, FINDINGS_WIDTH, Finding, Id, Report};
 use kup_node::trial_host::{Refusal, Started, TrialHost, Usage};
 

@@ -19,11 +19,11 @@ use super::precheck::{
 };
 use super::preflight::Preflight;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Remote, Repeat, Roles,
-    cluster, control_planes,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Remote, Repeat,
 };
-use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::{Api, ApiPath};
+use crate::upgrade::cluster::{self, Roles, control_planes};
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
 use kup_host::module_utils::{Protection, Provider, SchemaOf, schema_of};
@@ -196,7 +196,8 @@ impl Trial {
         let preflight = Preflight { target: self.version, packages: self.packages(), ignored };
 
         let download = TrialHost { only_kubeadm: true, ..self.download() }.start();
-        let Roles { control_planes, workers } = context.session.roles(CONTROL_PLANES, WORKERS);
+        let Roles { control_planes, workers } =
+            Roles::from_groups(context, CONTROL_PLANES, WORKERS);
         let calls = control_planes.into_iter().chain(workers).map(|host| (host, download.clone()));
         let (mut hosts, mut found) = (Vec::new(), Vec::new());
         for (host, answer) in context.call_all(calls.collect()).await {

@@ -7,9 +7,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::poll::Poll;
+use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::args::{Flag, Number};
 
 const PAUSE: Duration = Duration::from_secs(1);
@@ -52,8 +53,8 @@ impl Action for ApiReady {
 
         if !context.check {
             // The clients can have certificates that have been replaced.
-            context.session.clusters.lock().await.clear();
-            context.session.is_outage_reported.store(true, Ordering::Relaxed);
+            context.clusters().clients.lock().await.clear();
+            context.clusters().is_outage_reported.store(true, Ordering::Relaxed);
             if let Err(reason) = wait(context, self.timeout.0).await {
                 return Err(Error::failed(format!(
                     "the API is not ready after {} seconds: {reason}\n\

@@ -7,13 +7,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::actions::call::on_hosts;
-use crate::actions::node_test::{self, Checks, Extent, Tester};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::node_test::{Check, Measurement, Verdict, Verdicts};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::{Api, ApiError, Node, ObjectPath, node};
+use crate::upgrade::cluster::node_test::{self, Checks, Extent, Tester};
+use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
 

@@ -8,13 +8,14 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
 use crate::events::UNHEALTHY;
 use crate::kubernetes::health::{self, Damage, Health, Unhealthy};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, pod};
+use crate::upgrade::cluster;
 use crate::upgrade::guard::workloads::{TIME_TO_RECOVER, baseline, record_damage};
 use crate::upgrade::precheck::{Id, Ignore};
 use kup_host::module_utils::args::{Flag, Number, TextList};

@@ -6,13 +6,14 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use crate::actions::node_test::Tester;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::node_test::Verdicts;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, CollectionPath, Node, node};
+use crate::upgrade::cluster::node_test::Tester;
+use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::args::{Number, Text};
 
 /// Longest interval between checks.

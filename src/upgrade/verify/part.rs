@@ -5,9 +5,9 @@ use serde::Deserialize;
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Repeat,
-    cluster,
 };
 use crate::kubernetes::parts;
+use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::args::{Flag, TextList};
 use kup_host::module_utils::{Needs, needs_nothing};
 use kup_host::version::Version;

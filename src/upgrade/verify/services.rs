@@ -11,11 +11,12 @@ use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::journal::{self, Record};
 use crate::kubernetes::availability::{self, Observation};
 use crate::kubernetes::host_ports;
+use crate::upgrade::cluster::{self, ClusterContext};
 
 /// Name of the watch among the things that end with the run.
 const WATCH: &str = "the watch of the Services";
@@ -39,14 +40,17 @@ impl Action for WatchServices {
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let undo = &context.session.undo;
         let is_needed = !context.check && !undo.has_temporary(WATCH);
-        let Some(journal) = context.session.guard.journal().filter(|_| is_needed) else {
+        let Some(journal) = context.clusters().guard.journal().filter(|_| is_needed) else {
             return Ok(Outcome::default());
         };
         let api = cluster::persistent_api(context).await;
         let observed = Arc::new(Notify::new());
         let first = observed.clone();
         let record = move |observation| {
-            journal.put(&Record::Services { at: journal::now(), observation });
+            journal.put(&Record::Services {
+                at: journal::now(),
+                observation: serde_json::json!(observation),
+            });
             observed.notify_one();
         };
         // A rollback has to work on a broken cluster.

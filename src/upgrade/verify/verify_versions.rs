@@ -9,11 +9,12 @@ use serde_json::{Value as Json, json};
 
 use super::node_ready::obstacle;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
-use crate::inventory::{CONTROL_PLANES, WORKERS};
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{CollectionPath, Node, Query, components, is_ready, node};
+use crate::upgrade::cluster::{self, ClusterContext};
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::rollback::left_out::{is_newer, oldest_served, skew_violation};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};

@@ -8,10 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::actions::call::on_hosts;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::components::{self, Component};
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, node};
+use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_node::host_state::HostState;
 

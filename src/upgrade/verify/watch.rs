@@ -7,11 +7,12 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::drain::budget;
 use crate::kubernetes::view::View;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, node, pod};
+use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::args::{Flag, Number};
 
 static EVENTS: CollectionPath = CollectionPath::fixed("/api/v1/events");
@@ -78,7 +79,7 @@ async fn read(api: &Api) -> Result<View, ApiError> {
 async fn log(context: &Context, node: &str) -> Option<String> {
     let words = ["journalctl", "-u", "kubelet", "-n", LINES, "--no-pager", "-o", "cat"];
     let arguments = Map::from_iter([("argv".to_owned(), json!(words))]);
-    let remote = cluster::remote(context, context.node_names().await.host(node)).ok()?;
+    let remote = context.other_host(context.node_names().await.host(node)).ok()?;
     let asked = remote.call(context.request("command", arguments), Vec::new());
     let outcome = tokio::time::timeout(PATIENCE, asked).await.ok()?.ok()?.ok()?;
     outcome.result.get("stdout").and_then(Json::as_str).map(str::to_owned)

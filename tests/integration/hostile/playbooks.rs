@@ -60,7 +60,7 @@ proptest! {
     fn any_playbook_loads_or_is_a_placed_error(text in mutated(playbooks())) {
         prop_assume!(!text.contains("pipe") && !text.contains("lines"));
         let test = Test::new().file("site.yml", &text);
-        let settings = Settings { inventory: vec!["h1,".to_owned()], ..Settings::default() };
+        let settings = Settings { inventory: vec!["h1,".to_owned()], ..kup_play::engine_settings() };
         watched(&text, || match Prepared::load(&[test.path("site.yml")], settings, Layer::new()) {
             Ok(_) => {}
             Err(error) => assert_right_place(error.error()),

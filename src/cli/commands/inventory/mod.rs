@@ -190,6 +190,6 @@ fn settings(options: &Options, config: &Config) -> Result<Settings, LoadError> {
         inject_facts: config.flag("INJECT_FACTS_AS_VARS"),
         fact_cache: common::fact_cache(config)?,
         config: Arc::new(config.clone()),
-        ..Settings::default()
+        ..crate::engine_settings()
     })
 }

@@ -7,7 +7,8 @@ use clap::{Parser, ValueEnum};
 use serde_json::{Map, Value as Json, json};
 
 use crate::cli::error::CommandResult;
-use crate::vars::{Argument, CONNECTION_VARIABLES, Declarations, Kind};
+use crate::upgrade::declarations;
+use crate::vars::{Argument, CONNECTION_VARIABLES, Kind};
 use values::{boolean, integer, list, or_template, seconds, text};
 
 /// Prints the JSON Schema of playbooks, inventories or variables, for editors.
@@ -77,7 +78,7 @@ fn inventory() -> Json {
 
 /// Returns the schemas of the built-in playbooks' settings.
 fn variables() -> Map<String, Json> {
-    let settings = Declarations::get().settings();
+    let settings = declarations::get().settings();
     settings.map(|(name, setting)| (name.to_owned(), setting_schema(setting))).collect()
 }
 

@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use self::window::{State, Window};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster, stop,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
+use crate::upgrade::cluster::{self, stop};
 use kup_host::module_utils::Quirks;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};

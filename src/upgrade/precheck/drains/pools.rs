@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::actions::{Context, Error, NodeNames};
+use crate::actions::{Context, Error};
+use crate::upgrade::cluster::NodeNames;
 use kup_host::module_utils::args::TextList;
 
 /// An entry of the setting `worker_pools`.

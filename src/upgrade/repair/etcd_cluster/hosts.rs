@@ -4,8 +4,9 @@ use std::cmp::Reverse;
 
 use super::Status;
 use super::table::table;
-use crate::actions::diagnosis::{Diagnosis, Fault};
-use crate::actions::{Context, Error, cluster};
+use crate::actions::{Context, Error};
+use crate::upgrade::cluster::diagnosis::{Diagnosis, Fault};
+use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::precheck::Split;
 use kup_node::etcd_status::{Alarm, Etcd, EtcdStatus, LocalMember, Member, Status as Answer};
 
@@ -35,7 +36,7 @@ impl Hosts {
             .map(|host| (host, EtcdStatus::call()));
         let mut hosts = Self { options: context.repeated_options(), ..Self::default() };
         for (host, answer) in context.call_all(calls.collect()).await {
-            context.session.silent_hosts.record(&host, &answer);
+            context.clusters().silent_hosts.record(&host, &answer);
             hosts.all.push((host, answer.map_err(Error::message)));
         }
 

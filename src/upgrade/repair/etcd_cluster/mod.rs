@@ -16,9 +16,10 @@ use serde::{Deserialize, Serialize};
 use self::hosts::Hosts;
 use super::proving;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::poll::Poll;
+use crate::upgrade::cluster;
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_node::etcd_status::{Alarm, Member};

@@ -2,8 +2,8 @@
 
 use super::Status;
 use super::hosts::{Hosts, is_same};
-use crate::actions::diagnosis::Fault;
 use crate::source::suggest;
+use crate::upgrade::cluster::diagnosis::Fault;
 use kup_host::version::Version;
 use kup_node::etcd_status::{LocalMember, Member};
 

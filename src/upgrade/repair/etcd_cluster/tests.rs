@@ -1,7 +1,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::actions::diagnosis::{Diagnosis, Fault};
+use crate::upgrade::cluster::diagnosis::{Diagnosis, Fault};
 use kup_node::etcd_status::{Etcd, LocalMember, Status as Answer};
 
 /// Returns the members of a list: `!` marks one that is down, `*` the leader, and `?` is a learner that never started.

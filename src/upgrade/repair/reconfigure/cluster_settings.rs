@@ -12,7 +12,7 @@ use super::proxy;
 use super::settings::{Input, Settings};
 use crate::actions::call::on_hosts;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::upgrade::edits::edit_plan;
 use crate::upgrade::precheck::{Examination, Finding, Id, few, read_all};
@@ -190,7 +190,7 @@ async fn try_host(
         .trim_start_matches('v');
     let version = Some(Text(version.to_owned()));
     let arguments = TrialHost { version, current: true, changes, ..TrialHost::default() };
-    let copy = Copy::start(context, cluster::remote(context, host)?, arguments).await?;
+    let copy = Copy::start(context, context.other_host(host)?, arguments).await?;
     let examined = match copy.is_running() {
         true => async { Ok(read_all(&settings.api, &copy.connect().await?.api).await?) }.await,
         false => Ok(Examination::default()),

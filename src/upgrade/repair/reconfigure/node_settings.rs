@@ -10,8 +10,9 @@ use super::plan::Plan;
 use super::proxy;
 use super::settings::Settings;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, cluster,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
+use crate::upgrade::cluster;
 use kup_host::module_utils::Milestone;
 use kup_host::module_utils::args::{Flag, Number};
 use kup_host::module_utils::{Needs, needs_nothing};

@@ -9,6 +9,7 @@ use crate::actions::{Context, Error};
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, CollectionPath, ObjectPath, Query, is_ready};
+use crate::upgrade::cluster::ClusterContext;
 use kup_node::edits::{Edit, document};
 use kup_node::settings_host::Change;
 

@@ -8,10 +8,11 @@ use sha2::{Digest, Sha256};
 
 use super::file::{self, Configurations};
 use super::proxy;
-use crate::actions::{Context, Error, cluster};
+use crate::actions::{Context, Error};
 use crate::events::Event;
 use crate::kubernetes::Api;
 use crate::source;
+use crate::upgrade::cluster;
 use crate::upgrade::edits::{Maps, edit_plan};
 use kup_host::module_utils::files::hex;
 use kup_node::edits::Edit;
@@ -86,7 +87,7 @@ impl Settings {
             hex(&Sha256::digest(value.to_string()))
         };
         let (old, new) = (&self.old, &self.new);
-        [[&old.cluster, &new.cluster], [&old.kubelet, &new.kubelet], [&old.proxy, &new.proxy]]
+        [[&*old.cluster, &*new.cluster], [&old.kubelet, &new.kubelet], [&old.proxy, &new.proxy]]
             .map(|pair| pair.map(digest))
     }
 

@@ -1,0 +1,109 @@
+//! The hooks through which a program's own actions share a state, and a lock that excludes other runs.
+
+use std::any::Any;
+use std::sync::Arc;
+
+use futures::FutureExt;
+use futures::future::{BoxFuture, pending, ready};
+use serde_json::{Map, Value as Json};
+
+use super::{Context, Declaration, Error, Failure, Session};
+use crate::journal::{History, Journal, Progress};
+
+/// Condition for taking over the lock from another run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum BreakLock {
+    #[default]
+    Never,
+    /// If the holder is unresponsive.
+    Dead,
+    Always,
+}
+
+/// Creates the extension of a run.
+pub type StartExtension = fn(&RunStart<'_>) -> Box<dyn Extension>;
+
+/// A run at its start. History and progress are empty unless it is resumed.
+pub struct RunStart<'a> {
+    pub journal: Option<Arc<Journal>>,
+    pub history: &'a History,
+    pub progress: &'a Progress,
+    pub break_lock: BreakLock,
+}
+
+/// Follows all tasks of one run. Each hook does nothing by default.
+pub trait Extension: Any + Send + Sync {
+    /// Runs before the first play. Ctrl-C cancels it.
+    fn begin<'a>(&'a self, _: &'a Session) -> BoxFuture<'a, ()> {
+        ready(()).boxed()
+    }
+
+    /// Completes the arguments and the context of a task whose module has the argument `kubeconfig`.
+    fn prepare_task<'a>(
+        &'a self,
+        _: &'a Declaration,
+        _: &'a mut Map<String, Json>,
+        _: &'a mut Context,
+    ) -> BoxFuture<'a, Result<(), Error>> {
+        ready(Ok(())).boxed()
+    }
+
+    /// Completes the context for each attempt of an action of kubernetes.core, which may wait for its kubeconfig.
+    fn prepare_attempt<'a>(
+        &'a self,
+        _: &'a Declaration,
+        _: &'a Map<String, Json>,
+        _: &'a mut Context,
+    ) -> BoxFuture<'a, Result<(), Error>> {
+        ready(Ok(())).boxed()
+    }
+
+    /// Returns the host of the inventory that a task means by a name.
+    fn host_name(&self, _: &Context, name: &str) -> String {
+        name.to_owned()
+    }
+
+    /// Takes the lock before a module that declares it.
+    fn lock<'a>(
+        &'a self,
+        _: &'a Declaration,
+        _: &'a Context,
+    ) -> BoxFuture<'a, Result<(), Failure>> {
+        ready(Ok(())).boxed()
+    }
+
+    /// Returns whether a resumed run has yet to take a lock that it held before.
+    fn has_lock_to_retake(&self) -> BoxFuture<'_, bool> {
+        ready(false).boxed()
+    }
+
+    /// Takes such locks with the context of a completed task.
+    fn retake_lock(&self, _: Context) -> BoxFuture<'_, Result<(), Failure>> {
+        ready(Ok(())).boxed()
+    }
+
+    /// Learns that a task has changed something.
+    fn record_change(&self) {}
+
+    /// Returns the reason why the run must stop, if it does not have the lock.
+    fn refusal(&self) -> Option<String> {
+        None
+    }
+
+    /// Waits until there is such a reason.
+    fn wait_for_refusal(&self) -> BoxFuture<'_, ()> {
+        pending().boxed()
+    }
+
+    /// Returns whether another run has taken the lock from this one, which then cleans nothing up.
+    fn has_lost_lock(&self) -> bool {
+        false
+    }
+
+    /// Releases the lock after the cleanup.
+    fn end<'a>(&'a self, _: &'a Session) -> BoxFuture<'a, ()> {
+        ready(()).boxed()
+    }
+}
+
+impl Extension for () {}

@@ -1,0 +1,365 @@
+//! A run: its state, from the first playbook to the exit code.
+
+use std::collections::{HashMap, HashSet};
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::Semaphore;
+
+use super::lost_hosts::LostHosts;
+use super::recap::Recap;
+use super::start_at::StartAt;
+use super::stepping::Stepping;
+use super::{PlayResult, run_play};
+use crate::actions::{Failure, Session, Undo};
+use crate::engine::interrupt::Interrupt;
+use crate::engine::load::play::{play_scope, required_hosts};
+use crate::engine::load::tags::{self, Selection};
+use crate::engine::load::{self, LoadError, Prepared};
+use crate::engine::resume::Recorder;
+use crate::engine::services::Services;
+use crate::engine::task::inventory_hosts::InventoryHosts;
+use crate::events::{Event, Events};
+use crate::exit_code;
+use crate::inventory::Inventory;
+use crate::journal;
+use crate::playbook::{Play, Task, Tasks, reserved};
+use crate::settings::unused;
+use crate::source::{self, Node};
+use crate::transport::{Pool, Settings as PoolSettings};
+
+/// Playbooks with their paths.
+type Playbooks = Vec<(PathBuf, Vec<Play>)>;
+
+/// State of a run.
+pub(super) struct Run {
+    pub services: Services,
+    pub start_at: StartAt,
+    pub stepping: Stepping,
+    pub recap: Recap,
+    selection: Selection,
+    /// The current playbook.
+    playbook: Mutex<Option<PathBuf>>,
+    /// Limits of tasks with `throttle`, by the task's position and limit.
+    throttles: Mutex<HashMap<(String, usize), Arc<Semaphore>>>,
+    lost: Mutex<LostHosts>,
+    /// Hosts whose variable names have been checked.
+    checked_hosts: Mutex<HashSet<String>>,
+    /// Set when more hosts failed than `max_fail_percentage` allows, or no host was reachable.
+    pub aborted: AtomicBool,
+    /// Set by `meta: repeat_playbook`.
+    pub repeats: AtomicBool,
+}
+
+/// Reason why a run ends before its last task.
+#[derive(Debug)]
+pub(super) enum Stop {
+    /// An error in the playbook rather than a failure of a host.
+    Error(String),
+    /// A syntax error in a file that was included during the run.
+    Parse(String),
+    Interrupted,
+}
+
+impl Stop {
+    /// Creates the error for a play keyword that cannot be templated.
+    pub(super) fn from_keyword(name: &str, node: &Node, failure: &Failure) -> Self {
+        LoadError::from_keyword(name, node, failure).into()
+    }
+
+    pub(super) fn from_failure(failure: Failure) -> Self {
+        Self::Error(failure.msg)
+    }
+}
+
+impl From<LoadError> for Stop {
+    fn from(error: LoadError) -> Self {
+        match error.exit_code() {
+            exit_code::PARSE => Self::Parse(error.to_string()),
+            _ => Self::Error(error.to_string()),
+        }
+    }
+}
+
+/// Runs prepared playbooks and returns the exit code.
+pub async fn run(prepared: Prepared, events: Events) -> u8 {
+    let interrupt = match Interrupt::listen(events.clone()) {
+        Ok(interrupt) => interrupt,
+        Err(error) => {
+            let text = format!("cannot handle signals: {error}");
+            events.emit(Event::Error { text });
+            return exit_code::ERROR;
+        }
+    };
+    for text in &prepared.warnings {
+        events.emit(Event::Warning { text: text.clone() });
+    }
+    let (run, playbooks) = Run::start(prepared, events, interrupt);
+    let Services { events, session, interrupt, recorder, .. } = &run.services;
+
+    tokio::select! {
+        () = session.extension.begin(session) => {}
+        () = interrupt.wait() => {}
+    }
+    let mut ended = run.run_playbooks(&playbooks).await;
+    if let Some(name) = run.start_at.missing_task() {
+        let text = format!(
+            "No matching task \"{name}\" found. Note: --start-at-task can only follow static includes."
+        );
+        events.emit(Event::Error { text });
+    }
+    if ended.is_ok() && interrupt.is_requested() {
+        ended = Err(Stop::Interrupted);
+    }
+    // Cordons stay if the run succeeded (a playbook may cordon a node on purpose), or if another
+    // run holds the lock and may be working on the same nodes.
+    if session.extension.has_lost_lock() {
+        session.undo.abandon();
+    } else if ended.is_ok() && run.lost().is_empty() {
+        session.undo.forget();
+    }
+    session.undo.run(events).await;
+    session.extension.end(session).await;
+    let error = match &ended {
+        Err(Stop::Error(text) | Stop::Parse(text)) => Some(text.clone()),
+        _ => None,
+    };
+    let code = run.finish(ended);
+    recorder.finish(code, error.as_deref());
+    session.pool.close().await;
+    interrupt.end();
+    code
+}
+
+/// Returns the line about the run for the hosts' logs. It has no variables and no arguments, which can be secret.
+fn log_line(playbooks: &Playbooks, id: Option<&str>, check: bool) -> String {
+    let names = playbooks.iter().map(|(path, plays)| match path.exists() {
+        true => path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+        // A single task on the command line has no file.
+        false => {
+            let tasks = plays.iter().flat_map(|play| &play.tasks);
+            let tasks = tasks.flat_map(|item| item.tasks(Tasks::All));
+            tasks.map(|task| task.module.clone()).collect::<Vec<_>>().join(", ")
+        }
+    });
+    let names = names.collect::<Vec<_>>().join(", ");
+    let id = id.map(|id| format!(" (run {id})")).unwrap_or_default();
+    let check = if check { " in check mode" } else { "" };
+    format!("{} runs {names}{id}{check}", journal::operator())
+}
+
+impl Run {
+    fn start(prepared: Prepared, events: Events, interrupt: Interrupt) -> (Self, Playbooks) {
+        let Prepared { settings, playbooks, manager, selection, catalogue, recording, .. } =
+            prepared;
+        let log_line = settings.logs_on_hosts.then(|| {
+            let id = recording.as_ref().map(|recording| recording.journal.id());
+            log_line(&playbooks, id, settings.check)
+        });
+        let recorder = Recorder::new(recording);
+        let extension = match settings.extension {
+            Some(start) => start(&recorder.run_start(settings.break_lock)),
+            None => Box::new(()),
+        };
+        let pool = Arc::new(Pool::new(PoolSettings {
+            log_line,
+            events: Some(events.clone()),
+            ..PoolSettings::default()
+        }));
+        let hosts = InventoryHosts {
+            settings: settings.clone(),
+            manager: manager.clone(),
+            pool: pool.clone(),
+        };
+        let session = Arc::new(Session {
+            pool,
+            events: events.clone(),
+            hosts: Arc::new(hosts),
+            undo: Undo::default(),
+            extension,
+            diff_limit: settings.diff_limit,
+            is_ansible: settings.is_lenient(),
+        });
+        let start_at = StartAt::new(&settings);
+        let stepping = Stepping::new(settings.step);
+        let slots = Semaphore::new(settings.forks.clamp(1, Semaphore::MAX_PERMITS));
+        let last_task = Mutex::default();
+        let services = Services {
+            settings,
+            manager,
+            session,
+            events,
+            catalogue,
+            interrupt,
+            recorder,
+            slots,
+            last_task,
+        };
+        let run = Self {
+            services,
+            start_at,
+            stepping,
+            recap: Recap::default(),
+            selection,
+            playbook: Mutex::default(),
+            throttles: Mutex::default(),
+            lost: Mutex::default(),
+            checked_hosts: Mutex::default(),
+            aborted: AtomicBool::new(false),
+            repeats: AtomicBool::new(false),
+        };
+        (run, playbooks)
+    }
+
+    async fn run_playbooks(&self, playbooks: &Playbooks) -> Result<(), Stop> {
+        let Services { settings, manager, events, .. } = &self.services;
+        if settings.flush_cache {
+            for host in manager.inventory().host_names() {
+                manager.clear_facts(&host);
+            }
+        }
+        for (index, (path, plays)) in playbooks.iter().enumerate() {
+            if index > 0 {
+                self.recap.emit(events);
+            }
+            *self.playbook.lock().unwrap_or_else(PoisonError::into_inner) =
+                std::path::absolute(path).ok();
+            let path = path.display().to_string();
+            events.emit(Event::PlaybookStarted { path, plays: plays.len() });
+            loop {
+                let mut idle = true;
+                for play in plays {
+                    match run_play(self, play).await? {
+                        PlayResult::NoHosts => {}
+                        PlayResult::Completed => idle = false,
+                        PlayResult::Stopped => return Ok(()),
+                    }
+                }
+                if idle {
+                    required_hosts(manager, plays).map_err(|e| Stop::Error(e.to_string()))?;
+                }
+                if !self.repeats.swap(false, Ordering::Relaxed) || !self.lost().is_empty() {
+                    break;
+                }
+                manager.forget_variables();
+                settings.supervisor.iter().for_each(|supervisor| supervisor.begin_round());
+            }
+            if !self.lost().is_empty() {
+                // As in Ansible, no other playbook starts after hosts were lost.
+                return Ok(());
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn lost(&self) -> MutexGuard<'_, LostHosts> {
+        self.lost.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns true if the user has selected the task by its tags.
+    pub(super) fn selects(&self, play: &Play, task: &Task) -> bool {
+        let scope = || play_scope(&self.services.manager, play, None);
+        let tags = tags::render(task.tags(), self.services.templar(), scope);
+        self.selection.selects(&tags)
+    }
+
+    /// Returns the limit that all hosts of a task with `throttle` share, across batches.
+    pub(super) fn throttle(&self, path: &str, hosts: usize) -> Arc<Semaphore> {
+        let mut throttles = self.throttles.lock().unwrap_or_else(PoisonError::into_inner);
+        let key = (path.to_owned(), hosts);
+        throttles
+            .entry(key)
+            .or_insert_with(|| Arc::new(Semaphore::new(hosts.min(Semaphore::MAX_PERMITS))))
+            .clone()
+    }
+
+    /// Reads the inventory sources again.
+    pub(super) fn refresh_inventory(&self) -> Result<(), source::Error> {
+        let Services { settings, manager, .. } = &self.services;
+        let templar = manager.templar();
+        let directory = &templar.settings().playbook_dir;
+        let reading = load::reading(settings, Some(directory), templar, manager.extra())?;
+        let (inventory, warnings) = Inventory::load(&settings.inventory, &reading)?;
+        for text in warnings {
+            self.services.warn(text);
+        }
+        self.checked_hosts().clear();
+        manager.change_inventory(|old| old.refresh(inventory))
+    }
+
+    /// Warns about variables of hosts that have the names of keywords, once for each host.
+    pub(super) fn warn_about_hosts(&self, hosts: &[String]) {
+        for host in hosts {
+            if self.checked_hosts().insert(host.clone()) {
+                self.warn_about_names(&self.services.manager.inventory().names(host));
+            }
+        }
+    }
+
+    /// Warns about variables that have the names of keywords, or that only Ansible obeys.
+    pub(super) fn warn_about_names<T: AsRef<str>>(&self, names: &[T]) {
+        let ignored = names.iter().filter_map(|name| unused::variable_warning(name.as_ref()));
+        for text in reserved::warnings(names.iter().map(T::as_ref)).into_iter().chain(ignored) {
+            self.services.warn(text);
+        }
+    }
+
+    fn checked_hosts(&self) -> MutexGuard<'_, HashSet<String>> {
+        self.checked_hosts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Writes the lost hosts to a file for `--limit @FILE`.
+    fn write_retry_file(&self) {
+        let Some(directory) = &self.services.settings.retry_files else {
+            return;
+        };
+        let hosts = self.lost().names();
+        let playbook = self.playbook.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let (Some(playbook), false) = (playbook, hosts.is_empty()) else {
+            return;
+        };
+        let path = match directory {
+            Some(directory) => directory.join(playbook.file_name().unwrap_or_default()),
+            None => playbook,
+        };
+        let path = path.with_extension("retry");
+        let text: String = hosts.iter().map(|host| format!("{host}\n")).collect();
+        let made = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+        let event = match made.and_then(|()| std::fs::write(&path, text)) {
+            Ok(()) => {
+                Event::Message { text: format!("\tto retry, use: --limit @{}", path.display()) }
+            }
+            Err(error) => Event::Warning {
+                text: format!("Could not create retry file '{}': {error}", path.display()),
+            },
+        };
+        self.services.events.emit(event);
+    }
+
+    /// Prints the last recap and returns the exit code, which reflects the worst result.
+    fn finish(&self, ended: Result<(), Stop>) -> u8 {
+        self.write_retry_file();
+        let events = &self.services.events;
+        let code = match ended {
+            Err(Stop::Error(text)) => {
+                events.emit(Event::Error { text });
+                return exit_code::ERROR;
+            }
+            Err(Stop::Parse(text)) => {
+                events.emit(Event::Error { text });
+                return exit_code::PARSE;
+            }
+            Err(Stop::Interrupted) => {
+                events.emit(Event::Interrupted);
+                exit_code::INTERRUPTED
+            }
+            Ok(()) if self.aborted.load(Ordering::Relaxed) => exit_code::FAILED,
+            Ok(()) if self.lost().has_unreachable() => exit_code::PARSE,
+            Ok(()) if !self.lost().is_empty() => exit_code::FAILED,
+            Ok(()) => 0,
+        };
+        self.recap.emit(events);
+        code
+    }
+}

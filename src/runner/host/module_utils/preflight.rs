@@ -1,0 +1,151 @@
+//! kubeadm's preflight checks: their results, and the repetition of those that fail by chance.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::module_utils::process::{Output, Process};
+use crate::module_utils::{Failure, Milestone};
+
+/// Name of the check of the host's kernel and control groups.
+pub const SYSTEM: &str = "SystemVerification";
+/// Number of times that health checks are repeated.
+const REPETITIONS: u32 = 3;
+
+/// A finding. `id` is its name for `--ignore-preflight-errors`.
+#[derive(Debug, PartialEq, Serialize, JsonSchema)]
+pub struct Finding {
+    pub id: String,
+    /// `error` or `warning`.
+    pub severity: &'static str,
+    pub message: String,
+}
+
+impl Finding {
+    pub fn is_error(&self) -> bool {
+        self.severity == "error"
+    }
+}
+
+/// Runs kubeadm. It runs again if the Job of its check was deleted by somebody else, such as the end of an earlier check,
+/// and once more if it was too slow. kubeadm waits 15 seconds for it, which is also how long controllers can need to take
+/// over after they were restarted. Nothing is changed before the checks.
+pub fn run(process: &Process) -> Result<Output, Failure> {
+    let mut output = process.run()?;
+    let mut was_slow = false;
+    for _ in 0..REPETITIONS {
+        let findings = findings(&output.stderr);
+        let is_slow = only_slow_job(&findings);
+        let is_repeated = only_deleted_job(&findings) || is_slow && !was_slow;
+        if output.success() || !is_repeated {
+            break;
+        }
+        was_slow |= is_slow;
+        output = process.run()?;
+    }
+    Ok(output)
+}
+
+/// Adds checks to those that are ignored. kubeadm refuses others next to `all`.
+pub fn ignore(ignored: &mut Vec<String>, checks: &[&str]) {
+    if !ignored.iter().any(|name| name.eq_ignore_ascii_case("all")) {
+        ignored.extend(checks.iter().map(|name| (*name).to_owned()));
+    }
+}
+
+/// Returns the checks that a run has to ignore to get past the errors in kubeadm's output.
+pub fn remedy(output: &Output, ignored: &[String]) -> Option<Milestone> {
+    let errors = findings(&output.stderr).into_iter().filter(Finding::is_error);
+    Milestone::failed_checks(errors.map(|error| error.id), ignored)
+}
+
+/// Parses lines of the form `[ERROR Name]: message`, which all versions since 1.20 print.
+pub fn findings(stderr: &str) -> Vec<Finding> {
+    stderr.lines().filter_map(finding).collect()
+}
+
+/// Returns whether version 1 of control groups is the only error.
+pub fn only_cgroup_v1(findings: &[Finding]) -> bool {
+    all_errors(findings, |error| error.id == SYSTEM && error.message.starts_with("cgroups v1 "))
+}
+
+/// Returns whether the only error is that the Job of the health check was deleted before kubeadm could
+/// do it. The check itself has succeeded.
+fn only_deleted_job(findings: &[Finding]) -> bool {
+    all_errors(findings, |error| {
+        error.id == "CreateJob"
+            && error.message.starts_with("could not delete Job")
+            && error.message.ends_with("not found")
+    })
+}
+
+/// Returns whether the only error is that the Job of the health check did not end in time, as on a node that had to pull
+/// its image first.
+fn only_slow_job(findings: &[Finding]) -> bool {
+    all_errors(findings, |error| {
+        error.id == "CreateJob" && error.message.contains("did not complete in")
+    })
+}
+
+/// Returns whether the only error is that control plane nodes are not Ready.
+pub fn only_unready_nodes(findings: &[Finding]) -> bool {
+    all_errors(findings, |error| error.id == "ControlPlaneNodesReady")
+}
+
+/// Returns whether there are errors, and all of them match.
+fn all_errors(findings: &[Finding], matches: impl Fn(&Finding) -> bool) -> bool {
+    let mut errors = findings.iter().filter(|finding| finding.is_error()).peekable();
+    errors.peek().is_some() && errors.all(matches)
+}
+
+fn finding(line: &str) -> Option<Finding> {
+    let (head, message) = line.trim().strip_prefix('[')?.split_once("]: ")?;
+    let (severity, id) = head.split_once(' ')?;
+    let severity = match severity {
+        "ERROR" => "error",
+        "WARNING" => "warning",
+        _ => return None,
+    };
+    Some(Finding { id: id.to_owned(), severity, message: message.to_owned() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cgroup_v1_is_recognized_as_the_only_error() {
+        let refused =
+            include_str!("../../../../tests/data/kubeadm/1.35.6-apply-cgroup-v1.stderr.txt");
+        assert!(only_cgroup_v1(&findings(refused)));
+        let other = format!("{refused}\t[ERROR SystemVerification]: missing cgroups: memory\n");
+        assert!(!only_cgroup_v1(&findings(&other)));
+        assert!(!only_cgroup_v1(&[]));
+    }
+
+    #[test]
+    fn deleted_job_of_health_check_is_recognized_as_the_only_error() {
+        let text =
+            include_str!("../../../../tests/data/kubeadm/1.21.2-apply-health-job.stderr.txt");
+        assert!(only_deleted_job(&findings(text)));
+        let other = text.replace("could not delete", "could not create");
+        assert!(!only_deleted_job(&findings(&other)));
+    }
+
+    #[test]
+    fn slow_job_of_health_check_is_recognized_as_the_only_error() {
+        let text = "[ERROR CreateJob]: Job \"upgrade-health-check\" in the namespace \"kube-system\" \
+                    did not complete in 15s: no condition of type Complete\n";
+        assert!(only_slow_job(&findings(text)) && !only_deleted_job(&findings(text)));
+        assert!(!only_slow_job(&findings(&format!("{text}[ERROR Port]: in use\n"))));
+    }
+
+    #[test]
+    fn findings_have_their_names() {
+        let text = include_str!("../../../../tests/data/kubeadm/1.21.2-apply-preflight.stderr.txt");
+        let found = findings(text);
+        let ids: Vec<_> = found.iter().map(|finding| finding.id.as_str()).collect();
+        assert_eq!(ids, ["CoreDNSUnsupportedPlugins", "CoreDNSMigration"]);
+        assert!(found.iter().all(|finding| finding.severity == "error"));
+        assert_eq!(found[0].message, "start version '' not supported");
+    }
+}

@@ -1,0 +1,144 @@
+//! The state that the actions on clusters share in a run, and its hooks in the runner.
+
+use std::any::Any;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use serde_json::{Map, Value as Json};
+use tokio::sync::Mutex;
+
+use super::control_planes::SilentHosts;
+use super::lock::{self, Guard, GuardedRun};
+use super::node_names::KnownNames;
+use super::node_test::SurroundingsReader;
+use super::{ClusterContext, cluster_choice, decrypted_copy, rebooting};
+use crate::actions::{
+    ClusterEffect, Context, Declaration, Error, Extension, Failure, RunStart, Session,
+};
+use crate::events::Event;
+use crate::kubernetes::Api;
+use crate::kubernetes::drain::handover::Turns;
+
+#[derive(Default)]
+pub(crate) struct Clusters {
+    /// Locks of clusters.
+    pub guard: Guard,
+    /// API clients of connected clusters, by the source of their kubeconfig.
+    pub clients: Mutex<HashMap<String, Api>>,
+    pub node_names: KnownNames,
+    pub silent_hosts: SilentHosts,
+    /// Whether the user knows that the API is down, or expects it.
+    pub is_outage_reported: Arc<AtomicBool>,
+    /// Coordination of concurrent drains.
+    pub turns: Arc<Turns>,
+    /// Coordination of concurrent tests of nodes.
+    pub surroundings: SurroundingsReader,
+    /// Hosts that were rebooting when the run stopped.
+    rebooting: Vec<String>,
+}
+
+impl Clusters {
+    pub(crate) fn start(run: &RunStart<'_>) -> Box<dyn Extension> {
+        let guard = Guard::new(GuardedRun {
+            journal: run.journal.clone(),
+            left: run.history.cordons.keys().cloned().collect(),
+            steps_done: run.progress.steps_done().clone().into(),
+            break_lock: run.break_lock,
+            had: run.history.locked.iter().cloned().collect(),
+            clusters: run.history.clusters.clone(),
+        });
+        let rebooting = run.progress.hosts_within(rebooting::MODULE);
+        Box::new(Self { guard, rebooting, ..Self::default() })
+    }
+
+    pub(crate) fn from_session(session: &Session) -> &Self {
+        let extension: &dyn Any = &*session.extension;
+        extension
+            .downcast_ref()
+            .expect("engine_settings adds the actions together with this extension")
+    }
+}
+
+impl Extension for Clusters {
+    fn begin<'a>(&'a self, session: &'a Session) -> BoxFuture<'a, ()> {
+        if let Err(error) = decrypted_copy::delete_abandoned() {
+            let text = format!("cannot delete the decrypted backup of an earlier run: {error}");
+            session.events.emit(Event::Warning { text });
+        }
+        rebooting::wait(session, &self.rebooting).boxed()
+    }
+
+    fn prepare_task<'a>(
+        &'a self,
+        module: &'a Declaration,
+        arguments: &'a mut Map<String, Json>,
+        context: &'a mut Context,
+    ) -> BoxFuture<'a, Result<(), Error>> {
+        Box::pin(async move {
+            cluster_choice::find_local_kubeconfig(module, arguments, context)?;
+            // kup-play's own modules get their cluster now, because it is locked before they run.
+            if module.quirks.connects_with.is_none() {
+                self.prepare_attempt(module, arguments, context).await?;
+            }
+            Ok(())
+        })
+    }
+
+    fn prepare_attempt<'a>(
+        &'a self,
+        module: &'a Declaration,
+        arguments: &'a Map<String, Json>,
+        context: &'a mut Context,
+    ) -> BoxFuture<'a, Result<(), Error>> {
+        Box::pin(async move {
+            let choice = cluster_choice::choose(module, arguments, context).await?;
+            context.access = choice.access;
+            context.set_own_api(choice.api);
+            Ok(())
+        })
+    }
+
+    fn host_name(&self, context: &Context, name: &str) -> String {
+        context.known_node_names().host(name).to_owned()
+    }
+
+    fn lock<'a>(
+        &'a self,
+        module: &'a Declaration,
+        context: &'a Context,
+    ) -> BoxFuture<'a, Result<(), Failure>> {
+        // Packages and images may also be those of a host without Kubernetes.
+        lock::enter_hosts(context, module.cluster != ClusterEffect::None).boxed()
+    }
+
+    fn has_lock_to_retake(&self) -> BoxFuture<'_, bool> {
+        self.guard.has_lock_to_retake().boxed()
+    }
+
+    fn retake_lock(&self, context: Context) -> BoxFuture<'_, Result<(), Failure>> {
+        lock::enter_again(context).boxed()
+    }
+
+    fn record_change(&self) {
+        self.guard.record_change();
+    }
+
+    fn refusal(&self) -> Option<String> {
+        self.guard.refused()
+    }
+
+    fn wait_for_refusal(&self) -> BoxFuture<'_, ()> {
+        self.guard.wait_refused().boxed()
+    }
+
+    fn has_lost_lock(&self) -> bool {
+        self.guard.has_lost()
+    }
+
+    fn end<'a>(&'a self, session: &'a Session) -> BoxFuture<'a, ()> {
+        self.guard.leave(&session.events).boxed()
+    }
+}

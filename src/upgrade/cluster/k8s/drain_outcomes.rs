@@ -1,0 +1,103 @@
+//! The outcomes of drains that did not complete, and the milestone of a drain.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+
+use serde_json::json;
+
+use super::drain_results::{Evictions, Named, Remaining};
+use crate::actions::{Error, Failure, Milestone, Outcome};
+use crate::kubernetes::drain::{DrainError, DrainResult, PodStatus, Survivor};
+use crate::kubernetes::recreation::FINDING;
+use crate::upgrade::cluster::node_test;
+use kup_host::module_utils::Drained;
+
+pub(super) fn drained(node: &str, result: &DrainResult) -> Milestone {
+    Milestone::Drained(Drained {
+        node: node.to_owned(),
+        evicted: result.evicted.clone(),
+        blocked: (result.left.iter())
+            .map(|(pod, status)| (pod.clone(), status.to_string()))
+            .collect(),
+        waited: result.waited.clone(),
+        replaced: result.replaced.clone(),
+        unreplaced: result.unreplaced.clone(),
+        origins: result.origins.clone(),
+        deleted: result.deleted.clone(),
+        returned: result.returned.clone(),
+    })
+}
+
+/// Returns the result for a skipped node, which has been restored. Pods that were already
+/// evicted are listed.
+pub(super) fn skipped(name: &str, result: &DrainResult) -> Outcome {
+    let is_blocked = |status: &PodStatus| matches!(status, PodStatus::Blocked(_));
+    let blocked = result.left.iter().filter(|(_, status)| is_blocked(status));
+    let msg = format!("skipped node {name}: {}", list(blocked));
+    Outcome::changed(!result.evicted.is_empty())
+        .with_milestones([drained(name, result)])
+        .with_output(&Named { name })
+        .with_output(&Evictions::new(result, true))
+        .with_output(&Remaining { left: &result.left })
+        .with("warnings", json!([msg]))
+        .with("msg", msg)
+}
+
+/// Returns the result for a node that a person has returned to service before it had passed its test.
+pub(super) fn accepted(name: &str) -> Outcome {
+    Outcome::from_output(&Named { name })
+        .with_output(&Evictions::new(&DrainResult::default(), true))
+        .with_milestones([node_test::waiver(format!("{name} was accepted as it is"))])
+}
+
+pub(super) fn undrained(name: &str, error: DrainError) -> Error {
+    let (result, limit) = match error {
+        DrainError::Api(error) => return error.into(),
+        DrainError::Refused(DrainResult { refused, .. }) => {
+            let msg = format!("cannot drain node {name}: {}", list(&refused));
+            return Failure::new(msg).with("refused", json!(refused)).into();
+        }
+        DrainError::Kept(result, pods) => return kept(name, &result, &pods),
+        DrainError::Timeout(result, limit) => (result, format!(" within {limit}")),
+        DrainError::Skipped(result) => (result, String::new()),
+    };
+    let mut msg = format!("cannot drain node {name}{limit}: {}", list(&result.left));
+    let mut refused = result.left.clone();
+    refused.retain(|_, status| *status == PodStatus::OneOff);
+    if !refused.is_empty() {
+        msg += "\nhint: to wait for such pods, list them in drain_wait_for and raise drain_timeout; to delete them, set drain_force";
+    }
+
+    let milestones = [drained(name, &result)].into();
+    let failure = Failure { msg, changed: true, milestones, ..Failure::default() };
+    let failure =
+        if refused.is_empty() { failure } else { failure.with("refused", json!(refused)) };
+    let DrainResult { left, evicted, .. } = result;
+    failure.with("left", json!(left)).with("evicted", json!(evicted)).into()
+}
+
+/// Returns the error for pods that would not come back.
+fn kept(name: &str, result: &DrainResult, pods: &[Survivor]) -> Error {
+    let reasons = pods.iter().map(|Survivor { pod, workload, reason }| {
+        (
+            pod.clone(),
+            format!("is the last working pod of {workload}, and would not come back: {reason}"),
+        )
+    });
+    let left: BTreeMap<_, _> = reasons.collect();
+    let findings: Vec<_> = pods.iter().map(|one| format!("{FINDING}:{}", one.workload)).collect();
+
+    let msg = format!(
+        "cannot drain node {name}: {}\nhint: repair the workload, or accept its outage: add {} to precheck_ignore",
+        list(&left),
+        findings.join(" and ")
+    );
+    let failure = Failure { msg, changed: !result.evicted.is_empty(), ..Failure::default() };
+    failure.with("left", json!(left)).with("evicted", json!(result.evicted)).into()
+}
+
+/// Lists pods with their status.
+fn list<'a>(pods: impl IntoIterator<Item = (&'a String, impl Display)>) -> String {
+    let pods = pods.into_iter().map(|(pod, status)| format!("{pod} {status}"));
+    pods.collect::<Vec<_>>().join("; ")
+}

@@ -1,0 +1,55 @@
+//! The clusters of a run: the connection to their API, their lock, and the actions that any playbook can use on them.
+
+pub(crate) mod cluster_choice;
+mod connection;
+mod context;
+pub(crate) mod control_planes;
+pub(crate) mod decrypted_copy;
+pub(crate) mod diagnosis;
+mod extension;
+mod helm_info;
+pub(crate) mod k8s;
+pub(crate) mod lock;
+mod lock_cluster;
+mod node_names;
+pub(crate) mod node_test;
+pub(crate) mod rebooting;
+mod requests;
+mod roles;
+pub(crate) mod selectors;
+pub(crate) mod stop;
+mod tunnels;
+
+use crate::actions::{OnController, spec};
+use connection::{
+    GROUP, control_plane_group_name, control_planes_of, is_node, members, named_kubeconfig,
+    persistent_api_for,
+};
+pub(crate) use connection::{
+    admin_conf, api, apiserver, control_plane_group, control_plane_names, hosts_in, is_known,
+    is_up, kubeconfig_file, persistent_api, read_file, server_in, worker_group,
+};
+pub(crate) use context::ClusterContext;
+pub(crate) use extension::Clusters;
+use kup_host::module_utils::Spec;
+pub(crate) use node_names::NodeNames;
+pub(crate) use roles::Roles;
+
+/// To add an action, declare it above and add it here.
+pub(super) static ACTIONS: &[Spec<OnController>] = &[
+    spec::<helm_info::HelmInfo>(),
+    spec::<k8s::K8s>(),
+    spec::<k8s::K8sClusterInfo>(),
+    spec::<k8s::K8sJsonPatch>(),
+    spec::<k8s::K8sLog>(),
+    spec::<k8s::K8sRollback>(),
+    spec::<k8s::K8sScale>(),
+    spec::<k8s::K8sService>(),
+    spec::<k8s::K8sTaint>(),
+    spec::<k8s::info::K8sInfo>(),
+    spec::<k8s::kubectl_drain::K8sDrain>(),
+    spec::<k8s::kubectl_drain::KubectlDrain>(),
+    spec::<lock_cluster::LockCluster>(),
+    spec::<node_test::NodeTest>(),
+    spec::<k8s::Rollout>(),
+];

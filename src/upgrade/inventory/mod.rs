@@ -1,0 +1,38 @@
+//! The cluster in an inventory: its nodes, its groups and its name.
+
+mod cluster;
+mod cluster_name;
+mod kube_groups;
+
+use crate::inventory::{ClusterSource, Inventory, Reader};
+use crate::source::Error;
+use crate::template::Layer;
+pub(crate) use cluster::{CONTROL_PLANES, WORKERS};
+pub(crate) use cluster_name::cluster_name;
+
+#[derive(Debug)]
+pub(super) struct Nodes;
+
+impl ClusterSource for Nodes {
+    fn read(&self, reader: &mut Reader<'_>, source: &str) -> Option<Result<(), Error>> {
+        Some(cluster::read(reader, &cluster::from_source(source)?))
+    }
+
+    fn add_groups(&self, inventory: &mut Inventory, extra: &Layer) -> Result<(), Error> {
+        kube_groups::add(inventory, extra)
+    }
+
+    fn is_optional(&self, group: &str, inventory: &Inventory) -> bool {
+        group == WORKERS && inventory.contains_group(CONTROL_PLANES)
+    }
+
+    fn hint(&self, groups: &[String]) -> Option<&'static str> {
+        let hint =
+            "kube_groups: {control_plane: GROUP, workers: GROUP} names the groups of the nodes";
+        groups.iter().any(|name| name == CONTROL_PLANES).then_some(hint)
+    }
+
+    fn name(&self, sources: &[String]) -> Option<String> {
+        cluster_name(sources)
+    }
+}

@@ -1,0 +1,627 @@
+//! Requests to the API server, with retries while it restarts.
+
+mod error;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, PoisonError, RwLock};
+use std::time::{Duration, Instant};
+
+use futures::future::BoxFuture;
+use http::{Method, Request, Response};
+use http_body_util::BodyExt;
+use kube::client::Body;
+use serde_json::Value as Json;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::{timeout, timeout_at};
+
+use super::path::{ApiPath, CollectionPath, ObjectPath, Query};
+use super::watch::Watch;
+pub use error::ApiError;
+pub(crate) use error::unless_hidden;
+use error::{causes, failed_checks, is_expired, silent};
+use kup_host::yaml;
+
+/// Time during which a request is awaited and retried while the API server is unreachable or
+/// unavailable: it restarts when the only control plane node is upgraded.
+const PATIENCE: Duration = Duration::from_secs(180);
+/// The same for a server in a kubeconfig that has never responded: it probably does not exist.
+const FIRST_PATIENCE: Duration = Duration::from_secs(15);
+/// Time without a result after which the observer learns about a request.
+const NOTICE: Duration = Duration::from_secs(6);
+/// Timeout of a readiness check.
+const READY: Duration = Duration::from_secs(10);
+/// Minimum time for a response if the deadline has passed before the request is sent.
+const LATE: Duration = Duration::from_secs(1);
+/// Delay between retries, unless the server specifies one.
+const PAUSE: Duration = Duration::from_secs(2);
+/// Upper limit for the delay that a server can request.
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+/// Maximum number of attempts while a webhook fails, with increasing delays: about twenty seconds,
+/// enough for a webhook that restarts. One that has been removed does not recover by waiting.
+const TRIES_OF_WEBHOOK: u32 = 5;
+/// Number of retries after 403 Forbidden from an API server that also refuses to say whether it is ready.
+const TRIES_OF_REFUSED: u32 = 10;
+/// Field manager of changes made by this program.
+pub const MANAGER: &str = "kup-play";
+
+/// Client for the API server of a cluster. Cheap to clone; clones share the connection.
+#[derive(Clone)]
+pub struct Api {
+    connection: Arc<Connection>,
+    patience: Duration,
+    /// Time at which requests are given up at the latest.
+    end: Option<Instant>,
+    /// Do not retry a request that the server may have processed.
+    is_unrepeatable: bool,
+    /// User in whose name the requests are sent.
+    impersonated: Option<String>,
+    observer: Option<Arc<dyn Observer>>,
+}
+
+struct Connection {
+    /// The client and the number of its connection; the number changes with every reconnection.
+    client: RwLock<(u64, kube::Client)>,
+    reconnect: Option<Box<dyn Reconnect>>,
+    /// URL of the server, unless it is reached through a tunnel.
+    address: Option<String>,
+    has_responded: AtomicBool,
+    /// Held while reconnecting; other requests wait for the result.
+    reconnecting: tokio::sync::Mutex<()>,
+}
+
+/// Learns about requests that do not succeed, whatever their callers make of that.
+pub trait Observer: Send + Sync {
+    /// A request is still being retried. `has_responded` tells whether the server ever has.
+    fn waiting(&self, error: &ApiError, has_responded: bool);
+
+    /// A read has failed for good, and not because the resource does not exist.
+    fn unread(&self, path: &str, error: &ApiError);
+}
+
+/// Reconnection to the same cluster after the connection is lost: tunnels end with the SSH
+/// connections that carry them.
+pub trait Reconnect: Send + Sync {
+    /// Returns a client with a working connection, or None if there is no alternative to the
+    /// current one.
+    fn reconnect(&self) -> BoxFuture<'_, Option<kube::Client>>;
+}
+
+impl Api {
+    pub fn new(client: kube::Client) -> Self {
+        Self::over(client, None, None)
+    }
+
+    /// Creates a client for the server at this URL, which is given up soon if it never responds.
+    pub fn at(address: String, client: kube::Client) -> Self {
+        Self::over(client, None, Some(address))
+    }
+
+    /// Creates a client that reconnects when the connection is lost.
+    pub fn with_reconnect(client: kube::Client, reconnect: Box<dyn Reconnect>) -> Self {
+        Self::over(client, Some(reconnect), None)
+    }
+
+    /// Creates a client like [`Self::at`] that reconnects when the connection is lost.
+    pub fn at_with_reconnect(
+        address: String,
+        client: kube::Client,
+        reconnect: Box<dyn Reconnect>,
+    ) -> Self {
+        Self::over(client, Some(reconnect), Some(address))
+    }
+
+    fn over(
+        client: kube::Client,
+        reconnect: Option<Box<dyn Reconnect>>,
+        address: Option<String>,
+    ) -> Self {
+        let connection = Connection {
+            client: RwLock::new((0, client)),
+            reconnect,
+            address,
+            has_responded: AtomicBool::new(false),
+            reconnecting: tokio::sync::Mutex::default(),
+        };
+        Self {
+            connection: Arc::new(connection),
+            patience: PATIENCE,
+            end: None,
+            is_unrepeatable: false,
+            impersonated: None,
+            observer: None,
+        }
+    }
+
+    /// Limits the time during which a request is awaited and retried.
+    pub fn with_patience(self, patience: Duration) -> Self {
+        Self { patience, ..self }
+    }
+
+    pub fn with_observer(self, observer: Arc<dyn Observer>) -> Self {
+        Self { observer: Some(observer), ..self }
+    }
+
+    /// Sets a deadline after which requests are given up.
+    pub fn with_end(self, end: Instant) -> Self {
+        Self { end: Some(end), ..self }
+    }
+
+    /// Does not retry requests that the server may have processed, because repeating them would
+    /// change something else.
+    pub fn unrepeatable(self) -> Self {
+        Self { is_unrepeatable: true, ..self }
+    }
+
+    /// Sends the requests in the name of another user.
+    pub(crate) fn impersonating(self, user: &str) -> Self {
+        Self { impersonated: Some(user.to_owned()), ..self }
+    }
+
+    pub async fn get(&self, path: &ApiPath) -> Result<Json, ApiError> {
+        self.patiently(Method::GET, path.as_str(), None).await
+    }
+
+    /// Reads a plain text resource, such as `/metrics` or logs, without retries.
+    pub async fn text(&self, path: &ApiPath, query: &Query) -> Result<String, ApiError> {
+        let bytes = self.bytes(&Method::GET, &query.on(path), None).await?;
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// Checks once that the API server is ready.
+    pub async fn ready(&self) -> Result<(), ApiError> {
+        static READYZ: ApiPath = ApiPath::fixed("/readyz");
+        match timeout(READY, self.text(&READYZ, &Query::default())).await {
+            Ok(Err(ApiError::Status { code, reason, message, retry_after })) => {
+                Err(ApiError::Status { code, reason, message: failed_checks(message), retry_after })
+            }
+            Ok(answer) => answer.map(drop),
+            Err(_) => Err(silent(READY)),
+        }
+    }
+
+    /// Returns the object, or None if it does not exist.
+    pub async fn get_opt(&self, path: &ApiPath) -> Result<Option<Json>, ApiError> {
+        match self.get(path).await {
+            Ok(object) => Ok(Some(object)),
+            Err(error) if error.is_not_found() => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Watches the objects of a list from a `resourceVersion` on. The request is not retried.
+    pub async fn watch(
+        &self,
+        path: &CollectionPath,
+        query: &Query,
+        version: &str,
+    ) -> Result<Watch, ApiError> {
+        let response = self.send(Watch::request(path, query, version)?).await?;
+        if response.status().is_success() {
+            return Ok(Watch::new(response.into_body()));
+        }
+        Err(refusal(response).await?)
+    }
+
+    /// Applies a merge patch to an object; safe to retry.
+    pub async fn merge(&self, path: &ObjectPath, patch: &Json) -> Result<Json, ApiError> {
+        self.patch(path, "merge", patch, false).await
+    }
+
+    /// Patches an object; `kind` is `merge`, `strategic-merge` or `json`.
+    pub async fn patch(
+        &self,
+        path: &ObjectPath,
+        kind: &str,
+        patch: &Json,
+        dry: bool,
+    ) -> Result<Json, ApiError> {
+        let path = change(MANAGER, dry).on(path);
+        let kind = format!("application/{kind}-patch+json");
+        self.patiently(Method::PATCH, &path, Some((&kind, patch))).await
+    }
+
+    /// Applies an object by server-side apply; safe to retry.
+    pub async fn apply(
+        &self,
+        path: &ObjectPath,
+        object: &Json,
+        dry: bool,
+    ) -> Result<Json, ApiError> {
+        self.apply_as(MANAGER, true, path, object, dry).await
+    }
+
+    /// Applies an object as this field manager; `force` takes over fields owned by other managers.
+    pub async fn apply_as(
+        &self,
+        manager: &str,
+        force: bool,
+        path: &ObjectPath,
+        object: &Json,
+        dry: bool,
+    ) -> Result<Json, ApiError> {
+        let path = change(manager, dry).with("force", &force.to_string()).on(path);
+        self.patiently(Method::PATCH, &path, Some(("application/apply-patch+yaml", object))).await
+    }
+
+    /// Replaces an object. Its `resourceVersion` makes the request safe to retry.
+    pub async fn put(&self, path: &ObjectPath, object: &Json, dry: bool) -> Result<Json, ApiError> {
+        let path = change(MANAGER, dry).on(path);
+        self.patiently(Method::PUT, &path, Some(("application/json", object))).await
+    }
+
+    /// Creates an object that has a name. If the response to the first attempt was lost, the retry
+    /// returns 409 Conflict.
+    pub async fn create(&self, path: &CollectionPath, object: &Json) -> Result<Json, ApiError> {
+        self.patiently(Method::POST, path.as_str(), Some(("application/json", object))).await
+    }
+
+    /// Creates an object like [`Self::create`], as this program's field manager.
+    pub async fn create_managed(
+        &self,
+        path: &CollectionPath,
+        object: &Json,
+        dry: bool,
+    ) -> Result<Json, ApiError> {
+        let path = change(MANAGER, dry).on(path);
+        self.patiently(Method::POST, &path, Some(("application/json", object))).await
+    }
+
+    /// Sends a POST request once: only the caller knows whether it is safe to retry.
+    pub async fn post(&self, path: &ApiPath, object: &Json) -> Result<Json, ApiError> {
+        self.once(&Method::POST, path.as_str(), Some(("application/json", object))).await
+    }
+
+    /// Sends a POST request once, as a dry run.
+    pub async fn post_dry(&self, path: &ApiPath, object: &Json) -> Result<Json, ApiError> {
+        let path = Query::default().with("dryRun", "All").on(path);
+        self.once(&Method::POST, &path, Some(("application/json", object))).await
+    }
+
+    /// Deletes an object; returns false if it does not exist.
+    pub async fn delete(&self, path: &ObjectPath, options: &Json) -> Result<bool, ApiError> {
+        Ok(self.delete_with_answer(path, options).await?.is_some())
+    }
+
+    /// Deletes an object, and returns the answer, which is the object or a Status; None if it did not exist.
+    pub async fn delete_with_answer(
+        &self,
+        path: &ObjectPath,
+        options: &Json,
+    ) -> Result<Option<Json>, ApiError> {
+        let options = Some(("application/json", options));
+        match self.patiently(Method::DELETE, path.as_str(), options).await {
+            Ok(answer) => Ok(Some(answer)),
+            Err(error) if error.is_not_found() => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn patiently(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<(&str, &Json)>,
+    ) -> Result<Json, ApiError> {
+        self.patient_bytes(method, path, body).await.map(|bytes| parsed(&bytes))
+    }
+
+    /// Returns the body of a response to GET, which can be large.
+    pub(super) async fn get_bytes(&self, path: &str) -> Result<Vec<u8>, ApiError> {
+        self.patient_bytes(Method::GET, path, None).await
+    }
+
+    /// Sends a request until it has a lasting result, and tells the observer about delays and failures.
+    async fn patient_bytes(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<(&str, &Json)>,
+    ) -> Result<Vec<u8>, ApiError> {
+        let is_read = method == Method::GET;
+        let last_error = watch::Sender::new(silent(NOTICE));
+        let mut request = Box::pin(self.with_retries(method, path, body, &last_error));
+        let Some(observer) = &self.observer else { return request.await };
+
+        let result = if let Ok(result) = timeout(NOTICE, &mut request).await {
+            result
+        } else {
+            observer.waiting(
+                &last_error.borrow(),
+                self.connection.has_responded.load(Ordering::Relaxed),
+            );
+            request.await
+        };
+        if let Err(error) = &result
+            && is_read
+        {
+            self.note_unread(path, error);
+        }
+        result
+    }
+
+    pub(super) fn note_unread(&self, path: &str, error: &ApiError) {
+        // A list whose pages have expired is read again.
+        if let Some(observer) = &self.observer
+            && !matches!(error.code(), Some(404 | 405 | 410))
+        {
+            observer.unread(path.split('?').next().unwrap_or(path), error);
+        }
+    }
+
+    async fn with_retries(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<(&str, &Json)>,
+        last_error: &watch::Sender<ApiError>,
+    ) -> Result<Vec<u8>, ApiError> {
+        let began = Instant::now();
+        let deadline = began + self.patience.min(self.connection.patience());
+        let deadline = self.end.map_or(deadline, |end| deadline.min(end.max(began + LATE)));
+        let (mut kept_by_webhook, mut was_expired) = (0, false);
+        let (mut refusals, mut was_ready) = (0, false);
+        loop {
+            let (way, _) = self.connection.client();
+            let error = match timeout_at(deadline.into(), self.bytes(&method, path, body)).await {
+                Ok(Ok(answer)) => return Ok(answer),
+                Ok(Err(error)) => error,
+                Err(_) => {
+                    // Reconnect for the next request.
+                    drop(self.reconnect(way));
+                    return Err(silent(deadline - began));
+                }
+            };
+            kept_by_webhook += u32::from(error.is_of_webhook());
+            refusals += u32::from(error.code() == Some(403));
+            let is_starting = error.code() == Some(403) && self.is_starting(refusals).await;
+            let pause = match &error {
+                _ if error.is_of_expiry() || error.code() == Some(403) && !is_starting => {
+                    Duration::ZERO
+                }
+                ApiError::Status { retry_after: Some(pause), .. } => *pause,
+                _ => PAUSE * kept_by_webhook.max(1),
+            };
+            let is_passing = match error.code() {
+                // Once more when the server is ready.
+                Some(403) => is_starting || !std::mem::replace(&mut was_ready, true),
+                _ if error.is_of_expiry() => !std::mem::replace(&mut was_expired, true),
+                _ if self.is_unrepeatable && error.is_uncertain() => false,
+                _ => error.is_passing() && kept_by_webhook < TRIES_OF_WEBHOOK,
+            };
+            if !is_passing || Instant::now() + pause > deadline {
+                return Err(error);
+            }
+            last_error.send_replace(error);
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    /// Returns whether the server refuses requests because it has just started: it has to load its roles
+    /// first, and is not ready until then.
+    async fn is_starting(&self, refusals: u32) -> bool {
+        match self.ready().await {
+            Ok(()) => false,
+            Err(error) if error.code() == Some(403) => refusals <= TRIES_OF_REFUSED,
+            Err(_) => true,
+        }
+    }
+
+    async fn once(
+        &self,
+        method: &Method,
+        path: &str,
+        body: Option<(&str, &Json)>,
+    ) -> Result<Json, ApiError> {
+        self.bytes(method, path, body).await.map(|bytes| parsed(&bytes))
+    }
+
+    async fn bytes(
+        &self,
+        method: &Method,
+        path: &str,
+        body: Option<(&str, &Json)>,
+    ) -> Result<Vec<u8>, ApiError> {
+        let mut request = Request::builder().method(method.clone()).uri(path);
+        if let Some(user) = &self.impersonated {
+            request = request.header("Impersonate-User", user);
+        }
+        let mut bytes = Vec::new();
+        if let Some((kind, object)) = body {
+            request = request.header(http::header::CONTENT_TYPE, kind);
+            bytes = yaml::to_json(object).into_bytes();
+        }
+        let request =
+            request.body(Body::from(bytes)).map_err(|e| ApiError::Other(e.to_string()))?;
+        let response = self.send(request).await?;
+        if response.status().is_success() {
+            return collected(response.into_body()).await;
+        }
+        Err(refusal(response).await?)
+    }
+
+    pub(super) async fn send(&self, request: Request<Body>) -> Result<Response<Body>, ApiError> {
+        let (way, client) = self.connection.client();
+        let method = request.method().clone();
+        let address = request.uri().clone();
+        let began = Instant::now();
+
+        let response = client.send(request).await;
+        tracing::debug!(
+            %method,
+            path = address.path(),
+            status = response.as_ref().ok().map(|response| response.status().as_u16()),
+            error = response.as_ref().err().map(|error| causes(error)),
+            time = ?began.elapsed(),
+            "API request"
+        );
+
+        match response {
+            Ok(response) => {
+                self.connection.has_responded.store(true, Ordering::Relaxed);
+                Ok(response)
+            }
+            Err(error) => {
+                // Reconnect for the next request; the caller decides whether this one is retried.
+                let _ = self.reconnect(way).await;
+                let mut causes = causes(&error);
+                if is_expired(&causes) {
+                    causes += "\nhint: run kubeadm certs renew all on each control plane node, and restart its components";
+                }
+                Err(ApiError::Unreachable(match &self.connection.address {
+                    Some(address) => format!("{address}: {causes}"),
+                    // A tunnel accepts each connection, and then closes it.
+                    None if causes.contains("handshake eof") => {
+                        "nothing accepts connections at its address".to_owned()
+                    }
+                    None => causes,
+                }))
+            }
+        }
+    }
+
+    /// Replaces the lost connection with this number. The attempt continues even if the request
+    /// that triggered it is cancelled.
+    fn reconnect(&self, lost: u64) -> JoinHandle<()> {
+        let connection = self.connection.clone();
+        tokio::spawn(async move { connection.reconnect(lost).await })
+    }
+}
+
+impl Connection {
+    /// Returns the time during which a request may be retried.
+    fn patience(&self) -> Duration {
+        match self.address.is_some() && !self.has_responded.load(Ordering::Relaxed) {
+            true => FIRST_PATIENCE,
+            false => Duration::MAX,
+        }
+    }
+
+    fn client(&self) -> (u64, kube::Client) {
+        self.client.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Replaces the lost connection with this number, unless another request already has.
+    async fn reconnect(&self, lost: u64) {
+        let Some(reconnect) = &self.reconnect else { return };
+        let _reconnecting = self.reconnecting.lock().await;
+        if self.client().0 == lost
+            && let Some(client) = reconnect.reconnect().await
+        {
+            *self.client.write().unwrap_or_else(PoisonError::into_inner) = (lost + 1, client);
+        }
+    }
+}
+
+/// Returns an object; null if the response is none.
+fn parsed(bytes: &[u8]) -> Json {
+    serde_json::from_slice(bytes).unwrap_or(Json::Null)
+}
+
+pub(super) async fn collected(body: Body) -> Result<Vec<u8>, ApiError> {
+    let collected = body.collect().await;
+    Ok(collected.map_err(|error| ApiError::Unreachable(error.to_string()))?.to_bytes().to_vec())
+}
+
+/// Parses an error response.
+pub(super) async fn refusal(response: Response<Body>) -> Result<ApiError, ApiError> {
+    let status = response.status();
+    let retry_after = response
+        .headers()
+        .get(http::header::RETRY_AFTER)
+        .and_then(|value| value.to_str().ok()?.parse().ok());
+    let bytes = collected(response.into_body()).await?;
+    let answer: Json = serde_json::from_slice(&bytes).unwrap_or(Json::Null);
+    let text = |key: &str| answer.get(key).and_then(Json::as_str).map(str::to_owned);
+    let named = answer.pointer("/details/retryAfterSeconds").and_then(Json::as_u64);
+    Ok(ApiError::Status {
+        code: status.as_u16(),
+        reason: text("reason").unwrap_or_default(),
+        message: text("message")
+            .unwrap_or_else(|| format!("{status}: {}", String::from_utf8_lossy(&bytes).trim())),
+        retry_after: retry_after
+            .or(named.filter(|s| *s > 0))
+            .map(|seconds: u64| Duration::from_secs(seconds).min(LONGEST_PAUSE)),
+    })
+}
+
+/// Returns the query parameters of a change, which is a dry run if `dry` is set.
+fn change(manager: &str, dry: bool) -> Query {
+    let query = Query::default().with("fieldManager", manager);
+    if dry { query.with("dryRun", "All") } else { query }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    use serde_json::json;
+
+    use super::super::testing::{api, refusal};
+    use super::*;
+
+    static PODS: CollectionPath = CollectionPath::fixed("/api/v1/pods");
+
+    #[test]
+    fn only_failed_checks_of_readyz_are_shown() {
+        let answer = "500: [+]ping ok\n[-]etcd failed: reason withheld\n[+]log ok\n[-]informer-sync failed: reason withheld\n";
+        assert_eq!(failed_checks(answer.to_owned()), "etcd failed, informer-sync failed");
+    }
+
+    #[tokio::test]
+    async fn request_fails_early_when_webhook_does_not_respond() {
+        let tries = Arc::new(AtomicU32::new(0));
+        let counted = tries.clone();
+        let api = api(move |_, _| {
+            counted.fetch_add(1, Ordering::Relaxed);
+            let message = "Internal error occurred: failed calling webhook \"a.b\": no endpoints";
+            Some((500, json!({"message": message, "details": {"retryAfterSeconds": 1}})))
+        });
+        let error = api.create(&PODS, &json!({})).await.expect_err("refused");
+        assert!(error.to_string().contains("failed calling webhook"), "{error}");
+        assert_eq!(tries.load(Ordering::Relaxed), TRIES_OF_WEBHOOK);
+    }
+
+    #[tokio::test]
+    async fn refused_request_is_repeated_while_the_server_starts() {
+        let answers = |readiness: &'static [u16], granted: bool| {
+            let asked = AtomicU32::new(0);
+            api(move |what, _| {
+                let checks = asked.load(Ordering::Relaxed) as usize;
+                if what.contains("/readyz") {
+                    asked.fetch_add(1, Ordering::Relaxed);
+                    return Some((readiness[checks.min(readiness.len() - 1)], json!("ok")));
+                }
+                match granted && checks >= readiness.len() {
+                    true => Some((200, json!({}))),
+                    false => refusal(403, "no roles yet"),
+                }
+            })
+        };
+        let path = ApiPath::fixed("/api/v1/nodes");
+        answers(&[500, 200], true).get(&path).await.expect("the server becomes ready");
+        let error = answers(&[200], false).get(&path).await.expect_err("really forbidden");
+        assert_eq!(error.code(), Some(403));
+    }
+
+    #[tokio::test]
+    async fn request_times_out_when_server_does_not_respond() {
+        let silent = || {
+            let service = tower::service_fn(|_: Request<Body>| {
+                std::future::pending::<Result<Response<Body>, tower::BoxError>>()
+            });
+            Api::new(kube::Client::new(service, "default"))
+        };
+        let limit = Duration::from_millis(100);
+        let patient = silent().with_patience(limit);
+        let bounded = silent().with_end(Instant::now() + limit);
+        let late = silent().with_end(Instant::now());
+        for (api, limit) in [(patient, limit), (bounded, limit.max(LATE)), (late, LATE)] {
+            let began = Instant::now();
+            let error = api.list(&PODS, &Query::default()).await.expect_err("no answer");
+            assert!(matches!(error, ApiError::Unreachable(_)), "{error}");
+            // Without its limit, the request would take `FIRST_PATIENCE`.
+            assert!(began.elapsed() < limit + FIRST_PATIENCE / 2, "{:?}", began.elapsed());
+        }
+    }
+}

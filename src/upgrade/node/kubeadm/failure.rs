@@ -1,0 +1,170 @@
+//! Explains why kubeadm failed: names the preflight check or the static pod.
+
+use serde_json::json;
+
+use super::progress::Causes;
+use kup_host::module_utils::Failure;
+use kup_host::module_utils::preflight;
+use kup_host::module_utils::process::Output;
+
+/// Number of lines of kubeadm's output in a message.
+const LAST_LINES: usize = 15;
+
+/// Builds the failure of a kubeadm command. Its exit codes: 1 for any error, 2 for preflight
+/// checks, 3 for invalid arguments.
+pub(super) fn explain(what: &str, output: &Output, timeout: i64) -> Failure {
+    let findings = preflight::findings(&output.stderr);
+    let errors: Vec<_> = findings
+        .iter()
+        .filter(|finding| finding.is_error())
+        .map(|error| format!("{}: {}", error.id, error.message))
+        .collect();
+    let mut msg = format!("kubeadm {what} failed");
+    if output.timed_out {
+        msg += &format!(" after {timeout} seconds");
+    }
+    let pod = find_pod(output);
+    if let Some(pod) = &pod {
+        msg += &format!(": the static pod {pod} did not come up");
+    } else if errors.is_empty() {
+        msg += &format!(": {}", last_lines(output));
+    } else {
+        msg += &format!(
+            " its preflight checks: {}\n\
+             hint: fix the errors, or list the checks to ignore in the setting kubeadm_ignore_preflight_errors",
+            errors.join("; ")
+        );
+    }
+    let mut failure = Failure::new(msg)
+        .with("rc", output.rc)
+        .with("preflight", json!(findings))
+        .with("stdout", output.stdout.clone())
+        .with("stderr", output.stderr.clone());
+    // The manifest may have been written before the error. kubeadm reports "Moved", newer versions
+    // "Moving".
+    failure.changed = output.stdout.contains(" new manifest to \"");
+    if let Some(pod) = pod {
+        failure = failure.with("pod", pod).with("log", json!([]));
+    }
+    failure
+}
+
+/// Adds the evidence about the static pod that has not come up.
+pub(super) fn with_cause(mut failure: Failure, causes: &Causes) -> Failure {
+    let pod = failure.result.get("pod").and_then(|pod| pod.as_str());
+    let Some(cause) = pod.and_then(|pod| causes.get(pod)) else { return failure };
+
+    failure.msg += &format!(": {}", cause.line);
+    if cause.log.len() > 1 {
+        failure.msg += &format!("\nlast lines of its log:\n{}", cause.log.join("\n"));
+    }
+    failure.with("log", cause.log.clone())
+}
+
+fn last_lines(output: &Output) -> String {
+    let text = if output.stderr.trim().is_empty() { &output.stdout } else { &output.stderr };
+    let lines: Vec<_> = text
+        .lines()
+        .filter(|line| !line.starts_with("To see the stack trace") && !line.trim().is_empty())
+        .collect();
+    lines.get(lines.len().saturating_sub(LAST_LINES)..).unwrap_or_default().join("\n")
+}
+
+/// Returns the static pod for which kubeadm timed out, from its messages.
+fn find_pod(output: &Output) -> Option<String> {
+    const SIGNS: [&str; 4] = [
+        "timed out waiting",
+        "did not change after",
+        "couldn't upgrade control plane",
+        "fatal error when trying to upgrade the etcd cluster",
+    ];
+    // The upgrade failed before kubeadm waited for the pod.
+    if output.stderr.contains("failed to renew certificate") {
+        return None;
+    }
+    if !output.timed_out && !SIGNS.iter().any(|text| output.stderr.contains(text)) {
+        return None;
+    }
+    let last = output.stdout.lines().rev().find(|line| line.starts_with("[upgrade/staticpods]"))?;
+    // The last pod was upgraded successfully, or did not need to be.
+    if last.contains("upgraded successfully") || last.contains("are equal") {
+        return None;
+    }
+    let component = |line: &str| {
+        let rest = line.split_once("Preparing for \"")?.1;
+        rest.split_once('"').map(|(name, _)| name.to_owned())
+    };
+    output.stdout.lines().rev().find_map(component)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn output(stdout: &str, stderr: &str) -> Output {
+        Output { rc: 1, stdout: stdout.to_owned(), stderr: stderr.to_owned(), timed_out: false }
+    }
+
+    #[test]
+    fn timeout_names_the_last_prepared_pod() {
+        let stdout = "[upgrade/staticpods] Preparing for \"etcd\" upgrade\n\
+                      [upgrade/staticpods] Component \"etcd\" upgraded successfully!\n\
+                      [upgrade/staticpods] Preparing for \"kube-apiserver\" upgrade\n\
+                      [upgrade/staticpods] Moved new manifest to \"/etc/kubernetes/x.yaml\"\n\
+                      [upgrade/staticpods] Waiting for the kubelet to restart the component\n";
+        let stderr = "[upgrade/apply] FATAL: couldn't upgrade control plane. kubeadm has tried to \
+                      recover everything into the earlier state. Errors faced: [timed out waiting \
+                      for the condition]";
+        let failure = explain("upgrade apply", &output(stdout, stderr), 9);
+        assert!(failure.msg.contains("the static pod kube-apiserver did not come up"));
+        assert_eq!((&failure.result["pod"], failure.changed), (&json!("kube-apiserver"), true));
+    }
+
+    #[test]
+    fn certificate_error_names_no_pod() {
+        let stdout = "[upgrade/staticpods] Preparing for \"kube-apiserver\" upgrade\n\
+                      [upgrade/staticpods] Renewing apiserver certificate\n";
+        let stderr = "[upgrade/apply] FATAL: couldn't upgrade control plane. kubeadm has tried to \
+                      recover everything into the earlier state. Errors faced: [failed to renew \
+                      certificates for component \"kube-apiserver\": failed to renew certificate \
+                      apiserver-kubelet-client: unable to sign certificate: must specify at least \
+                      one ExtKeyUsage]";
+        let failure = explain("upgrade apply", &output(stdout, stderr), 9);
+        assert!(failure.msg.contains("failed to renew certificate apiserver-kubelet-client"));
+        assert!(!failure.result.contains_key("pod"));
+    }
+
+    #[test]
+    fn pod_is_found_in_the_output_of_1_36() {
+        let whole = include_str!("../../../../tests/data/kubeadm/1.36.5-apply.txt");
+        let scheduler =
+            whole.find("[apiclient] Found 1 Pods for label selector component=kube-sch");
+        let stdout = &whole[..scheduler.expect("scheduler")];
+        // Quoted from kubernetes/kubeadm#2927.
+        let stderr = "error: error execution phase control-plane: couldn't upgrade control plane. \
+                      kubeadm has tried to recover everything into the earlier state. Errors faced: \
+                      static Pod hash for component kube-scheduler on Node master did not change \
+                      after 5m0s: timed out waiting for the condition";
+        let failure = explain("upgrade apply", &output(stdout, stderr), 9);
+        assert_eq!((&failure.result["pod"], failure.changed), (&json!("kube-scheduler"), true));
+        assert!(!explain("upgrade apply", &output("", stderr), 9).changed);
+    }
+
+    #[test]
+    fn preflight_error_is_reported_with_its_name() {
+        let stderr =
+            include_str!("../../../../tests/data/kubeadm/1.21.2-apply-preflight.stderr.txt");
+        let failure = explain("upgrade apply", &output("", stderr), 9);
+        assert!(failure.msg.contains("CoreDNSMigration: CoreDNS will not be upgraded"));
+        assert_eq!(failure.result["preflight"][0]["id"], "CoreDNSUnsupportedPlugins");
+        assert!(!failure.result.contains_key("pod"));
+    }
+
+    #[test]
+    fn other_error_has_kubeadms_message() {
+        let stderr = include_str!("../../../../tests/data/kubeadm/1.20.2-apply-newer.stderr.txt");
+        let failure = explain("upgrade apply", &output("", stderr), 9);
+        assert!(failure.msg.contains("higher than the kubeadm minor release (21 > 20)"));
+        assert!(!failure.msg.contains("stack trace"));
+    }
+}

@@ -1,0 +1,207 @@
+//! The nodes that a run has completed, and the time that it still needs.
+
+use std::collections::HashSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use crate::events::{Event, Status};
+use crate::report::{Position, Reporter};
+use kup_host::module_utils::{Milestone, PlannedStep};
+
+/// Clones share one state. One of them gets the events, before the reporters that show it.
+#[derive(Clone, Debug)]
+pub(crate) struct NodeProgress(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// Steps of the upgrade or rollback.
+    steps: Vec<PlannedStep>,
+    /// Nodes that run the new version and are in service again.
+    done: HashSet<String>,
+    /// Nodes that have failed or were not drained. They are in service again too, but are not done.
+    failed: HashSet<String>,
+    /// Start of the current step.
+    step_started: Option<Instant>,
+}
+
+impl NodeProgress {
+    /// Takes the milestones from before a run was resumed.
+    pub(crate) fn new(earlier: &[Milestone]) -> Self {
+        let mut state = State::default();
+        earlier.iter().for_each(|milestone| state.milestone(milestone));
+        Self(Arc::new(Mutex::new(state)))
+    }
+
+    /// Returns the planned nodes, and whether they are done.
+    pub(super) fn nodes(&self) -> Vec<(String, bool)> {
+        let state = self.state();
+        let nodes = state.steps.iter().flat_map(|step| &step.nodes);
+        nodes.map(|node| (node.clone(), state.done.contains(node))).collect()
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Reporter for NodeProgress {
+    fn event(&mut self, event: &Event) {
+        let Event::HostFinished(result) = event else { return };
+        let mut state = self.state();
+        result.milestones.iter().for_each(|milestone| state.milestone(milestone));
+        if matches!(result.status, Status::Failed | Status::Unreachable) && !result.rescued {
+            state.failed.insert(result.host.clone());
+        }
+    }
+}
+
+impl Position for NodeProgress {
+    fn describe(&self) -> Option<String> {
+        self.state().position()
+    }
+}
+
+impl State {
+    fn milestone(&mut self, milestone: &Milestone) {
+        match milestone {
+            Milestone::Plan(plan) => self.plan(&plan.steps),
+            Milestone::Rollback { steps, .. } => self.plan(steps),
+            Milestone::NodeBack { node } if !self.failed.remove(node) => {
+                self.done.insert(node.clone());
+            }
+            Milestone::Drained(drained) if !drained.blocked.is_empty() => {
+                self.failed.insert(drained.node.clone());
+                return;
+            }
+            // It has been back after an earlier failure.
+            Milestone::Drained(drained) => {
+                self.done.remove(&drained.node);
+                return;
+            }
+            _ => return,
+        }
+        self.step_started = Some(Instant::now());
+    }
+
+    fn plan(&mut self, steps: &[PlannedStep]) {
+        self.steps = steps.to_vec();
+        self.done.clear();
+        self.failed.clear();
+    }
+
+    /// Returns the number of nodes that are done and the expected time, such as
+    /// `1 of 3 nodes done; about 2 min left`; None without a plan.
+    fn position(&self) -> Option<String> {
+        let nodes: Vec<_> = self.steps.iter().flat_map(|step| &step.nodes).collect();
+        if nodes.is_empty() {
+            return None;
+        }
+        let done = nodes.iter().filter(|node| self.done.contains(**node)).count();
+        let text = format!("{done} of {} nodes done", nodes.len());
+        let is_open = |step: &&PlannedStep| !step.nodes.iter().all(|node| self.done.contains(node));
+        let open: Vec<_> = self.steps.iter().filter(is_open).map(|step| step.minutes).collect();
+        Some(match open.first() {
+            None => text,
+            Some(current) => {
+                let passed = self.step_started.map_or(0, |start| start.elapsed().as_secs() / 60);
+                let minutes = open.iter().sum::<u64>() - passed.min(current.saturating_sub(1));
+                format!("{text}; about {minutes} min left")
+            }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    use serde_json::Map;
+
+    use super::*;
+    use crate::events::{HostResult, Status, TaskInfo};
+    use crate::report::course::Course;
+    use kup_host::module_utils::{Declaration, Drained, Plan};
+
+    fn reached(milestone: Milestone) -> Event {
+        let task = TaskInfo {
+            name: String::new(),
+            module: String::new(),
+            declaration: Declaration::EXTERNAL,
+            role: None,
+            arguments: None,
+            handler: false,
+            path: String::new(),
+            no_log: false,
+            looped: false,
+            check: false,
+            diff: false,
+        };
+        Event::HostFinished(HostResult {
+            task: Arc::new(task),
+            host: "cp1".to_owned(),
+            delegated_to: None,
+            status: Status::Ok,
+            item: None,
+            rescued: false,
+            result: Map::new(),
+            milestones: vec![milestone],
+            duration: Duration::ZERO,
+        })
+    }
+
+    #[test]
+    fn node_that_failed_is_not_done() {
+        let steps = vec![PlannedStep { nodes: vec!["w1".to_owned()], ..PlannedStep::default() }];
+        let mut progress = NodeProgress::new(&[Milestone::Plan(Plan { steps, ..Plan::default() })]);
+        let Event::HostFinished(result) = reached(Milestone::Begun) else {
+            panic!("another event")
+        };
+        let (host, status) = ("w1".to_owned(), Status::Failed);
+        progress.event(&Event::HostFinished(HostResult { host, status, ..result }));
+        // The second time, a resumed run has upgraded it.
+        for is_done in [false, true] {
+            progress.event(&reached(Milestone::NodeBack { node: "w1".to_owned() }));
+            assert_eq!(progress.nodes(), [("w1".to_owned(), is_done)]);
+        }
+    }
+
+    #[test]
+    fn line_begins_with_nodes_and_time() {
+        let step = |nodes: &[&str], minutes| PlannedStep {
+            nodes: nodes.iter().map(|node| (*node).to_owned()).collect(),
+            minutes,
+            ..PlannedStep::default()
+        };
+        let steps = vec![step(&["cp1"], 3), step(&["w1", "w2"], 1)];
+        let mut progress = NodeProgress::new(&[Milestone::Plan(Plan { steps, ..Plan::default() })]);
+        let mut course = Course::new(Some(Arc::new(progress.clone())));
+        let node = "cp1".to_owned();
+        progress.event(&reached(Milestone::Drained(Drained { node, ..Drained::default() })));
+        assert_eq!(course.position().as_deref(), Some("0 of 3 nodes done; about 4 min left"));
+        let Event::HostFinished(HostResult { task, .. }) =
+            reached(Milestone::NodeBack { node: "cp1".to_owned() })
+        else {
+            panic!("another event")
+        };
+        progress.event(&reached(Milestone::NodeBack { node: "cp1".to_owned() }));
+        let task = Arc::new(TaskInfo { name: "Drain".to_owned(), ..(*task).clone() });
+        course.event(&Event::TaskStarted { task: task.clone(), hosts: 1 });
+        let host = "w1".to_owned();
+        course.event(&Event::HostStarted { task, host: host.clone() });
+        assert_eq!(course.short_line(60), "1 of 3 nodes done; about 1 min left; Drain on w1");
+        assert_eq!(course.short_line(40), "Drain on w1");
+
+        let message = "1 pod remaining".to_owned();
+        course.event(&Event::Progress { host, message, verbosity: 0 });
+        assert_eq!(
+            course.line(),
+            "1 of 3 nodes done; about 1 min left; Drain; [w1] 1 pod remaining"
+        );
+        assert_eq!(course.short_line(80), course.line());
+        assert_eq!(
+            course.short_line(60),
+            "1 of 3 nodes done; about 1 min left; [w1] 1 pod remaining"
+        );
+    }
+}

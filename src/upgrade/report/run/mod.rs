@@ -1,0 +1,335 @@
+//! Report about a whole run, from its journal.
+
+mod command;
+mod html;
+mod junit;
+mod moves;
+mod next_steps;
+mod nodes;
+mod reader;
+mod replay;
+mod rollback;
+mod services;
+#[cfg(test)]
+mod tests;
+mod text;
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::Serialize;
+
+use crate::events::Status;
+use crate::journal::{History, State, Summary};
+use kup_host::module_utils::{Part, Unprotected};
+use moves::MovedPod;
+use services::Services;
+
+pub(super) use command::playbook_name;
+pub(crate) use nodes::{Node, RETURNED, replaced_kubelet};
+pub(crate) use replay::events as replay;
+pub(crate) use text::{failure_in_log, next_in_log};
+
+/// Report about a run, in the order of its journal.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct RunReport {
+    pub id: String,
+    pub result: State,
+    pub exit_code: Option<u8>,
+    pub operator: String,
+    /// Name by which people know the cluster, and its UID.
+    pub cluster: Option<String>,
+    pub cluster_uid: Option<String>,
+    /// Command line without the name of the program.
+    pub command: String,
+    pub playbooks: Vec<String>,
+    pub inventory: Vec<String>,
+    /// Options that the next commands need too.
+    #[serde(skip)]
+    options: String,
+    pub started: String,
+    pub ended: String,
+    /// Time in seconds without the breaks before the run was resumed.
+    pub seconds: f64,
+    /// Number of times that the run was resumed.
+    pub resumed: usize,
+    pub kind: Kind,
+    /// Versions of the cluster before the run, and that it was to reach.
+    pub from: Option<String>,
+    pub to: Option<String>,
+    /// Minor version that the control plane emulates after the first of two steps.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub emulates: Option<String>,
+    /// Hosts that still lack the version after a part of an upgrade.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub left: Vec<String>,
+    /// The hosts among them whose node is not Ready.
+    #[serde(skip)]
+    absent: Vec<String>,
+    /// Options of the upgrade that its next part needs too.
+    #[serde(skip)]
+    part_options: String,
+    /// Version that a rollback restores, if the run has proved that it can.
+    pub previous: Option<String>,
+    /// Packages that a rollback could not install, by host.
+    pub not_restorable: Vec<String>,
+    /// Protections that the user has waived, or that were impossible.
+    pub unprotected: Vec<Unprotected>,
+    /// Version that an upgrade has restored itself, or tried to, and whether it has.
+    pub rolled_back: Option<String>,
+    pub is_restored: bool,
+    /// Host that did not work with new settings, and has its previous ones again.
+    #[serde(skip)]
+    restored_settings: Option<String>,
+    /// File with the settings from before the run.
+    #[serde(skip)]
+    previous_settings: Option<String>,
+    /// Whether the run has begun to upgrade a host.
+    #[serde(skip)]
+    pub has_begun: bool,
+    /// Whether a host has got the package repository of another version.
+    #[serde(skip)]
+    has_switched_repository: bool,
+    /// The next step that the last failure calls for.
+    #[serde(skip)]
+    remedy: Remedy,
+    /// Hosts that the plan lacks.
+    #[serde(skip)]
+    missed: Vec<String>,
+    /// Command of a new run like this one, without `options`.
+    #[serde(skip)]
+    repetition: String,
+    /// Whether anything was changed, on a host, in the cluster or on this machine.
+    pub has_changes: bool,
+    /// `None` while the run is active.
+    pub progress: Option<RunProgress>,
+    /// Commands that make sense now.
+    pub next: Vec<NextStep>,
+    /// Kind of run by its command, such as `backup`.
+    #[serde(skip)]
+    noun: String,
+    /// The user has not confirmed the plan.
+    #[serde(skip)]
+    pub is_declined: bool,
+    /// The run has stopped on request.
+    #[serde(skip)]
+    is_stopped: bool,
+    /// Host whose API server did not answer at the end of the run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    api_down: Option<String>,
+    /// The workers of a rollback that has no control plane node.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    only: Vec<String>,
+    /// Directory of the backup of the upgraded cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    final_backup: Option<String>,
+    /// Number of nodes in the plan.
+    #[serde(skip)]
+    planned: usize,
+    pub nodes: Vec<Node>,
+    /// Number of pods by how often they moved.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub moves: BTreeMap<usize, usize>,
+    /// Pods that were evicted and replaced, those that moved most often first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pods: Vec<MovedPod>,
+    /// Seconds for which the API server of a control plane was away, by host.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub api_outages: BTreeMap<String, f64>,
+    /// `None` if the run has not watched them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub services: Option<Services>,
+    pub backups: Vec<Backup>,
+    /// Findings of the precheck that were ignored, by id and object.
+    pub ignored: Vec<String>,
+    /// Objects that did not work when the cluster was verified, with the reasons.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unhealthy: Vec<String>,
+    pub phases: Vec<Phase>,
+    pub tasks: Vec<Task>,
+    pub notes: Vec<String>,
+    /// Lines of the journal that cannot be read, and that the report therefore lacks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub damage: Option<String>,
+    /// Failures of tasks that the journal has only notes about, since the run was last resumed. They are
+    /// also in `tasks`.
+    pub unrecorded: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Kind {
+    Upgrade,
+    Rollback,
+    #[default]
+    Other,
+}
+
+/// The way on after a failure.
+#[derive(Debug, Default)]
+enum Remedy {
+    #[default]
+    Resume,
+    /// A resumed run can also ignore these preflight checks of kubeadm.
+    IgnoreChecks(Vec<String>),
+    NewRun,
+}
+
+/// How far a run got that has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum RunProgress {
+    /// Hosts, cluster and this machine are as before.
+    NothingChanged,
+    /// There are backups, but hosts and cluster are as before.
+    Prepared,
+    HalfDone,
+    /// The previous version is restored.
+    Restored,
+    Complete,
+}
+
+/// A command for the state in which a run has left the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct NextStep {
+    pub command: String,
+    /// Effect of the command, such as `continues`.
+    pub effect: String,
+}
+
+impl fmt::Display for NextStep {
+    /// Formats the command so that it can be copied with its explanation.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}  # {}", self.command, self.effect)
+    }
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct Backup {
+    /// Directory on this machine.
+    pub directory: String,
+    pub sha256: Option<String>,
+    pub revision: Option<u64>,
+}
+
+/// A play on a batch of hosts.
+#[derive(Debug, Serialize)]
+pub(crate) struct Phase {
+    pub name: String,
+    pub hosts: Vec<String>,
+    #[serde(flatten)]
+    pub span: Span,
+}
+
+/// A task on a host.
+#[derive(Debug, Serialize)]
+pub(crate) struct Task {
+    pub host: String,
+    pub name: String,
+    pub module: String,
+    #[serde(skip)]
+    pub part: Part,
+    /// `file:line:column`.
+    pub path: String,
+    pub play: String,
+    pub status: Status,
+    /// The failure was handled by the playbook, or the run was resumed after it.
+    pub overcome: bool,
+    /// Cause of the failure.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub message: String,
+    /// Last lines that a failed command has written.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub output: Vec<String>,
+    #[serde(flatten)]
+    pub span: Span,
+}
+
+/// Seconds since the run began, without breaks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+pub(crate) struct Span {
+    pub from: f64,
+    pub to: f64,
+}
+
+impl Span {
+    pub(crate) fn seconds(self) -> f64 {
+        self.to - self.from
+    }
+}
+
+impl Task {
+    fn has_failed(&self) -> bool {
+        matches!(self.status, Status::Failed | Status::Unreachable) && !self.overcome
+    }
+}
+
+impl RunReport {
+    pub(crate) fn new(run: &Summary, history: &History) -> Self {
+        let mut report = reader::read(history, run.state);
+        report.id.clone_from(&run.id);
+        report.result = run.state;
+        report.exit_code = history.code;
+        if run.state == State::Finished {
+            report.tasks.iter_mut().for_each(|task| task.overcome = true);
+            // The run has done everything that a new version needs.
+            for node in &mut report.nodes {
+                node.to = node.installed.take().or(node.to.take());
+            }
+        }
+        report.progress = report.progress();
+        report.next = report.next_steps();
+        report
+    }
+
+    /// Turns this into the report of a run that has changed nothing and left no journal, such as a check. The
+    /// status of a task still tells whether it would change something.
+    pub(crate) fn forget_changes(&mut self) {
+        self.id.clear();
+        self.has_changes = false;
+        self.progress = Some(RunProgress::NothingChanged);
+        self.next.clear();
+        self.nodes.clear();
+        self.backups.clear();
+    }
+
+    fn progress(&self) -> Option<RunProgress> {
+        Some(match self.result {
+            State::Running => return None,
+            State::Finished => RunProgress::Complete,
+            _ if self.damage.is_some() => RunProgress::HalfDone,
+            _ if !self.has_changes => RunProgress::NothingChanged,
+            _ if self.is_restored => RunProgress::Restored,
+            _ if self.kind == Kind::Upgrade && !self.has_begun && self.nodes.is_empty() => {
+                RunProgress::Prepared
+            }
+            _ => RunProgress::HalfDone,
+        })
+    }
+
+    /// Whether the run concerns the nodes or the data of a cluster.
+    pub(crate) fn is_about_cluster(&self) -> bool {
+        self.kind != Kind::Other || !self.nodes.is_empty() || !self.backups.is_empty()
+    }
+
+    /// Whether the run is an upgrade or a rollback.
+    pub(crate) fn changes_versions(&self) -> bool {
+        self.kind != Kind::Other
+    }
+
+    pub(crate) fn is_upgrade(&self) -> bool {
+        self.kind == Kind::Upgrade
+    }
+
+    /// Whether the run is a rollback that has restored a version.
+    pub(crate) fn is_complete_rollback(&self) -> bool {
+        self.kind == Kind::Rollback
+            && self.result == State::Finished
+            && self.has_changes
+            && self.only.is_empty()
+    }
+
+    pub(crate) fn failures(&self) -> impl Iterator<Item = &Task> {
+        self.tasks.iter().filter(|task| task.has_failed())
+    }
+}

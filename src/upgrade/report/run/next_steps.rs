@@ -1,0 +1,93 @@
+//! The commands that make sense after a run.
+
+use super::{Kind, NextStep, Remedy, RunReport};
+use crate::journal::State;
+use crate::upgrade::options::{ignoring_checks, quoted};
+
+impl RunReport {
+    pub(super) fn next_steps(&self) -> Vec<NextStep> {
+        let is_left =
+            self.is_upgraded() || self.kind == Kind::Upgrade && self.has_switched_repository;
+        let previous = self.previous.as_ref().filter(|_| is_left);
+        let back = previous.map(|version| self.step("rollback", &format!("restores {version}")));
+
+        let forward = match self.result {
+            State::Finished if !self.left.is_empty() => vec![self.next_part()],
+            State::Finished if self.emulation().is_some() => {
+                vec![self.step("upgrade --finish", "ends the emulation, and upgrades the nodes")]
+            }
+            State::Finished => Vec::from_iter(self.settings_step()),
+            State::Running => return Vec::new(),
+            _ if self.has_taken_back() && self.has_reconfigured_others() => {
+                return Vec::from_iter(self.settings_step());
+            }
+            // Nothing is to be continued or restored.
+            _ if !self.has_changes || self.is_restored || self.has_taken_back() => {
+                return Vec::new();
+            }
+            // A resumed run would continue the upgrade.
+            _ if self.rolled_back.is_some() => {
+                return vec![self.step("rollback", "completes the rollback")];
+            }
+            _ => self.continuations(),
+        };
+        // An upgrade cannot continue without the API.
+        match self.api_down {
+            Some(_) => back.into_iter().chain(forward).collect(),
+            None => forward.into_iter().chain(back).collect(),
+        }
+    }
+
+    /// Returns the command that undoes a change of settings.
+    fn settings_step(&self) -> Option<NextStep> {
+        let words = format!("reconfigure {}", quoted(self.previous_settings.as_ref()?));
+        Some(self.step(&words, "restores the previous settings"))
+    }
+
+    /// Returns the command for the nodes that a part has left out.
+    fn next_part(&self) -> NextStep {
+        let mut words = match &self.to {
+            Some(version) if !self.part_options.contains("--finish") => {
+                format!("upgrade --to {version}")
+            }
+            _ => "upgrade".to_owned(),
+        };
+        words += &self.part_options;
+
+        if self.absent.len() == self.left.len() {
+            return self.step(&words, "upgrades the rest, once it is Ready again");
+        }
+        if !self.absent.is_empty() {
+            let limit: Vec<_> = self.absent.iter().map(|host| format!("!{host}")).collect();
+            words += &format!(" --limit {}", quoted(&limit.join(",")));
+        }
+        self.step(&words, "upgrades the rest; --limit selects another part")
+    }
+
+    /// Returns the commands that continue a run that has not finished.
+    fn continuations(&self) -> Vec<NextStep> {
+        if !self.missed.is_empty() {
+            let effect = format!("starts anew, once {} can be reached", self.missed.join(", "));
+            return vec![self.step(&self.repetition, &effect)];
+        }
+
+        let resume = |options: &str, effect: &str| NextStep {
+            command: format!("kup-play resume {}{options}", self.id),
+            effect: effect.to_owned(),
+        };
+        match &self.remedy {
+            Remedy::Resume => vec![resume("", "continues")],
+            Remedy::IgnoreChecks(names) => vec![
+                resume("", "continues once the cause is fixed"),
+                resume(&format!(" {}", ignoring_checks(names)), "ignores the failed checks"),
+            ],
+            Remedy::NewRun => {
+                vec![self.step(&self.repetition, "compares the files again, and continues")]
+            }
+        }
+    }
+
+    fn step(&self, words: &str, effect: &str) -> NextStep {
+        NextStep { command: format!("kup-play {words}{}", self.options), effect: effect.to_owned() }
+    }
+}

@@ -1,0 +1,442 @@
+//! Reads the records of a journal into a report.
+
+use std::collections::{HashMap, HashSet};
+
+use jiff::Timestamp;
+use serde_json::Value as Json;
+
+use super::moves::{self, Moves};
+use super::nodes::Nodes;
+use super::rollback::Rollback;
+use super::{Backup, Kind, Phase, Remedy, RunReport, Span, Task, command, text};
+use crate::events::Status;
+use crate::events::UNHEALTHY;
+use crate::journal::{History, Interruption, Key, NotedFailure, Record, Start, State};
+use crate::upgrade::report::cause::Cause;
+use crate::upgrade::report::earlier;
+use kup_host::module_utils::{Milestone, Part};
+
+/// Key that only the result of a restored snapshot has.
+const BUMPED: &str = "bumped";
+
+/// Returns what the records say about a run in this state.
+pub(super) fn read(history: &History, state: State) -> RunReport {
+    let mut reader = Reader::default();
+    let mut records = history.records();
+    for record in records.by_ref() {
+        match record {
+            Ok(record) => reader.record(&earlier::complete(record)),
+            Err(error) => {
+                reader.report.notes.push(format!("cannot read the journal: {error}"));
+            }
+        }
+    }
+    reader.report.damage = records.into_damage().map(|damage| damage.to_string());
+    reader.report.notes.extend(reader.report.damage.clone());
+    if state == State::Running {
+        reader.clock.at(&crate::journal::now());
+    }
+    reader.finish()
+}
+
+/// Reads the records in order.
+#[derive(Default)]
+struct Reader {
+    report: RunReport,
+    nodes: Nodes,
+    moves: Moves,
+    rollback: Rollback,
+    clock: Clock,
+    play: String,
+    /// Start and last result of each task that has not finished.
+    open: HashMap<Key, Open>,
+    /// Tasks that have finished.
+    done: HashSet<Key>,
+    /// Time of the last record of each host.
+    last: HashMap<String, f64>,
+    /// Error that has ended the run, other than that of a task.
+    error: Option<String>,
+}
+
+#[derive(Default)]
+struct Open {
+    from: Option<f64>,
+    name: String,
+    module: String,
+    part: Part,
+    cause: Cause,
+}
+
+impl Reader {
+    fn record(&mut self, record: &Record) {
+        match record {
+            Record::Run(start) => self.start(start),
+            Record::Resumed { at, .. } => {
+                if let Some(services) = &mut self.report.services {
+                    services.end_watch(self.clock.now);
+                }
+                self.clock.resume(at);
+                self.report.resumed += 1;
+                self.report.tasks.iter_mut().for_each(|task| task.overcome = true);
+                self.open.values_mut().for_each(|open| open.cause = Cause::default());
+                self.report.unrecorded.clear();
+                self.report.is_declined = false;
+                self.report.is_stopped = false;
+                self.report.api_down = None;
+                self.report.remedy = Remedy::Resume;
+            }
+            Record::Play { at, name, hosts } => {
+                let now = self.clock.at(at);
+                self.end_phase(now);
+                self.play.clone_from(name);
+                let span = Span { from: now, to: now };
+                self.report.phases.push(Phase { name: name.clone(), hosts: hosts.clone(), span });
+            }
+            Record::Begun { at, key, name, module, .. } => {
+                let from = Some(self.clock.at(at));
+                let (name, module) = (name.clone(), module.clone());
+                let open = Open { from, name, module, ..Open::default() };
+                self.open.insert(without_item(key), open);
+            }
+            Record::Ended {
+                at, key, name, module, part, result, milestones, variables, ..
+            } => {
+                self.clock.at(at);
+                let open = self.open.entry(without_item(key)).or_default();
+                open.name.clone_from(name);
+                open.module.clone_from(module);
+                open.part = *part;
+                if result.get("failed") == Some(&Json::Bool(true))
+                    || result.contains_key("unreachable")
+                {
+                    open.cause = Cause::from_result(result);
+                } else if *part == Part::Kubernetes && !result.contains_key("skipped") {
+                    self.nodes.restarted(&key.host);
+                }
+                self.report.has_changes |= result.get("changed") == Some(&Json::Bool(true));
+                if let Some(services) = &mut self.report.services {
+                    services.is_etcd_restored |=
+                        *part == Part::Backup && result.contains_key(BUMPED);
+                }
+                if let Some(lines) = result.get(UNHEALTHY).and_then(Json::as_array) {
+                    self.report.unhealthy =
+                        lines.iter().filter_map(Json::as_str).map(str::to_owned).collect();
+                }
+                match part {
+                    Part::Upgrade => self.report.kind = Kind::Upgrade,
+                    Part::Rollback if self.report.kind == Kind::Other => {
+                        self.report.kind = Kind::Rollback;
+                    }
+                    _ => {}
+                }
+                for milestone in milestones.iter().flatten() {
+                    self.nodes.milestone(&key.host, milestone);
+                    self.rollback.milestone(&key.host, milestone);
+                    if let Milestone::ApiOutage { seconds } = milestone {
+                        *self.report.api_outages.entry(key.host.clone()).or_default() += seconds;
+                    }
+                    self.milestone(&key.host, milestone);
+                }
+                if let Some(variables) = variables {
+                    self.rollback.variables(variables);
+                }
+            }
+            Record::Task { at, key, name, status, rescued, .. } => {
+                let now = self.clock.at(at);
+                // With `run_once`, the result belongs to all hosts.
+                let shared = Key { host: "*".to_owned(), ..key.clone() };
+                let open = self.open.remove(key).or_else(|| self.open.remove(&shared));
+                let is_repeated = !self.done.insert(key.clone());
+                if open.is_none() && is_repeated {
+                    // The run was resumed, and did not run the task again.
+                    return;
+                }
+                let open = open.unwrap_or_default();
+                let play = self.report.phases.last().map_or(now, |phase| phase.span.from);
+                let from = open.from.unwrap_or_else(|| self.previous_end(&key.host).max(play));
+                self.last.insert(key.host.clone(), now);
+                self.report.tasks.push(Task {
+                    host: self.host(key),
+                    name: name.clone(),
+                    module: open.module,
+                    part: open.part,
+                    path: key.task.clone(),
+                    play: self.play.clone(),
+                    status: *status,
+                    overcome: *rescued,
+                    message: open.cause.message,
+                    output: open.cause.output,
+                    span: Span { from, to: now },
+                });
+            }
+            Record::Cordoned { at, node, before, .. } => {
+                let now = self.clock.at(at);
+                self.report.has_changes = true;
+                self.moves.cordoned(at);
+                self.nodes.cordoned(node, *before, now, at);
+            }
+            Record::Uncordoned { at, node, .. } => {
+                let now = self.clock.at(at);
+                self.nodes.uncordoned(node, now, at);
+            }
+            Record::Note { at, text, failure } => {
+                let now = self.clock.at(at);
+                let hosts = self.report.phases.last().map_or(&[][..], |phase| &phase.hosts);
+                match failure.clone().or_else(|| NotedFailure::from_text(text, hosts)) {
+                    Some(failure) => {
+                        self.report.unrecorded.push(failure.to_string());
+                        self.report.tasks.push(self.noted_failure(failure, now));
+                    }
+                    None => self.report.notes.push(text.clone()),
+                }
+            }
+            Record::End { at, error, .. } => {
+                let now = self.clock.at(at);
+                self.end_phase(now);
+                self.error.clone_from(error);
+            }
+            Record::Locked { at, cluster, .. } => {
+                self.clock.at(at);
+                if self.report.cluster_uid.is_none() && !cluster.is_empty() {
+                    self.report.cluster_uid = Some(cluster.clone());
+                }
+            }
+            Record::Services { at, observation } => {
+                let now = self.clock.at(at);
+                if let Ok(observation) = serde::Deserialize::deserialize(observation) {
+                    self.report.services.get_or_insert_default().observed(&observation, now);
+                }
+            }
+            Record::Block { at, .. } => {
+                self.clock.at(at);
+            }
+        }
+    }
+
+    /// Returns when the previous task of a host has ended. Tasks that run once are those of all hosts.
+    fn previous_end(&self, host: &str) -> f64 {
+        let last = |host: &str| self.last.get(host).copied().unwrap_or_default();
+        match host {
+            "*" => self.report.tasks.last().map_or(0.0, |task| task.span.to),
+            _ => last(host).max(last("*")),
+        }
+    }
+
+    /// Returns the host of a task. One that runs once for all hosts runs on the first.
+    fn host(&self, key: &Key) -> String {
+        let hosts = self.report.phases.last().map_or(&[][..], |phase| &phase.hosts);
+        hosts.first().filter(|_| key.host == "*").unwrap_or(&key.host).clone()
+    }
+
+    /// Returns a failed task that has no records of its own.
+    fn noted_failure(&self, failure: NotedFailure, now: f64) -> Task {
+        Task {
+            host: failure.host,
+            name: failure.task,
+            module: String::new(),
+            part: Part::Other,
+            path: self.report.playbooks.join(" "),
+            play: self.play.clone(),
+            status: Status::Failed,
+            overcome: false,
+            message: failure.message,
+            output: Vec::new(),
+            span: Span { from: now, to: now },
+        }
+    }
+
+    fn start(&mut self, start: &Start) {
+        self.clock.resume(&start.at);
+        self.report.operator.clone_from(&start.operator);
+        self.report.command = command::command(start);
+        self.report.repetition = command::repetition(start);
+        self.report.part_options = command::part_options(start);
+        command::noun(start).clone_into(&mut self.report.noun);
+        self.report.cluster = Some(start.cluster.clone()).filter(|name| !name.is_empty());
+        self.report.started = to_seconds(&start.at);
+        self.report.playbooks =
+            start.playbooks.iter().map(|path| path.display().to_string()).collect();
+        // The journal has the variables apart from the other options, without secrets.
+        let mut common = start.options["common"].as_object().cloned().unwrap_or_default();
+        common.insert("extra_vars".to_owned(), start.extra_vars.clone().into());
+        self.report.options = crate::upgrade::options::repeated_options(&common.into());
+        let inventory = start.options.pointer("/common/inventory").and_then(Json::as_array);
+        let inventory = inventory.into_iter().flatten().filter_map(Json::as_str);
+        self.report.inventory = inventory.map(str::to_owned).collect();
+    }
+
+    /// Takes what a milestone says about the whole run.
+    fn milestone(&mut self, host: &str, milestone: &Milestone) {
+        let report = &mut self.report;
+        match milestone {
+            Milestone::Target { current, steps, emulates } => {
+                report.emulates.clone_from(emulates);
+                report.from = report.from.take().or_else(|| current.clone());
+                report.to = steps.last().cloned().or(report.to.take());
+            }
+            // The upgrade rolls back by itself.
+            Milestone::Rollback { version, .. } if report.kind == Kind::Upgrade => {
+                report.rolled_back = Some(version.clone());
+            }
+            Milestone::Rollback { version, only, .. } => {
+                report.to = Some(version.clone());
+                report.only.clone_from(only);
+            }
+            Milestone::Stopped => report.is_stopped = true,
+            Milestone::ApiDown => report.api_down = Some(host.to_owned()),
+            Milestone::FinalBackup { directory } => report.final_backup = Some(directory.clone()),
+            Milestone::Left { hosts, absent } => {
+                report.left.clone_from(hosts);
+                report.absent.clone_from(absent);
+            }
+            Milestone::Declined => report.is_declined = true,
+            Milestone::Plan(plan) => {
+                report.planned = plan.steps.iter().map(|step| step.nodes.len()).sum();
+                for finding in &plan.ignored {
+                    if !report.ignored.contains(finding) {
+                        report.ignored.push(finding.clone());
+                    }
+                }
+            }
+            Milestone::Unprotected(unprotected) if !report.unprotected.contains(unprotected) => {
+                report.unprotected.push(unprotected.clone());
+            }
+            Milestone::SettingsRestored => report.restored_settings = Some(host.to_owned()),
+            Milestone::SettingsSaved { path } => report.previous_settings = Some(path.clone()),
+            Milestone::Begun => report.has_begun = true,
+            Milestone::Repository => report.has_switched_repository = true,
+            Milestone::FailedChecks { names } => {
+                report.remedy = Remedy::IgnoreChecks(names.clone());
+            }
+            Milestone::Missed { hosts } => report.missed.clone_from(hosts),
+            Milestone::NewRunNeeded => report.remedy = Remedy::NewRun,
+            Milestone::Drained(drained) => self.moves.drained(drained),
+            Milestone::Backup { directory, sha256, revision } => {
+                // The objects of the cluster are in the same directory as its snapshot.
+                let is_same = |known: &&mut Backup| {
+                    known.directory == *directory && (known.sha256.is_none() || sha256.is_none())
+                };
+                let (sha256, revision) = (sha256.clone(), *revision);
+                match report.backups.iter_mut().find(is_same) {
+                    Some(known) => {
+                        known.sha256 = known.sha256.take().or(sha256);
+                        known.revision = known.revision.or(revision);
+                    }
+                    None => {
+                        let directory = directory.clone();
+                        report.backups.push(Backup { directory, sha256, revision });
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Ends the current phase. Phases of a resumed run whose tasks had all been done are left out.
+    fn end_phase(&mut self, now: f64) {
+        let is_idle = self.report.phases.last().is_some_and(|phase| {
+            !self.report.tasks.iter().rev().any(|task| task.span.to >= phase.span.from)
+        });
+        if is_idle {
+            self.report.phases.pop();
+        } else if let Some(phase) = self.report.phases.last_mut() {
+            phase.span.to = now;
+        }
+    }
+
+    /// Returns the failures that have ended the run before it recorded the status of their tasks.
+    fn last_failures(&self) -> Vec<Task> {
+        let now = self.clock.now;
+        let failed = self.open.iter().filter(|(_, open)| open.cause != Cause::default());
+        let task = |(key, open): (&Key, &Open)| Task {
+            host: self.host(key),
+            name: open.name.clone(),
+            module: open.module.clone(),
+            part: open.part,
+            path: key.task.clone(),
+            play: self.play.clone(),
+            status: Status::Failed,
+            overcome: false,
+            message: open.cause.message.clone(),
+            output: open.cause.output.clone(),
+            span: Span { from: open.from.unwrap_or(now), to: now },
+        };
+        let mut tasks: Vec<_> = failed.map(task).collect();
+        tasks.sort_unstable_by(|a, b| (&a.name, &a.host).cmp(&(&b.name, &b.host)));
+        tasks
+    }
+
+    fn finish(mut self) -> RunReport {
+        let now = self.clock.now;
+        self.end_phase(now);
+        self.report.seconds = now;
+        let ended = self.clock.last.map(|last| last.to_string()).unwrap_or_default();
+        self.report.ended = to_seconds(&ended);
+        let mut failures = self.last_failures();
+        if let Some(message) = self.error.take().filter(|_| failures.is_empty()) {
+            let (task, host) = (self.play.clone(), "*".to_owned());
+            failures.push(self.noted_failure(NotedFailure { task, host, message }, now));
+        }
+        if self.report.is_stopped {
+            let has_stopped = |task: &Task| task.message == Interruption::User.to_string();
+            failures.retain(|task| !has_stopped(task));
+            self.report.tasks.retain(|task| !has_stopped(task));
+        }
+        self.report.unrecorded.extend(failures.iter().map(text::failure));
+        self.report.tasks.extend(failures);
+        self.report.nodes = self.nodes.finish(now, &ended);
+        if let Some(services) = &mut self.report.services {
+            services.finish(now, &self.report.nodes, &self.report.phases);
+        }
+        self.report.pods = self.moves.finish();
+        self.report.moves = moves::count(&self.report.pods);
+        // Tasks that were interrupted may have changed something.
+        self.report.has_changes |= self.open.values().any(|open| open.from.is_some());
+        if let Some((version, missing)) = self.rollback.next() {
+            self.report.previous = Some(version).filter(|_| missing.is_empty());
+            self.report.not_restorable = missing;
+        }
+        self.report.is_restored = self.rollback.restored.is_some();
+        self.report.api_down.take_if(|_| self.report.is_restored);
+        // The control planes already have the new version if an upgrade was started again.
+        if self.report.from == self.report.to {
+            self.report.from = self.rollback.oldest().or(self.report.from.take());
+        }
+        self.report
+    }
+}
+
+/// Returns a timestamp without fractions of a second.
+fn to_seconds(at: &str) -> String {
+    let at = at.trim_end_matches('Z');
+    format!("{}Z", at.split('.').next().unwrap_or(at))
+}
+
+/// Returns the key of a task for all items of its loop.
+fn without_item(key: &Key) -> Key {
+    Key { item: None, ..key.clone() }
+}
+
+/// Seconds since the run began, without the time between its sessions.
+#[derive(Default)]
+struct Clock {
+    last: Option<Timestamp>,
+    now: f64,
+}
+
+impl Clock {
+    /// Starts a session.
+    fn resume(&mut self, at: &str) {
+        self.last = at.parse().ok().or(self.last);
+    }
+
+    fn at(&mut self, at: &str) -> f64 {
+        if let Ok(at) = at.parse::<Timestamp>() {
+            // The controller's clock may have been set back.
+            let passed = self.last.map_or(0.0, |last| at.duration_since(last).as_secs_f64());
+            self.now += passed.max(0.0);
+            self.last = Some(at);
+        }
+        self.now
+    }
+}

@@ -1,0 +1,441 @@
+//! The report as text, for the end of a run and for `kup-play report`.
+
+use std::fmt::Write;
+
+use super::{Kind, NextStep, Node, RETURNED, RunProgress, RunReport, Task, moves};
+use crate::events::Status;
+use crate::journal::State;
+use crate::report::duration;
+
+/// Number of nodes and failures that are listed.
+const SHOWN: usize = 5;
+/// Name of the lines with failures in a summary.
+const FAILED: &str = "failed";
+/// Beginning of the other lines of a failure.
+const CONTINUED: &str = "            ";
+/// Number of lines of a failure in a summary.
+const CAUSE: usize = 6;
+/// Length of a failure from a log.
+const LENGTH: usize = 500;
+
+/// Returns the failure at the end of a run's log: the first failed task in the summary, or the error of a run that did
+/// not begin, or else the last line.
+pub(crate) fn failure_in_log(log: &str) -> Option<String> {
+    let lines = || log.lines().filter(|line| !line.trim().is_empty());
+    let mut summary = lines().skip_while(|line| !line.trim().starts_with(&format!("{FAILED}  ")));
+    let text = match summary.next() {
+        // The next line of the cause often tells more, such as the first finding of a precheck.
+        Some(failed) => {
+            let more =
+                summary.next().filter(|line| line.starts_with(CONTINUED)).unwrap_or_default();
+            format!("{} {}", failed.trim().trim_start_matches(FAILED).trim(), more.trim())
+        }
+        None => {
+            let error = lines().find(|line| line.trim().starts_with("ERROR!"));
+            error.or_else(|| lines().next_back())?.to_owned()
+        }
+    };
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    Some(text.chars().take(LENGTH).collect())
+}
+
+/// Returns the end of a run's log: the next commands, and the state in which the cluster is.
+pub(crate) fn next_in_log(log: &str) -> Vec<&str> {
+    let lines: Vec<_> = log.lines().collect();
+    let next = lines.iter().rposition(|line| line.starts_with("  next "));
+    lines.get(next.unwrap_or(lines.len().saturating_sub(1))..).unwrap_or_default().to_vec()
+}
+
+impl RunReport {
+    /// Formats what matters after a run, in about ten lines. The last one says what state the cluster is in.
+    pub(crate) fn summary(&self) -> String {
+        self.summary_with(CAUSE, SHOWN)
+    }
+
+    /// Formats the summary with this number of lines for each failure, and this number of Services.
+    fn summary_with(&self, cause: usize, services: usize) -> String {
+        let mut text = format!("{}\n", self.headline());
+        let mut line = |name: &str, value: &str| {
+            // Writing to a String cannot fail.
+            let _ = writeln!(text, "  {name:<9} {value}");
+        };
+        line("run", &format!("{}, {}{}", self.id, duration(self.seconds), self.sessions()));
+        let failures: Vec<_> = self.failures().collect();
+        for task in failures.iter().take(SHOWN) {
+            let text = self.cause(failure(task));
+            let lines = text.lines().chain(task.output.iter().map(String::as_str));
+            let lines: Vec<_> = lines.filter(|line| !line.trim().is_empty()).collect();
+            for (index, text) in lines.iter().take(cause).enumerate() {
+                line(if index == 0 { FAILED } else { "" }, text);
+            }
+            if lines.len() > cause {
+                let more = lines.len() - cause;
+                line("", &format!("… {more} more lines: kup-play report {}", self.id));
+            }
+        }
+        if failures.len() > SHOWN {
+            line(FAILED, &format!("{} more tasks", failures.len() - SHOWN));
+        }
+        let mut nodes: Vec<_> = self.nodes.iter().collect();
+        if nodes.len() > SHOWN {
+            nodes.sort_by(|a, b| {
+                let key = |node: &Node| (node.is_still_cordoned, node.seconds());
+                key(b).partial_cmp(&key(a)).unwrap_or(std::cmp::Ordering::Equal)
+            });
+        }
+        for node in nodes.iter().take(SHOWN) {
+            line("node", &self::node(node));
+        }
+        if nodes.len() > SHOWN {
+            let others = &nodes[SHOWN..];
+            let longest = others.iter().map(|node| node.seconds()).fold(0.0, f64::max);
+            line(
+                "nodes",
+                &format!(
+                    "{} more, each out of service for {} at most",
+                    others.len(),
+                    duration(longest)
+                ),
+            );
+        }
+        if !self.left.is_empty() {
+            let more = self.left.len().checked_sub(SHOWN).filter(|more| *more > 0);
+            let more = more.map(|more| format!(" and {more} more")).unwrap_or_default();
+            line("left", &(self.left[..self.left.len().min(SHOWN)].join(", ") + &more));
+        }
+        if !self.moves.is_empty() {
+            line("pods", &moves::describe(&self.moves));
+        }
+        if let Some(outage) = self.api_outage() {
+            line("API", &outage);
+        }
+        for (index, text) in self.service_lines(services).iter().enumerate() {
+            line(if index == 0 { "Services" } else { "" }, text);
+        }
+        if let Some(backup) = self.backups.last() {
+            line("backup", &backup.directory);
+        }
+        if let Some(directory) = &self.final_backup {
+            line("new state", directory);
+        }
+        if self.is_upgraded() && !self.not_restorable.is_empty() {
+            line("rollback", &format!("not possible: {}", self.not_restorable.join("; ")));
+        }
+        for (label, text) in self.unprotected_lines() {
+            line(label, &text);
+        }
+        if !self.ignored.is_empty() {
+            line("ignored", &self.ignored.join(", "));
+        }
+        for object in self.unhealthy.iter().take(SHOWN) {
+            line("unhealthy", object);
+        }
+        if self.unhealthy.len() > SHOWN {
+            line("unhealthy", &format!("{} more objects", self.unhealthy.len() - SHOWN));
+        }
+        let width = self.next.iter().map(|step| step.command.chars().count()).max().unwrap_or(0);
+        for (index, NextStep { command, effect }) in self.next.iter().enumerate() {
+            // As a comment, the explanation can be copied with the command.
+            let step = format!("{command:width$}  # {effect}");
+            line(if index == 0 { "next" } else { "" }, &step);
+        }
+        if let Some(state) = self.state() {
+            text += &format!("{state}\n");
+        }
+        text
+    }
+
+    /// Describes the outages of this many Services, unless the run has done nothing that could cause one.
+    pub(super) fn service_lines(&self, shown: usize) -> Vec<String> {
+        let has_worked = self.has_begun
+            || !self.nodes.is_empty()
+            || self.kind == Kind::Other && self.has_changes;
+        let services = self.services.as_ref().filter(|_| has_worked);
+        services.map(|services| services.lines(shown, self.resumed > 0)).unwrap_or_default()
+    }
+
+    /// Describes the protections that the run has done without, each with a label.
+    fn unprotected_lines(&self) -> impl Iterator<Item = (&'static str, String)> {
+        self.unprotected.iter().map(|one| {
+            let label = if one.is_waived { "waived" } else { "without" };
+            (label, format!("{}: {}", one.protection, one.reason))
+        })
+    }
+
+    /// Describes how long API servers were away. Others respond while one of several is replaced.
+    pub(super) fn api_outage(&self) -> Option<String> {
+        let longest = self.api_outages.values().copied().reduce(f64::max)?;
+        Some(match self.api_outages.len() {
+            1 => format!("unavailable for {}", duration(longest)),
+            servers => {
+                format!("{servers} servers, each unavailable for {} at most", duration(longest))
+            }
+        })
+    }
+
+    fn has_changed_components(&self) -> bool {
+        self.has_begun
+            || self.nodes.iter().any(|node| node.to.is_some() || node.installed.is_some())
+    }
+
+    /// Describes the state in which an unfinished run has left the cluster.
+    pub(crate) fn state(&self) -> Option<String> {
+        if let Some(host) = self.api_down.as_ref().filter(|_| self.result != State::Finished) {
+            return Some(format!(
+                "The API server on {host} is down: read 'journalctl -u kubelet' there, or roll back, which needs no API"
+            ));
+        }
+
+        Some(match self.progress? {
+            RunProgress::Complete => return None,
+            _ if self.damage.is_some() => {
+                "The state is not known: the journal is damaged".to_owned()
+            }
+            RunProgress::NothingChanged => match self.result {
+                State::Failed => "Nothing was changed: start again when the problem is solved",
+                _ => "Nothing was changed",
+            }
+            .to_owned(),
+            RunProgress::Prepared if self.has_switched_repository => {
+                "Nothing was upgraded: there are only backups, downloads and the new package repository".to_owned()
+            }
+            RunProgress::Prepared => {
+                "Nothing was upgraded: there are only backups and downloads".to_owned()
+            }
+            RunProgress::Restored => "The previous version is restored".to_owned(),
+            RunProgress::HalfDone if self.has_taken_back() && !self.has_reconfigured_others() => {
+                "Stopped: all nodes have the previous settings".to_owned()
+            }
+            RunProgress::HalfDone if self.has_taken_back() => {
+                "Stopped: earlier nodes have the new settings, all others the previous ones"
+                    .to_owned()
+            }
+            RunProgress::HalfDone if self.kind == Kind::Other => {
+                "Not complete: the run has made some of its changes".to_owned()
+            }
+            RunProgress::HalfDone if self.is_upgrade() && !self.has_changed_components() => {
+                "Not complete: the run has cordoned nodes, but has not upgraded a component".to_owned()
+            }
+            RunProgress::HalfDone => match (&self.to, self.planned) {
+                (Some(to), planned) if planned > 0 && self.kind == Kind::Upgrade => {
+                    let done = self.nodes.iter().filter(|node| node.to.as_ref() == Some(to) && !node.is_still_cordoned);
+                    format!("Half done: {} of {planned} nodes run {to}", done.count())
+                }
+                _ => "Half done: the run has made changes and is not complete".to_owned(),
+            },
+        })
+    }
+
+    /// Formats all of the report.
+    pub(crate) fn text(&self) -> String {
+        let mut text = self.summary_with(usize::MAX, usize::MAX);
+        // Writing to a String cannot fail, here and below.
+        let _ = writeln!(text, "\nstarted {} by {}: {}", self.started, self.operator, self.command);
+        for phase in &self.phases {
+            let (from, length) = (duration(phase.span.from), duration(phase.span.seconds()));
+            let _ = writeln!(
+                text,
+                "{from:>12}  {length:>12}  {} ({})",
+                phase.name,
+                phase.hosts.join(", ")
+            );
+        }
+        for backup in &self.backups {
+            if let (Some(sha256), Some(revision)) = (&backup.sha256, backup.revision) {
+                let directory = &backup.directory;
+                let _ =
+                    writeln!(text, "backup {directory}: etcd revision {revision}, sha256 {sha256}");
+            }
+        }
+        for node in &self.nodes {
+            for (budget, seconds) in &node.waited {
+                let seconds = duration(*seconds as f64);
+                let _ = writeln!(
+                    text,
+                    "{}: budget {budget} delayed the drain for {seconds}",
+                    node.name
+                );
+            }
+            for pod in &node.replaced {
+                let _ = writeln!(text, "{}: {pod} was replaced before its eviction", node.name);
+            }
+            for pod in &node.returned {
+                let _ = writeln!(text, "{}: {pod} {RETURNED}", node.name);
+            }
+            for (pod, why) in node.blocked.iter().chain(&node.unreplaced) {
+                let _ = writeln!(text, "{}: {pod} {why}", node.name);
+            }
+        }
+        for pod in &self.pods {
+            let _ = writeln!(text, "pod {} {}", pod.name, pod.describe());
+        }
+        for note in &self.notes {
+            let _ = writeln!(text, "{note}");
+        }
+        text
+    }
+
+    /// Returns the first failure with its cause on one line, without the end of the command's output.
+    pub(crate) fn first_failure(&self) -> Option<String> {
+        let text = self.cause(failure(self.failures().next()?));
+        let lines: Vec<_> = text.lines().filter(|line| !line.trim().is_empty()).take(2).collect();
+        Some(lines.join(" ").split_whitespace().collect::<Vec<_>>().join(" "))
+    }
+
+    /// Formats the duration, the command, the versions, the cluster and the user for a list of runs.
+    pub(crate) fn line(&self) -> String {
+        let mut line = format!("{:>12}  {}", duration(self.seconds), self.command);
+        // The command names the target.
+        if let Some(from) = self.from.as_ref().filter(|_| self.is_upgrade()) {
+            line += &format!(" from {from}");
+        }
+        let is_about_cluster = self.is_about_cluster() || !matches!(&*self.noun, "" | "run");
+        if let Some(cluster) = self.cluster.as_ref().filter(|_| is_about_cluster) {
+            line += &format!(", cluster {cluster}");
+        }
+        if !self.operator.is_empty() {
+            line += &format!(", by {}", self.operator);
+        }
+        line
+    }
+
+    /// Returns ` from A to B`, as far as the versions are known.
+    fn versions(&self) -> String {
+        match (&self.from, &self.to) {
+            (Some(from), Some(to)) => format!(" from {from} to {to}"),
+            (None, Some(to)) => format!(" to {to}"),
+            _ => String::new(),
+        }
+    }
+
+    /// Returns the kind of run, its cluster and the versions, such as `upgrade of cluster prod from A to B`.
+    pub(crate) fn subject(&self) -> String {
+        let workers = match self.only.len() {
+            ..=SHOWN => format!("rollback of only {}", self.only.join(", ")),
+            count => format!("rollback of only {count} workers"),
+        };
+        let what = match self.kind {
+            Kind::Rollback if !self.only.is_empty() => &workers,
+            Kind::Upgrade => "upgrade",
+            Kind::Rollback => "rollback",
+            Kind::Other if self.noun.is_empty() => "run",
+            Kind::Other => &self.noun,
+        };
+        let cluster = self.cluster.iter().map(|name| format!(" of cluster {name}"));
+        format!("{what}{}{}", cluster.collect::<String>(), self.versions())
+    }
+
+    pub(super) fn headline(&self) -> String {
+        if self.is_upgrade()
+            && self.result == State::Finished
+            && self.from == self.to
+            && self.nodes.is_empty()
+            && !self.has_begun
+            && let Some(version) = &self.to
+        {
+            if !self.left.is_empty() {
+                return format!("Nothing to upgrade: the selected nodes already run {version}");
+            }
+            let name = self.cluster.as_ref().map(|name| format!(" {name}")).unwrap_or_default();
+            return format!("Nothing to upgrade: cluster{name} already runs {version}");
+        }
+        let result = match self.result {
+            State::Dead => "was killed",
+            State::Running => "is running",
+            State::Interrupted if self.is_stopped => "was stopped",
+            State::Interrupted => "was interrupted",
+            State::Unknown => "has an unknown result",
+            State::Finished | State::Failed => self.result.word(),
+        };
+        let rollback = match &self.rolled_back {
+            Some(version) if self.is_restored => format!(", and was rolled back to {version}"),
+            Some(version) => format!("; its rollback to {version} is not complete"),
+            None if self.result == State::Finished && !self.left.is_empty() => {
+                match self.left.len() {
+                    1 => " a part: 1 node is left".to_owned(),
+                    count => format!(" a part: {count} nodes are left"),
+                }
+            }
+            None => self
+                .emulation()
+                .map(|version| format!(" its first step: the control plane emulates {version}"))
+                .unwrap_or_default(),
+        };
+        format!("The {} {result}{rollback}", self.subject())
+    }
+
+    /// Returns the reason for an automatic rollback if the failure only reports it.
+    fn cause(&self, failure: String) -> String {
+        let restored = self.rolled_back.as_ref().filter(|_| self.is_restored);
+        let cause = restored.and_then(|version| {
+            let (_, cause) =
+                failure.split_once(&format!("the cluster was rolled back to {version}: "))?;
+            Some(cause.to_owned())
+        });
+        cause.unwrap_or(failure)
+    }
+
+    fn sessions(&self) -> String {
+        match self.resumed {
+            0 => String::new(),
+            1 => ", resumed once".to_owned(),
+            times => format!(", resumed {times} times"),
+        }
+    }
+}
+
+impl RunReport {
+    /// Returns the version that the control plane emulates after this run.
+    pub(super) fn emulation(&self) -> Option<&str> {
+        self.emulates.as_deref().filter(|_| self.result == State::Finished && self.is_upgraded())
+    }
+
+    /// Returns whether the run has ended because a node did not work with new settings. A resumed run would end there again.
+    pub(super) fn has_taken_back(&self) -> bool {
+        self.result == State::Failed && self.restored_settings.is_some()
+    }
+
+    /// Returns whether other nodes have got the settings before the one that did not work with them.
+    pub(super) fn has_reconfigured_others(&self) -> bool {
+        let is_restored = |task: &&Task| self.restored_settings.as_ref() == Some(&task.host);
+        let Some(last) = self.tasks.iter().rfind(is_restored) else { return false };
+        let mut others = self.tasks.iter().filter(|task| !is_restored(task));
+        others.any(|task| task.play == last.play && task.status == Status::Changed)
+    }
+
+    /// Returns whether the run has begun to upgrade a host.
+    pub(super) fn is_upgraded(&self) -> bool {
+        self.kind == Kind::Upgrade && self.has_begun
+    }
+}
+
+fn node(node: &Node) -> String {
+    let mut text = node.name.clone();
+    if let (Some(from), Some(to)) = (&node.from, &node.to) {
+        let _ = write!(text, " from {from} to {to}");
+    } else if let (Some(from), Some(installed)) = (&node.from, &node.installed) {
+        let _ = write!(text, " runs {from}, {installed} is installed");
+    } else if let Some(to) = &node.to {
+        let _ = write!(text, " with {to}");
+    }
+    if !node.cordoned.is_empty() {
+        let _ = write!(text, ", out of service for {}", duration(node.seconds()));
+    }
+    if node.is_still_cordoned {
+        text += ", still cordoned";
+    }
+    text
+}
+
+/// Formats a failed task with its cause, which may have several lines.
+pub(super) fn failure(task: &Task) -> String {
+    let mut text = task.name.clone();
+    if task.host != "*" {
+        text += &format!(" on {}", task.host);
+    }
+    match task.message.as_str() {
+        "" => text,
+        message if text.is_empty() => message.to_owned(),
+        message => text + ": " + message,
+    }
+}
