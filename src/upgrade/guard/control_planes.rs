@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use crate::actions::{Context, Error, Failure};
-use crate::kubernetes::drain::pod;
+use crate::kubernetes::pod;
 use crate::kubernetes::{Api, emulation};
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::precheck;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::discovery::{self, Served};
-use super::drain::pod;
+use super::pod;
 use super::{Api, ApiError, ApiPath, ObjectPath, node};
 use kup_host::format::Format;
 use kup_node::image::Image;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::drain::pod;
+use super::pod;
 use super::{Api, ApiError};
 use kup_host::version::Version;
 use kup_node::emulation;

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
-use crate::kubernetes::drain::pod::apiservers;
 use crate::kubernetes::path::field_is;
+use crate::kubernetes::pod::apiservers;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::service::Services;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Node, Pod, Query, node};

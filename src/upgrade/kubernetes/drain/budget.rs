@@ -37,10 +37,8 @@ pub struct Budget {
 
 impl Budget {
     /// Returns true if the budget selects the pod.
-    pub fn covers(&self, pod: &Json) -> bool {
-        let namespace = pod.pointer("/metadata/namespace").and_then(Json::as_str);
-        let labels = pod.pointer("/metadata/labels").unwrap_or(&Json::Null);
-        namespace.is_some_and(|namespace| self.selects(namespace, labels))
+    pub fn covers(&self, pod: &Pod) -> bool {
+        self.selects(&pod.metadata.namespace, &pod.metadata.labels)
     }
 
     /// Returns true if the budget selects pods with these labels.
@@ -106,7 +104,7 @@ pub(super) struct Budgets {
 
 impl Budgets {
     /// Reads all budgets, and finds out what those of these pods wait for.
-    pub(super) async fn read(api: &Api, pods: &[&Json]) -> Result<Self, ApiError> {
+    pub(super) async fn read(api: &Api, pods: &[&Pod]) -> Result<Self, ApiError> {
         let budgets = all(api).await?;
         let mut startups = HashMap::new();
         for budget in &budgets {
@@ -120,7 +118,7 @@ impl Budgets {
     }
 
     /// Returns the starting pod that the budget of a pod waits for.
-    pub(super) fn startup(&self, pod: &Json) -> Option<&Startup> {
+    pub(super) fn startup(&self, pod: &Pod) -> Option<&Startup> {
         self.startups.get(&self.all.iter().find(|budget| budget.covers(pod))?.full_name())
     }
 }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value as Json, json};
 
+use super::Options;
 use super::budget::Budget;
 use super::handover::Handovers;
 use super::openings::Openings;
@@ -12,9 +13,8 @@ use super::policy::{self, BudgetAction};
 use super::precedence::Place;
 use super::refusals::Refusals;
 use super::survivors::Survivor;
-use super::{Options, pod};
 use crate::discovery::Resource;
-use crate::{Api, ApiError, ApiPath};
+use crate::{Api, ApiError, ApiPath, Pod};
 
 /// Delay between retries of an eviction, unless the server specifies one, or its budget allows it earlier.
 const RETRY: Duration = Duration::from_secs(5);
@@ -75,11 +75,11 @@ pub(super) struct Cover {
 }
 
 impl Cover {
-    pub(super) fn new(budgets: &[Budget], options: &Options, pod: &Json) -> Self {
+    pub(super) fn new(budgets: &[Budget], options: &Options, pod: &Pod) -> Self {
         let budget = budgets.iter().find(|budget| budget.covers(pod));
         Self {
-            key: budget.map_or_else(|| pod::uid(pod), Budget::full_name),
-            is_protected: options.operators.protects(&pod["metadata"]["labels"], budget),
+            key: budget.map_or_else(|| pod.metadata.uid.clone(), Budget::full_name),
+            is_protected: options.operators.protects(&pod.metadata.labels, budget),
         }
     }
 }
@@ -88,17 +88,17 @@ impl Cover {
 /// action.
 pub(super) async fn evict<'a>(
     context: &EvictionContext<'a>,
-    pod: &'a Json,
+    pod: &'a Pod,
     cover: Cover,
     place: Arc<Place<'a>>,
 ) -> Result<Eviction, ApiError> {
     let EvictionContext { api, options, version, deadline, handovers, refusals, openings } =
         context;
-    let (name, budget) = (pod::name(pod), cover.key);
+    let (name, budget) = (pod.name(), cover.key);
     let (namespace, short) = name.split_once('/').unwrap_or(("", &name));
     let policy = options.policies.for_budget(namespace, &budget, cover.is_protected);
     let mut handover = handovers.begin(pod, place).await?;
-    let mut delete = json!({"preconditions": {"uid": pod::uid(pod)}});
+    let mut delete = json!({"preconditions": {"uid": pod.metadata.uid}});
     if let Some(seconds) = options.grace_period {
         delete["gracePeriodSeconds"] = json!(seconds);
     }
@@ -136,7 +136,7 @@ pub(super) async fn evict<'a>(
             // 409 means that another pod has this name by now (the precondition on the UID fails),
             // or another conflict.
             ApiError::Status { code: 409, .. } => match api.get_opt(&path).await {
-                Ok(Some(there)) if pod::uid(&there) == pod::uid(pod) => RETRY,
+                Ok(Some(there)) if there["metadata"]["uid"] == pod.metadata.uid => RETRY,
                 Ok(_) => return Ok(Eviction::Granted(name)),
                 Err(_) => RETRY,
             },

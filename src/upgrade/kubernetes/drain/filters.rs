@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value as Json;
-
 use super::{DrainError, DrainResult, Options, pod, release};
 use crate::{Api, ApiError, Pod, node_test};
 
@@ -31,8 +29,8 @@ pub(super) async fn evictable(
     api: &Api,
     node: &str,
     options: &Options,
-) -> Result<Vec<Json>, DrainError> {
-    let mut query = pod::on_node(node)?;
+) -> Result<Vec<Pod>, DrainError> {
+    let mut query = pod::query_for_node(node)?;
     if let Some(selector) = &options.pod_selector {
         query = query.with_labels(selector);
     }
@@ -43,13 +41,13 @@ pub(super) async fn evictable(
     };
     let mut pods = Vec::new();
     let mut refused = BTreeMap::new();
-    for pod in api.list(&pod::ALL, &query).await? {
-        match classify(&Pod::read(&pod)?, rules) {
+    for pod in api.list_as::<Pod>(&pod::ALL, &query).await? {
+        match classify(&pod, rules) {
             Kind::Evictable => pods.push(pod),
             Kind::Ignored => {}
             Kind::Refused { .. } if options.order.waits_for(&pod) => pods.push(pod),
             Kind::Refused { reason, option } => {
-                refused.insert(pod::name(&pod), format!("{reason} (set {option} to allow it)"));
+                refused.insert(pod.name(), format!("{reason} (set {option} to allow it)"));
             }
         }
     }
@@ -69,7 +67,7 @@ pub(super) async fn returned(
         return Ok(Vec::new());
     }
     let rules = Rules { ignore_daemonsets: true, delete_emptydir_data: true, force: true };
-    let pods = crate::pod::on_node(api, node).await?.into_iter();
+    let pods = pod::on_node(api, node).await?.into_iter();
     let running = pods.filter(|pod| !pod.is_finished() && !pod.is_ending());
     Ok(running
         .filter(|pod| classify(pod, rules) == Kind::Evictable)
@@ -110,6 +108,7 @@ pub fn classify(pod: &Pod, rules: Rules) -> Kind {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::Value as Json;
     use serde_json::json;
 
     fn classify(pod: &Json, rules: Rules) -> Kind {

@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
-use serde_json::Value as Json;
 use tokio::sync::{OwnedMutexGuard, RwLock};
 
 use super::PodStatus;
@@ -20,6 +19,7 @@ use super::release;
 use super::replacement::{self, Case, Deployment, Obstacle};
 use super::successor::{self, Cause, Failure, PAUSE};
 use super::survivors::Survivor;
+use crate::pod::Metadata;
 use crate::poll::Poll;
 use crate::recreation::Accepted;
 use crate::service::{Service, Services};
@@ -107,8 +107,7 @@ pub(super) struct Handovers<'a> {
 /// The handover of one pod.
 pub(super) struct Handover<'a> {
     all: &'a Handovers<'a>,
-    object: &'a Json,
-    pod: Pod,
+    pod: &'a Pod,
     place: Arc<Place<'a>>,
     is_pinned: bool,
     /// Whether its replacement gets a second attempt when the other pods have moved.
@@ -131,15 +130,14 @@ impl<'a> Handovers<'a> {
     pub(super) async fn new(
         api: &'a Api,
         settings: &'a Settings,
-        pods: &[Json],
+        pods: &[Pod],
         budgets: &[Budget],
     ) -> Result<Self, ApiError> {
-        let ready = pods.iter().filter(|pod| !settings.timeout.is_zero() && crate::is_ready(pod));
-        let namespaces: BTreeSet<_> =
-            ready.map(|pod| pod["metadata"]["namespace"].as_str()).collect();
+        let ready = pods.iter().filter(|pod| !settings.timeout.is_zero() && pod.is_ready());
+        let namespaces: BTreeSet<_> = ready.map(|pod| pod.metadata.namespace.as_str()).collect();
         let mut services = Vec::new();
         for namespace in namespaces {
-            match Services::list(api, namespace).await {
+            match Services::list(api, Some(namespace)).await {
                 // Without the right to see them, the drain works nevertheless.
                 Err(error) if error.is_hidden() => {}
                 found => services.extend(found?),
@@ -166,14 +164,13 @@ impl<'a> Handovers<'a> {
 
     /// Returns a future that holds back the pods that stay until an evicted pod has started elsewhere, or fails to. It may
     /// need them for that.
-    pub(super) fn follow_move(&'a self, object: &'a Json) -> Option<impl Future<Output = ()> + 'a> {
-        let pod = Pod::read(object).ok()?;
+    pub(super) fn follow_move(&'a self, pod: &'a Pod) -> Option<impl Future<Output = ()> + 'a> {
         let query = self.notes().moving.remove(&pod.name())?;
         let place = self.settings.turns.precedence.enter();
         place.move_to(Stage::MovesWithOutage);
 
         Some(async move {
-            let arrival = successor::wait_for_move(self.api, object, &query, self.allowance(&pod));
+            let arrival = successor::wait_for_move(self.api, pod, &query, self.allowance(pod));
             // The check of health after the node judges the result.
             let _ =
                 tokio::time::timeout(self.settings.longest.unwrap_or(Duration::MAX), arrival).await;
@@ -183,16 +180,14 @@ impl<'a> Handovers<'a> {
 
     pub(super) async fn begin(
         &'a self,
-        object: &'a Json,
+        pod: &'a Pod,
         place: Arc<Place<'a>>,
     ) -> Result<Handover<'a>, ApiError> {
-        let pod = Pod::read(object)?;
         let is_pinned = !self.settings.timeout.is_zero()
-            && placement::is_pinned(&pod, &volume::for_pod(self.api, &pod).await?);
+            && placement::is_pinned(pod, &volume::for_pod(self.api, pod).await?);
         Ok(Handover {
             all: self,
-            may_follow: !is_pinned && placement::needs_neighbour(&pod),
-            object,
+            may_follow: !is_pinned && placement::needs_neighbour(pod),
             pod,
             place,
             is_pinned,
@@ -220,7 +215,7 @@ impl Handover<'_> {
             self.replaced = Some(Err(Failure::passing(reason)));
         }
 
-        let services = all.services.selecting(&self.pod);
+        let services = all.services.selecting(self.pod);
         let mut coming: Option<Instant> = None;
         loop {
             let turns = all.settings.turns.take(&services).await;
@@ -281,7 +276,7 @@ impl Handover<'_> {
 
     /// Returns whether the pod keeps waiting for another pod of a Service.
     async fn has_time_for(&mut self, service: &Service) -> Result<bool, ApiError> {
-        let allowance = self.allowance.get_or_insert_with(|| self.all.allowance(&self.pod));
+        let allowance = self.allowance.get_or_insert_with(|| self.all.allowance(self.pod));
         allowance.update(self.all.api, &service.query()).await?;
 
         let has_time = !allowance.has_expired();
@@ -319,7 +314,7 @@ impl Handover<'_> {
         nodes.push(self.pod.spec.node_name.clone());
 
         let effects = Effects::read(self.all.api, &nodes).await?;
-        if let Some(service) = effects.interrupted_service(&self.pod).await? {
+        if let Some(service) = effects.interrupted_service(self.pod).await? {
             *failure =
                 Failure::passing(&format!("{} while Service {service} is down", failure.reason));
         }
@@ -344,13 +339,13 @@ impl Handover<'_> {
 
         let mut notes = self.all.notes();
         if !self.stays() {
-            let mut services = self.all.services.selecting(&self.pod).into_iter();
+            let mut services = self.all.services.selecting(self.pod).into_iter();
             let exposed = services.find(|service| Some(service.name()) == self.exposed);
             notes.moving.extend(exposed.map(|service| (self.pod.name(), service.query())));
         }
         notes.lost.extend(self.survivor().map(|survivor| survivor.workload));
         if self.pod.metadata.controller().is_none() && self.exposed.is_some() {
-            let services = self.all.services.selecting(&self.pod).into_iter();
+            let services = self.all.services.selecting(self.pod).into_iter();
             notes.lost.extend(services.map(Service::name));
         }
 
@@ -375,7 +370,7 @@ impl Handover<'_> {
     }
 
     fn budgets(&self) -> Vec<&Budget> {
-        self.all.budgets.iter().filter(|budget| budget.covers(self.object)).collect()
+        self.all.budgets.iter().filter(|budget| budget.covers(self.pod)).collect()
     }
 
     /// Returns a Service whose last ready pod this is, with the state of its other pods; first one that will have another.
@@ -389,7 +384,7 @@ impl Handover<'_> {
 
         let mut exposed = Vec::new();
         for service in services {
-            match peers::look(all.api, self.object, &service.query(), wait).await? {
+            match peers::look(all.api, self.pod, &service.query(), wait).await? {
                 (false, _) => {}
                 (true, Peers::Ready(seconds)) if self.has_settled(seconds).await? => {}
                 (true, peers) => exposed.push((*service, peers)),
@@ -407,7 +402,7 @@ impl Handover<'_> {
         }
 
         if self.min_ready.is_none() {
-            self.min_ready = Some(successor::min_ready(self.all.api, &self.pod).await?);
+            self.min_ready = Some(successor::min_ready(self.all.api, self.pod).await?);
         }
         Ok(Some(seconds) >= self.min_ready)
     }
@@ -438,9 +433,9 @@ impl Handover<'_> {
             |allowance: &Allowance| self.note(Some(PodStatus::Needed(allowance.explain(WAITS))));
         match successor::wait(
             self.all.api,
-            self.object,
+            self.pod,
             &set,
-            self.all.allowance(&self.pod),
+            self.all.allowance(self.pod),
             has_claims,
             note,
         )
@@ -459,7 +454,7 @@ impl Handover<'_> {
         loop {
             let under_way = turns.releases.clone().read_owned().await;
             let api = self.all.api.clone().with_end(poll.end());
-            let (pod, deployment) = (self.object.clone(), deployment.clone());
+            let (pod, deployment) = (self.pod.clone(), deployment.clone());
             // If the release were cancelled with the drain, it could take effect after the cleanup.
             let release = tokio::spawn(async move {
                 let _under_way = under_way;
@@ -475,7 +470,7 @@ impl Handover<'_> {
 
     /// Returns the pod to its ReplicaSet. If a webhook does not answer, its eviction or the cleanup of the drain ends the release.
     async fn restore(&self) -> Result<(), ApiError> {
-        let restored = release::restore(self.all.api, self.object).await;
+        let restored = release::restore(self.all.api, self.pod).await;
         restored.or_else(|error| if error.is_of_webhook() { Ok(()) } else { Err(error) })
     }
 
@@ -492,7 +487,7 @@ impl Handover<'_> {
         let version = api.get(&ApiPath::fixed("/version")).await?;
         let version = version["gitVersion"].as_str().and_then(Version::parse);
         let case = Case {
-            pod: &self.pod,
+            pod: self.pod,
             deployment: found.as_ref().map(|(_, deployment)| deployment),
             services,
             budgets: &self.budgets(),
@@ -504,13 +499,15 @@ impl Handover<'_> {
 
     async fn owners(&self) -> Result<Option<(ObjectPath, Deployment)>, ApiError> {
         let (api, namespace) = (self.all.api, Some(self.pod.metadata.namespace.as_str()));
-        let owner = |object: &Json, kind: &str, plural: &str| {
-            let metadata = crate::pod::Metadata::deserialize(&object["metadata"]).ok()?;
+        let owner = |metadata: &Metadata, kind: &str, plural: &str| {
             let owner = metadata.controller().filter(|owner| owner.kind == kind)?;
             CollectionPath::new("apps/v1", namespace, plural).ok()?.object(&owner.name).ok()
         };
-        let Some(path) = owner(self.object, "ReplicaSet", "replicasets") else { return Ok(None) };
+        let Some(path) = owner(&self.pod.metadata, "ReplicaSet", "replicasets") else {
+            return Ok(None);
+        };
         let set = api.get_opt(&path).await?.unwrap_or_default();
+        let set = Metadata::deserialize(&set["metadata"]).unwrap_or_default();
         let Some(above) = owner(&set, "Deployment", "deployments") else { return Ok(None) };
         let deployment = api.get_opt(&above).await?.and_then(|it| Deployment::deserialize(it).ok());
         Ok(deployment.map(|deployment| (path, deployment)))

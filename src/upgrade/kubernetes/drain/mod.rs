@@ -10,7 +10,6 @@ pub mod handover;
 mod openings;
 pub mod order;
 mod peers;
-pub mod pod;
 pub mod policy;
 pub mod precedence;
 mod refusals;
@@ -30,12 +29,11 @@ use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt};
 use serde::Serialize;
-use serde_json::Value as Json;
 use tokio::time::{sleep_until, timeout_at};
 
 use super::operators::Operators;
 use super::patience::Patience;
-use super::{Api, ApiError, Pod};
+use super::{Api, ApiError, Pod, pod};
 use crate::api::unless_hidden;
 use budget::{Budget, Budgets};
 use eviction::{Cover, Eviction, EvictionContext};
@@ -43,7 +41,7 @@ use handover::Handovers;
 use kup_host::deadline;
 use kup_host::module_utils::Origin;
 use openings::Openings;
-use order::{Order, has_finished};
+use order::Order;
 use policy::Policies;
 use precedence::Place;
 use refusals::Refusals;
@@ -150,7 +148,7 @@ pub async fn plan(api: &Api, node: &str, options: &Options) -> Result<DrainResul
     let mut plan =
         DrainResult { doomed: doomed(api, &pods, options).await?, ..DrainResult::default() };
     for pod in &pods {
-        let name = pod::name(pod);
+        let name = pod.name();
         let covering = budgets.iter_mut().find(|budget| budget.covers(pod));
         match covering {
             Some(budget) if budget.disruptions_allowed <= 0 && !options.disable_eviction => {
@@ -176,13 +174,13 @@ async fn visible_budgets(api: &Api) -> Result<Vec<Budget>, ApiError> {
 }
 
 /// Returns the last pods of workloads that cannot come back; fails unless the user accepts their outage.
-async fn doomed(api: &Api, pods: &[Json], options: &Options) -> Result<Vec<Survivor>, DrainError> {
+async fn doomed(api: &Api, pods: &[Pod], options: &Options) -> Result<Vec<Survivor>, DrainError> {
     let handover::Settings { timeout, batch, accepted, .. } = &options.handover;
     if timeout.is_zero() {
         return Ok(Vec::new());
     }
-    let pods: Vec<_> = pods.iter().map(Pod::read).collect::<Result<_, _>>()?;
-    let survivors = survivors::find(api, &pods, batch).await?.into_iter();
+
+    let survivors = survivors::find(api, pods, batch).await?.into_iter();
 
     let (doomed, kept): (Vec<_>, Vec<_>) = survivors.partition(|one| accepted.has(&one.workload));
     if kept.is_empty() { Ok(doomed) } else { Err(DrainError::Kept(DrainResult::default(), kept)) }
@@ -201,7 +199,7 @@ pub async fn drain(
     // No eviction has been requested yet, so an unresponsive server ends the drain with an error.
     let first = api.clone().with_end(patience.deadline());
     let mut pods = filters::evictable(&first, node, options).await?;
-    pods.retain(|pod| !(has_finished(pod) && options.order.waits_for(pod)));
+    pods.retain(|pod| !(pod.is_finished() && options.order.waits_for(pod)));
     let version = eviction::api_version(&first).await?;
     let budgets = visible_budgets(&first).await?;
     let (refusals, openings) = (Refusals::default(), Openings::default());
@@ -216,7 +214,7 @@ pub async fn drain(
         refusals: &refusals,
         openings: &openings,
     };
-    let remaining = Tracker::new(api, &pod::ALL, pod::on_node(node)?);
+    let remaining = Tracker::new(api, &pod::ALL, pod::query_for_node(node)?);
     let mut state = State::new(&context, &pods, budgets, remaining);
     progress(&state.left);
     let mut requests = FuturesUnordered::new();
@@ -232,7 +230,7 @@ pub async fn drain(
         tokio::select! {
             Some(done) = requests.next() => match done? {
                 Eviction::Granted(name) => {
-                    let pod = pods.iter().find(|pod| pod::name(pod) == name);
+                    let pod = pods.iter().find(|pod| pod.name() == name);
                     moves.extend(pod.and_then(|pod| handovers.follow_move(pod)));
                     state.sent.insert(name);
                 }
@@ -286,11 +284,11 @@ pub async fn drain(
 
     let evicted = pods.iter().filter(|pod| !options.order.waits_for(pod));
     let (moved, deleted): (Vec<_>, Vec<_>) =
-        evicted.partition(|pod| !has_finished(pod) && pod::origin(pod).is_some());
+        evicted.partition(|pod| !pod.is_finished() && pod.origin().is_some());
     Ok(DrainResult {
         waited: refusals.waited(),
-        origins: moved.into_iter().filter_map(pod::origin).collect(),
-        deleted: deleted.into_iter().map(pod::name).collect(),
+        origins: moved.into_iter().filter_map(Pod::origin).collect(),
+        deleted: deleted.into_iter().map(Pod::name).collect(),
         returned,
         unread_volumes: attached.as_ref().err().map(ToString::to_string),
         attached: attached.unwrap_or_default(),
@@ -299,7 +297,7 @@ pub async fn drain(
 }
 
 /// Waits until the next status update; returns the budgets if pods remain to be evicted and the API responds.
-async fn next_status(api: &Api, after: Duration, pods: Vec<&Json>) -> Option<Budgets> {
+async fn next_status(api: &Api, after: Duration, pods: Vec<&Pod>) -> Option<Budgets> {
     tokio::time::sleep(after).await;
     if pods.is_empty() {
         return None;

@@ -6,8 +6,8 @@ use std::convert::Infallible;
 use serde_json::Value as Json;
 use tokio::sync::{Notify, watch};
 
+use super::budget;
 use super::tracker::Tracker;
-use super::{budget, pod};
 use crate::{Api, ApiError, Query};
 
 /// Budgets that allow a disruption.
@@ -41,13 +41,13 @@ impl Openings {
 
     async fn publish(&self, api: &Api) -> Result<Infallible, ApiError> {
         let path = budget::path(api).await?;
-        let mut budgets = Tracker::new(api, &path, Query::default());
+        let mut budgets = <Tracker>::new(api, &path, Query::default());
         loop {
             budgets.change().await?;
             let open = budgets.objects().filter_map(|object| {
                 let version = object.pointer("/metadata/resourceVersion")?;
-                let is_open = budget::read(object)?.disruptions_allowed > 0;
-                is_open.then(|| (pod::name(object), version.clone()))
+                let budget = budget::read(object)?;
+                (budget.disruptions_allowed > 0).then(|| (budget.full_name(), version.clone()))
             });
             self.open.send_replace(open.collect());
         }

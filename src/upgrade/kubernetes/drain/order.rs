@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::Value as Json;
-
-use super::{PodStatus, pod};
+use super::PodStatus;
 use crate::Pod;
 use crate::pod::Metadata;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 /// Pods that have something in common. A pod has to match every field that is given.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
@@ -57,8 +55,7 @@ enum Turn {
 }
 
 impl Order {
-    fn turn(&self, pod: &Json) -> Turn {
-        let pod = &Pod::read(pod).unwrap_or_default();
+    fn turn(&self, pod: &Pod) -> Turn {
         if self.wait_for.iter().any(|group| group.contains(pod)) {
             return Turn::Finishes;
         }
@@ -70,35 +67,29 @@ impl Order {
     }
 
     /// Returns whether the drain only waits for this pod.
-    pub fn waits_for(&self, pod: &Json) -> bool {
+    pub fn waits_for(&self, pod: &Pod) -> bool {
         !matches!(self.turn(pod), Turn::Evicted(_))
     }
-}
-
-/// Returns whether the containers of a pod have ended for good.
-pub fn has_finished(pod: &Json) -> bool {
-    let phase = pod.pointer("/status/phase").and_then(Json::as_str);
-    matches!(phase, Some("Succeeded" | "Failed"))
 }
 
 /// Pods whose eviction has not been requested yet.
 pub(super) struct Queue<'a> {
     turns: BTreeMap<String, Turn>,
-    waiting: Vec<&'a Json>,
+    waiting: Vec<&'a Pod>,
 }
 
 impl<'a> Queue<'a> {
-    pub(super) fn new(pods: &'a [Json], order: &Order) -> Self {
-        let turns = pods.iter().map(|pod| (pod::name(pod), order.turn(pod))).collect();
+    pub(super) fn new(pods: &'a [Pod], order: &Order) -> Self {
+        let turns = pods.iter().map(|pod| (pod.name(), order.turn(pod))).collect();
         Self { turns, waiting: pods.iter().collect() }
     }
 
     /// Removes the pods whose turn it is from the queue. `left` has those that still exist.
-    pub(super) fn due(&mut self, left: &BTreeMap<String, PodStatus>) -> Vec<&'a Json> {
+    pub(super) fn due(&mut self, left: &BTreeMap<String, PodStatus>) -> Vec<&'a Pod> {
         let turns = &self.turns;
         let now = left.keys().filter_map(|name| turns.get(name)).min().copied();
         let Some(now @ Turn::Evicted(_)) = now else { return Vec::new() };
-        let is_due = |pod: &&Json| turns.get(&pod::name(pod)) == Some(&now);
+        let is_due = |pod: &&Pod| turns.get(&pod.name()) == Some(&now);
         let (due, waiting) = self.waiting.iter().partition(|pod| is_due(pod));
         self.waiting = waiting;
         due
@@ -106,7 +97,7 @@ impl<'a> Queue<'a> {
 
     /// Sets the status of pods that have to wait.
     pub(super) fn explain(&self, left: &mut BTreeMap<String, PodStatus>) {
-        for name in self.waiting.iter().map(|pod| pod::name(pod)) {
+        for name in self.waiting.iter().map(|pod| pod.name()) {
             if let Some(status) = left.get_mut(&name) {
                 *status = match self.turns.get(&name) {
                     Some(Turn::Finishes) => PodStatus::Finishing,
@@ -123,11 +114,12 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn pod(name: &str, app: &str, priority: i64) -> Json {
-        json!({
+    fn pod(name: &str, app: &str, priority: i64) -> Pod {
+        Pod::read(&json!({
             "metadata": {"namespace": "a", "name": name, "labels": {"app": app}},
             "spec": {"priority": priority},
-        })
+        }))
+        .expect("a pod")
     }
 
     fn app(name: &str) -> PodGroup {
@@ -147,9 +139,9 @@ mod tests {
             Order { wait_for: vec![app("job")], groups: vec![low, app("web")], ..Order::default() };
         let mut queue = Queue::new(&pods, &order);
         let mut left: BTreeMap<_, _> =
-            pods.iter().map(|pod| (pod::name(pod), PodStatus::Terminating)).collect();
+            pods.iter().map(|pod| (pod.name(), PodStatus::Terminating)).collect();
         let mut due = |left: &BTreeMap<String, PodStatus>| {
-            queue.due(left).into_iter().map(pod::name).collect::<Vec<_>>()
+            queue.due(left).into_iter().map(Pod::name).collect::<Vec<_>>()
         };
         assert_eq!(due(&left), [""; 0], "the job has not finished");
         for name in ["a/job", "a/low", "a/web"] {
@@ -168,8 +160,7 @@ mod tests {
     fn group_matches_all_of_its_fields() {
         let group =
             PodGroup { namespace: Some("a".to_owned()), max_priority: Some(10), ..app("web") };
-        let has =
-            |app, priority| group.contains(&Pod::read(&pod("web", app, priority)).expect("a pod"));
+        let has = |app, priority| group.contains(&pod("web", app, priority));
         assert!(has("web", 10) && !has("web", 11) && !has("db", 0));
         assert!(PodGroup::default().is_everything() && !group.is_everything());
     }

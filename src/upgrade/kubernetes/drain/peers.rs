@@ -5,8 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::Deserialize;
 
-use super::pod;
-use crate::{Api, ApiError, CollectionPath, Query};
+use crate::{Api, ApiError, CollectionPath, Pod, Query};
 
 const CRASH_LOOP: &str = "CrashLoopBackOff";
 /// Reasons of waiting containers that do not pass by themselves, nor with the eviction of another pod.
@@ -185,14 +184,15 @@ fn age(time: &str) -> u64 {
 /// Returns whether a pod is one of the ready pods that the query selects, and the state of the others.
 pub(super) async fn look(
     api: &Api,
-    pod: &serde_json::Value,
+    pod: &Pod,
     query: &Query,
     wait: Wait,
 ) -> Result<(bool, Peers), ApiError> {
-    let (uid, all) = (pod::uid(pod), list(api, pod, query).await?);
-    let (own, others): (Vec<_>, Vec<_>) = all.iter().partition(|peer| peer.metadata.uid == uid);
+    let all = list(api, pod, query).await?;
+    let (own, others): (Vec<_>, Vec<_>) =
+        all.iter().partition(|peer| peer.metadata.uid == pod.metadata.uid);
 
-    let controller = pod::origin(pod).map(|origin| origin.controller);
+    let controller = pod.origin().map(|origin| origin.controller);
     let best = others.iter().map(|peer| peer.state(wait, controller.as_deref())).max();
     Ok((own.iter().any(|own| own.is_ready()), best.unwrap_or(Peers::None)))
 }
@@ -200,7 +200,7 @@ pub(super) async fn look(
 /// Returns the state of the pods that a query selects in the namespace of a pod, including that one.
 pub(super) async fn look_at_all(
     api: &Api,
-    pod: &serde_json::Value,
+    pod: &Pod,
     query: &Query,
     wait: Wait,
 ) -> Result<Peers, ApiError> {
@@ -212,7 +212,7 @@ pub(super) async fn look_at_all(
         .unwrap_or(Peers::None))
 }
 
-async fn list(api: &Api, pod: &serde_json::Value, query: &Query) -> Result<Vec<Peer>, ApiError> {
-    let path = CollectionPath::new("v1", pod["metadata"]["namespace"].as_str(), "pods")?;
+async fn list(api: &Api, pod: &Pod, query: &Query) -> Result<Vec<Peer>, ApiError> {
+    let path = CollectionPath::new("v1", Some(&pod.metadata.namespace), "pods")?;
     api.list_as(&path, query).await
 }

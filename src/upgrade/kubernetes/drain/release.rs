@@ -27,11 +27,7 @@ fn released_hash(labels: &Json) -> Option<&str> {
 }
 
 /// Releases a pod. Its Deployment becomes its owner, or tools that prune objects without one would delete it.
-pub(super) async fn release(
-    api: &Api,
-    pod: &Json,
-    deployment: &Deployment,
-) -> Result<(), ApiError> {
+pub(super) async fn release(api: &Api, pod: &Pod, deployment: &Deployment) -> Result<(), ApiError> {
     let owner = json!({"apiVersion": "apps/v1", "kind": "Deployment",
         "name": deployment.metadata.common.name, "uid": deployment.metadata.uid});
     change(api, pod, |metadata| {
@@ -48,13 +44,13 @@ pub(super) async fn release(
 /// Returns a released pod to its ReplicaSet, which then deletes the pod that is less ready.
 ///
 /// The ReplicaSet is named as the controller at once. Until it would adopt the pod, a drain would refuse it as a bare one.
-pub(super) async fn restore(api: &Api, pod: &Json) -> Result<(), ApiError> {
+pub(super) async fn restore(api: &Api, pod: &Pod) -> Result<(), ApiError> {
     let Some(now) = running(api, pod).await? else { return Ok(()) };
     let Some(hash) = released_hash(&now["metadata"]["labels"]) else { return Ok(()) };
     data_format::check(&now)?;
     let Some(set) = replica_set(api, &now["metadata"], hash).await? else {
         // Its Deployment has been rolled out since, and nothing would ever end it.
-        let options = json!({"preconditions": {"uid": pod::uid(pod)}});
+        let options = json!({"preconditions": {"uid": pod.metadata.uid}});
         return api.delete(&path(pod)?, &options).await.map(drop);
     };
     let owner = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "controller": true,
@@ -72,13 +68,13 @@ pub(super) async fn restore(api: &Api, pod: &Json) -> Result<(), ApiError> {
 
 /// Restores the released pods of a node, or of all nodes, and returns their names.
 pub async fn restore_all(api: &Api, node: Option<&str>) -> Result<Vec<String>, ApiError> {
-    let query = node.map(pod::on_node).transpose()?.unwrap_or_default();
+    let query = node.map(pod::query_for_node).transpose()?.unwrap_or_default();
     let mut restored = Vec::new();
     for label in [RELEASED, FORMERLY_RELEASED] {
-        for pod in api.list_brief(&pod::ALL, &query.clone().with_labels(label)).await? {
-            if pod["metadata"].get("deletionTimestamp").is_none() {
+        for pod in api.list_as::<Pod>(&pod::ALL, &query.clone().with_labels(label)).await? {
+            if !pod.is_ending() {
                 restore(api, &pod).await?;
-                restored.push(pod::name(&pod));
+                restored.push(pod.name());
             }
         }
     }
@@ -86,17 +82,17 @@ pub async fn restore_all(api: &Api, node: Option<&str>) -> Result<Vec<String>, A
 }
 
 /// Returns the ReplicaSet with a hash, of the Deployment that owns a released pod.
-async fn replica_set(api: &Api, pod: &Json, hash: &str) -> Result<Option<Json>, ApiError> {
-    let path = CollectionPath::new("apps/v1", pod["namespace"].as_str(), "replicasets")?;
+async fn replica_set(api: &Api, metadata: &Json, hash: &str) -> Result<Option<Json>, ApiError> {
+    let path = CollectionPath::new("apps/v1", metadata["namespace"].as_str(), "replicasets")?;
     let sets = api.list(&path, &Query::default().with_labels(&format!("{HASH}={hash}"))).await?;
-    let owns_pod = |owner: &Json| owners(pod).any(|it| it["uid"] == owner["uid"]);
+    let owns_pod = |owner: &Json| owners(metadata).any(|it| it["uid"] == owner["uid"]);
     Ok(sets.into_iter().find(|set| owners(&set["metadata"]).any(owns_pod)))
 }
 
 /// Returns the present state of a pod, unless it is ending or another one has its name.
-async fn running(api: &Api, pod: &Json) -> Result<Option<Json>, ApiError> {
+async fn running(api: &Api, pod: &Pod) -> Result<Option<Json>, ApiError> {
     let path = path(pod)?;
-    let now = api.get_opt(&path).await?.filter(|now| pod::uid(now) == pod::uid(pod));
+    let now = api.get_opt(&path).await?.filter(|now| now["metadata"]["uid"] == pod.metadata.uid);
     Ok(now.filter(|now| now["metadata"].get("deletionTimestamp").is_none()))
 }
 
@@ -104,16 +100,14 @@ fn owners(metadata: &Json) -> impl Iterator<Item = &Json> {
     metadata["ownerReferences"].as_array().into_iter().flatten()
 }
 
-fn path(pod: &Json) -> Result<ObjectPath, ApiError> {
-    let metadata = &pod["metadata"];
-    let name = metadata["name"].as_str().unwrap_or_default();
-    Resource::pods().object(metadata["namespace"].as_str(), name)
+fn path(pod: &Pod) -> Result<ObjectPath, ApiError> {
+    Resource::pods().object(Some(&pod.metadata.namespace), &pod.metadata.name)
 }
 
 /// Patches the metadata of a pod that is not ending. Owners are replaced as a whole, so the patch names its version.
 async fn change(
     api: &Api,
-    pod: &Json,
+    pod: &Pod,
     patch: impl Fn(&Json) -> Option<Json>,
 ) -> Result<(), ApiError> {
     let path = path(pod)?;

@@ -4,24 +4,22 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Instant;
 
-use serde_json::Value as Json;
-
 use super::budget::{Budget, Budgets};
 use super::eviction::{Cover, EvictionContext};
-use super::order::{Queue, has_finished};
+use super::order::Queue;
 use super::precedence::Place;
 use super::status::{blocked_reason, overdue};
 use super::tracker::Tracker;
-use super::{DrainResult, PodStatus, pod, successor};
+use super::{DrainResult, PodStatus, successor};
 use crate::Pod;
 use crate::patience::Patience;
 
 /// State of a drain. Pods are given by namespace and name.
 pub(super) struct State<'a> {
     context: &'a EvictionContext<'a>,
-    pods: &'a [Json],
+    pods: &'a [Pod],
     pub budgets: Budgets,
-    pub remaining: Tracker<'a>,
+    pub remaining: Tracker<'a, Pod>,
     pub queue: Queue<'a>,
     pub left: BTreeMap<String, PodStatus>,
     /// Pods whose eviction was granted.
@@ -35,11 +33,11 @@ pub(super) struct State<'a> {
 impl<'a> State<'a> {
     pub(super) fn new(
         context: &'a EvictionContext<'a>,
-        pods: &'a [Json],
+        pods: &'a [Pod],
         budgets: Vec<Budget>,
-        remaining: Tracker<'a>,
+        remaining: Tracker<'a, Pod>,
     ) -> Self {
-        let left = pods.iter().map(|pod| (pod::name(pod), PodStatus::Terminating)).collect();
+        let left = pods.iter().map(|pod| (pod.name(), PodStatus::Terminating)).collect();
         let queue = Queue::new(pods, &context.options.order);
         let (sent, forced, places, refused, startups) = Default::default();
         let budgets = Budgets { all: budgets, startups };
@@ -47,10 +45,10 @@ impl<'a> State<'a> {
     }
 
     /// Gives a pod whose eviction begins its place among those of the batch.
-    pub(super) fn enter(&mut self, pod: &Json) -> Arc<Place<'a>> {
+    pub(super) fn enter(&mut self, pod: &Pod) -> Arc<Place<'a>> {
         let place = Arc::new(self.context.options.handover.turns.precedence.enter());
-        if self.left.contains_key(&pod::name(pod)) {
-            self.places.insert(pod::name(pod), place.clone());
+        if self.left.contains_key(&pod.name()) {
+            self.places.insert(pod.name(), place.clone());
         }
         place
     }
@@ -59,7 +57,7 @@ impl<'a> State<'a> {
     /// the users of its volumes.
     pub(super) fn pass_stalled(&mut self) {
         for pod in self.pods {
-            let name = pod::name(pod);
+            let name = pod.name();
             let budget = self.budgets.all.iter().find(|budget| budget.covers(pod));
             let may_recover = budget
                 .is_some_and(|budget| budget.desired_healthy < budget.expected_pods)
@@ -88,18 +86,18 @@ impl<'a> State<'a> {
     }
 
     /// Returns the pods whose eviction has not been granted.
-    pub(super) fn unsent(&self) -> Vec<&'a Json> {
-        self.pods.iter().filter(|pod| !self.sent.contains(&pod::name(pod))).collect()
+    pub(super) fn unsent(&self) -> Vec<&'a Pod> {
+        self.pods.iter().filter(|pod| !self.sent.contains(&pod.name())).collect()
     }
 
     /// Removes the pods that have ended; returns whether there were any.
     pub(super) fn remove_ended(&mut self) -> bool {
         let before = self.left.len();
-        let is_done = |pod: &&Json| match self.remaining.get(pod) {
-            Some(now) => has_finished(now) && self.context.options.order.waits_for(pod),
+        let is_done = |pod: &&Pod| match self.remaining.get(pod) {
+            Some(now) => now.is_finished() && self.context.options.order.waits_for(pod),
             None => true,
         };
-        for name in self.pods.iter().filter(is_done).map(pod::name) {
+        for name in self.pods.iter().filter(is_done).map(Pod::name) {
             self.left.remove(&name);
             if let Some(place) = self.places.remove(&name) {
                 place.leave();
@@ -117,7 +115,7 @@ impl<'a> State<'a> {
         }
         let notes = self.context.handovers.notes();
         for pod in self.pods {
-            let name = pod::name(pod);
+            let name = pod.name();
             let Some(status) = self.left.get_mut(&name) else { continue };
             let found = match notes.waiting.get(&name) {
                 Some(status) => Some(status.clone()),
@@ -138,15 +136,16 @@ impl<'a> State<'a> {
     pub(super) fn record_progress(&self, patience: &mut Patience) {
         let mut is_slow = false;
         for pod in self.pods {
-            let is_ending = |now: &Json| now["metadata"].get("deletionTimestamp").is_some();
-            match self.left.get(&pod::name(pod)) {
+            match self.left.get(&pod.name()) {
                 Some(PodStatus::Needed(_)) => patience.advance(),
                 // The pods before it may be on another node.
                 Some(PodStatus::Deferred) => patience.prolong(),
                 Some(PodStatus::OneOff) => {
-                    is_slow |= Pod::read(pod).is_ok_and(|pod| pod.will_finish());
+                    is_slow |= pod.will_finish();
                 }
-                Some(PodStatus::Terminating) if self.remaining.get(pod).is_some_and(is_ending) => {
+                Some(PodStatus::Terminating)
+                    if self.remaining.get(pod).is_some_and(Pod::is_ending) =>
+                {
                     patience.advance();
                 }
                 Some(PodStatus::Blocked(_) | PodStatus::Stuck(_)) => {
@@ -168,7 +167,7 @@ impl<'a> State<'a> {
         let notes = self.context.handovers.notes();
         let evicted = self.pods.iter().filter(|pod| !self.context.options.order.waits_for(pod));
         DrainResult {
-            evicted: evicted.map(pod::name).filter(|name| !self.left.contains_key(name)).collect(),
+            evicted: evicted.map(Pod::name).filter(|name| !self.left.contains_key(name)).collect(),
             left: self.left.clone(),
             forced: self.forced.clone(),
             replaced: notes.replaced.clone(),

@@ -2,12 +2,10 @@
 
 use std::fmt;
 
-use serde::{Serialize, Serializer};
-use serde_json::Value as Json;
-
 use super::budget::Budget;
 use super::policy;
-use crate::ApiError;
+use crate::{ApiError, Pod};
+use serde::{Serialize, Serializer};
 
 /// Status of a pod that remains on its node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,7 +55,7 @@ impl Serialize for PodStatus {
 /// Returns the reason why a pod has not been evicted; `last` is the error of its last eviction
 /// request.
 pub(super) fn blocked_reason(
-    pod: &Json,
+    pod: &Pod,
     budgets: &[Budget],
     last: Option<ApiError>,
 ) -> Option<PodStatus> {
@@ -81,14 +79,12 @@ pub(super) fn blocked_reason(
 }
 
 /// Returns the status of a pod that still exists after its grace period.
-pub(super) fn overdue(pod: &Json) -> Option<PodStatus> {
-    let due = pod.pointer("/metadata/deletionTimestamp")?.as_str()?;
+pub(super) fn overdue(pod: &Pod) -> Option<PodStatus> {
+    let due = pod.metadata.deletion_timestamp.as_ref()?;
     if due.parse::<jiff::Timestamp>().ok()? > jiff::Timestamp::now() {
         return None;
     }
-    let finalizers = pod.pointer("/metadata/finalizers").and_then(Json::as_array);
-    let finalizers = finalizers.into_iter().flatten().filter_map(Json::as_str);
-    let finalizers: Vec<_> = finalizers.collect();
+    let finalizers = &pod.metadata.finalizers;
     let text = |reason: &str| format!("should have terminated by {due}: {reason}");
     Some(match finalizers.is_empty() {
         true => PodStatus::Unconfirmed(text(

@@ -91,7 +91,7 @@ fn min_ready_of(controller: &Json) -> u64 {
 /// Waits until a ReplicaSet has another pod that has been ready for its `minReadySeconds`, or returns why it will not.
 pub(super) async fn wait(
     api: &Api,
-    pod: &Json,
+    pod: &Pod,
     set: &ObjectPath,
     mut allowance: Allowance,
     has_claims: bool,
@@ -145,7 +145,7 @@ pub(super) async fn wait(
 /// Waits until a Service has a ready pod in the place of an evicted one, or none is coming.
 pub(super) async fn wait_for_move(
     api: &Api,
-    pod: &Json,
+    pod: &Pod,
     query: &Query,
     mut allowance: Allowance,
 ) -> Result<(), ApiError> {

@@ -3,38 +3,33 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 use tokio::time::{Instant, sleep_until};
 
-use super::pod::uid;
 use crate::watch::Watch;
-use crate::{Api, ApiError, CollectionPath, Query};
+use crate::{Api, ApiError, CollectionPath, Pod, Query};
 
 /// Minimum time between two lists, where watches fail.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Objects of a collection, listed once and then watched.
-pub(super) struct Tracker<'a> {
+pub(super) struct Tracker<'a, T = Json> {
     api: &'a Api,
     path: &'a CollectionPath,
     query: Query,
     watch: Option<Watch>,
     next_list: Instant,
     /// Objects by UID: one with the same name but another UID is a replacement.
-    objects: HashMap<String, Json>,
+    objects: HashMap<String, T>,
 }
 
-impl<'a> Tracker<'a> {
+impl<'a, T: DeserializeOwned> Tracker<'a, T> {
     pub(super) fn new(api: &'a Api, path: &'a CollectionPath, query: Query) -> Self {
         Self { api, path, query, watch: None, next_list: Instant::now(), objects: HashMap::new() }
     }
 
-    /// Returns the current state of the object, if it still exists.
-    pub(super) fn get(&self, object: &Json) -> Option<&Json> {
-        self.objects.get(&uid(object))
-    }
-
-    pub(super) fn objects(&self) -> impl Iterator<Item = &Json> {
+    pub(super) fn objects(&self) -> impl Iterator<Item = &T> {
         self.objects.values()
     }
 
@@ -50,7 +45,7 @@ impl<'a> Tracker<'a> {
             }
             Some(mut event) if event["type"] != "ERROR" => {
                 let object = event["object"].take();
-                self.objects.insert(uid(&object), object);
+                self.objects.insert(uid(&object), parse(object)?);
             }
             // The watch has ended, or its version has expired (410).
             _ => self.list().await?,
@@ -62,10 +57,29 @@ impl<'a> Tracker<'a> {
         self.watch = None;
         sleep_until(self.next_list).await;
         let (objects, version) = self.api.list_at(self.path, &self.query).await?;
-        self.objects = objects.into_iter().map(|object| (uid(&object), object)).collect();
+        self.objects = objects
+            .into_iter()
+            .map(|object| Ok((uid(&object), parse(object)?)))
+            .collect::<Result<_, ApiError>>()?;
         // Without a watch, the next call lists the objects again, with retries while the server restarts.
         self.watch = self.api.watch(self.path, &self.query, &version).await.ok();
         self.next_list = Instant::now() + PAUSE;
         Ok(())
     }
+}
+
+impl Tracker<'_, Pod> {
+    /// Returns the current state of a pod, if it still exists.
+    pub(super) fn get(&self, pod: &Pod) -> Option<&Pod> {
+        self.objects.get(&pod.metadata.uid)
+    }
+}
+
+fn uid(object: &Json) -> String {
+    object["metadata"]["uid"].as_str().unwrap_or_default().to_owned()
+}
+
+fn parse<T: DeserializeOwned>(object: Json) -> Result<T, ApiError> {
+    serde_json::from_value(object)
+        .map_err(|error| ApiError::Other(format!("cannot read an object: {error}")))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::tracker::Tracker;
-use crate::{Api, ApiError, CollectionPath, Query, volume};
+use crate::{Api, ApiError, CollectionPath, Pod, Query, volume};
 
 static ATTACHMENTS: CollectionPath =
     CollectionPath::fixed("/apis/storage.k8s.io/v1/volumeattachments");
@@ -16,7 +16,7 @@ static ATTACHMENTS: CollectionPath =
 pub(super) async fn wait(
     api: &Api,
     node: &str,
-    pods: &[Json],
+    pods: &[Pod],
     limit: Duration,
 ) -> Result<BTreeMap<String, String>, ApiError> {
     let mut claims = BTreeMap::new();
@@ -26,7 +26,7 @@ pub(super) async fn wait(
         }
     }
     let mut attached = claims;
-    let mut all = Tracker::new(api, &ATTACHMENTS, Query::default());
+    let mut all = <Tracker>::new(api, &ATTACHMENTS, Query::default());
     let wait = async {
         while !attached.is_empty() {
             all.change().await?;
@@ -42,19 +42,9 @@ pub(super) async fn wait(
 }
 
 /// Returns the namespaces and names of the claims of a pod.
-fn claims_of(pod: &Json) -> Vec<(String, String)> {
-    let text = |pointer: &str| pod.pointer(pointer).and_then(Json::as_str).unwrap_or_default();
-    let (namespace, pod_name) = (text("/metadata/namespace"), text("/metadata/name"));
-    let volumes = pod.pointer("/spec/volumes").and_then(Json::as_array).into_iter().flatten();
-    let claim = |volume: &Json| match volume.pointer("/persistentVolumeClaim/claimName") {
-        Some(name) => name.as_str().map(str::to_owned),
-        // The claim of an ephemeral volume is named after the pod.
-        None => {
-            volume.get("ephemeral")?;
-            Some(format!("{pod_name}-{}", volume.get("name")?.as_str()?))
-        }
-    };
-    volumes.filter_map(claim).map(|name| (namespace.to_owned(), name)).collect()
+fn claims_of(pod: &Pod) -> Vec<(String, String)> {
+    let names = pod.claims().map(str::to_owned).chain(pod.ephemeral_claims());
+    names.map(|name| (pod.metadata.namespace.clone(), name)).collect()
 }
 
 fn is_attached(attachment: &Json, node: &str, volume: &str) -> bool {
@@ -79,15 +69,16 @@ mod tests {
         })
     }
 
-    fn pods() -> [Json; 1] {
-        [json!({
+    fn pods() -> [Pod; 1] {
+        [Pod::read(&json!({
             "metadata": {"namespace": "shop", "name": "db-0"},
             "spec": {"volumes": [
                 {"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}},
                 {"name": "scratch", "ephemeral": {}},
                 {"name": "settings", "configMap": {}},
             ]},
-        })]
+        }))
+        .expect("a pod")]
     }
 
     #[tokio::test]

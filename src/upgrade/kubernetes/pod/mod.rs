@@ -13,6 +13,7 @@ use super::node::Taint;
 use super::path::field_is;
 use super::resources::Amounts;
 use super::{Api, ApiError, CollectionPath, Node, Query};
+use kup_host::module_utils::Origin;
 
 /// Label by which a ReplicaSet of a Deployment selects its pods.
 pub(crate) const HASH: &str = "pod-template-hash";
@@ -44,6 +45,7 @@ pub struct Pod {
 pub struct Metadata {
     pub namespace: String,
     pub name: String,
+    pub uid: String,
     pub labels: Json,
     annotations: Annotations,
     owner_references: Vec<Owner>,
@@ -107,6 +109,7 @@ pub struct Owner {
     pub api_version: String,
     pub kind: String,
     pub name: String,
+    uid: String,
     controller: bool,
 }
 
@@ -273,6 +276,13 @@ pub async fn on_node(api: &Api, node: &str) -> Result<Vec<Pod>, ApiError> {
     api.list_as(&ALL, &query_for_node(node)?.with("resourceVersion", "0")).await
 }
 
+/// Lists the API servers that run as static pods, with all their fields.
+pub async fn apiservers(api: &Api) -> Result<Vec<Json>, ApiError> {
+    static KUBE_SYSTEM: CollectionPath =
+        CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
+    api.list(&KUBE_SYSTEM, &Query::default().with_labels("component=kube-apiserver")).await
+}
+
 /// Returns the query that selects the pods on a node.
 pub(crate) fn query_for_node(node: &str) -> Result<Query, ApiError> {
     Ok(Query::default().with("fieldSelector", &field_is("spec.nodeName", node)?))
@@ -293,6 +303,15 @@ impl Pod {
     /// Returns `namespace/name` of its Deployment, or of another controller.
     pub fn workload(&self) -> Option<String> {
         self.metadata.workload()
+    }
+
+    /// Returns where it comes from, if a controller has created it.
+    pub(crate) fn origin(&self) -> Option<Origin> {
+        Some(Origin {
+            pod: self.name(),
+            controller: self.metadata.controller()?.uid.clone(),
+            created: self.metadata.creation_timestamp?.to_string(),
+        })
     }
 
     pub fn is_of_daemon_set(&self) -> bool {

@@ -11,6 +11,8 @@ use crate::volume::HostPath;
 #[serde(from = "Vec<Volume>")]
 pub(super) struct Volumes {
     has_empty_dir: bool,
+    /// Names of the ephemeral volumes.
+    ephemeral: Box<[String]>,
     /// The volumes whose data outlive the pod.
     lasting: Box<[Volume]>,
 }
@@ -18,8 +20,13 @@ pub(super) struct Volumes {
 impl From<Vec<Volume>> for Volumes {
     fn from(mut volumes: Vec<Volume>) -> Self {
         let has_empty_dir = volumes.iter().any(|volume| volume.empty_dir.is_some());
+        let ephemeral = volumes
+            .iter()
+            .filter(|volume| volume.ephemeral.is_some())
+            .map(|volume| volume.name.clone())
+            .collect();
         volumes.retain(|volume| volume.host_path.is_some() || volume.store.is_some());
-        Self { has_empty_dir, lasting: volumes.into() }
+        Self { has_empty_dir, ephemeral, lasting: volumes.into() }
     }
 }
 
@@ -28,6 +35,7 @@ impl From<Vec<Volume>> for Volumes {
 struct Volume {
     name: String,
     empty_dir: Option<IgnoredAny>,
+    ephemeral: Option<IgnoredAny>,
     host_path: Option<HostPath>,
     #[serde(rename = "persistentVolumeClaim", alias = "nfs", alias = "iscsi", alias = "fc")]
     #[serde(alias = "rbd", alias = "cephfs", alias = "glusterfs", alias = "csi", alias = "cinder")]
@@ -88,6 +96,11 @@ impl Pod {
     /// Returns the names of the claims that the pod uses.
     pub fn claims(&self) -> impl Iterator<Item = &str> {
         self.stores().filter_map(|store| store.claim_name.as_deref())
+    }
+
+    /// Returns the names of the claims of its ephemeral volumes.
+    pub(crate) fn ephemeral_claims(&self) -> impl Iterator<Item = String> {
+        self.spec.volumes.ephemeral.iter().map(|volume| format!("{}-{volume}", self.metadata.name))
     }
 
     /// Returns its writable mounts of claims and of paths of its node, each with the path in the container.
