@@ -76,7 +76,7 @@ pub(crate) struct LeftAlone {
 
 /// Returns whether CoreDNS is left to kubeadm.
 pub(super) fn is_dns_managed(maps: &Maps, left_alone: &[LeftAlone]) -> bool {
-    maps.configuration.cluster["dns"]["disabled"] != true
+    maps.configuration.cluster.has_dns()
         && !left_alone.iter().any(|left| left.addon.section == "dns")
 }
 

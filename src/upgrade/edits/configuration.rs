@@ -3,6 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use kup_host::version::Version;
+use kup_node::cluster_configuration::ClusterConfiguration;
 use kup_node::edits::document::{self, ETCD_VOLUME};
 use kup_node::edits::render::Configuration;
 use kup_node::edits::survey::Change;
@@ -10,12 +11,12 @@ use kup_node::edits::{ETCD, Edit, KUBELET, addons, flags, section};
 use kup_node::{emulation, layout};
 
 pub(crate) const CLUSTER_MAP: &str = "kubeadm-config";
-const CLUSTER_KEY: &str = "ClusterConfiguration";
+const CLUSTER_KEY: &str = ClusterConfiguration::KIND;
 
 /// Returns the name of the kubelets' ConfigMap, which had the version in it before 1.24.
 pub(crate) fn kubelet_map(cluster_map: &Json) -> String {
-    let cluster = parsed(cluster_map, CLUSTER_KEY).unwrap_or_default();
-    match cluster["kubernetesVersion"].as_str().and_then(Version::parse) {
+    let cluster = ClusterConfiguration::from_map(cluster_map);
+    match cluster.version() {
         Some(version) if version.minor < 24 => format!("kubelet-config-1.{}", version.minor),
         _ => "kubelet-config".to_owned(),
     }
@@ -43,7 +44,7 @@ pub(crate) struct Maps {
 impl Maps {
     pub(crate) fn new(cluster: Json, kubelet: Json) -> Result<Self, String> {
         let configuration = Configuration {
-            cluster: parsed(&cluster, CLUSTER_KEY)?,
+            cluster: parsed(&cluster, CLUSTER_KEY)?.into(),
             kubelet: parsed(&kubelet, KUBELET)?,
         };
         Ok(Self { cluster, kubelet, configuration })
@@ -65,7 +66,7 @@ impl Maps {
     ) -> Result<Vec<(String, Json)>, serde_yaml::Error> {
         let old = &self.configuration;
         let all = [
-            (&self.cluster, CLUSTER_KEY, &old.cluster, &new.cluster),
+            (&self.cluster, CLUSTER_KEY, &*old.cluster, &*new.cluster),
             (&self.kubelet, KUBELET, &old.kubelet, &new.kubelet),
         ];
         let changed = all.into_iter().filter(|(_, _, old, new)| old != new);
@@ -192,9 +193,9 @@ mod tests {
     fn configured(api: &str, component: &str, live: &str, written: &str) -> Json {
         let parse = |text| document::parse(component, text).expect("a document");
         let cluster = json!({"apiVersion": format!("kubeadm.k8s.io/{api}")});
-        let mut configuration = Configuration { cluster, kubelet: json!({}) };
+        let mut configuration = Configuration { cluster: cluster.into(), kubelet: json!({}) };
         add(&mut configuration, &Edit::all(component, &parse(live), &parse(written)));
-        configuration.cluster
+        configuration.cluster.0
     }
 
     #[test]

@@ -6,6 +6,7 @@ pub mod archive;
 pub mod boot_host;
 pub mod certificate;
 pub mod changes;
+pub mod cluster_configuration;
 pub mod cluster_lock;
 pub mod containerd_change;
 pub mod deletion;

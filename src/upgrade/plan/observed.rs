@@ -9,6 +9,7 @@ use crate::kubernetes::{self, Api, ApiError, CollectionPath, ObjectPath, Pod, Qu
 use crate::upgrade::cluster::Roles;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::version::Version;
+use kup_node::cluster_configuration::ClusterConfiguration;
 use kup_node::emulation;
 use kup_node::host_state::Versions;
 use kup_node::image::Image;
@@ -89,7 +90,7 @@ pub(crate) struct ApiView<'a> {
     /// At least the pods in `kube-system`.
     pub pods: &'a [Pod],
     /// kubeadm's `ClusterConfiguration`.
-    pub configuration: &'a Json,
+    pub configuration: &'a ClusterConfiguration,
     /// Versions that API servers emulate, by node.
     pub emulated: &'a BTreeMap<String, Version>,
 }
@@ -145,7 +146,7 @@ impl Observed {
         });
         Self {
             served: Version::parse(api.version),
-            configured: api.configuration["kubernetesVersion"].as_str().and_then(Version::parse),
+            configured: api.configuration.version(),
             is_emulation_configured: configured_emulation(api.configuration).is_some(),
             proxy: proxy(api),
             nodes: nodes.collect(),
@@ -214,10 +215,9 @@ pub(crate) async fn system_pods(api: &Api) -> Result<Vec<Pod>, ApiError> {
 }
 
 /// Returns kubeadm's `ClusterConfiguration`; null if it cannot be read.
-pub(crate) async fn cluster_configuration(api: &Api) -> Result<Json, ApiError> {
+pub(crate) async fn cluster_configuration(api: &Api) -> Result<ClusterConfiguration, ApiError> {
     let map = api.get_opt(&KUBEADM_CONFIG).await?.unwrap_or(Json::Null);
-    let text = map["data"]["ClusterConfiguration"].as_str().unwrap_or_default();
-    Ok(serde_yaml::from_str(text).unwrap_or(Json::Null))
+    Ok(ClusterConfiguration::from_map(&map))
 }
 
 /// Returns the version that kubeadm's configuration lets the control plane emulate.
@@ -252,7 +252,7 @@ pub(crate) fn apiservers(pods: &[Pod]) -> BTreeMap<String, Version> {
 
 /// Returns the version of the newest kube-proxy: a node that is down keeps an old pod forever.
 fn proxy(api: &ApiView<'_>) -> Option<Version> {
-    if api.configuration["proxy"]["disabled"] == true {
+    if !api.configuration.has_proxy() {
         return None;
     }
     let pods = api.pods.iter().filter(|pod| {
@@ -351,6 +351,7 @@ mod tests {
     }
 
     fn observe(pods: &[Pod], configuration: &Json) -> Observed {
+        let configuration = &configuration.clone().into();
         let nodes = ["w1", "cp1", "other"].map(|name| json!({"metadata": {"name": name}}));
         let nodes = nodes.map(|node| kubernetes::Node::read(&node).expect("a node"));
         let emulated = BTreeMap::new();

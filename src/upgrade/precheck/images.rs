@@ -97,7 +97,7 @@ mod tests {
         let images = images.map(|all| all.iter().map(|image| (*image).to_owned()).collect());
         let mut world = world_with("1.21.2", vec![("cp1", Facts { images, ..Facts::default() })]);
         if let Ok(cluster) = &mut world.cluster {
-            cluster.configuration = json!({"imageRepository": OLD_REGISTRY});
+            *cluster.configuration = json!({"imageRepository": OLD_REGISTRY});
         }
         world.plan.require_images = require;
         check(&world)
@@ -127,7 +127,7 @@ mod tests {
         let facts = Facts { images: Some(Vec::new()), refused_images, ..Facts::default() };
         let mut world = world_with("1.21.2", vec![("cp1", facts)]);
         if let Ok(cluster) = &mut world.cluster {
-            cluster.configuration = json!({"imageRepository": OLD_REGISTRY});
+            *cluster.configuration = json!({"imageRepository": OLD_REGISTRY});
         }
         let found = check(&world);
         assert_eq!(ids(&found), [Id::ImageNotPullable, Id::ImageMissing]);

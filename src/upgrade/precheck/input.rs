@@ -23,6 +23,7 @@ use crate::kubernetes::{Node, Pod};
 use crate::upgrade::cluster::{NodeNames, Roles};
 use crate::upgrade::plan::{self, Access, ApiView, Observed, Request};
 use kup_host::version::Version;
+use kup_node::cluster_configuration::ClusterConfiguration;
 use kup_node::emulation::Step;
 use kup_node::precheck_host::{Disk, Facts};
 
@@ -173,7 +174,7 @@ pub(crate) struct Cluster {
     pub requested: Vec<Requested>,
     pub releases: Vec<Release>,
     /// kubeadm's `ClusterConfiguration`.
-    pub configuration: Json,
+    pub configuration: ClusterConfiguration,
     /// Feature gates in the ConfigMaps of kube-proxy and the kubelet, each as an option, by ConfigMap.
     pub feature_gates: BTreeMap<String, String>,
     /// Resources that could not be read, each with the reason.

@@ -327,7 +327,7 @@ mod tests {
         ] {
             let mut cluster = cluster();
             cluster.version = "v1.32.1".to_owned();
-            cluster.configuration = json!({"apiServer": {"extraArgs": args}});
+            *cluster.configuration = json!({"apiServer": {"extraArgs": args}});
             let found = check(&world("1.33.0", &[], &[]), &cluster);
             assert_eq!(evidence(&found), [(true, "feature gate AppArmor (removed in 1.33)")]);
             assert_eq!(check(&world("1.32.4", &[], &[]), &cluster), []);
@@ -363,8 +363,8 @@ mod tests {
     fn in_section(from: &str, to: &str, section: &str, args: &Json) -> Vec<(bool, String)> {
         let mut cluster = cluster();
         cluster.version = from.to_owned();
-        cluster.configuration = json!({});
-        let mut place = &mut cluster.configuration;
+        *cluster.configuration = json!({});
+        let mut place = &mut *cluster.configuration;
         for key in section.split('.') {
             place = &mut place[key];
         }
@@ -422,7 +422,7 @@ mod tests {
     fn pinned_etcd_3_5_is_refused_from_1_36() {
         let mut cluster = cluster();
         cluster.version = "v1.34.3".to_owned();
-        cluster.configuration = json!({"etcd": {"local": {"imageTag": "3.5.24-0"}}});
+        *cluster.configuration = json!({"etcd": {"local": {"imageTag": "3.5.24-0"}}});
         let stops = |to| check(&world(to, &[], &[]), &cluster).iter().any(Finding::stops);
 
         assert!(stops("1.36.3") && !stops("1.35.6"));
@@ -443,7 +443,7 @@ mod tests {
         let found = |from: &str, to: &str, api_version: &str| {
             let mut cluster = cluster();
             cluster.version = from.to_owned();
-            cluster.configuration = json!({"apiVersion": api_version});
+            *cluster.configuration = json!({"apiVersion": api_version});
             check(&world(to, &[], &[]), &cluster).len()
         };
         assert_eq!(found("v1.36.3", "1.37.3", "kubeadm.k8s.io/v1beta3"), 1);

@@ -17,6 +17,7 @@ use kup_host::paths;
 use kup_host::version::Version;
 use kup_node::archive::Archive;
 use kup_node::certificate::{self, Parsed};
+use kup_node::cluster_configuration::ClusterConfiguration;
 use kup_node::etcd_snapshot;
 use kup_node::etcd_status::Contents;
 use kup_node::layout::KUBELET;
@@ -83,8 +84,7 @@ impl Backup {
 
         let stored: Json =
             backup.object("kube-system/configmaps/kubeadm-config").unwrap_or_default();
-        let text = stored["data"]["ClusterConfiguration"].as_str().unwrap_or_default();
-        let all: Json = serde_yaml::from_str(text).unwrap_or_default();
+        let all = ClusterConfiguration::from_map(&stored);
         backup.configuration =
             FIELDS.into_iter().map(|field| (field, all[field].clone())).collect();
         Ok(backup)

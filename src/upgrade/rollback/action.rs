@@ -26,7 +26,6 @@ use kup_host::module_utils::PlannedStep;
 use kup_host::module_utils::args::{self, Flag, Text, TextList};
 use kup_host::module_utils::programs::SAVED_STATES;
 use kup_host::module_utils::{SchemaOf, schema_of};
-use kup_host::version::Version;
 use kup_node::changes::Side;
 use kup_node::etcd_status::EtcdStatus;
 use kup_node::host_state::HostState;
@@ -195,9 +194,7 @@ impl RollbackPlan {
             world.alternatives = backups::all(&self.backups, world, drop).unwrap_or_default();
         }
         if let Some(api) = api.filter(|_| world.cluster.is_ok()) {
-            world.configured = cluster_configuration(api).await?["kubernetesVersion"]
-                .as_str()
-                .and_then(Version::parse);
+            world.configured = cluster_configuration(api).await?.version();
         }
         if let Some(version) = world.version() {
             if self.prefer.is_some() {

@@ -15,6 +15,7 @@ use serde_json::{Map, Value as Json, json};
 use super::document::{self, Documents};
 use super::patches::Patches;
 use super::{API_SERVER, ETCD, KUBELET, STATIC_PODS, coredns, defaults, file};
+use crate::cluster_configuration::ClusterConfiguration;
 use crate::image::Image;
 use crate::layout::Root;
 use crate::proxy::Proxy;
@@ -38,8 +39,7 @@ const ENDPOINT: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.e
 /// The configuration of a cluster, from its ConfigMaps.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Configuration {
-    /// `ClusterConfiguration`
-    pub cluster: Json,
+    pub cluster: ClusterConfiguration,
     /// `KubeletConfiguration`
     pub kubelet: Json,
 }
@@ -48,7 +48,7 @@ impl Configuration {
     /// Returns a configuration with only the defaults of kubeadm.
     pub(super) fn plain(&self) -> Self {
         let head = |it: &Json| json!({"apiVersion": it["apiVersion"], "kind": it["kind"]});
-        Self { cluster: head(&self.cluster), kubelet: head(&self.kubelet) }
+        Self { cluster: head(&self.cluster).into(), kubelet: head(&self.kubelet) }
     }
 }
 
@@ -315,7 +315,7 @@ impl<'a> Renderer<'a> {
                 false => json!(api_version(self.kubeadm)),
             };
             let networking = cluster.get("networking").cloned().unwrap_or_else(|| json!({}));
-            cluster = json!({
+            *cluster = json!({
                 "apiVersion": format,
                 "kind": "ClusterConfiguration",
                 "networking": networking,
@@ -339,7 +339,7 @@ impl<'a> Renderer<'a> {
         if has_patches && !is_v1beta2(&cluster) {
             init["patches"] = json!({"directory": "/patches"});
         }
-        let documents = [init, cluster, kubelet].into_iter().filter(|it| it["kind"].is_string());
+        let documents = [init, cluster.0, kubelet].into_iter().filter(|it| it["kind"].is_string());
         let texts: Result<Vec<_>, _> = documents.map(|it| yaml::to_string(&it)).collect();
         Ok(texts.map_err(|error| Failure::new(error.to_string()))?.join("---\n"))
     }

@@ -193,7 +193,7 @@ impl Kubeadm {
         if self.config.is_none() && self.patches.is_none() {
             self.patches = record.patches.map(|path| path.display().to_string());
         }
-        if record.configuration.cluster["dns"]["disabled"] == true {
+        if !record.configuration.cluster.has_dns() {
             preflight::ignore(&mut self.ignore_preflight_errors.0, &coredns::CHECKS);
         }
         Ok(())

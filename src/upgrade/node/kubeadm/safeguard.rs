@@ -122,7 +122,7 @@ impl<'a> Safeguard<'a> {
     /// kubeadm must not replace an edited kube-proxy, even for a moment, or give it the variables of a proxy.
     fn skips_proxy(&self) -> bool {
         let would_change = |record: &Record| {
-            let is_managed = record.configuration.cluster["proxy"]["disabled"] != true;
+            let is_managed = record.configuration.cluster.has_proxy();
             record.has_edited_proxy()
                 || is_managed && Proxy::read(self.context, self.host.root).is_passed()
         };
@@ -226,7 +226,7 @@ impl<'a> Safeguard<'a> {
         };
         let Configuration { cluster, kubelet } = &mut record.configuration;
         for (own, now) in [
-            (cluster, read("kubeadm-config", "ClusterConfiguration")),
+            (&mut cluster.0, read("kubeadm-config", "ClusterConfiguration")),
             (kubelet, read("kubelet-config", "kubelet")),
         ] {
             *own = now.unwrap_or_else(|| own.take());

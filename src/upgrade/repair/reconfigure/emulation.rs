@@ -5,13 +5,13 @@ use serde_json::Value as Json;
 
 use super::file::SECTIONS;
 use crate::upgrade::plan::configured_emulation;
-use kup_host::version::Version;
+use kup_node::cluster_configuration::ClusterConfiguration;
 use kup_node::emulation::FLAGS;
 
 const ARGUMENTS: &str = "extraArgs";
 
 /// Returns a configuration without the flags of its soak.
-pub(super) fn without_soak(cluster: &Json) -> Json {
+pub(super) fn without_soak(cluster: &ClusterConfiguration) -> ClusterConfiguration {
     let mut plain = cluster.clone();
     for name in SECTIONS.into_iter().filter(|_| is_soaking(cluster)) {
         if let Some(section) = plain.get_mut(name) {
@@ -22,7 +22,7 @@ pub(super) fn without_soak(cluster: &Json) -> Json {
 }
 
 /// Gives a new configuration the flags of the old one's soak, and no flag of an emulation that the old one lacks.
-pub(super) fn keep(old: &Json, new: &mut Json) {
+pub(super) fn keep(old: &ClusterConfiguration, new: &mut Json) {
     let plain = without_soak(old);
     for name in SECTIONS {
         let Some(section) = new.get_mut(name) else { continue };
@@ -48,8 +48,8 @@ pub(super) fn keep(old: &Json, new: &mut Json) {
 }
 
 /// Returns whether the control plane emulates an earlier minor version than its own.
-fn is_soaking(cluster: &Json) -> bool {
-    let own = cluster["kubernetesVersion"].as_str().and_then(Version::parse);
+fn is_soaking(cluster: &ClusterConfiguration) -> bool {
+    let own = cluster.version();
     configured_emulation(cluster).zip(own).is_some_and(|(emulated, own)| emulated.minor < own.minor)
 }
 

@@ -7,8 +7,9 @@ use serde_json::{Value as Json, json};
 
 use super::emulation;
 use crate::source::{self, Error, Node, suggest};
+use kup_node::cluster_configuration::ClusterConfiguration;
 
-pub(super) const CLUSTER: &str = "ClusterConfiguration";
+pub(super) const CLUSTER: &str = ClusterConfiguration::KIND;
 pub(super) const KUBELET: &str = "KubeletConfiguration";
 pub(super) const PROXY: &str = "KubeProxyConfiguration";
 /// Kinds of the file with which a cluster was created. They have no effect later.
@@ -47,7 +48,7 @@ fn kind_of(document: &Node) -> Result<(&str, &Node), Error> {
 /// The three configurations. That of kube-proxy is null in a cluster without it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Configurations {
-    pub cluster: Json,
+    pub cluster: ClusterConfiguration,
     pub kubelet: Json,
     pub proxy: Json,
 }
@@ -256,7 +257,7 @@ mod tests {
     fn cluster() -> Configurations {
         Configurations {
             cluster: json!({"apiVersion": "v4", "kind": CLUSTER, "kubernetesVersion": "v1.33.4", "scheduler": {"extraArgs": [1]},
-                "networking": {"dnsDomain": "a", "podSubnet": "b"}, "etcd": {"local": {"dataDir": "/d", "extraArgs": [2]}}}),
+                "networking": {"dnsDomain": "a", "podSubnet": "b"}, "etcd": {"local": {"dataDir": "/d", "extraArgs": [2]}}}).into(),
             kubelet: json!({"apiVersion": "v1", "kind": KUBELET, "maxPods": 1, "syncFrequency": "0s", "on": "yes"}),
             proxy: json!({"apiVersion": "v1", "kind": PROXY, "clusterCIDR": "b", "mode": ""}),
         }

@@ -15,7 +15,6 @@ use crate::upgrade::cluster;
 use crate::upgrade::edits::{self, Fate, HostPlan, edit_plan, is_vital};
 use crate::upgrade::precheck::few;
 use crate::upgrade::repair::by_line;
-use kup_host::version::Version;
 use kup_node::edits::patches::would_pin;
 use kup_node::edits::{ETCD, Edit, KUBELET, flags, is_file};
 use kup_node::emulation;
@@ -213,7 +212,7 @@ async fn survey(
     input: &Input,
     drop: Vec<String>,
 ) -> Result<edits::Plan, Error> {
-    let version = settings.old.cluster["kubernetesVersion"].as_str().and_then(Version::parse);
+    let version = settings.old.cluster.version();
     let version = version.ok_or_else(|| {
         Error::failed("cannot read kubernetesVersion in the ClusterConfiguration")
     })?;
