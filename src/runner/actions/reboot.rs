@@ -77,10 +77,6 @@ fn search_paths() -> TextList {
     TextList(paths.map(str::to_owned).to_vec())
 }
 
-fn seconds(number: Number) -> Duration {
-    Duration::from_secs(number.0.max(0).unsigned_abs())
-}
-
 impl Action for Reboot {
     const DECLARATION: Declaration =
         Declaration::new("reboot", Repeat::Unsafe, Locking::None, ClusterEffect::None)
@@ -103,8 +99,8 @@ impl Action for Reboot {
         if let Err(failure) = start_reboot(&context.remote, &command).await {
             return Err(failure.with("elapsed", elapsed()).into());
         }
-        sleep(seconds(self.pre_reboot_delay)).await;
-        sleep(seconds(self.post_reboot_delay)).await;
+        sleep(self.pre_reboot_delay.seconds()).await;
+        sleep(self.post_reboot_delay.seconds()).await;
         self.wait_for_boot(context, &before)
             .await
             .map_err(|failure| failure.with("elapsed", elapsed()))?;
@@ -129,7 +125,7 @@ impl Reboot {
 
     /// Waits until the host answers, which can be in the middle of a reboot.
     pub async fn wait_for_host(&self, context: &Context) -> Result<(), Failure> {
-        self.until(context, &context.remote, seconds(self.reboot_timeout), Step::TestCommand).await
+        self.until(context, &context.remote, self.reboot_timeout.seconds(), Step::TestCommand).await
     }
 
     async fn boot_time(&self, remote: &Remote) -> Result<String, String> {
@@ -152,7 +148,7 @@ impl Reboot {
             }
             None => {
                 let message = quote(&self.msg.0)?;
-                let minutes = seconds(self.pre_reboot_delay).as_secs() / 60;
+                let minutes = self.pre_reboot_delay.seconds().as_secs() / 60;
                 // Without `+`, a number other than 0 would be a time of day.
                 let time = if minutes == 0 { "0".to_owned() } else { format!("+{minutes}") };
                 ("shutdown".to_owned(), format!("-r {time} {message}"))
@@ -180,10 +176,10 @@ impl Reboot {
     async fn wait_for_boot(&self, context: &Context, before: &str) -> Result<(), Failure> {
         let mut remote = context.remote.clone();
         if let Some(number) = self.connect_timeout {
-            remote.endpoint.timeout = seconds(number).max(Duration::from_secs(1));
+            remote.endpoint.timeout = number.seconds().max(Duration::from_secs(1));
         }
         let remote = &remote;
-        let limit = seconds(self.reboot_timeout);
+        let limit = self.reboot_timeout.seconds();
         for step in [Step::BootTime(before), Step::TestCommand] {
             self.until(context, remote, limit, step).await?;
         }

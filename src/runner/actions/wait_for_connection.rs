@@ -59,11 +59,10 @@ impl Action for WaitForConnection {
             return Ok(Outcome::default().with("skipped", true));
         }
         let started = Instant::now();
-        let seconds = |number: Number| Duration::from_secs(number.0.max(0).unsigned_abs());
-        sleep(seconds(self.delay)).await;
-        let deadline = deadline::after(seconds(self.timeout));
+        sleep(self.delay.seconds()).await;
+        let deadline = deadline::after(self.timeout.seconds());
         let mut remote = context.remote.clone();
-        remote.endpoint.timeout = seconds(self.connect_timeout).max(Duration::from_secs(1));
+        remote.endpoint.timeout = self.connect_timeout.seconds().max(Duration::from_secs(1));
         let mut last = String::new();
         while Instant::now() < deadline {
             // An open connection may belong to a host that has gone down since.
@@ -78,7 +77,7 @@ impl Action for WaitForConnection {
                 Err(_) => last = "timed out".to_owned(),
             }
             context.detail(format!("waiting for the connection: {last}"));
-            sleep(seconds(self.sleep)).await;
+            sleep(self.sleep.seconds()).await;
         }
         let msg = format!("timed out waiting for ping module test: {last}");
         Err(Failure::new(msg).with("elapsed", started.elapsed().as_secs()).into())

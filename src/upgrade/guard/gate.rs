@@ -165,11 +165,10 @@ impl Action for UpgradeGuard {
         }
 
         let mut data = Data::new(context, &gate.api, self.operators.with_known(), tolerated);
-        let seconds = |number: Number| Duration::from_secs(u64::try_from(number.0).unwrap_or(0));
         let mut limits = Limits::new(
-            seconds(self.timeout),
+            self.timeout.seconds(),
             self.extend_timeout.0,
-            self.health_timeout.map(seconds),
+            self.health_timeout.map(Number::seconds),
         );
         let poll = Poll::unlimited(PAUSE).with_backoff();
         let mut leaders = Leaders::default();

@@ -44,14 +44,14 @@ impl Action for ProxyRollout {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
-        let mut poll = Poll::from_seconds(self.timeout.0, PAUSE);
+        let mut poll = Poll::new(self.timeout.seconds(), PAUSE);
         let mut states = BTreeSet::new();
 
         while !context.check
             && let Some(state) = advance(&api).await?
         {
             if states.insert(state.clone()) {
-                poll = Poll::from_seconds(self.timeout.0, PAUSE);
+                poll = Poll::new(self.timeout.seconds(), PAUSE);
             } else if poll.has_expired() {
                 return Err(Error::failed(format!("cannot complete the rollout: {state}")));
             }

@@ -16,15 +16,30 @@ pub struct Poll {
     has_backoff: bool,
 }
 
+/// Result of one look at something that is awaited.
+#[derive(Debug, PartialEq)]
+pub enum Check<T, W = String> {
+    Done(T),
+    /// It is worth waiting, for this reason.
+    Waiting(W),
+}
+
+impl<S> Check<S, S> {
+    pub fn new(is_done: bool, state: S) -> Self {
+        if is_done { Self::Done(state) } else { Self::Waiting(state) }
+    }
+
+    /// Returns the last state, whether the wait has succeeded or not.
+    pub fn into_state(self) -> S {
+        let (Self::Done(state) | Self::Waiting(state)) = self;
+        state
+    }
+}
+
 impl Poll {
     pub fn new(limit: Duration, pause: Duration) -> Self {
         let limit = limit.min(deadline::LONGEST);
         Self { began: Instant::now(), limit, pause, has_backoff: false }
-    }
-
-    /// Creates a wait whose limit a user has given in seconds. A negative one counts as 0.
-    pub fn from_seconds(seconds: i64, pause: Duration) -> Self {
-        Self::new(Duration::from_secs(seconds.try_into().unwrap_or(0)), pause)
     }
 
     /// Creates a wait whose end the caller decides, such as with a [`crate::patience::Patience`].
@@ -47,6 +62,24 @@ impl Poll {
 
     pub fn has_expired(&self) -> bool {
         self.elapsed() >= self.limit
+    }
+
+    /// Repeats a check until it is done, fails, or the time is up, and returns its last result. `progress` gets each reason to wait.
+    pub async fn until<T, W, E, F>(
+        &self,
+        mut check: impl FnMut() -> F,
+        progress: impl Fn(&W),
+    ) -> Result<Check<T, W>, E>
+    where
+        F: Future<Output = Result<Check<T, W>, E>>,
+    {
+        loop {
+            match check().await? {
+                Check::Waiting(reason) if !self.has_expired() => progress(&reason),
+                last => return Ok(last),
+            }
+            self.pause().await;
+        }
     }
 
     /// Sleeps until the next check.
@@ -82,13 +115,18 @@ mod tests {
     async fn last_check_is_at_the_limit() {
         let pause = Duration::from_secs(5);
 
-        assert_eq!(checks(Poll::from_seconds(12, pause)).await, [0, 5000, 10_000, 12_000]);
-        assert_eq!(checks(Poll::from_seconds(-1, pause)).await, [0]);
+        assert_eq!(
+            checks(Poll::new(Duration::from_secs(12), pause)).await,
+            [0, 5000, 10_000, 12_000]
+        );
+        assert_eq!(checks(Poll::new(Duration::ZERO, pause)).await, [0]);
     }
 
     #[tokio::test(start_paused = true)]
     async fn backoff_grows_to_the_pause() {
-        let times = checks(Poll::from_seconds(120, Duration::from_secs(3)).with_backoff()).await;
+        let times =
+            checks(Poll::new(Duration::from_secs(120), Duration::from_secs(3)).with_backoff())
+                .await;
 
         let pauses: Vec<_> = times.windows(2).map(|pair| pair[1] - pair[0]).collect();
         assert_eq!((pauses[0], pauses.iter().max()), (500, Some(&3000)));

@@ -63,7 +63,7 @@ impl EtcdDowngrade {
             return Ok(Outcome::changed(true));
         }
 
-        let time = Duration::from_secs(self.timeout.0.try_into().unwrap_or(0));
+        let time = self.timeout.seconds();
         wait::retry(Limit::new(time, PAUSE), || {
             // A kubelet that was just replaced restarts etcd once more.
             let waiting = match convert(context, member, version, target) {

@@ -101,7 +101,7 @@ impl StaticPods {
 
         let component = Component::all(Root::HOST).into_iter().find(|one| one.name == name);
         if let Some(component) = component.filter(|_| is_replaced && !context.check) {
-            let limit = Duration::from_secs(u64::try_from(self.timeout.0).unwrap_or(0));
+            let limit = self.timeout.seconds();
             component.wait(since, limit).map_err(|failure| Failure { changed: true, ..failure })?;
         }
         Ok(is_replaced)

@@ -248,7 +248,8 @@ impl Action for Precheck {
         let mut world = World { target, plan, cluster, hosts, edits, now: Timestamp::now() };
         self.arrange(&mut world);
         examine_workloads(context, &mut world).await;
-        let poll = Poll::from_seconds(if context.check { 0 } else { self.settle.0 }, PAUSE);
+        let poll =
+            Poll::new(if context.check { Duration::ZERO } else { self.settle.seconds() }, PAUSE);
         let later = match last {
             Some(last) => self.later_findings(context, &world, &names, last).await,
             None => Vec::new(),

@@ -23,7 +23,7 @@ use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
-use crate::kubernetes::poll::Poll;
+use crate::kubernetes::poll::{Check, Poll};
 use crate::upgrade::cluster::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::upgrade::cluster::{self, ClusterContext, Roles};
 use crate::upgrade::plan::usual_roles;
@@ -112,18 +112,17 @@ impl Action for DrainPlan {
             budgets: self.budget_policies.keys().collect(),
         };
         let reviewed = selections.review(context).await?;
-        let poll = Poll::from_seconds(self.settle.0, PAUSE);
+        let poll = Poll::new(self.settle.seconds(), PAUSE);
         let now = Timestamp::now();
-        let (world, report) = loop {
+        let check = || async {
             let (world, mut findings) = self.examine(context, &api, &of_play, now).await?;
             findings.extend(reviewed.findings.clone());
             let report = Report::from_world(&world, findings, &ignore);
-            if self.repair.0 || !report.may_heal() || poll.has_expired() {
-                break (world, report);
-            }
-            context.progress("waiting for pods and data to recover");
-            poll.pause().await;
+            Ok::<_, Error>(Check::new(self.repair.0 || !report.may_heal(), (world, report)))
         };
+        let settled =
+            poll.until(check, |_| context.progress("waiting for pods and data to recover"));
+        let (world, report) = settled.await?.into_state();
         if report.errors > 0 && !self.repair.0 {
             return Err(Error::failed(format!(
                 "cannot drain the nodes: {}\n{}hint: to continue nevertheless, add ID:OBJECT to precheck_ignore",

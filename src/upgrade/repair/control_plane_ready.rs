@@ -11,8 +11,8 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::path::field_is;
-use crate::kubernetes::poll::Poll;
-use crate::kubernetes::{Api, ApiError, CollectionPath, Query, ready};
+use crate::kubernetes::poll::{Check, Poll};
+use crate::kubernetes::{Api, ApiError, CollectionPath, Pod, Query, ready};
 use crate::upgrade::cluster;
 use kup_host::module_utils::args::{Number, Text, TextList};
 use kup_node::layout::STATIC_PODS;
@@ -72,46 +72,43 @@ impl Action for ControlPlaneReady {
 impl ControlPlaneReady {
     async fn wait(&self, context: &Context, api: &Api, component: &str) -> Result<(), Error> {
         let pod = &format!("{component}-{}", self.node.0);
-        let poll = Poll::from_seconds(self.timeout.0, PAUSE);
-        loop {
+        let poll = Poll::new(self.timeout.seconds(), PAUSE);
+        let check = || async {
             // The API server that answers can be the one that is starting.
             let state = State::read(api, pod, self.images.get(component)).await;
-            let reason = match state.unwrap_or_else(|error| State::Waiting(error.to_string())) {
-                State::Ready => return Ok(()),
+            match state.unwrap_or_else(|error| State::Waiting(error.to_string())) {
+                State::Ready => Ok(Check::Done(())),
                 State::Failed(reason) if poll.elapsed() >= REPORTED || poll.has_expired() => {
-                    return Err(Error::failed(format!(
+                    Err(Error::failed(format!(
                         "cannot start the pod {pod}: {reason}\n\
                          hint: fix the cause, restart the kubelet on {}, and resume the run",
                         context.host
-                    )));
+                    )))
                 }
-                State::Failed(reason) | State::Waiting(reason) => reason,
-            };
-            if poll.has_expired() {
-                let seconds = self.timeout.0;
-                return Err(Error::failed(format!(
-                    "the pod {pod} is not Ready after {seconds} s: {reason}"
-                )));
+                State::Failed(reason) | State::Waiting(reason) => Ok(Check::Waiting(reason)),
             }
+        };
+        let progress =
+            |reason: &String| context.progress(format!("waiting for the pod {pod}: {reason}"));
 
-            context.progress(format!("waiting for the pod {pod}: {reason}"));
-            poll.pause().await;
-        }
+        let Check::Waiting(reason) = poll.until(check, progress).await? else { return Ok(()) };
+        Err(Error::failed(format!(
+            "the pod {pod} is not Ready after {} s: {reason}",
+            self.timeout.0
+        )))
     }
 }
 
 impl State {
     async fn read(api: &Api, name: &str, image: Option<&String>) -> Result<Self, ApiError> {
         if let Some(pod) = api.get_opt(&*PODS.object(name)?).await? {
-            let mut containers = pod["spec"]["containers"].as_array().into_iter().flatten();
-            return Ok(
-                match image.filter(|image| {
-                    !containers.any(|container| container["image"] == image.as_str())
-                }) {
-                    Some(image) => Self::Waiting(format!("it does not run {image} yet")),
-                    None => Self::from_pod(&pod),
-                },
-            );
+            let containers = Pod::read(&pod)?.spec.containers;
+            let is_missing =
+                |image: &&String| containers.iter().all(|container| container.image != **image);
+            return Ok(match image.filter(is_missing) {
+                Some(image) => Self::Waiting(format!("it does not run {image} yet")),
+                None => Self::from_pod(&pod),
+            });
         }
 
         // A static pod that the kubelet has rejected gets no mirror pod, only an event.

@@ -11,7 +11,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::node::Taint;
-use crate::kubernetes::poll::Poll;
+use crate::kubernetes::poll::{Check, Poll};
 use crate::kubernetes::{Api, Node, node};
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::edits::edit_plan;
@@ -152,14 +152,15 @@ async fn former_node(
     has_joined: bool,
 ) -> Result<Option<Node>, Error> {
     let poll = Poll::new(NOTICED, Duration::from_secs(1));
-    while !poll.has_expired() {
-        match node::find(api, name).await? {
-            Some(node) if node.is_ready() && !has_joined => {
-                context.progress(format!("waiting until {name} is not Ready"));
-            }
-            node => return Ok(node),
-        }
-        poll.pause().await;
+    let check = || async {
+        let node = node::find(api, name).await?;
+        Ok::<_, Error>(Check::new(has_joined || !node.as_ref().is_some_and(Node::is_ready), node))
+    };
+    if let Check::Done(node) = poll
+        .until(check, |_| context.progress(format!("waiting until {name} is not Ready")))
+        .await?
+    {
+        return Ok(node);
     }
     Err(Error::failed(format!("cannot join {name}: another host runs a node of this name")))
 }

@@ -11,7 +11,7 @@ use crate::actions::{
 };
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::pod::apiservers;
-use crate::kubernetes::poll::Poll;
+use crate::kubernetes::poll::{Check, Poll};
 use crate::kubernetes::service::Services;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Node, Pod, Query, node};
 use crate::upgrade::cluster::{self, ClusterContext};
@@ -57,14 +57,16 @@ impl Action for KubeletRestart {
         let host = &context.node_name().await;
 
         let poll = Poll::new(RECOVERY, Duration::from_secs(1));
-        let Exposure { mut services, can_drain, .. } = loop {
-            let exposure = Exposure::find(&api, host).await?;
-            if !exposure.may_recover || poll.has_expired() {
-                break exposure;
-            }
-            context.progress(format!("waiting for other pods of {}", few(&exposure.services)));
-            poll.pause().await;
+        let check = || async {
+            Exposure::find(&api, host)
+                .await
+                .map(|exposure| Check::new(!exposure.may_recover, exposure))
         };
+        let progress = |exposure: &Exposure| {
+            context.progress(format!("waiting for other pods of {}", few(&exposure.services)));
+        };
+        let Exposure { mut services, can_drain, .. } =
+            poll.until(check, progress).await?.into_state();
         services.sort();
         services.dedup();
         let drains = self.drain.0 || can_drain && !services.is_empty();

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
-use crate::kubernetes::poll::Poll;
+use crate::kubernetes::poll::{Check, Poll};
 use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::args::{Flag, Number};
 
@@ -46,16 +46,17 @@ impl Action for ApiReady {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if self.optional.0 {
-            let seconds = if self.was_ready.0 && !context.check { self.timeout.0 } else { 0 };
-            return Ok(Outcome::default()
-                .proving(ApiAnswer { is_ready: wait(context, seconds).await.is_ok() }));
+            let seconds = if self.was_ready.0 && !context.check { self.timeout } else { Number(0) };
+            return Ok(Outcome::default().proving(ApiAnswer {
+                is_ready: wait(context, seconds).await? == Check::Done(()),
+            }));
         }
 
         if !context.check {
             // The clients can have certificates that have been replaced.
             context.clusters().clients.lock().await.clear();
             context.clusters().is_outage_reported.store(true, Ordering::Relaxed);
-            if let Err(reason) = wait(context, self.timeout.0).await {
+            if let Check::Waiting(reason) = wait(context, self.timeout).await? {
                 return Err(Error::failed(format!(
                     "the API is not ready after {} seconds: {reason}\n\
                      hint: read the log of kube-apiserver in /var/log/pods, and check the load balancer",
@@ -67,16 +68,11 @@ impl Action for ApiReady {
     }
 }
 
-/// Waits until the API is ready. The error is the last reason why it is not.
-async fn wait(context: &Context, seconds: i64) -> Result<(), String> {
-    let poll = Poll::from_seconds(seconds, PAUSE);
-    while let Err(error) = cluster::is_up(context, &context.access).await {
-        let reason = error.message();
-        if poll.has_expired() {
-            return Err(reason);
-        }
-        context.progress(format!("waiting for the API: {reason}"));
-        poll.pause().await;
-    }
-    Ok(())
+async fn wait(context: &Context, limit: Number) -> Result<Check<()>, Error> {
+    let check = || async {
+        let answer = cluster::is_up(context, &context.access).await;
+        Ok(answer.map_or_else(|error| Check::Waiting(error.message()), Check::Done))
+    };
+    let progress = |reason: &String| context.progress(format!("waiting for the API: {reason}"));
+    Poll::new(limit.seconds(), PAUSE).until(check, progress).await
 }

@@ -1,10 +1,8 @@
 //! Module `cluster_test`: the test of nodes that are in service.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 use crate::actions::call::on_hosts;
 use crate::actions::{
@@ -141,7 +139,7 @@ async fn measure(testers: Vec<Tester>) -> Result<Outcome, Error> {
 
 impl ClusterTest {
     async fn demand(&self, context: &Context, testers: Vec<Tester>) -> Result<Outcome, Error> {
-        let limit = Duration::from_secs(self.timeout.0.try_into().unwrap_or(0));
+        let limit = self.timeout.seconds();
         let progress = |text: String| context.progress(text);
         let tests = testers.iter().filter_map(|tester| {
             let (worked, progress) = (self.sample.get(&tester.name)?, &progress);

@@ -164,7 +164,7 @@ impl K8sHealth {
             Damage::default()
         };
 
-        let timeout = Duration::from_secs(u64::try_from(self.timeout.0).unwrap_or(0));
+        let timeout = self.timeout.seconds();
         let mut patience = Patience::new(timeout, self.extend_timeout.0);
         let mut rollouts = Rollouts::default();
         let poll = Poll::unlimited(PAUSE).with_backoff();

@@ -1,5 +1,6 @@
 //! Module `node_ready`: waits until a node works again.
 
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -10,8 +11,8 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::node_test::Verdicts;
-use crate::kubernetes::poll::Poll;
-use crate::kubernetes::{Api, CollectionPath, Node, node};
+use crate::kubernetes::poll::{Check, Poll};
+use crate::kubernetes::{Api, ApiError, CollectionPath, Node, node};
 use crate::upgrade::cluster::node_test::Tester;
 use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::args::{Number, Text};
@@ -45,56 +46,52 @@ impl Action for NodeReady {
             return Ok(Outcome::default());
         }
         let api = cluster::persistent_api(context).await?;
-        let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
-        let poll = Poll::new(Duration::from_secs(seconds), PAUSE).with_backoff();
-        let (api, name) = (api.with_end(poll.end()), &context.node_name().await);
+        let poll = Poll::new(self.timeout.seconds(), PAUSE).with_backoff();
+        let api = api.with_end(poll.end());
+        let name = &context.node_name().await;
         let version = self.kubelet_version.0.trim_start_matches('v');
-        let mut first_renewal = None;
-        loop {
+
+        let first_lease = OnceLock::new();
+        let check = || async {
             // The API server of a control plane node restarts with it, so errors are reasons to wait too.
-            let state = match version {
-                "" => has_renewed(&api, name, &mut first_renewal).await,
-                _ => Ok(()),
-            };
-            let reason = match state {
-                Ok(()) => match node::get(&api, name).await {
-                    Ok(node) => obstacle(&node, version),
-                    Err(error) => Some(error.to_string()),
-                },
-                Err(reason) => Some(reason),
-            };
-            let Some(reason) = reason else { return Ok(Outcome::default()) };
-            if poll.has_expired() {
-                let tester = Tester::new(context, &api, name);
-                // The Node has the last report of the previous kubelet.
-                let reason = if tester.has_no_kubelet().await {
-                    "its kubelet does not run"
-                } else {
-                    &reason
-                };
-                let errors = tester.explain(&Verdicts::default()).await;
-                let reason = format!("{reason}\n{errors}");
-                let reason = reason.trim_end();
-                return Err(Error::failed(format!(
-                    "node {name} is not back after {seconds} seconds: {reason}\n\
-                     hint: read 'journalctl -u kubelet' on the host"
-                )));
-            }
-            context.progress(format!("waiting for node {name}: {reason}"));
-            poll.pause().await;
-        }
+            let state = look(&api, name, version, &first_lease).await;
+            Ok::<_, Error>(state.unwrap_or_else(|error| Check::Waiting(error.to_string())))
+        };
+        let progress =
+            |reason: &String| context.progress(format!("waiting for node {name}: {reason}"));
+        let Check::Waiting(reason) = poll.until(check, progress).await? else {
+            return Ok(Outcome::default());
+        };
+
+        let tester = Tester::new(context, &api, name);
+        // The Node has the last report of the previous kubelet.
+        let reason =
+            if tester.has_no_kubelet().await { "its kubelet does not run" } else { &reason };
+        let reason = format!("{reason}\n{}", tester.explain(&Verdicts::default()).await);
+        Err(Error::failed(format!(
+            "node {name} is not back after {} seconds: {}\n\
+             hint: read 'journalctl -u kubelet' on the host",
+            self.timeout.0,
+            reason.trim_end()
+        )))
     }
 }
 
-/// Checks that the node's Lease differs from the `first` one that was read.
-async fn has_renewed(api: &Api, name: &str, first: &mut Option<Json>) -> Result<(), String> {
-    let lease =
-        async { api.get(&*LEASES.object(name)?).await }.await.map_err(|error| error.to_string())?;
-    let renewed = &lease["metadata"]["resourceVersion"];
-    match first.get_or_insert_with(|| renewed.clone()) == renewed {
-        true => Err("its kubelet has not renewed its Lease".to_owned()),
-        false => Ok(()),
+/// Looks at a node once. Without a version, its Lease has to differ from the `first` one that was read.
+async fn look(
+    api: &Api,
+    name: &str,
+    version: &str,
+    first: &OnceLock<Json>,
+) -> Result<Check<()>, ApiError> {
+    if version.is_empty() {
+        let lease = api.get(&*LEASES.object(name)?).await?;
+        let renewed = &lease["metadata"]["resourceVersion"];
+        if first.get_or_init(|| renewed.clone()) == renewed {
+            return Ok(Check::Waiting("its kubelet has not renewed its Lease".to_owned()));
+        }
     }
+    Ok(obstacle(&node::get(api, name).await?, version).map_or(Check::Done(()), Check::Waiting))
 }
 
 /// Returns the reason why a node is not Ready with this version of the kubelet, which can be empty.

@@ -93,8 +93,8 @@ impl Action for VerifyVersions {
         let exempt: Vec<_> = names.nodes(&self.any_kubelet.0);
         let query =
             Query::default().with_labels(&format!("component in ({})", STATIC_PODS.join(",")));
-        let seconds = u64::try_from(self.timeout.0).unwrap_or(0);
-        let poll = Poll::new(Duration::from_secs(seconds), PAUSE).with_backoff();
+
+        let poll = Poll::new(self.timeout.seconds(), PAUSE).with_backoff();
         loop {
             let mut nodes = node::all(&api).await?;
             let own = match self.expected(&nodes, names.node(&context.host)) {

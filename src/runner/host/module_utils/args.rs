@@ -99,6 +99,13 @@ impl<'de> Deserialize<'de> for TextList {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Number(pub i64);
 
+impl Number {
+    /// Returns this many seconds. A negative number counts as 0.
+    pub fn seconds(self) -> std::time::Duration {
+        std::time::Duration::from_secs(self.0.try_into().unwrap_or(0))
+    }
+}
+
 impl<'de> Deserialize<'de> for Number {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let value = Json::deserialize(deserializer)?;

@@ -147,13 +147,12 @@ pub(crate) fn policies(
     timeout: Number,
     namespaces: &BTreeMap<String, NamespacePolicy>,
 ) -> Policies {
-    let after = |seconds: Number| Duration::from_secs(u64::try_from(seconds.0).unwrap_or(0));
     let namespace_policy = |own: &NamespacePolicy| Policy {
         then: own.policy,
-        after: after(own.timeout.unwrap_or(timeout)),
+        after: Number::seconds(own.timeout.unwrap_or(timeout)),
     };
     Policies {
-        default: Policy { then: policy, after: after(timeout) },
+        default: Policy { then: policy, after: timeout.seconds() },
         namespaces: namespaces
             .iter()
             .map(|(name, own)| (name.clone(), namespace_policy(own)))
@@ -254,8 +253,7 @@ impl Action for KubectlDrain {
 
 impl KubectlDrain {
     fn options(&self) -> Options {
-        let seconds = |number: Number| Duration::from_secs(u64::try_from(number.0).unwrap_or(0));
-        let timeout = Some(seconds(self.timeout)).filter(|time| !time.is_zero());
+        let timeout = Some(self.timeout.seconds()).filter(|time| !time.is_zero());
         // The drain has to have time left after a replacement that fails.
         let half = timeout.filter(|_| !self.extend_timeout.0).map(|time| time / 2);
         Options {
@@ -267,7 +265,7 @@ impl KubectlDrain {
             extends: self.extend_timeout.0,
             operators: self.operators.with_known(),
             handover: handover::Settings {
-                timeout: seconds(self.replacement_timeout).min(half.unwrap_or(Duration::MAX)),
+                timeout: self.replacement_timeout.seconds().min(half.unwrap_or(Duration::MAX)),
                 longest: half,
                 replaces: self.replace_first.0,
                 ..handover::Settings::default()
@@ -280,7 +278,7 @@ impl KubectlDrain {
                 waits_for_one_offs: !self.force.0 && timeout.is_some() && !self.is_like_ansible,
                 groups: self.order.clone(),
             },
-            volume_timeout: seconds(self.volume_timeout),
+            volume_timeout: self.volume_timeout.seconds(),
         }
     }
 

@@ -49,9 +49,8 @@ pub(crate) struct Waiting {
 impl Waiting {
     /// Waits until objects are ready by the rules of their kind.
     pub(crate) fn new(timeout: Number, sleep: Number) -> Self {
-        let seconds = |number: Number| Duration::from_secs(u64::try_from(number.0).unwrap_or(0));
         let limit =
-            Limit { time: seconds(timeout), pause: seconds(sleep).max(Duration::from_secs(1)) };
+            Limit { time: timeout.seconds(), pause: sleep.seconds().max(Duration::from_secs(1)) };
         Self { wanted: ExpectedState::default(), limit }
     }
 

@@ -179,7 +179,7 @@ impl NodeTest {
         node: &Node,
         worked: &Measurement,
     ) -> Result<Outcome, Error> {
-        let limit = Duration::from_secs(self.timeout.0.try_into().unwrap_or(0));
+        let limit = self.timeout.seconds();
         let limit = if self.rollback.0 {
             Patience::new(limit.min(ROLLBACK_TIME), false)
         } else {

@@ -21,7 +21,7 @@ use serde_json::{Value as Json, json};
 use super::discovery::{self, DEFINITIONS, Resource};
 use super::objects::{recreatable, stable_part};
 use super::{Api, ApiError, ObjectPath, Query};
-use crate::poll::Poll;
+use crate::poll::{Check, Poll};
 pub use difference::changed as changed_fields;
 use exclusions::WithoutSelector;
 use foreign::Transfer;
@@ -348,19 +348,17 @@ async fn await_definitions(api: &Api, put: &[ObjectResult]) -> Result<(), ApiErr
     for put in put.iter().filter(|put| matches!(put.done, Done::Changed(..))) {
         let name = put.name.rsplit('/').next().unwrap_or_default();
         let path = DEFINITIONS.object(name)?;
-        loop {
+        let check = || async {
             let definition = api.get_opt(&path).await?.unwrap_or_default();
             let conditions = definition.pointer("/status/conditions").and_then(Json::as_array);
             let established = conditions.into_iter().flatten().any(|condition| {
                 condition.get("type") == Some(&json!("Established"))
                     && condition.get("status") == Some(&json!("True"))
             });
-            // If the kind does not become available, its objects will report the error.
-            if established || poll.has_expired() {
-                break;
-            }
-            poll.pause().await;
-        }
+            Ok::<_, ApiError>(Check::new(established, ()))
+        };
+        // If the kind does not become available, its objects will report the error.
+        poll.until(check, |()| {}).await?;
     }
     Ok(())
 }
