@@ -30,6 +30,9 @@ fn app_that_an_upgrade_has_broken_fails_later_runs_until_it_is_dealt_with() {
         colleague.args(command).run();
     }
     assert_eq!(hosts.kubelets(), [old(); 2]);
+    let proxy = cluster
+        .proxy(Mode::RejectRead("/api/v1/namespaces/kube-system/configmaps/kup-play-damage"));
+    verify.through(&proxy).code(2).run().assert_message("the scripted refusal");
     let refusal = verify.code(2).run();
     refusal.assert_message("broke during an earlier run");
 

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{Health, Unhealthy};
-use crate::api::unless_hidden;
 use crate::data_format::{self, FORMAT_ANNOTATION};
 use crate::{Api, ApiError, ObjectPath};
 
@@ -31,7 +30,7 @@ struct Entry {
 
 impl Damage {
     pub async fn read(api: &Api) -> Result<Self, ApiError> {
-        let Some(record) = unless_hidden(api.get_opt(&RECORD).await)? else {
+        let Some(record) = api.get_opt(&RECORD).await? else {
             return Ok(Self::default());
         };
         data_format::check(&record)?;
@@ -108,6 +107,7 @@ impl Entry {
 mod tests {
     use super::super::Pods;
     use super::*;
+    use crate::testing::{api, refusal};
 
     fn with_ready(ready: i64) -> Health {
         let shop = Unhealthy {
@@ -127,5 +127,23 @@ mod tests {
                 assert_eq!(second.is_empty(), later >= before, "{before} and {later}");
             }
         }
+    }
+
+    #[tokio::test]
+    async fn forbidden_record_is_not_an_empty_one() {
+        let answering = |code| {
+            api(move |request, _| {
+                if request.contains("readyz") {
+                    Some((200, json!({})))
+                } else {
+                    refusal(code, "no")
+                }
+            })
+        };
+        assert_eq!(Damage::read(&answering(404)).await, Ok(Damage::default()));
+        assert_eq!(
+            Damage::read(&answering(403)).await.map_err(|error| error.code()),
+            Err(Some(403))
+        );
     }
 }
