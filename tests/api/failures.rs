@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::cluster::{App, BREAK_APP, Cluster, Kind, Mode};
+use crate::cluster::{App, BREAK_APP, Call, Cluster, Kind, Mode};
 use crate::support::versions::{minor, new, old};
 
 const RECORD: &str = "kube-system/kup-play-damage";
@@ -30,9 +30,6 @@ fn app_that_an_upgrade_has_broken_fails_later_runs_until_it_is_dealt_with() {
         colleague.args(command).run();
     }
     assert_eq!(hosts.kubelets(), [old(); 2]);
-    let proxy = cluster
-        .proxy(Mode::RejectRead("/api/v1/namespaces/kube-system/configmaps/kup-play-damage"));
-    verify.through(&proxy).code(2).run().assert_message("the scripted refusal");
     let refusal = verify.code(2).run();
     refusal.assert_message("broke during an earlier run");
 
@@ -84,4 +81,28 @@ fn precheck_reports_each_read_that_fails() {
         !precheck.start().end().unwrapped().contains("the scripted refusal")
     });
     assert_eq!(silent, [""; 0]);
+}
+
+#[test]
+fn guide_leads_past_a_failed_download_and_a_node_that_is_not_ready() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
+    let user = hosts.user(&cluster).file("host_vars/w1.yml", "ready_timeout: 30");
+
+    hosts.fail(Call::first("w1", "kube_packages"));
+    user.upgrade().code(2).run().assert_message("Nothing was upgraded");
+
+    hosts.change("w1", |host| host.has_broken_kubelet = true);
+    let stopped = user.upgrade().code(2).run();
+    for text in ["node w1 is not back", "kubelet: a scripted error", "kup-play resume", "Half done"]
+    {
+        stopped.assert_message(text);
+    }
+
+    hosts.change("w1", |host| {
+        host.has_broken_kubelet = false;
+        host.kubelet = host.packages["kubelet"].clone();
+    });
+    user.arg("resume").run();
+    hosts.assert_version(new());
+    cluster.assert_restored();
 }

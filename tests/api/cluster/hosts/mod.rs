@@ -50,6 +50,8 @@ struct Script {
     /// The call with which a host loses its connection, until it is healed.
     loss: Option<Call>,
     has_no_network: NetworkFault,
+    /// The module whose next call breaks the Deployment `app`.
+    breaks_app: Option<&'static str>,
     /// Steps that ran without their protection, or in a wrong order.
     violations: Vec<String>,
     objects: Objects,
@@ -72,6 +74,8 @@ pub(crate) struct Host {
     /// End of the validity of its only certificate; `None` if it has none.
     pub(crate) certificate: Option<&'static str>,
     pub(crate) fault: Option<Fault>,
+    /// A new kubelet does not start.
+    pub(crate) has_broken_kubelet: bool,
     /// Nothing listens at the address in its admin.conf.
     pub(crate) has_no_api_server: bool,
     /// ID of the cluster of etcd that its member belongs to.
@@ -111,6 +115,7 @@ impl Host {
             certificate: Some("2999-01-01T00:00:00Z"),
             fault: None,
             has_no_api_server: false,
+            has_broken_kubelet: false,
             etcd_id: "first",
             reconfigured: None,
             has_broken_etcd: false,
@@ -142,6 +147,7 @@ impl Cluster {
             states: BTreeMap::new(),
             fault: None,
             loss: None,
+            breaks_app: None,
             has_no_network: |_, _| false,
             violations: Vec::new(),
             objects: Objects::create(self),
@@ -231,6 +237,11 @@ impl Hosts {
         script.loss = Some(script.next_call(host, module));
     }
 
+    /// Lets the Deployment `app` lose its pods at the next call of a module.
+    pub(crate) fn break_app_at(&self, module: &'static str) {
+        lock(&self.script).breaks_app = Some(module);
+    }
+
     pub(crate) fn heal(&self) {
         lock(&self.script).loss = None;
     }
@@ -313,6 +324,9 @@ impl Script {
         }
         if self.fault.take_if(|fault| *fault == call).is_some() {
             return Some(Err(Failure::new("the scripted fault")));
+        }
+        if self.breaks_app.take_if(|module| *module == call.module).is_some() {
+            self.objects.break_app();
         }
         if let Err(problem) = check_arguments(request) {
             // The task may ignore failures.

@@ -122,7 +122,9 @@ impl Script {
                 self.run_kubeadm(name, host, arguments)?;
                 json!({})
             }
-            ("systemd", Some("restarted")) if arguments["name"] == "kubelet" => {
+            ("systemd", Some("restarted"))
+                if arguments["name"] == "kubelet" && !host.has_broken_kubelet =>
+            {
                 host.kubelet = host.packages["kubelet"].clone();
                 json!({})
             }
@@ -234,9 +236,9 @@ impl Script {
                 }
                 json!({"content": STANDARD.encode(kubeconfig.to_string())})
             }
+            "etcd_member" => json!({"initial_cluster": "scripted"}),
             "cluster_lock" => json!({"held": true}),
             "copy"
-            | "etcd_member"
             | "file"
             | "kube_packages"
             | "kube_repository_key"

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 
 use super::super::client::{Client, MERGE};
 use super::super::nodes::is_control_plane;
-use super::super::{Cluster, Kind};
+use super::super::{Cluster, Kind, wait};
 use super::{Host, number};
 use kup_node::layout::COMPONENTS;
 
@@ -88,6 +88,17 @@ impl Objects {
                 json!([{"op": "replace", "path": "/spec/containers/0/image", "value": image}]);
             self.send(Method::PATCH, &path, "application/json-patch+json", &patch);
         }
+    }
+
+    pub(super) fn break_app(&self) {
+        let path = Kind::DEPLOYMENT.object("app");
+        let strategy = json!({"type": "Recreate", "rollingUpdate": null});
+        let template = json!({"spec": {"nodeSelector": {"disk": "none"}}});
+        self.patch(&path, &json!({"spec": {"strategy": strategy, "template": template}}));
+        wait::until("the app has no pod", || {
+            self.send(Method::GET, &path, MERGE, &Json::Null)["status"]["availableReplicas"]
+                .is_null()
+        });
     }
 
     pub(super) fn is_cordoned(&self, name: &str) -> bool {
