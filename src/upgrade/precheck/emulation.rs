@@ -160,7 +160,7 @@ mod tests {
         let configuration = json!({"scheduler": {"extraArgs": [{"name": "emulated-version", "value": "kube=1.32"}]}});
         let finding = forgotten(
             Version::parse("1.34.1").expect("a version"),
-            &Cluster { configuration, ..cluster() },
+            &Cluster { configuration: configuration.into(), ..cluster() },
             "",
         );
         assert!(
