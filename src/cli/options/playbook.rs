@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::common::{Common, LISTINGS};
 use super::completers;
 use super::trimmed_parser::TrimmedParser;
+use crate::playbook::Overlay;
 
 /// Heading of the help.
 const TASKS: &str = "Tasks";
@@ -88,6 +89,11 @@ pub(crate) struct Options {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
 
+    /// The files that replace built-in ones. A resumed run uses the same.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overlay: Option<Overlay>,
+
     /// Names of the commands, one of which the user may have meant with a playbook that does not exist.
     #[arg(skip)]
     #[serde(skip)]
@@ -103,6 +109,7 @@ impl Options {
             noun: None,
             words: None,
             to: None,
+            overlay: None,
             commands: Vec::new(),
             playbooks: vec![playbook],
             common,

@@ -1,5 +1,6 @@
 //! Runs playbooks for the commands.
 
+mod built_in;
 mod cluster_name;
 mod document;
 pub(crate) mod fleet;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
-use super::{hosts, journal_start, list, notifications, start, summary};
+use super::{built_in, hosts, journal_start, list, notifications, start, summary};
 use crate::actions::BreakLock;
 use crate::cli::error::{self, CommandError, CommandResult, exit_with};
 use crate::cli::options::passwords::Passwords;
@@ -54,7 +54,7 @@ pub(crate) fn run(mut options: Options) -> CommandResult {
 /// Adds what the command line leaves open, such as the paths of built-in playbooks.
 pub(super) fn complete(options: &mut Options) -> CommandResult {
     options.is_ansible = is_ansible();
-    for text in find_built_in(options).map_err(anyhow::Error::from)? {
+    for text in built_in::resolve(options)? {
         eprintln!("{text}");
     }
     if options.playbooks.first().is_some_and(|path| builtin::contains(path)) || options.of_command {
@@ -65,25 +65,6 @@ pub(super) fn complete(options: &mut Options) -> CommandResult {
         options.common.limit.clear();
     }
     Ok(())
-}
-
-/// Replaces the names of built-in playbooks by their paths. Returns texts that name them. Ansible has no such
-/// playbooks.
-fn find_built_in(options: &mut Options) -> io::Result<Vec<String>> {
-    if is_ansible() {
-        return Ok(Vec::new());
-    }
-    if options.of_command {
-        let mut texts = Vec::new();
-        for path in &mut options.playbooks {
-            let (found, text) = builtin::of_command(&path.to_string_lossy())?;
-            *path = found;
-            texts.extend(text);
-        }
-        return Ok(texts);
-    }
-    let names = builtin::resolve(&mut options.playbooks)?;
-    Ok(names.iter().map(|name| builtin::notice(name)).collect())
 }
 
 /// Runs the playbooks like [`run`]; `record` starts the journal or continues an existing one.
@@ -128,8 +109,11 @@ pub(super) fn execute(
             false => options.common.passwords(&config)?,
         };
         options.common.vault.install(&config, options.is_listing())?;
-        let copy = Copy::read(&options.playbooks);
+        let copy = Copy::read(&options.playbooks, options.overlay.as_ref());
         let files = copy.as_ref().and_then(Copy::current_files);
+        if let Some((files, overlay)) = files.as_ref().zip(options.overlay.as_ref()) {
+            overlay.paths().for_each(|path| files.add(&path));
+        }
         let supervisor = files.map(|files| Arc::new(RunSupervisor::new(files)));
         let mut settings = settings(options, copy.as_ref(), &config, passwords)?;
         settings.supervisor = supervisor.clone().map(|supervisor| supervisor as _);
@@ -234,6 +218,7 @@ fn settings(
             None => Arc::default(),
         },
         step: options.step,
+        overlay: options.overlay.clone(),
         break_lock: match options.lock.break_lock {
             None => BreakLock::Never,
             Some(BreakWhen::Dead) => BreakLock::Dead,

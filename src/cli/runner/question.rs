@@ -18,6 +18,7 @@ use crate::settings::Config;
 use crate::template::{Variable, from_json};
 use crate::upgrade::playbooks::copies;
 use crate::upgrade::playbooks::current::CurrentFiles;
+use crate::upgrade::playbooks::replacements::Replacements;
 use crate::upgrade::state::RunSupervisor;
 
 /// Hosts of all nodes.
@@ -41,10 +42,11 @@ pub(crate) struct Question {
 
 impl Question {
     /// Returns the play that answers the question.
-    fn play(&self) -> String {
+    fn play(&self, own: &Replacements) -> String {
         let Self { hosts, groups, tasks, .. } = self;
         let vars = json!({"required_groups": groups});
-        let tasks = textwrap::indent(&tasks.concat(), "    ");
+        let tasks: Vec<_> = tasks.iter().map(|text| own.instead_of(text)).collect();
+        let tasks = textwrap::indent(&tasks.join("\n"), "    ");
         format!(
             "- hosts: {hosts}\n  gather_facts: false\n  become: true\n  vars: {vars}\n  tasks:\n{tasks}"
         )
@@ -75,7 +77,9 @@ pub(crate) fn watch(
     super::hosts::use_kubeconfig(&mut common);
     let common = &common;
     let config = Config::load().map_err(LoadError::from_settings)?;
-    let prepared = prepare(question, common, variables, &config)?;
+    let own = super::built_in::find_replacements(Path::new("."), common)?;
+    own.notices().iter().for_each(|text| eprintln!("{text}"));
+    let prepared = prepare(question, common, variables, &config, &own)?;
     super::list::print_hosts(&prepared, common)?;
     super::hosts::check(&prepared, common.columns())?;
     let answer = Arc::new(Mutex::new(Answer { module: question.module, ..Answer::default() }));
@@ -97,11 +101,12 @@ fn prepare(
     common: &Common,
     variables: Vec<(&str, Json)>,
     config: &Config,
+    own: &Replacements,
 ) -> Result<Prepared, LoadError> {
     let passwords = common.passwords(config)?;
     common.vault.install(config, false)?;
     let mut settings = common.settings(config, passwords)?;
-    let play = question.play();
+    let play = question.play(own);
     let mut used = copies::settings_in(&play);
     used.extend(question.next.into_iter().flat_map(copies::built_in_settings));
     settings.used_settings = Some(used);

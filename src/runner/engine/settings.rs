@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::supervisor::Supervisor;
 use crate::actions::{BreakLock, Registry, StartExtension};
 use crate::inventory::{ClusterSource, Pattern};
-use crate::playbook::Play;
+use crate::playbook::{Overlay, Play};
 use crate::secret::Secret;
 use crate::settings::Config;
 use crate::vars::{Declarations, FactCache};
@@ -31,6 +31,9 @@ pub struct Settings {
     pub inventory: Vec<String>,
     /// The first playbook is built in, so the inventory can override all its variables.
     pub playbook_is_built_in: bool,
+    pub overlay: Option<Overlay>,
+    /// Environment variables of all tasks, below those of the keyword.
+    pub environment: BTreeMap<String, String>,
     /// Settings of the built-in playbooks that the run uses: they have defaults, and their values are checked.
     /// None for other playbooks.
     pub used_settings: Option<UsedSettings>,
@@ -132,6 +135,14 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// Returns the file that a path means in the file `from`.
+    pub(super) fn locate(&self, from: &Path, path: PathBuf) -> PathBuf {
+        match &self.overlay {
+            Some(overlay) => overlay.locate(from, path),
+            None => path,
+        }
+    }
+
     /// Returns the supervisor of the run if it follows the tasks in a file.
     pub fn supervisor_of(&self, file: &Path) -> Option<&dyn Supervisor> {
         self.supervisor.as_deref().filter(|supervisor| supervisor.supervises(file))

@@ -19,6 +19,9 @@ pub trait Supervisor: StateVariable {
     /// Returns whether a file belongs to the procedure.
     fn supervises(&self, file: &Path) -> bool;
 
+    /// Lets a file belong to the procedure, because one of its files imports it.
+    fn adopt(&self, file: &Path);
+
     /// Returns the arguments that a module gets unless its task has them.
     fn default_arguments(&self, module: &str) -> Option<Node>;
 

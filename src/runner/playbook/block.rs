@@ -172,6 +172,7 @@ impl Loader<'_> {
             ..context.clone()
         };
         let path = self.import_path(node, file, &inner)?;
+        self.names.import(node.span.path(), &path);
         let items = self.tasks_of(&path, &inner)?;
         if items.is_empty() {
             let text = format!("file {} is empty and had no tasks to include", path.display());

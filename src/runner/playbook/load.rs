@@ -83,7 +83,12 @@ impl Loader<'_> {
             return Err(Error::new(format!("the playbook: {} could not be found", path.display())));
         }
         let mut plays = Vec::new();
-        self.plays(path, &ImportContext::default(), &mut plays, 0)?;
+        self.plays(
+            &self.names.locate(path, path.to_owned()),
+            &ImportContext::default(),
+            &mut plays,
+            0,
+        )?;
         Ok(plays)
     }
 
@@ -172,7 +177,8 @@ impl Loader<'_> {
         inner.vars.extend(imported.vars.clone());
         let file = &self.imported_file(file);
         let name = self.names.file_name(file, &[Arc::new(inner.vars.clone())])?;
-        let path = collections::playbook(&name, self.names).unwrap_or_else(|| beside(entry, &name));
+        let path = collections::playbook(&name, self.names)
+            .unwrap_or_else(|| self.names.locate(entry.span.path(), beside(entry, &name)));
         if !path.exists() {
             return Err(file
                 .span
@@ -183,6 +189,7 @@ impl Loader<'_> {
                 .span
                 .error("cannot import the playbook: imports are nested too deeply"));
         }
+        self.names.import(entry.span.path(), &path);
         self.plays(&path, &inner, plays, depth + 1)
     }
 
@@ -217,6 +224,12 @@ impl Loader<'_> {
         parent: &Task,
         directory: &Path,
     ) -> Result<IncludedContent, Error> {
+        // A template names a file of the user's choice, such as a hook.
+        let name = parent.free_form.as_ref().or_else(|| parent.arguments.as_ref()?.get("file"));
+        if name.is_some_and(|name| !keyword_values::is_template(name)) {
+            self.names.import(parent.span.path(), path);
+        }
+
         let context = self.include_context(parent, directory)?;
         let items = self.tasks_of(path, &context)?;
         Ok(self.content(items))
@@ -253,6 +266,7 @@ impl Loader<'_> {
         [path.clone(), beside(task, &format!("tasks/{name}"))]
             .into_iter()
             .chain(others)
+            .map(|path| self.names.locate(task.span.path(), path))
             .find(|path| path.is_file())
             .ok_or_else(|| {
                 file.span.error(format!(

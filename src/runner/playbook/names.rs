@@ -24,6 +24,14 @@ pub trait Names: Sync {
         None
     }
 
+    /// Returns the file that a path means in the file `from`.
+    fn locate(&self, _from: &Path, path: PathBuf) -> PathBuf {
+        path
+    }
+
+    /// Learns that a file imports another one, before that is loaded.
+    fn import(&self, _from: &Path, _file: &Path) {}
+
     /// Returns the names of all modules, for suggestions.
     fn modules(&self) -> Vec<String>;
 

@@ -42,21 +42,15 @@ pub(crate) fn with_entries(sources: &[(&'static str, &'static str)]) -> Vec<File
 /// Former names of the playbooks' tasks, by their current names.
 const RENAMED_TASKS: &str = include_str!("../../../playbooks/meta/renamed_tasks.yml");
 
-/// Replaces the names of built-in playbooks by their paths, unless a file of that name exists. Returns
-/// the names.
-pub(crate) fn resolve(playbooks: &mut [PathBuf]) -> io::Result<Vec<String>> {
-    let mut found = Vec::new();
-    for path in playbooks {
-        let is_known = names().any(|name| Path::new(name) == path);
-        // With the other extension, the file is probably the one that is meant.
-        if path.exists() || !is_known || path.with_extension("yaml").exists() {
-            continue;
-        }
-        let name = path.display().to_string();
-        *path = directory()?.join(&name);
-        found.push(name);
+/// Replaces the name of a built-in playbook by its path, unless a file of that name exists. Returns whether it has.
+pub(crate) fn resolve(path: &mut PathBuf) -> io::Result<bool> {
+    let is_known = names().any(|name| Path::new(name) == path);
+    // With the other extension, the file is probably the one that is meant.
+    if path.exists() || !is_known || path.with_extension("yaml").exists() {
+        return Ok(false);
     }
-    Ok(found)
+    *path = directory()?.join(&*path);
+    Ok(true)
 }
 
 /// Returns the text that names a built-in playbook.
@@ -105,7 +99,7 @@ pub(crate) fn contains(path: &Path) -> bool {
 
 /// Writes the playbooks to a directory of their own for each version, so that a run can be resumed
 /// after kup-play has been updated. Returns the directory.
-fn directory() -> io::Result<PathBuf> {
+pub(crate) fn directory() -> io::Result<PathBuf> {
     let mut hash = Sha256::new();
     let defaults = variables_file::defaults();
     let files = || FILES.iter().map(|file| (&*file.path, &*file.text));
@@ -155,7 +149,7 @@ pub(crate) fn delete_unused(playbooks: &[PathBuf], check: bool) -> io::Result<us
 
 /// Writes a file that is read-only, because changes to it would be lost. Another run may read it at
 /// the same time.
-fn write(path: &Path, text: &str) -> io::Result<()> {
+pub(super) fn write(path: &Path, text: &str) -> io::Result<()> {
     if fs::read(path).is_ok_and(|known| known == text.as_bytes()) {
         return Ok(());
     }

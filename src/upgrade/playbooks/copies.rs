@@ -12,6 +12,7 @@ use std::sync::LazyLock;
 use super::builtin::{self, FILES};
 use super::current::{self, CurrentFiles, FORMAT_FILE};
 use crate::engine::UsedSettings;
+use crate::playbook::Overlay;
 use crate::source;
 use crate::template::normal_path;
 use crate::upgrade::declarations;
@@ -52,6 +53,11 @@ trait Files {
 
     /// Returns the files whose path begins with this one.
     fn beginning_with(&self, path: &Path) -> Vec<PathBuf>;
+
+    /// Returns the file that a path means in the file `from`.
+    fn locate(&self, _from: &Path, path: PathBuf) -> PathBuf {
+        path
+    }
 }
 
 /// The files in the program.
@@ -89,6 +95,20 @@ impl Files for Disk {
     }
 }
 
+impl Files for Overlay {
+    fn read(&self, path: &Path) -> Option<Cow<'static, str>> {
+        Disk.read(path)
+    }
+
+    fn beginning_with(&self, path: &Path) -> Vec<PathBuf> {
+        Disk.beginning_with(path)
+    }
+
+    fn locate(&self, from: &Path, path: PathBuf) -> PathBuf {
+        Self::locate(self, from, path)
+    }
+}
+
 /// A playbook with the files that it names: their paths and contents.
 struct Playbook(Vec<(PathBuf, Cow<'static, str>)>);
 
@@ -100,7 +120,8 @@ impl Playbook {
     /// Reads a playbook with the files that some of its lines name.
     fn read_following(path: &Path, files: &dyn Files, follows: fn(&&str) -> bool) -> Self {
         let directory = path.parent().unwrap_or(Path::new(""));
-        let (mut found, mut known, mut next) = (Vec::new(), BTreeSet::new(), vec![path.to_owned()]);
+        let (mut found, mut known, mut next) =
+            (Vec::new(), BTreeSet::new(), vec![files.locate(path, path.to_owned())]);
         while let Some(path) = next.pop() {
             if !known.insert(path.clone()) {
                 continue;
@@ -110,7 +131,7 @@ impl Playbook {
             for name in text.lines().filter(follows).filter_map(imported) {
                 for directory in [own, &own.join("tasks"), directory, &directory.join("tasks")] {
                     match name.split_once("{{") {
-                        None => next.push(normal(&directory.join(name))),
+                        None => next.push(files.locate(&path, normal(&directory.join(name)))),
                         Some(("", _)) => {}
                         Some((start, _)) => {
                             next.extend(files.beginning_with(&directory.join(start)));
@@ -205,9 +226,14 @@ pub(crate) struct Copy {
 
 impl Copy {
     /// Reads playbooks. Returns `None` if none of them is built in or a copy, or imports such a one.
-    pub(crate) fn read(paths: &[PathBuf]) -> Option<Self> {
-        let playbooks: Vec<_> = paths.iter().map(|path| Playbook::read(path, &Disk)).collect();
-        let roots = playbooks.iter().flat_map(Playbook::roots).collect();
+    pub(crate) fn read(paths: &[PathBuf], overlay: Option<&Overlay>) -> Option<Self> {
+        let files: &dyn Files = overlay.map_or(&Disk, |overlay| overlay);
+        let playbooks: Vec<_> = paths.iter().map(|path| Playbook::read(path, files)).collect();
+        let roots = playbooks
+            .iter()
+            .flat_map(Playbook::roots)
+            .chain(overlay.map(|overlay| overlay.base.clone()))
+            .collect();
         playbooks.iter().any(Playbook::is_copy).then_some(Self { playbooks, roots })
     }
 
@@ -223,6 +249,12 @@ impl Copy {
 
     fn is_current(&self) -> bool {
         self.roots.iter().any(|root| root.join(FORMAT_FILE).is_file())
+    }
+
+    /// Returns the text of one of the built-in files, as the run has it.
+    pub(crate) fn text(&self, name: &str) -> Option<&str> {
+        let mut files = self.playbooks.iter().flat_map(|playbook| &playbook.0);
+        files.find(|(path, _)| path.ends_with(name)).map(|(_, text)| &**text)
     }
 
     /// Returns the files that the playbooks name.
@@ -338,8 +370,24 @@ fn words_in(text: &str, is_current: bool) -> BTreeSet<&str> {
     words
 }
 
+/// Returns whether a text begins with the mark of a built-in file.
+pub(crate) fn has_mark(text: &str) -> bool {
+    text.trim_start_matches('\u{feff}').starts_with(MARK)
+}
+
+/// Returns whether all files that a playbook imports exist in its own directory.
+pub(super) fn is_complete(path: &Path) -> bool {
+    let playbook = Playbook::read(path, &Disk);
+    let imports =
+        playbook.lines().filter(|line| line.trim_start_matches([' ', '-']).starts_with("import_"));
+    let mut names = imports.filter_map(imported).filter(|name| !name.contains("{{"));
+    names.all(|name| {
+        playbook.0.iter().any(|(path, _)| path.ends_with(name.trim_start_matches(['.', '/'])))
+    })
+}
+
 /// Returns the built-in files whose marks a text has.
-fn marks_in(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn marks_in(text: &str) -> impl Iterator<Item = &str> {
     let marks =
         text.lines().filter_map(|line| line.trim_start_matches('\u{feff}').strip_prefix(MARK));
     marks.map(str::trim).filter(|path| path.ends_with(".yml"))

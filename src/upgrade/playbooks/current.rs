@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use super::builtin::FILES;
-use super::copies::{MARK, normal};
+use super::copies::{has_mark, normal};
 use crate::source::{self, Error};
 use kup_host::format::Format;
 
@@ -48,6 +48,11 @@ impl CurrentFiles {
         Self { known: Mutex::new([(path, true)].into()), ..Self::default() }
     }
 
+    pub(crate) fn add(&self, file: &Path) {
+        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        known.extend([(file.to_owned(), true), (absolute(file), true)]);
+    }
+
     pub(crate) fn contains(&self, file: &Path) -> bool {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(is_current) = known.get(file) {
@@ -67,13 +72,11 @@ impl CurrentFiles {
             return false;
         }
         let has_path = relative.any(|path| FILES.iter().any(|own| Path::new(&*own.path) == path));
-        has_path
-            || source::read(file)
-                .is_ok_and(|text| text.trim_start_matches('\u{feff}').starts_with(MARK))
+        has_path || source::read(file).is_ok_and(|text| has_mark(&text))
     }
 }
 
-fn absolute(path: &Path) -> PathBuf {
+pub(super) fn absolute(path: &Path) -> PathBuf {
     // The directory of a playbook in the current one is the empty path.
     normal(&std::path::absolute(Path::new(".").join(path)).unwrap_or_else(|_| path.to_owned()))
 }

@@ -3,5 +3,6 @@
 pub(crate) mod builtin;
 pub(crate) mod copies;
 pub(crate) mod current;
+pub(crate) mod replacements;
 pub(super) mod variables;
 pub(crate) mod variables_file;

@@ -10,6 +10,7 @@ use crate::source::{self, Error, suggest};
 use crate::template::Layer;
 use crate::upgrade::declarations;
 use crate::upgrade::playbooks::builtin::FILES;
+use crate::upgrade::playbooks::copies::has_mark;
 use crate::upgrade::playbooks::current::FORMAT_FILE;
 use crate::upgrade::playbooks::variables::{Reference, Variables};
 use crate::upgrade::state::{hook_variables, schema};
@@ -61,8 +62,10 @@ impl Settings<'_> {
         // The loader reports files that are not valid.
         let document = source::load(path).ok()?;
         let variables = Variables::from_document(&document, &self.templar);
-        let is_current = self.prepared.settings.supervisor_of(path).is_some();
         let is_copied = FILES.iter().any(|file| path.ends_with(&*file.path));
+        // Files of the user that the playbooks import keep their own variables.
+        let is_ours = is_copied || source::read(path).is_ok_and(|text| has_mark(&text));
+        let is_current = is_ours && self.prepared.settings.supervisor_of(path).is_some();
         Some(File { variables, is_current, is_copied, is_hook })
     }
 

@@ -150,6 +150,10 @@ impl Supervisor for RunSupervisor {
         self.files.contains(file)
     }
 
+    fn adopt(&self, file: &Path) {
+        self.files.add(file);
+    }
+
     fn default_arguments(&self, module: &str) -> Option<Node> {
         ARGUMENTS.get(module).cloned()
     }

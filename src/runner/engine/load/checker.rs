@@ -157,6 +157,16 @@ impl Names for Checker<'_> {
         self.settings.supervisor_of(file)?.default_arguments(module)
     }
 
+    fn locate(&self, from: &Path, path: PathBuf) -> PathBuf {
+        self.settings.locate(from, path)
+    }
+
+    fn import(&self, from: &Path, file: &Path) {
+        if let Some(supervisor) = self.settings.supervisor_of(from) {
+            supervisor.adopt(file);
+        }
+    }
+
     fn modules(&self) -> Vec<String> {
         self.catalogue.names()
     }

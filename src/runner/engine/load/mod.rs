@@ -332,6 +332,9 @@ impl Prepared {
             modules: &self.settings.modules,
         };
         let mut dependencies = Dependencies::from_plays(self.plays(), &places);
+        dependencies
+            .files
+            .extend(self.settings.overlay.iter().flat_map(crate::playbook::Overlay::paths));
         for play in self.plays() {
             dependencies.files.insert(play.span.path().to_owned());
             let sections = [&play.pre_tasks, &play.tasks, &play.post_tasks, &play.handlers];

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::dependencies::{matching_paths, name_pattern};
 use super::{Checker, LoadError, Prepared};
-use crate::playbook::{IncludedContent, Item, Loader, Play, Statement, Task, Tasks};
+use crate::playbook::{IncludedContent, Item, Loader, Names, Play, Statement, Task, Tasks};
 use crate::source::{self, Error, Node, Yaml};
 use crate::template::normal_path;
 
@@ -140,9 +140,14 @@ impl Search<'_> {
         let name = task.arguments.as_ref().and_then(|arguments| arguments.get(file.argument));
         let Some(name) = name.or(task.free_form.as_ref()).and_then(Node::as_str) else { return };
         let bases = self.bases(task);
+        let checker = self.checker;
         let places = |name: &str| {
             let both = |base: &PathBuf| [base.join(name), base.join(file.directory).join(name)];
-            bases.iter().flat_map(both).collect::<Vec<_>>()
+            bases
+                .iter()
+                .flat_map(both)
+                .map(|path| checker.locate(task.span.path(), path))
+                .collect::<Vec<_>>()
         };
         if !has_template(name) {
             match places(name).into_iter().find(|path| path.is_file()) {

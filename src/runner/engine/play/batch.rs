@@ -457,7 +457,7 @@ impl<'a> Batch<'a> {
                 limit = Some(self.run.throttle(&info.path, throttle));
             }
         }
-        let search = search_path(self.play, task);
+        let search = search_path(&self.run.services.settings, self.play, task);
         let vars = self.vars();
         let jobs: Vec<_> = hosts
             .iter()

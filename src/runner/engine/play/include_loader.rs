@@ -63,10 +63,14 @@ impl IncludeLoader<'_> {
             vec![PathBuf::from(file)]
         } else {
             let own = task.span.path().parent().map(PathBuf::from);
-            let bases = own.into_iter().chain(search_path(self.play, task));
+            let bases =
+                own.into_iter().chain(search_path(&self.services.settings, self.play, task));
             bases.flat_map(|base| [base.join(file), base.join("tasks").join(file)]).collect()
         };
-        let found = candidates.iter().find(|path| path.is_file());
+        let found = candidates
+            .iter()
+            .map(|path| self.services.settings.locate(task.span.path(), path.clone()))
+            .find(|path| path.is_file());
         let found = found.map(|path| PathBuf::from(normal_path(&path.to_string_lossy())));
         found.ok_or_else(|| {
             let position = candidates.first().map(|path| path.display().to_string());

@@ -9,6 +9,7 @@ use super::batch::{Batch, Position};
 use super::host_state::HostState;
 use super::run::Stop;
 use super::vars_files;
+use crate::engine::settings::Settings;
 use crate::playbook::{Play, Task};
 use crate::template::Scope;
 use crate::vars::{BatchVars, Layer, TaskLayers, TaskScope};
@@ -41,7 +42,7 @@ impl Batch<'_> {
             include: own.into_iter().chain(&position.includes).cloned().collect(),
             role: task.role.clone(),
             roles: self.roles.public.clone(),
-            search: search_path(self.play, task),
+            search: search_path(&self.run.services.settings, self.play, task),
             keywords: Some(task.keywords.clone()),
         }
     }
@@ -119,11 +120,13 @@ impl Batch<'_> {
 
 /// Returns the directories for the files of a task: those of its role, of its own file, then of
 /// the playbook.
-pub(super) fn search_path(play: &Play, task: &Task) -> Vec<PathBuf> {
+pub(super) fn search_path(settings: &Settings, play: &Play, task: &Task) -> Vec<PathBuf> {
     let own = task.span.path().parent().map(PathBuf::from);
     let mut directories = IndexSet::new();
     directories.extend(task.role.iter().flat_map(|role| role.search_path()));
     directories.extend(own);
     directories.insert(play.directory());
+    directories
+        .extend(settings.overlay.iter().flat_map(|overlay| overlay.search_path(task.span.path())));
     directories.into_iter().collect()
 }

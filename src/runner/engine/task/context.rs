@@ -97,7 +97,7 @@ impl HostTask<'_> {
     }
 
     fn environment(&self, scope: &Arc<dyn Scope>) -> Result<BTreeMap<String, String>, Failure> {
-        let mut environment = BTreeMap::new();
+        let mut environment = self.services.settings.environment.clone();
         for node in &self.task.keywords.environment {
             let templar = self.services.templar();
             let rendered = templar.render(node, scope);

@@ -1,5 +1,7 @@
 //! `kup-play init`: copies of the built-in playbooks, for editing.
 
+mod replacements;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,12 +22,13 @@ use crate::template::{self, Layer, Variable};
 use crate::upgrade::declarations;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::playbooks::builtin::FILES;
+use crate::upgrade::playbooks::replacements::Replacements;
 use crate::upgrade::playbooks::variables_file;
 use crate::vars::node_of;
 use kup_host::yaml;
 
 const INVENTORY: &str = "inventory.yml";
-const EXAMPLE: &str = include_str!("../../../inventory/example.yml");
+const EXAMPLE: &str = include_str!("../../../../inventory/example.yml");
 
 /// Writes the built-in playbooks and an inventory to a directory, for editing.
 #[derive(Debug, Parser)]
@@ -39,6 +42,10 @@ pub(super) struct Options {
     #[arg(long, value_name = "INVENTORY")]
     pub from: Option<String>,
 
+    /// Write only this file, such as kubeadm/packages.yml; the others then come from the program (may be repeated)
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "diff"])]
+    pub only: Vec<PathBuf>,
+
     /// Show how the files in the directory differ from this version's, and write nothing
     #[arg(long, conflicts_with = "from")]
     pub diff: bool,
@@ -48,6 +55,9 @@ pub(super) fn run(options: Options) -> CommandResult {
     let done = match (&options.from, options.diff) {
         (Some(source), _) => write_inventory(&options.directory, source),
         (None, true) => diff(&options.directory),
+        (None, false) if !options.only.is_empty() => {
+            replacements::write(&options.directory, &options.only)
+        }
         (None, false) => write(&options.directory),
     };
     print!("{}", done?);
@@ -159,6 +169,11 @@ fn hosts_of(source: &str) -> Result<String> {
 
 /// Returns the differences between this version's files and those of the directory.
 fn diff(directory: &Path) -> Result<String> {
+    let own = Replacements::read(directory)?;
+    if !own.files.is_empty() {
+        return Ok(own.files.iter().map(replacements::diff).collect());
+    }
+
     let mut text = String::new();
     for file in &*FILES {
         let path = directory.join(&*file.path);
