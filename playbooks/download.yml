@@ -13,18 +13,13 @@
     - name: Prepare the host
       when: kup.node.needs_kubeadm
       block:
-        - name: Renew the key of the package repository
-          kube_repository_key:
-          when: renew_repository_key
-
-        - name: Switch the package repository to this minor version
-          kube_repository:
-          when: kube_repository != 'keep'
-
         - name: Download the packages
-          kube_packages:
-            packages: "{{ ['kubeadm', 'kubelet', 'kubectl'] if kup.upgrades_kubelets else ['kubeadm', 'kubectl'] }}"
-            state: downloaded
+          include_tasks: tasks/package-step.yml
+          vars:
+            kup_packages:
+              step: fetch
+              names: "{{ ['kubeadm', 'kubelet', 'kubectl'] if kup.upgrades_kubelets else ['kubeadm', 'kubectl'] }}"
+              version: "{{ kube_version }}"
 
         - name: Download containerd
           include_tasks: kubeadm/containerd-package.yml
@@ -56,7 +51,7 @@
           kube_images:
             configuration: "{{ (kup_kubeadm_config.resources | first | default({'data': {}})).data.ClusterConfiguration | default('') }}"
           register: kube_images
-          when: not ansible_check_mode
+          when: not ansible_check_mode and 'kubeadm' not in kup_after_step.missing | default([])
 
         # Their versions are known only to kubeadm. On a control plane node, it pulls them itself, and fails without them.
         - name: Pull the images of etcd, CoreDNS and pause
@@ -66,7 +61,7 @@
             - kup_pulled.refused | default({}) | length > 0 and not kup_pulled.kubelet_may_pull
             - inventory_hostname in groups.kube_control_plane
             - kubeadm_ignore_preflight_errors | map('lower') | intersect(['all', 'imagepull']) | length == 0
-          when: not ansible_check_mode
+          when: kup.node.images | length > 0
 
         # With tags, it is left to trial.yml.
         - name: Begin the trial

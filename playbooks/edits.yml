@@ -15,6 +15,12 @@
       ping:
       when: not kup.is_rolling_back
 
+    - name: Fetch your packages unless download.yml has done that
+      include_tasks: tasks/package-step.yml
+      vars:
+        kup_packages: {step: fetch, names: [kubeadm, kubelet, kubectl], version: "{{ kube_version }}"}
+      when: kup.has_own_packages and kup.node.needs_kubeadm and kup_after_step is undefined
+
     - name: Keep the edits in the configuration and in patches
       keep_edits:
       when: kup.has_work and not kup.is_rolling_back

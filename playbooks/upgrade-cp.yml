@@ -46,17 +46,16 @@
         - name: Wait until this control plane node can be taken down
           upgrade_guard:
 
-        - name: Switch the package repository to this minor version
-          kube_repository:
-          when: kube_repository != 'keep'
-
         # kubectl must not be older than the API server by more than one minor version.
         - name: Install kubeadm
-          kube_packages: {packages: [kubeadm, kubectl]}
+          include_tasks: tasks/package-step.yml
+          vars:
+            kup_packages: {step: install, names: [kubeadm, kubectl], version: "{{ kube_version }}"}
 
         - name: Upgrade the control plane components
           kubeadm:
             command: "{{ 'apply' if kup.node.is_first_control_plane else 'node' }}"
+            version: "{{ kube_version }}"
             # The drained node does that: kubeadm/control-plane-kubelet.yml.
             restart_kubelet: "{{ not (kup.upgrades_kubelets or upgrade_step == 'soak') }}"
             # kube-proxy must not be newer than a version that another API server still emulates.
@@ -120,7 +119,10 @@
       block:
         # The kubelet itself is replaced after the drain: if that fails, a restart must not start the new version.
         - name: Prepare the kubelet's package
-          kube_packages: {packages: [kubelet], state: prepared}
+          include_tasks: tasks/package-step.yml
+          vars:
+            kup_packages: {step: prepare, names: [kubelet], version: "{{ kube_version }}"}
+          when: not kup.has_own_packages
 
         - import_tasks: tasks/node.yml
           vars:

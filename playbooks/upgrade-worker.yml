@@ -20,18 +20,20 @@
             max_unavailable: ""
             prometheus_url: ""
 
-        - name: Switch the package repository to this minor version
-          kube_repository:
-          when: kube_repository != 'keep'
-
         # kubectl needs no drain, so it is installed ahead of the kubelet.
         - name: Install kubeadm
-          kube_packages:
-            packages: "{{ ['kubeadm', 'kubectl'] if kup.upgrades_kubelets else ['kubeadm'] }}"
+          include_tasks: tasks/package-step.yml
+          vars:
+            kup_packages:
+              step: install
+              names: "{{ ['kubeadm', 'kubectl'] if kup.upgrades_kubelets else ['kubeadm'] }}"
+              version: "{{ kube_version }}"
 
         - name: Prepare the kubelet's package
-          kube_packages: {packages: [kubelet], state: prepared}
-          when: kup.node.needs_drain
+          include_tasks: tasks/package-step.yml
+          vars:
+            kup_packages: {step: prepare, names: [kubelet], version: "{{ kube_version }}"}
+          when: kup.node.needs_drain and not kup.has_own_packages
       rescue:
         - import_tasks: tasks/failure.yml
       rescued_when: rollback_automatically
@@ -51,7 +53,7 @@
     - block:
         # The kubelet skips this version, or has it already.
         - name: Upgrade the configuration of a kubelet that stays
-          kubeadm: {command: node}
+          kubeadm: {command: node, version: "{{ kube_version }}"}
           when: not kup.node.needs_drain
 
         - meta: end_host

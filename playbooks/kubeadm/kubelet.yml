@@ -5,7 +5,9 @@
   when: kup.node.has_host_steps
 
 - name: Install kubelet and kubectl
-  kube_packages: {packages: [kubelet, kubectl]}
+  include_tasks: ../tasks/package-step.yml
+  vars:
+    kup_packages: {step: install, names: [kubelet, kubectl], version: "{{ kube_version }}"}
 
 - name: Reboot if necessary
   include_tasks: ../tasks/reboot.yml

@@ -2,10 +2,11 @@
 # Restores the saved packages and kubelet configuration of a host, which is drained if its kubelet changes.
 #   kup_has_packages: whether the package sources have the saved versions
 - name: Restore the package versions
-  kube_packages: {packages: ["{{ item.key }}"], version: "{{ item.value }}", allow_downgrade: true, repository: null}
-  loop: "{{ kup.node.rollback.packages | dict2items }}"
-  loop_control:
-    label: "{{ item.key }} {{ item.value }}"
+  include_tasks: ../tasks/package-step.yml
+  vars:
+    kup_packages: "{{ dict(kup_group, step='restore') }}"
+  loop: "{{ kup.node.rollback.package_groups }}"
+  loop_control: {loop_var: kup_group, label: "{{ kup_group.version }}"}
   when: kup_has_packages
 
 - name: Restore the kubelet configuration

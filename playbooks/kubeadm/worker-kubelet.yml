@@ -6,6 +6,6 @@
   when: kup.node.has_host_steps
 
 - name: Upgrade the kubelet's configuration
-  kubeadm: {command: node}
+  kubeadm: {command: node, version: "{{ kube_version }}"}
 
 - import_tasks: kubelet.yml

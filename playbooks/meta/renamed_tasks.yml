@@ -165,8 +165,13 @@ Report what was left out:
 Check that a snapshot is given:
   - A snapshot is named
 Download the packages:
+  - Renew the key of the package repository
+  - Switch the package repository to this minor version
+  - Prepare the kubelet's configuration
   - Download kubeadm, kubelet and kubectl
 Install kubeadm:
+  - Switch the package repository to this minor version
+  - Prepare the kubelet's configuration
   - Install {{ packages | default([]) | join(', ') }} {{ kube_version }}
 '{{ ''Download'' if kup_download_only else ''Install'' }} containerd {{ containerd_version }}':
   - '{{ ''Download'' if download_only else ''Install'' }} containerd {{ containerd_version }}'
@@ -194,8 +199,6 @@ Drain the node:
   - Say that the node keeps its kubelet
 Maintain the node:
   - Maintain the node unless it has nothing to do
-Switch the package repository to this minor version:
-  - Prepare the kubelet's configuration
 Upgrade the workers:
   - Prepare the workers for a later version
   - Upgrade the workers and record failures
@@ -273,3 +276,8 @@ Delete the Leases of the controllers from the snapshot:
   - Delete the controller manager's Lease from the snapshot
 Wait until the controllers lead:
   - Wait until a controller manager leads
+Download the saved versions:
+  - Renew the key of the package repository
+  - Check that the previous version is available
+Install Kubernetes:
+  - Switch the package repository to this version

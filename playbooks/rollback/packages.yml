@@ -17,22 +17,7 @@
           host_state: {state: restored, parts: [sources]}
           args: "{{ kup.node.rollback.restore_kubelet }}"
           register: kup_sources
-
-        # The saved key can have expired since.
-        - name: Renew the key of the package repository
-          kube_repository_key:
-          failed_when: false
-          when: renew_repository_key
-
-        # The saved sources can be those of the next version, if they were switched by hand before the backup. They are
-        # then switched to the previous one.
-        - name: Check that the previous version is available
-          kube_repository:
-            version: "{{ kup.rollback.kubelet_version }}"
-            address: "{{ 'keep' if kube_repository == 'keep' else 'switch' }}"
-          register: kup_previous_repository
-          failed_when: kup_previous_repository is failed and not kup_sources.packages_cached
-          when: not ansible_check_mode
+          when: not kup.has_own_packages
 
         # The kubelet can have deleted them since.
         - name: Pull the images of the static pods
@@ -42,16 +27,13 @@
           when: kup.node.rollback.images | length > 0
 
         - name: Download the saved versions
-          kube_packages:
-            packages: ["{{ item.key }}"]
-            version: "{{ item.value }}"
-            state: downloaded
-            allow_downgrade: true
-            repository: null
-          loop: "{{ kup.node.rollback.packages | dict2items }}"
-          loop_control:
-            label: "{{ item.key }} {{ item.value }}"
-          when: kup.node.rollback.changes | length > 0 and kup_has_packages
+          include_tasks: ../tasks/package-step.yml
+          vars:
+            kup_packages: >-
+              {{ dict(kup_group, step='fetch', repository=kup.rollback.kubelet_version, is_cached=kup_sources.packages_cached | default(false)) }}
+          loop: "{{ kup.node.rollback.package_groups }}"
+          loop_control: {loop_var: kup_group, label: "{{ kup_group.version }}"}
+          when: kup_has_packages and (kup.node.rollback.changes | length > 0 or not kup.has_own_packages)
 
 # A dead worker can return at any time.
 - name: Cordon the nodes that are left out

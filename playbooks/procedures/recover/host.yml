@@ -9,18 +9,12 @@
         src: "{{ kup.opened_backup }}/{{ kup_own.archive }}"
         aside: "{{ restore_folder }}/replaced-{{ kup.recovery.stamp }}"
       args: {only_sources: true}
-      when: kup_own.packages | length > 0
-
-    # The saved key can have expired since.
-    - name: Renew the key of the package repository
-      kube_repository_key:
-      failed_when: false
-      when: renew_repository_key and kup_own.packages | length > 0
+      when: kup_own.packages | length > 0 and not kup.has_own_packages
 
     - name: Install the packages of each version
       include_tasks: packages.yml
       loop: "{{ kup_own.packages }}"
-      loop_control: {loop_var: kup_packages, label: "{{ kup_packages.version }}"}
+      loop_control: {loop_var: kup_group, label: "{{ kup_group.version }}"}
 
     - name: Restore the files
       recovery_files: *files
@@ -35,7 +29,7 @@
 
 - name: Install a kubelet that the API servers support
   include_tasks: packages.yml
-  vars: {kup_packages: "{{ kup.recovery.kubelets[inventory_hostname] }}"}
+  vars: {kup_group: "{{ kup.recovery.kubelets[inventory_hostname] }}"}
   when: inventory_hostname in kup.recovery.kubelets
 
 - name: Look for certificates that have expired

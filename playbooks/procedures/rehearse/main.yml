@@ -42,17 +42,16 @@
       set_fact:
         kup_rehearsed_version: "{{ (lookup('file', rehearse_backup ~ '/resources/cluster.json') | from_json).version | regex_replace('^v', '') }}"
 
-    - name: Switch the package repository to this version
-      kube_repository:
-        version: "{{ kup_rehearsed_version }}"
-      when: kube_repository != 'keep'
-
     - name: Install Kubernetes
-      kube_packages:
-        packages: [kubelet, kubeadm, kubectl]
-        version: "{{ kup_rehearsed_version }}-*"
-        repository: null
-        allow_downgrade: true
+      include_tasks: ../../tasks/package-step.yml
+      vars:
+        kup_packages:
+          step: "{{ kup_step }}"
+          names: [kubelet, kubeadm, kubectl]
+          version: "{{ kup_rehearsed_version }}"
+          package_version: "{{ kup_rehearsed_version }}-*"
+      loop: [fetch, restore]
+      loop_control: {loop_var: kup_step}
 
     # Without access to the cluster, kubeadm removes no etcd members one by one, which would wait for a quorum.
     - name: Delete the previous cluster

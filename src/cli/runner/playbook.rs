@@ -16,8 +16,8 @@ use crate::report::{Callback, OutputOptions};
 use crate::settings::Config;
 use crate::source::suggest;
 use crate::upgrade;
-use crate::upgrade::playbooks::builtin;
 use crate::upgrade::playbooks::copies::{self, Copy};
+use crate::upgrade::playbooks::{builtin, packages};
 use crate::upgrade::state::RunSupervisor;
 
 /// Last line of a command that has only checked something, or ended before its first task.
@@ -114,8 +114,13 @@ pub(super) fn execute(
         if let Some((files, overlay)) = files.as_ref().zip(options.overlay.as_ref()) {
             overlay.paths().for_each(|path| files.add(&path));
         }
-        let supervisor = files.map(|files| Arc::new(RunSupervisor::new(files)));
+
         let mut settings = settings(options, copy.as_ref(), &config, passwords)?;
+        let text = copy
+            .as_ref()
+            .and_then(|copy| copy.text(packages::STEPS).and(copy.text(packages::FILE)));
+        let has_own_packages = packages::configure(&mut settings, text);
+        let supervisor = files.map(|files| Arc::new(RunSupervisor::new(files, has_own_packages)));
         settings.supervisor = supervisor.clone().map(|supervisor| supervisor as _);
         let extra = extra_vars::parse(&options.common.extra_vars)?;
         let mut prepared = engine::Prepared::load(&options.playbooks, settings, extra)?;

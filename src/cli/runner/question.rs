@@ -16,9 +16,9 @@ use crate::exit_code;
 use crate::report::Reporter;
 use crate::settings::Config;
 use crate::template::{Variable, from_json};
-use crate::upgrade::playbooks::copies;
 use crate::upgrade::playbooks::current::CurrentFiles;
 use crate::upgrade::playbooks::replacements::Replacements;
+use crate::upgrade::playbooks::{copies, packages};
 use crate::upgrade::state::RunSupervisor;
 
 /// Hosts of all nodes.
@@ -106,6 +106,7 @@ fn prepare(
     let passwords = common.passwords(config)?;
     common.vault.install(config, false)?;
     let mut settings = common.settings(config, passwords)?;
+    packages::configure(&mut settings, own.packages().as_deref());
     let play = question.play(own);
     let mut used = copies::settings_in(&play);
     used.extend(question.next.into_iter().flat_map(copies::built_in_settings));

@@ -62,14 +62,7 @@ impl Module for KubePackages {
             return Vec::new();
         }
 
-        // A rollback also installs the kubelet that a host has already.
-        let mut needs = situation.backup();
-        if task.packages.0.iter().any(|name| name == "kubelet")
-            && (situation.is_upgrade || situation.needs_drain)
-        {
-            needs.extend(Protection::DRAINED);
-        }
-        needs
+        situation.installation(&task.packages.0)
     });
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
@@ -83,7 +76,7 @@ impl Module for KubePackages {
         // Kubernetes can be on a host without packages, but not containerd for example.
         let is_kubernetes = |name: &String| KUBERNETES.contains(&name.as_str());
         let manager = match self.packages.0.iter().all(is_kubernetes) {
-            true => packages::of_kubelet(context),
+            true => packages::owner_of_kubelet(context),
             false => packages::of_host(context),
         };
         let manager = manager.ok_or_else(|| {

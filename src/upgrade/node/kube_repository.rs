@@ -59,7 +59,8 @@ impl Module for KubeRepository {
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let version = args::version(&self.version.0)?;
-        let manager = packages::of_kubelet(context).filter(|manager| manager.has_repositories());
+        let manager =
+            packages::owner_of_kubelet(context).filter(|manager| manager.has_repositories());
         let Some(manager) = manager else {
             return Ok(Outcome::from_output(&Switched { files: Vec::new() }));
         };
@@ -131,7 +132,7 @@ pub(super) fn offered_versions(
     repository: &str,
     target: Version,
 ) -> Result<Vec<String>, Failure> {
-    let manager = packages::of_kubelet(context).ok_or_else(|| {
+    let manager = packages::owner_of_kubelet(context).ok_or_else(|| {
         Failure::new("cannot list the available packages: unknown package manager")
     })?;
     let kubeadm = ["kubeadm".to_owned()];

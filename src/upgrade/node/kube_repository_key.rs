@@ -44,7 +44,7 @@ impl Module for KubeRepositoryKey {
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let mut files = Vec::new();
-        let Some(manager) = packages::of_kubelet(context) else {
+        let Some(manager) = packages::owner_of_kubelet(context) else {
             return Ok(Outcome::from_output(&Renewed { files }));
         };
         let repository = self.repository.as_ref().map(|address| address.0.as_str());

@@ -45,6 +45,7 @@ pub mod new_kubeadm;
 pub mod node_certificates;
 mod node_files;
 pub mod node_probe;
+mod own_packages;
 mod pki;
 pub mod precheck_host;
 pub mod profile;
@@ -94,6 +95,7 @@ static MODULES: &[Spec<OnHost>] = &[
     spec::<kube_images::KubeImages>(),
     spec::<kube_packages::KubePackages>(),
     spec::<kube_repository::KubeRepository>(),
+    spec::<own_packages::OwnPackages>(),
     spec::<kube_repository_key::KubeRepositoryKey>(),
     spec::<kube_versions::KubeVersions>(),
     spec::<kubeadm::Kubeadm>(),

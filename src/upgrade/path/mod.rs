@@ -20,6 +20,7 @@ use crate::events::EXPLANATION;
 use crate::kubernetes::{self, Api, ApiPath, Node, node};
 use crate::upgrade::cluster::{self, ClusterContext, Roles, control_planes};
 use kup_host::module_utils::args::{Flag, Text};
+use kup_host::module_utils::packages::fetched;
 use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::version::Version;
@@ -231,6 +232,13 @@ impl UpgradePath {
         context: &Context,
         minors: std::ops::RangeInclusive<u32>,
     ) -> Result<(Offered, Vec<String>), Error> {
+        if context.environment.contains_key(fetched::VARIABLE) {
+            return Err(Error::failed(
+                "cannot choose a version: only your kubeadm/packages.yml knows which ones exist\n\
+                 hint: name a whole version such as 1.34.9, at most one minor version ahead",
+            ));
+        }
+
         context.progress("reading the package repositories");
         let call = KubeVersions::call(minors, self.repository.clone(), self.programs.clone());
         let found = context.call(&control_planes::choose(context).await?.host, call).await?;

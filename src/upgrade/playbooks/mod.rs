@@ -3,6 +3,7 @@
 pub(crate) mod builtin;
 pub(crate) mod copies;
 pub(crate) mod current;
+pub(crate) mod packages;
 pub(crate) mod replacements;
 pub(super) mod variables;
 pub(crate) mod variables_file;

@@ -8,6 +8,7 @@ use sha2::{Digest, Sha256};
 use super::builtin::{self, FILES, File};
 use super::copies::{is_complete, marks_in};
 use super::current::absolute;
+use super::packages;
 use crate::playbook::Overlay;
 use crate::{encoding, journal, source};
 
@@ -102,6 +103,13 @@ impl Replacements {
 
     pub(crate) fn get(&self, name: &str) -> Option<&Replacement> {
         self.files.iter().find(|file| file.built_in.path == name)
+    }
+
+    /// Returns the text of the directory's file for the packages, also in a full copy.
+    pub(crate) fn packages(&self) -> Option<String> {
+        let is_used = self.get(packages::FILE).is_some()
+            || self.is_full_copy && self.directory.join(packages::STEPS).is_file();
+        is_used.then(|| source::read(&self.directory.join(packages::FILE)).ok())?
     }
 
     /// Returns the text that takes the place of that of a built-in file.

@@ -407,6 +407,10 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: hold them; `exclude=` in the repository's file, or a lock.
     PackageNotHeld,
+    /// Your own `kubeadm/packages.yml` replaces the package manager, which is therefore not asked.
+    /// Severity: warning.
+    /// Fix: make sure that your file can fetch the new version and the present one.
+    PackagesNotChecked,
     /// A held or excluded cri-tools of an older minor version than the target.
     /// Severity: info.
     /// Fix: update it after the upgrade.

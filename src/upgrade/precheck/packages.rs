@@ -11,6 +11,11 @@ use kup_host::version::Version;
 use kup_node::precheck_host::Packages;
 
 pub(super) fn check(world: &World) -> Vec<Finding> {
+    let mut packages = world.facts().filter_map(|(_, facts)| facts.packages.as_ref()).peekable();
+    if packages.peek().is_some_and(|first| first.manager == packages::fetched::NAME) {
+        return vec![unchecked(world.target, packages.all(|own| own.unfitting.is_empty()))];
+    }
+
     let mut found = Vec::new();
     for (host, facts) in world.facts() {
         if let Some(packages) = &facts.packages {
@@ -21,6 +26,13 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
         }
     }
     found
+}
+
+fn unchecked(target: Version, is_fetched: bool) -> Finding {
+    let work = if is_fetched { "install" } else { "fetch and install" };
+    let evidence =
+        format!("cannot check that your tasks can {work} {target}, or restore the present version");
+    Finding::warning(Id::PackagesNotChecked, "kubeadm/packages.yml", evidence).fix("keep the present packages for a rollback; the upgrade fetches the new ones before its first change")
 }
 
 /// Returns the hosts on which the upgrade renews the key of the repository.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::backup::{self, SavedHost};
 use super::data::Data;
 use super::plan::{Refusal, World};
+pub(super) use crate::upgrade::rollback::packages::Packages;
 use kup_host::version::Version;
 use kup_node::layout::{API_SERVER, KUBELET};
 use kup_node::profile::Profile;
@@ -30,24 +31,6 @@ pub(super) struct HostPlan {
     /// Whether containerd is restarted: it does not notice a directory of CNI that was deleted and created again.
     #[serde(default)]
     restarts_containerd: bool,
-}
-
-/// Packages of one version.
-#[derive(Debug, Serialize, Deserialize, JsonSchema)]
-pub(super) struct Packages {
-    /// Names of the packages.
-    names: Vec<String>,
-    /// Version of Kubernetes.
-    pub version: String,
-    /// Version for the package manager.
-    package_version: String,
-}
-
-impl Packages {
-    /// Returns the packages of a node for a version.
-    pub(super) fn new(names: Vec<String>, version: Version) -> Self {
-        Self { names, version: version.to_string(), package_version: format!("{version}-*") }
-    }
 }
 
 /// A host that answers.
@@ -170,22 +153,11 @@ impl<'a> Host<'a> {
 
     /// Returns the work on the host, and a sentence about it.
     pub(super) fn plan(&self, saved: &SavedHost) -> (HostPlan, String) {
-        let mut by_version: BTreeMap<_, Vec<String>> = BTreeMap::new();
-        for (name, wanted) in &saved.packages {
-            let installed =
-                self.survey.now.packages.get(name).and_then(|text| Version::parse(text));
-            if let Some(version) =
-                Version::parse(wanted).filter(|version| installed != Some(*version))
-            {
-                by_version.entry((version, wanted)).or_default().push(name.clone());
-            }
-        }
-        let packages = by_version.into_iter().map(|((version, wanted), names)| Packages {
-            names,
-            version: version.to_string(),
-            package_version: wanted.clone(),
-        });
-        let packages: Vec<_> = packages.collect();
+        let installed =
+            |name| self.survey.now.packages.get(name).and_then(|text| Version::parse(text));
+        let packages = Packages::group(saved.packages.iter().filter(|(name, wanted)| {
+            Version::parse(wanted).is_some_and(|version| installed(*name) != Some(version))
+        }));
 
         let installs = packages.iter().map(|group| self.describe(group));
         let files = match self.survey.own.is_node {

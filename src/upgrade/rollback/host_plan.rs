@@ -10,6 +10,7 @@ use serde_json::{Value as Json, json};
 use super::backups::MAX_LAG;
 use super::input::{Host, World};
 use super::nodes;
+use super::packages::Packages;
 use kup_host::version::Version;
 use kup_node::host_state::{Now, Record};
 
@@ -36,6 +37,9 @@ pub(crate) struct HostPlan {
     pub saved_at: String,
     /// Saved versions of all packages.
     pub packages: BTreeMap<String, String>,
+    /// The same packages in groups, each with `names`, `version` and `package_version`.
+    #[serde(default)]
+    pub package_groups: Vec<Packages>,
     /// Packages to change: current and restored version.
     pub changes: BTreeMap<String, (String, String)>,
     /// True if only the package repositories have to be restored.
@@ -144,6 +148,7 @@ impl HostPlan {
             restores: true,
             kubelet: changes.contains_key("kubelet") || now.kubelet != with_kubelet.kubelet,
             packages: with_kubelet.packages.clone(),
+            package_groups: Packages::group(&with_kubelet.packages),
             pods: differ(&now.components, &with_pods.components),
             components: with_pods.components.clone(),
             changes,

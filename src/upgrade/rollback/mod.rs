@@ -14,6 +14,7 @@ mod losses;
 mod node_marks;
 mod nodes;
 pub(super) mod objects;
+pub(super) mod packages;
 mod phases;
 mod plan;
 mod preview;

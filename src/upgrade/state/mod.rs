@@ -36,6 +36,8 @@ use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 struct RunState {
     /// Whether the command only answers a question, as `kup-play precheck` does.
     only_asks: bool,
+    /// Whether `kubeadm/packages.yml` has your own tasks instead of `kube_packages`.
+    has_own_packages: bool,
     /// Settings whose prompts have been answered, such as `upgrade_confirm`.
     confirmed: BTreeSet<String>,
     /// The versions on the way to the target.
@@ -136,6 +138,7 @@ impl RunState {
     fn new(only_asks: bool) -> Self {
         Self {
             only_asks,
+            has_own_packages: false,
             confirmed: BTreeSet::new(),
             path: None,
             plan: None,
@@ -169,7 +172,11 @@ impl RunState {
 
     /// Returns the state for the next minor version. The user is asked only once, and a rollback compares its end with its start.
     fn next_round(&self) -> Self {
-        let mut next = Self { confirmed: self.confirmed.clone(), ..Self::new(self.only_asks) };
+        let mut next = Self {
+            confirmed: self.confirmed.clone(),
+            has_own_packages: self.has_own_packages,
+            ..Self::new(self.only_asks)
+        };
         if self.rollback.is_some() {
             next.baseline.clone_from(&self.baseline);
             next.is_baseline_final = self.is_baseline_final;

@@ -116,8 +116,8 @@ impl State {
 
 impl RunSupervisor {
     /// Creates the supervisor of a run of these playbooks.
-    pub(crate) fn new(files: CurrentFiles) -> Self {
-        Self::with_state(files, RunState::new(false))
+    pub(crate) fn new(files: CurrentFiles, has_own_packages: bool) -> Self {
+        Self::with_state(files, RunState { has_own_packages, ..RunState::new(false) })
     }
 
     /// Creates the supervisor of a command that only answers a question.

@@ -112,6 +112,16 @@ pub struct Situation {
 }
 
 impl Situation {
+    /// Returns the protections before the installation of Kubernetes' packages.
+    pub fn installation(self, packages: &[String]) -> Vec<Protection> {
+        let mut needs = self.backup();
+        // A rollback also installs the kubelet that a host has already.
+        if packages.iter().any(|name| name == "kubelet") && (self.is_upgrade || self.needs_drain) {
+            needs.extend(Protection::DRAINED);
+        }
+        needs
+    }
+
     /// Returns the parts of the backup, in an upgrade.
     pub fn backup(self) -> Vec<Protection> {
         if self.is_upgrade { Protection::BACKUP.to_vec() } else { Vec::new() }

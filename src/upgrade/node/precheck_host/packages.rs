@@ -23,6 +23,21 @@ pub(super) fn collect(
     states: &Path,
 ) -> Option<Result<Packages, Failure>> {
     let manager = packages::of_kubelet(context)?;
+    if packages::fetched::is_used(context) {
+        let installed = manager.installed(context, &KUBERNETES.map(str::to_owned));
+        let unfitting = KUBERNETES
+            .into_iter()
+            .filter(|name| manager.cached(name, version).is_none())
+            .map(str::to_owned)
+            .collect();
+        return Some(installed.map(|installed| Packages {
+            manager: manager.name().to_owned(),
+            installed,
+            unfitting,
+            ..Packages::default()
+        }));
+    }
+
     let packages = query(context, manager, version, repository);
     Some(packages.and_then(|packages| with_previous(context, packages, version, states)))
 }

@@ -32,7 +32,7 @@ pub(super) fn programs<const N: usize>(
         let known = setup.kubeadm.as_deref().filter(|_| name == "kubeadm");
         known.and_then(copy).or_else(|| program(name).without_download(&context))
     });
-    if present.contains(&None) {
+    if present.contains(&None) && manager.has_repositories() {
         switch_repository(&context, setup)?;
     }
 

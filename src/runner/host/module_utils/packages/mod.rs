@@ -11,6 +11,7 @@
 mod apt;
 mod cache;
 mod dnf;
+pub mod fetched;
 mod keys;
 mod programs;
 mod reboot;
@@ -303,8 +304,13 @@ pub fn of_host(context: &Context) -> Option<&'static dyn PackageManager> {
     of_distribution(context, &distributions(&os_release()))
 }
 
-/// Returns the package manager that has installed the kubelet. On a host without a kubelet, that of the distribution.
+/// Returns the source of Kubernetes' packages: the files that the user's own tasks fetch, or else [`owner_of_kubelet`].
 pub fn of_kubelet(context: &Context) -> Option<&'static dyn PackageManager> {
+    if fetched::is_used(context) { Some(&fetched::Fetched) } else { owner_of_kubelet(context) }
+}
+
+/// Returns the package manager that has installed the kubelet. On a host without a kubelet, that of the distribution.
+pub fn owner_of_kubelet(context: &Context) -> Option<&'static dyn PackageManager> {
     let own = of_host(context);
     let kubelet = kubelet_of_unit(context).or_else(|| commands::find(context, "kubelet"));
     let Some(kubelet) = kubelet else { return own };

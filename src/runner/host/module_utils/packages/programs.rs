@@ -135,7 +135,7 @@ impl PackageManager for PlainPrograms {
     }
 }
 
-fn text(version: Version) -> String {
+pub(super) fn text(version: Version) -> String {
     format!("{version}-{}", architecture())
 }
 
