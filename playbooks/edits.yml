@@ -15,6 +15,10 @@
       ping:
       when: not kup.is_rolling_back
 
+    - name: Look for the backup of an earlier run
+      earlier_backup: {folder: "{{ host_backup_dir }}", version: "{{ kube_version }}"}
+      when: kup.has_work and kup.backup_began is none
+
     - name: Fetch your packages unless download.yml has done that
       include_tasks: tasks/package-step.yml
       vars:

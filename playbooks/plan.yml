@@ -5,6 +5,10 @@
   become: true
   gather_facts: false
   tasks:
+    - name: Choose the version without the precheck
+      upgrade_path: {single: true}
+      when: kup.path is none
+
     - import_tasks: tasks/host-work.yml
 
     - name: Find the hosts that lack the version

@@ -16,6 +16,11 @@
       when: kube_version | length == 0
       tags: [download, upgrade-cp, upgrade-worker]
 
+    - name: Check the maintenance window
+      maintenance_window:
+      args: "{{ maintenance_window }}"
+      when: maintenance_window | length > 0
+
     - import_tasks: tasks/host-work.yml
 
     - import_tasks: tasks/precheck.yml
@@ -37,11 +42,6 @@
       backup_encryption: {state: checked}
       when: backup_encrypt
       tags: backup
-
-    - name: Check the maintenance window
-      maintenance_window:
-      args: "{{ maintenance_window }}"
-      when: maintenance_window | length > 0
 
     - name: Ask before changing anything
       include_tasks: tasks/confirm-upgrade.yml

@@ -152,6 +152,9 @@ argument_specs:
             type: list
             elements: str
             description: "Days on which the window opens, such as `[sat, sun]`. Default: every day."
+          wait:
+            type: bool
+            description: "Let an upgrade wait for the window before its precheck, instead of refusing to start. Default: false."
           start:
             type: str
             required: true
@@ -335,7 +338,7 @@ argument_specs:
       verify_version:
         type: str
         default: "{{ kube_version }}"
-        description: "Version that `verify.yml` expects. Empty: that of the first control plane node."
+        description: "Version that `verify.yml` expects, such as `1.34.9` or `1.34`. Empty: that of the first control plane node."
       verify_image:
         type: str
         default: ""

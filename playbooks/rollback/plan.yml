@@ -36,7 +36,7 @@
 
     - name: Show the plan
       debug:
-        msg: "{{ [kup.rollback.msg] + kup.rollback.steps + kup.rollback.lines + kup.drains.lines }}"
+        msg: "{{ kup.rollback.table + kup.rollback.lines + kup.drains.lines }}"
       run_once: true
 
     # An upgrade that rolls back by itself has nobody to ask.

@@ -70,6 +70,10 @@ pub enum Event {
         task: Arc<TaskInfo>,
         host: String,
     },
+    /// The conditions of a task of bookkeeping are true on a host.
+    TaskNeeded {
+        task: Arc<TaskInfo>,
+    },
     /// One item of a loop has finished on a host.
     ItemFinished(HostResult),
     /// A task has finished on a host.
@@ -187,6 +191,7 @@ impl Event {
             | Self::NoHostsMatched
             | Self::TaskStarted { .. }
             | Self::HostStarted { .. }
+            | Self::TaskNeeded { .. }
             | Self::AsyncPoll { .. }
             | Self::AsyncOk { .. }
             | Self::AsyncFailed { .. }
@@ -228,6 +233,9 @@ pub struct TaskInfo {
     /// Arguments as written in the playbook (`msg=hello, var=x`), if headers show them.
     pub arguments: Option<String>,
     pub handler: bool,
+    /// True if it is shown only where it runs, or with `-v`.
+    #[serde(skip)]
+    pub is_bookkeeping: bool,
     /// `file:line` of the task.
     pub path: String,
     pub no_log: bool,

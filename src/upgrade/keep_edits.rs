@@ -17,6 +17,7 @@ use crate::kubernetes::Api;
 use crate::upgrade::cluster;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::Source;
+use kup_host::module_utils::{Milestone, Topic};
 use kup_host::module_utils::{Needs, Protection, Provider, Quirks, SchemaOf, schema_of};
 use kup_host::version::Version;
 use kup_node::edits_host::EditsHost;
@@ -95,7 +96,11 @@ impl Action for KeepEdits {
         } else {
             Protection::Edits.waived("keep_edits is false")
         };
-        Ok(Outcome::changed(changed).with_output(&Found::new(report.findings)).proving(proof))
+        let found = Found::new(report.findings);
+        Ok(Outcome::changed(changed)
+            .with_output(&found)
+            .with_milestones([Milestone::evidence(Topic::Edits, found.lines)])
+            .proving(proof))
     }
 }
 

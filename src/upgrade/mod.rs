@@ -55,6 +55,7 @@ pub fn engine_settings() -> Settings {
 static ACTIONS: &[Spec<OnController>] = &[
     spec::<backup::check::BackupCheck>(),
     spec::<backup::directory::BackupDirectory>(),
+    spec::<backup::earlier_backup::EarlierBackup>(),
     spec::<backup::encryption::BackupEncryption>(),
     spec::<backup::etcd_snapshot::EtcdSnapshot>(),
     spec::<backup::export::K8sExport>(),

@@ -88,6 +88,14 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
         "Renews the certificates of the control plane and the kubelets, also if they have expired",
     )
     .with_prompt("renew_confirm").with_plan("renewal"),
+    Procedure::new("restore-resources", "restore of objects", "Restores objects from a backup")
+        .with_prompt("restore_confirm")
+        .in_section(Section::Repair),
+    Procedure::new("rehearse", "rehearsal", "Tries an upgrade on spare hosts, with the objects of a backup")
+        .with_prompt("rehearse_confirm")
+        .with_target("kube_version", "Kubernetes version to upgrade to"),
+    Procedure::new("bluegreen", "blue-green switch", "Copies the applications to another cluster, and switches the traffic")
+        .with_prompt("bluegreen_confirm"),
 ];
 
 impl Procedure {
@@ -151,6 +159,11 @@ impl Procedure {
     /// Returns whether a playbook is that of a procedure which does not change the cluster, such as `verify.yml`.
     pub(crate) fn is_read_only(playbook: &str) -> bool {
         Self::all().any(|procedure| !procedure.locks && procedure.playbook() == playbook)
+    }
+
+    /// Returns what reports call a run of a playbook.
+    pub(crate) fn noun_for(playbook: &str) -> Option<&'static str> {
+        Some(Self::all().find(|procedure| procedure.playbook() == playbook)?.noun)
     }
 
     /// Returns whether `--yes` of a command sets a setting.

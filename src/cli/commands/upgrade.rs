@@ -4,7 +4,7 @@ use clap::Parser;
 
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::Common;
-use crate::cli::options::playbook::LockOptions;
+use crate::cli::options::playbook::{LockOptions, TagOptions};
 use crate::cli::options::target::{HostOptions, TargetOptions};
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::procedure::{Assignment, Invocation};
@@ -32,6 +32,9 @@ pub(super) struct Options {
     pub fleet: FleetOptions,
 
     #[command(flatten)]
+    pub selection: TagOptions,
+
+    #[command(flatten)]
     pub common: Common,
 
     #[command(flatten)]
@@ -39,7 +42,7 @@ pub(super) struct Options {
 }
 
 pub(super) fn run(options: Options) -> CommandResult {
-    let Options { target, hosts, yes, ask_before_batch, fleet, common, lock } = options;
+    let Options { target, hosts, yes, ask_before_batch, fleet, selection, common, lock } = options;
     if let Some(directory) = &fleet.clusters {
         if common.is_listing() {
             return fleet::list(directory);
@@ -51,6 +54,7 @@ pub(super) fn run(options: Options) -> CommandResult {
     }
     let mut invocation =
         Invocation::from_procedure(&UPGRADE, target.to.as_deref(), yes, common, lock);
+    invocation.options.selection = selection;
     let step = target.step().map(|(option, step)| Assignment::new(option, "upgrade_step", step));
     let updates =
         hosts.variable().map(|(name, value)| Assignment::new("--update-hosts", name, value));

@@ -26,15 +26,9 @@ pub(crate) struct Options {
     #[command(flatten)]
     pub common: Common,
 
-    /// Run only plays and tasks with these tags (comma-separated; may be repeated)
-    #[arg(help_heading = TASKS, short, long, value_name = "TAGS", value_delimiter = ',', value_parser = TrimmedParser(StringValueParser::new()),
-          add = ArgValueCompleter::new(completers::tags))]
-    pub tags: Vec<String>,
-
-    /// Skip plays and tasks with these tags (comma-separated; may be repeated)
-    #[arg(help_heading = TASKS, long, value_name = "TAGS", value_delimiter = ',', value_parser = TrimmedParser(StringValueParser::new()),
-          add = ArgValueCompleter::new(completers::tags))]
-    pub skip_tags: Vec<String>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub selection: TagOptions,
 
     /// List the tasks that would run and exit
     #[arg(help_heading = LISTINGS, long)]
@@ -100,6 +94,19 @@ pub(crate) struct Options {
     pub commands: Vec<&'static str>,
 }
 
+#[derive(Clone, Debug, Default, clap::Args, Serialize, Deserialize)]
+pub(crate) struct TagOptions {
+    /// Run only plays and tasks with these tags (comma-separated; may be repeated)
+    #[arg(help_heading = TASKS, short, long, value_name = "TAGS", value_delimiter = ',', value_parser = TrimmedParser(StringValueParser::new()),
+          add = ArgValueCompleter::new(completers::tags))]
+    pub tags: Vec<String>,
+
+    /// Skip plays and tasks with these tags (comma-separated; may be repeated)
+    #[arg(help_heading = TASKS, long, value_name = "TAGS", value_delimiter = ',', value_parser = TrimmedParser(StringValueParser::new()),
+          add = ArgValueCompleter::new(completers::tags))]
+    pub skip_tags: Vec<String>,
+}
+
 impl Options {
     /// Returns the options with which a command runs the built-in playbook of this name, or a copy of it.
     pub(crate) fn new(playbook: PathBuf, common: Common, lock: LockOptions) -> Self {
@@ -113,8 +120,7 @@ impl Options {
             commands: Vec::new(),
             playbooks: vec![playbook],
             common,
-            tags: Vec::new(),
-            skip_tags: Vec::new(),
+            selection: TagOptions::default(),
             list_tasks: false,
             list_tags: false,
             force_handlers: false,

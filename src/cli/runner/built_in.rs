@@ -7,8 +7,10 @@ use anyhow::Result;
 use crate::cli::options::common::{self, Common};
 use crate::cli::options::playbook::Options;
 use crate::settings::Config;
-use crate::upgrade::playbooks::builtin;
+use crate::source;
 use crate::upgrade::playbooks::replacements::Replacements;
+use crate::upgrade::playbooks::{builtin, copies};
+use crate::upgrade::procedures::Procedure;
 
 /// Replaces the names of built-in playbooks by their paths, and finds the files that replace built-in ones. Returns texts
 /// that name them. Ansible has no such playbooks.
@@ -34,6 +36,12 @@ pub(super) fn resolve(options: &mut Options) -> Result<Vec<String>> {
         }
     }
 
+    if let [only] = &options.playbooks[..]
+        && options.noun.is_none()
+        && source::read(only).is_ok_and(|text| copies::has_mark(&text))
+    {
+        options.noun = built_in_name(only).and_then(Procedure::noun_for).map(str::to_owned);
+    }
     if options.playbooks.iter().any(|path| builtin::contains(path)) {
         options.overlay = own.overlay()?;
         texts.extend(own.notices());

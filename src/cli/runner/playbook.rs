@@ -90,7 +90,7 @@ impl Ended {
         match self.id {
             _ if options.is_listing() => {}
             _ if options.of_command && options.common.check => eprintln!("{NOTHING}"),
-            Some(id) => summary::print(&id, options.of_command),
+            Some(id) => summary::print(&id, options.of_command || options.noun.is_some()),
             None => {}
         }
         exit_with(self.code)
@@ -198,8 +198,8 @@ fn settings(
         [] => config.list(name),
         typed => typed.to_vec(),
     };
-    let mut tags = or(&options.tags, "TAGS_RUN");
-    if options.list_tags && options.tags.is_empty() {
+    let mut tags = or(&options.selection.tags, "TAGS_RUN");
+    if options.list_tags && options.selection.tags.is_empty() {
         // Tags such as `never`, whose tasks run only on request, are listed too.
         tags = ["never", "all"].map(str::to_owned).to_vec();
     }
@@ -215,7 +215,7 @@ fn settings(
         used_settings: copy.map(Copy::used_settings),
         playbook_is_built_in: options.playbooks.first().is_some_and(|path| builtin::contains(path)),
         tags,
-        skip_tags: or(&options.skip_tags, "TAGS_SKIP"),
+        skip_tags: or(&options.selection.skip_tags, "TAGS_SKIP"),
         force_handlers: options.force_handlers || settings.force_handlers,
         start_at_task: options.start_at_task.clone(),
         former_task_names: match options.start_at_task {

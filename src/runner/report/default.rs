@@ -37,7 +37,7 @@ impl DefaultReporter {
     /// Delays the header until the first visible result if some results are hidden.
     fn task_started(&mut self, task: &Arc<TaskInfo>) {
         self.header = Some(task.clone());
-        if self.settings.output.ok_hosts && self.settings.output.skipped_hosts {
+        if self.shows_all() && !task.is_bookkeeping {
             self.show_header();
         }
     }
@@ -62,10 +62,14 @@ impl DefaultReporter {
         }
     }
 
-    fn is_hidden(&self, status: Status) -> bool {
-        match status {
+    fn shows_all(&self) -> bool {
+        self.settings.output.ok_hosts && self.settings.output.skipped_hosts
+    }
+
+    fn is_hidden(&self, outcome: &HostResult) -> bool {
+        match outcome.status {
             Status::Ok => !self.settings.output.ok_hosts,
-            Status::Skipped => !self.settings.output.skipped_hosts,
+            Status::Skipped => !self.settings.output.skipped_hosts || outcome.task.is_bookkeeping,
             _ => false,
         }
     }
@@ -80,7 +84,7 @@ impl DefaultReporter {
             self.print_job_status(outcome);
         }
         let (text, colour) = self.result_line(outcome, is_item);
-        if let Some(text) = text.filter(|_| !self.is_hidden(outcome.status)) {
+        if let Some(text) = text.filter(|_| !self.is_hidden(outcome)) {
             self.show_header();
             self.exception(outcome);
             self.show(outcome, colour, &text, is_item);
@@ -344,6 +348,12 @@ impl Reporter for DefaultReporter {
                 self.screen.line(Colour::Skipped, "skipping: no hosts matched");
             }
             Event::TaskStarted { task, .. } => self.task_started(task),
+            Event::TaskNeeded { task }
+                if self.shows_all()
+                    && self.header.as_ref().is_some_and(|next| next.path == task.path) =>
+            {
+                self.show_header()
+            }
             Event::HostStarted { task, host } => self.host_started(task, host),
             Event::ItemFinished(outcome) => self.result(outcome, true),
             Event::HostFinished(outcome) => self.result(outcome, false),

@@ -2,6 +2,7 @@
 
 pub(crate) mod check;
 pub(crate) mod directory;
+pub(crate) mod earlier_backup;
 pub(crate) mod encryption;
 pub(crate) mod etcd_snapshot;
 pub(crate) mod export;

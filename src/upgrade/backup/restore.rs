@@ -126,6 +126,15 @@ impl Action for K8sRestore {
         // With prune, a pattern can also stand for objects that only the cluster has.
         let is_idle =
             |pattern: &&String| !put.iter().any(|object| glob::matches(pattern, &object.name));
+        if put.is_empty()
+            && !self.prune.0
+            && let Some(pattern) = self.include.all().first()
+            && !pattern.contains(['/', '*'])
+        {
+            return Err(Error::failed(format!(
+                "cannot restore '{pattern}': no object has this name\nhint: select a namespace with '{pattern}/*'"
+            )));
+        }
         for pattern in self.include.all().iter().filter(|_| !self.prune.0).filter(is_idle) {
             let text = format!("the pattern '{pattern}' selects no object of the export");
             context.session.events.emit(Event::Warning { text });

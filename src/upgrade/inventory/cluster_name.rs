@@ -32,14 +32,20 @@ pub(crate) fn cluster_name(sources: &[String]) -> Option<String> {
     sources.iter().find_map(|source| match cluster::from_source(source) {
         Some(cluster) => cluster.name(),
         None if is_host_list(source) => None,
-        None => path_name(Path::new(source)).or_else(|| stem(Path::new(source))),
+        None => path_name(Path::new(source)),
     })
 }
 
 /// Returns the first name on the way from a path to the root that tells something.
 pub(super) fn path_name(path: &Path) -> Option<String> {
     let path = std::path::absolute(path).ok()?;
-    path.ancestors().filter_map(stem).find(|name| !is_generic(name))
+    let Some(named) =
+        path.ancestors().find(|part| stem(part).is_some_and(|name| !is_generic(&name)))
+    else {
+        return stem(&path);
+    };
+    // That is the name of the user.
+    stem(named).filter(|_| std::env::var_os("HOME").is_none_or(|home| named != Path::new(&home)))
 }
 
 /// Returns the name of a directory, or that of a file without its extension.

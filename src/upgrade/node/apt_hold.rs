@@ -55,6 +55,6 @@ impl Module for AptHold {
             allow_downgrade: self.allow_downgrade.0,
             lock_timeout: u64::try_from(self.lock_timeout.0).unwrap_or(0),
         };
-        request.run(context, &Apt)
+        super::kube_repository::request(context, &Apt, &request)
     }
 }

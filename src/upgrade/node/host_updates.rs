@@ -12,6 +12,7 @@ use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part,
     Repeat, SchemaOf, kernels, schema_of,
 };
+use kup_host::module_utils::{Milestone, Topic};
 
 /// Packages of containerd: that of the distributions, and Docker's.
 pub const CONTAINERD: [&str; 2] = ["containerd", "containerd.io"];
@@ -143,8 +144,21 @@ impl Module for HostUpdates {
             .with_output(&updates);
 
         let Some(Change { planned, stdout, note }) = change else { return Ok(outcome) };
-        let outcome = outcome.with("changes", json!(planned)).with("stdout", stdout);
+        let evidence = (self.state == State::Installed)
+            .then(|| Milestone::evidence(Topic::Updates, planned.iter().map(describe)));
+        let outcome = outcome
+            .with("changes", json!(planned))
+            .with_milestones(evidence)
+            .with("stdout", stdout);
         Ok(note.into_iter().fold(outcome, |outcome, note| outcome.with("msg", note)))
+    }
+}
+
+fn describe(PlannedChange { name, from, to }: &PlannedChange) -> String {
+    match (from, to) {
+        (Some(from), Some(to)) => format!("{name} from {from} to {to}"),
+        (None, Some(to)) => format!("{name} {to}"),
+        (_, None) => format!("{name} removed"),
     }
 }
 

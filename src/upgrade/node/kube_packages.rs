@@ -95,6 +95,6 @@ impl Module for KubePackages {
             allow_downgrade: self.allow_downgrade.0,
             lock_timeout: u64::try_from(self.lock_timeout.0).unwrap_or(0),
         };
-        request.run(&context, manager)
+        super::kube_repository::request(&context, manager, &request)
     }
 }

@@ -1,6 +1,7 @@
 //! `kube_repository`: the package repository of a minor version.
 
 use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -8,11 +9,11 @@ use serde::{Deserialize, Serialize};
 use kup_host::module_utils::args::{self, Text};
 use kup_host::module_utils::files::write;
 use kup_host::module_utils::packages::{
-    self, Address, Available, LOCK_TIMEOUT, PackageManager, Source,
+    self, Address, Available, LOCK_TIMEOUT, PackageManager, Request, Source,
 };
 use kup_host::module_utils::{
     ClusterEffect, Context, Declaration, Diff, Failure, Locking, Milestone, Module, Outcome, Part,
-    Repeat, SchemaOf, schema_of,
+    Repeat, SchemaOf, glob, schema_of,
 };
 use kup_host::version::Version;
 
@@ -79,6 +80,8 @@ impl Module for KubeRepository {
         if !context.check && !changes.is_empty() {
             host.replace(&changes)?;
         }
+        *pending() =
+            changes.iter().filter(|_| context.check).map(|change| change.new.clone()).collect();
         let mut outcome = Outcome::changed(!changes.is_empty());
         if outcome.changed && !context.check {
             outcome = outcome.with_milestones([Milestone::Repository]);
@@ -93,6 +96,36 @@ impl Module for KubeRepository {
         }
         Ok(outcome.with_output(&Switched { files }))
     }
+}
+
+/// Returns the repositories that the last task would have configured, if it ran in check mode.
+fn pending() -> MutexGuard<'static, Vec<Source>> {
+    static PENDING: Mutex<Vec<Source>> = Mutex::new(Vec::new());
+    PENDING.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Runs a request. In check mode, its packages can also come from the repository that an earlier task would have configured.
+pub(super) fn request(
+    context: &Context,
+    manager: &dyn PackageManager,
+    request: &Request,
+) -> Result<Outcome, Failure> {
+    let sources = pending().clone();
+    let failure = match request.run(context, manager) {
+        Err(failure) if context.check && !sources.is_empty() => failure,
+        result => return result,
+    };
+
+    let offered = manager.available_from(context, &sources, request.names)?;
+    let fits = |version: &String| glob::matches(request.version.unwrap_or("*"), version);
+    if !request
+        .names
+        .iter()
+        .all(|name| offered.get(name).is_some_and(|versions| versions.iter().any(fits)))
+    {
+        return Err(failure);
+    }
+    Ok(Outcome::changed(true).with("msg", "the repository of the version is not configured yet"))
 }
 
 /// A file with repositories that has to change.

@@ -61,6 +61,6 @@ impl Module for RpmHold {
             allow_downgrade: self.allow_downgrade.0,
             lock_timeout: LOCK_TIMEOUT,
         };
-        request.run(context, manager)
+        super::kube_repository::request(context, manager, &request)
     }
 }

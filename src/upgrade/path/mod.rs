@@ -52,6 +52,9 @@ pub(crate) struct UpgradePath {
     /// false.
     #[serde(default)]
     direct: Flag,
+    /// Go to the version in one step, and complete an upgrade to it that has begun. Default: false.
+    #[serde(default)]
+    single: Flag,
     /// Step of an upgrade in two steps: `soak` upgrades no kubelet, and `finish` takes the version of the newest API server.
     /// Default: `whole`.
     #[serde(default)]
@@ -144,16 +147,15 @@ impl Action for UpgradePath {
             return Err(Failure::new(msg).with(EXPLANATION, explanation).into());
         };
         let begun = parts.begun();
-        let target = begun.map_or(target, |begun| target.within(begun, current));
-        let undecided = target.undecided(installed);
-        let (offered, reasons) = match undecided.is_empty() {
-            true => Default::default(),
-            false => self.offered(context, undecided).await?,
+        let continued = begun.or(parts.unfinished().filter(|_| self.single.0));
+        let target = continued.map_or(target, |begun| target.within(begun, current));
+        let mut path = match target {
+            TargetVersion::Exact(version) if self.single.0 => vec![version],
+            _ => self.steps(context, target, installed).await?,
         };
-        let path = target.path(installed, &offered).map_err(|missing| match reasons.first() {
-            Some(reason) => Error::failed(format!("{missing}: {reason}")),
-            None => Error::failed(missing),
-        })?;
+        if self.single.0 {
+            path.drain(..path.len().saturating_sub(1));
+        }
         if let Some(refusal) = parts.refusal(&path) {
             return Err(Error::failed(refusal));
         }
@@ -215,6 +217,23 @@ impl UpgradePath {
     async fn installed(&self, context: &Context) -> Result<(Installed, Parts), Error> {
         let api = cluster::api(context).await?;
         installed(context, &api).await
+    }
+
+    async fn steps(
+        &self,
+        context: &Context,
+        target: TargetVersion,
+        installed: Installed,
+    ) -> Result<Vec<Version>, Error> {
+        let undecided = target.undecided(installed);
+        let (offered, reasons) = match undecided.is_empty() {
+            true => Default::default(),
+            false => self.offered(context, undecided).await?,
+        };
+        target.path(installed, &offered).map_err(|missing| match reasons.first() {
+            Some(reason) => Error::failed(format!("{missing}: {reason}")),
+            None => Error::failed(missing),
+        })
     }
 
     /// Returns the version of the newest API server.

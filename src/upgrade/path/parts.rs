@@ -37,6 +37,14 @@ impl Parts {
         (is_recorded || !first.is_selected && first.components.contains(&newest)).then_some(newest)
     }
 
+    /// Returns the version of the control plane if a node lacks it.
+    pub(super) fn unfinished(&self) -> Option<Version> {
+        let newest = *self.nodes.iter().flat_map(|node| &node.components).max()?;
+        let mut versions =
+            self.nodes.iter().flat_map(|node| node.components.iter().chain(&node.kubelet));
+        versions.any(|own| *own < newest).then_some(newest)
+    }
+
     /// Returns the reason why the nodes that are left out would stop an upgrade over several versions halfway.
     pub(super) fn refusal(&self, path: &[Version]) -> Option<String> {
         let [first, .., last] = path else { return None };

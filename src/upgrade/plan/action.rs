@@ -55,7 +55,7 @@ impl Action for UpgradePlan {
         let target = Version::parse(&self.version.0).ok_or_else(|| {
             Error::failed(format!(
                 "cannot plan the upgrade: kube_version is '{}'\n\
-                 hint: set it to a version such as 1.34.9; only upgrade.yml chooses one",
+                 hint: set it to a version such as 1.34.9",
                 self.version.0
             ))
         })?;
@@ -80,7 +80,9 @@ impl Action for UpgradePlan {
         if !reasons.is_empty() {
             return Err(Error::failed(format!("cannot upgrade to {target}:{}", reasons.concat())));
         }
-        output::proving(Plan::new(&observed, &request).for_hosts(&names))
+        let plan = Plan::new(&observed, &request).for_hosts(&names);
+        let work = plan.milestone(&usual_roles(context));
+        Ok(output::proving(plan)?.with_milestones([work]))
     }
 }
 

@@ -22,7 +22,9 @@ pub(crate) use self::observed::{
 use self::observed::{Node, Role};
 pub(crate) use self::refusal::{Refusal, refusals};
 pub(crate) use self::skew::{kubeadm_skew, kubelet_skew};
+use crate::actions::Milestone;
 use crate::upgrade::cluster::NodeNames;
+use crate::upgrade::cluster::Roles;
 use kup_host::version::Version;
 use kup_node::emulation::Step;
 
@@ -73,6 +75,12 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
+    pub(crate) fn milestone(&self, roles: &Roles) -> Milestone {
+        let hosts = self.hosts.iter().filter(|_| self.is_needed).cloned();
+        let (control_planes, workers) = hosts.partition(|host| roles.control_planes.contains(host));
+        Milestone::Work { control_planes, workers }
+    }
+
     /// Plans the upgrade of the selected hosts, whatever a person or an earlier run has begun.
     /// [`refusals`] tells whether the plan is safe.
     pub(crate) fn new(observed: &Observed, request: &Request) -> Self {

@@ -370,6 +370,11 @@ fn words_in(text: &str, is_current: bool) -> BTreeSet<&str> {
     words
 }
 
+/// Returns whether a task has this name in the built-in playbooks.
+pub(crate) fn is_built_in_name(name: &str) -> bool {
+    NAMES.contains(name) || name.starts_with("{{ kup_")
+}
+
 /// Returns whether a text begins with the mark of a built-in file.
 pub(crate) fn has_mark(text: &str) -> bool {
     text.trim_start_matches('\u{feff}').starts_with(MARK)

@@ -35,6 +35,7 @@ use crate::upgrade::edits::edit_plan;
 use crate::upgrade::plan::{self, Request};
 use crate::upgrade::precheck;
 use kup_host::module_utils::Call;
+use kup_host::module_utils::Topic;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::programs::{SAVED_STATES, Source};
 use kup_host::module_utils::{Proof, SchemaOf, schema_of};
@@ -300,7 +301,8 @@ impl Action for Precheck {
 
         // The data of a large cluster take more memory than all else.
         drop(world);
-        outcome(&report, pulled, &output)
+        let work = output.upgrade.as_ref().map(|plan| plan.milestone(&plan::usual_roles(context)));
+        Ok(outcome(&report, pulled, &output)?.with_milestones(work))
     }
 }
 
@@ -602,7 +604,10 @@ fn now() -> f64 {
 /// Builds the outcome; findings that prevent the upgrade fail the task.
 fn outcome(report: &Report, changed: bool, output: &Output) -> Result<Outcome, Error> {
     let mut result = output::outcome(report)?.result;
-    let milestones = vec![Milestone::Plan(report.milestone())];
+    let milestones = vec![
+        Milestone::Plan(report.milestone()),
+        Milestone::evidence(Topic::Findings, output.lines.clone()),
+    ];
     if report.errors == 0 {
         result.extend(output::outcome(output)?.result);
         let outcome = Outcome { result, changed, milestones, ..Outcome::default() };

@@ -131,6 +131,7 @@ mod tests {
             role: None,
             arguments: None,
             handler: false,
+            is_bookkeeping: false,
             path: String::new(),
             no_log: false,
             looped: false,

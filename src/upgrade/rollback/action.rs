@@ -76,6 +76,9 @@ pub(crate) struct RollbackPlan {
 /// The plan of a rollback, as it is shown.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Rollback {
+    /// The steps and the case, as they are shown.
+    #[serde(default)]
+    table: Vec<String>,
     #[serde(flatten)]
     pub plan: Plan,
     /// The case and its reasons, or the problems.
@@ -102,7 +105,7 @@ impl Action for RollbackPlan {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let given = self.version.as_ref().map(|text| text.0.as_str()).filter(|t| !t.is_empty());
-        let wanted = given.map(args::version);
+
         let of_play = cluster::hosts_in(context, "ansible_play_hosts_all");
         let Roles { mut control_planes, mut workers } =
             Roles::from_groups(context, &self.control_planes.0, &self.workers.0);
@@ -133,7 +136,7 @@ impl Action for RollbackPlan {
             backups: Vec::new(),
             named: self.named().is_some(),
             alternatives: Vec::new(),
-            wanted: wanted.transpose()?,
+            wanted: None,
             case: self.case,
             time: Timestamp::now(),
             prefer: self.prefer,
@@ -147,6 +150,7 @@ impl Action for RollbackPlan {
             inventory,
             names,
         };
+        world.wanted = given.map(|text| world.resolve(text)).transpose()?;
         let plan = Box::pin(self.plan(context, api.as_ref().ok(), &mut world)).await?;
         let left: Vec<_> =
             world.hosts.keys().filter(|host| nodes::has_left(&world, host)).cloned().collect();
@@ -172,7 +176,13 @@ impl Action for RollbackPlan {
                     api: world.cluster.is_ok(),
                     ..Plan::default()
                 };
-                output::proving(Rollback { plan, msg: explanation, lines: Vec::new(), left })
+                output::proving(Rollback {
+                    table: Vec::new(),
+                    plan,
+                    msg: explanation,
+                    lines: Vec::new(),
+                    left,
+                })
             }
         }
     }
@@ -322,7 +332,14 @@ fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, 
         false => (plan.then.last().unwrap_or(&plan.version).clone(), Vec::new()),
     };
     let milestone = Milestone::Rollback { version, only, steps: steps(&plan, world) };
-    Ok(output::proving(Rollback { plan, msg, lines, left })?.with_milestones([milestone]))
+    Ok(output::proving(Rollback {
+        table: super::steps::table(&plan, &msg),
+        plan,
+        msg,
+        lines,
+        left,
+    })?
+    .with_milestones([milestone]))
 }
 
 /// Returns the nodes that are drained, in their order. Each of them is a step.

@@ -66,6 +66,17 @@ pub(super) fn list(world: &World, plan: &Plan) -> Vec<String> {
     steps
 }
 
+/// Formats the steps of a plan, and below them the sentence about its case.
+pub(super) fn table(plan: &Plan, case: &str) -> Vec<String> {
+    let head = [format!("Rollback to {}", plan.version), "Step  Change".to_owned()];
+    let rows = plan.steps.iter().zip(1..).map(|(step, number)| format!("{number:<4}  {step}"));
+    head.into_iter()
+        .filter(|_| !plan.steps.is_empty())
+        .chain(rows)
+        .chain([case.to_owned()])
+        .collect()
+}
+
 fn restore(world: &World, plan: &Plan) -> Vec<String> {
     let all = world.control_planes.join(", ");
     let snapshot = plan.snapshot.as_ref().map(|path| path.display().to_string());

@@ -3,10 +3,27 @@
 use std::collections::BTreeSet;
 
 use super::input::{Host, World};
+use kup_host::module_utils::{Failure, args};
 use kup_host::version::Version;
 use kup_node::host_state::Record;
 
 impl World {
+    /// Parses a version. A minor one stands for its latest saved state.
+    pub(super) fn resolve(&self, text: &str) -> Result<Version, Failure> {
+        let Some(minor) = Version::parse(&format!("{text}.0")) else { return args::version(text) };
+        let saved = self.reachable().flat_map(|(_, host)| &host.saved);
+        let saved = saved.filter_map(|record| Some((&record.at, Version::parse(&record.version)?)));
+        let latest = saved
+            .filter(|(_, version)| version.minor == minor.minor)
+            .max()
+            .map(|(_, version)| version);
+        // After a patch upgrade, the present version can have a later backup.
+        let usual = previous_version(self).filter(|version| version.minor == minor.minor);
+        usual.or(latest).ok_or_else(|| {
+            Failure::new(format!("cannot roll back to {text}: no host has a saved state of it"))
+        })
+    }
+
     /// Returns the version to roll back to.
     pub(super) fn version(&self) -> Option<Version> {
         self.wanted.or_else(|| previous_version(self))

@@ -12,6 +12,7 @@ use crate::actions::Error;
 use crate::actions::output::parse;
 use crate::engine::Call;
 use crate::upgrade::backup::directory::BackupStart;
+use crate::upgrade::backup::earlier_backup::BackedUp;
 use crate::upgrade::backup::encryption::OpenedBackup;
 use crate::upgrade::backup::etcd_snapshot::CheckedSnapshot;
 use crate::upgrade::guard::host_reboot::HostRebooted;
@@ -37,6 +38,7 @@ macro_rules! proofs {
 
 proofs! {
     |answer: ApiAnswer| Change::Api(answer.is_ready),
+    |host: BackedUp| Change::BackedUp(host.0),
     |start: BackupStart| Change::BackupBegan(start.0.as_second()),
     |baseline: Baseline| Change::Baseline(baseline.result.into()),
     |checked: Checked| Change::Checked { findings: checked.findings, missing_images: checked.missing_images },

@@ -118,6 +118,7 @@ enum Change {
     Api(bool),
     Lost(BTreeSet<String>),
     BackupBegan(i64),
+    BackedUp(String),
     BackupOpened(String),
     MemberSnapshot(String),
     Tried(Vec<String>),
@@ -227,7 +228,7 @@ impl RunState {
             Change::Renewal(renewal) => self.renewal = self.renewal.take().or(Some(*renewal)),
             Change::Recovery(recovery) => self.recovery = Some(*recovery),
             Change::Reconfiguration(plan) => self.reconfiguration = Some(*plan),
-            Change::Protection(_) => {}
+            Change::Protection(_) | Change::BackedUp(_) => {}
         }
 
         if let Some(Json::Object(health)) = self.baseline.as_mut().filter(|_| !self.lost.is_empty())

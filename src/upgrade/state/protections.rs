@@ -1,7 +1,7 @@
 //! The protections of a run. A step that depends on one runs only if the protection is done, waived
 //! by the user, or impossible for a known reason. One that was skipped in any other way stops the run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -72,6 +72,8 @@ pub(super) struct Protections {
     steps: BTreeMap<Protection, Option<Omission>>,
     /// Status by step and host; without a host for the whole cluster.
     statuses: BTreeMap<(Protection, Option<String>), Status>,
+    /// Hosts that are in the backup of an earlier run.
+    pub backed_up: BTreeSet<String>,
 }
 
 impl Protections {
@@ -113,7 +115,7 @@ impl Protections {
         let mut has_backup = true;
         for step in required.iter().copied() {
             let status = self.recorded(step, host).or_else(|| excuse(step));
-            let (is_waived, reason) = match status.or_else(|| self.waiver(step)) {
+            let (is_waived, reason) = match status.or_else(|| self.waiver(step, host)) {
                 Some(Status::Done) => continue,
                 Some(Status::Waived(reason)) => (true, reason),
                 Some(Status::Impossible(reason)) => (false, reason),
@@ -139,8 +141,8 @@ impl Protections {
         (*status != Status::Undone).then(|| status.clone())
     }
 
-    /// Returns the way in which the user has left a step out.
-    fn waiver(&self, step: Protection) -> Option<Status> {
+    /// Returns the way in which the user has left a step out, unless an earlier run has done it.
+    fn waiver(&self, step: Protection, host: &str) -> Option<Status> {
         let reason = match self.steps.get(&step) {
             None => "the playbooks do not have it",
             Some(Some(Omission::Tags)) => "the tags leave it out",
@@ -148,7 +150,8 @@ impl Protections {
             Some(Some(Omission::Start)) => "--start-at-task leaves it out",
             Some(None) => return None,
         };
-        Some(Status::Waived(reason.to_owned()))
+        let is_done = Protection::BACKUP.contains(&step) && self.backed_up.contains(host);
+        Some(if is_done { Status::Done } else { Status::Waived(reason.to_owned()) })
     }
 }
 

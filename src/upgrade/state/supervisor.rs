@@ -18,6 +18,7 @@ use crate::source::{self, Node};
 use crate::template::{Layer, Scope, Value, layer_of};
 use crate::upgrade::declarations;
 use crate::upgrade::plan::action::UpgradePlan;
+use crate::upgrade::playbooks::copies;
 use crate::upgrade::playbooks::current::CurrentFiles;
 use crate::vars::{StateVariable, TaskScope, node_of};
 use kup_host::module_utils::protection::Status;
@@ -154,6 +155,13 @@ impl Supervisor for RunSupervisor {
         self.files.add(file);
     }
 
+    fn is_bookkeeping(&self, task: &Task) -> bool {
+        task.name
+            .as_ref()
+            .and_then(Node::as_str)
+            .map_or(task.meta.is_some(), copies::is_built_in_name)
+    }
+
     fn default_arguments(&self, module: &str) -> Option<Node> {
         ARGUMENTS.get(module).cloned()
     }
@@ -231,6 +239,7 @@ impl Supervisor for RunSupervisor {
         );
         match Change::deserialize(change)? {
             Change::Protection(evidence) => state.protections.record(&evidence),
+            Change::BackedUp(host) => state.protections.backed_up.extend([host]),
             // Each host has this change, and only `kup.node` shows it.
             change
             @ (Change::Images { .. } | Change::NodeName { .. } | Change::Rebooted { .. }) => {

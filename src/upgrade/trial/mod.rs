@@ -26,6 +26,7 @@ use crate::upgrade::cluster::{self, Roles, control_planes};
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs;
+use kup_host::module_utils::{Milestone, Topic};
 use kup_host::module_utils::{Protection, Provider, SchemaOf, schema_of};
 use kup_host::version::Version;
 use kup_node::emulation::Step;
@@ -162,7 +163,11 @@ impl Action for Trial {
         let proof = skipped.map_or(Protection::Trial.done(), |finding| {
             Protection::Trial.impossible(&finding.evidence)
         });
-        Ok(outcome.proving(proof).proving(Tried::new(&report, examination.objects)))
+        let tried = Tried::new(&report, examination.objects);
+        Ok(outcome
+            .with_milestones([Milestone::evidence(Topic::Trial, tried.lines.clone())])
+            .proving(proof)
+            .proving(tried))
     }
 }
 

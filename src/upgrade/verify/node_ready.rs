@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Repeat,
 };
 use crate::kubernetes::node_test::Verdicts;
 use crate::kubernetes::poll::{Check, Poll};
@@ -60,7 +60,9 @@ impl Action for NodeReady {
         let progress =
             |reason: &String| context.progress(format!("waiting for node {name}: {reason}"));
         let Check::Waiting(reason) = poll.until(check, progress).await? else {
-            return Ok(Outcome::default());
+            let kubelet =
+                (!version.is_empty()).then(|| Milestone::Kubelet { version: version.to_owned() });
+            return Ok(Outcome::default().with_milestones(kubelet));
         };
 
         let tester = Tester::new(context, &api, name);

@@ -137,7 +137,9 @@ impl Action for VerifyVersions {
             if problems.is_empty() || context.check {
                 let warnings = nodes.iter().filter_map(left_cordoned).map(|problem| problem.text);
                 let warnings: Vec<_> = warnings.collect();
-                let outcome = Outcome::from_output(&Verified { version, emulates });
+                let evidence = Box::pin(super::versions::evidence(&api)).await;
+                let outcome = Outcome::from_output(&Verified { version, emulates })
+                    .with_milestones([evidence]);
                 return Ok(if warnings.is_empty() {
                     outcome
                 } else {
@@ -159,7 +161,10 @@ impl VerifyVersions {
     fn expected(&self, nodes: &[Node], host: &str) -> Result<String, Error> {
         let own = nodes.iter().find(|node| node.name() == host);
         let own = own.map(Node::kubelet_version).filter(|version| !version.is_empty());
-        let version = Some(&*self.version.0).filter(|version| !version.is_empty()).or(own);
+        // A minor version accepts the patch version that the host has.
+        let minor = format!("v{}.", self.version.0.trim_start_matches('v'));
+        let version = Some(&*self.version.0).filter(|version| !version.is_empty());
+        let version = own.filter(|own| own.starts_with(&minor)).or(version).or(own);
         version.map(|version| version.trim_start_matches('v').to_owned()).ok_or_else(|| {
             Error::failed(format!("cannot determine the version: the cluster has no node {host}"))
         })

@@ -1,6 +1,6 @@
 //! Module `k8s_versions`: versions of all components of a cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::ZonedDateTime;
 use schemars::JsonSchema;
@@ -13,6 +13,8 @@ use crate::actions::{
 use crate::kubernetes::components::{self, Component};
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, node};
 use crate::upgrade::cluster::{self, ClusterContext};
+use crate::upgrade::precheck::few;
+use kup_host::module_utils::{Milestone, Topic};
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_node::host_state::HostState;
 
@@ -68,6 +70,24 @@ impl Action for K8sVersions {
         let problems = found.iter().filter(|component| component.problem.is_some()).count();
         Ok(Outcome::from_output(&Versions { components: found, support, problems, unread }))
     }
+}
+
+/// Returns the versions of all components for the report of a run.
+pub(super) async fn evidence(api: &Api) -> Milestone {
+    let components = match read(api).await {
+        Ok(components) => components,
+        Err(error) => return Milestone::evidence(Topic::Versions, [format!("unknown: {error}")]),
+    };
+    let mut hosts = BTreeMap::<_, BTreeSet<_>>::new();
+    for Component { name, version, host, .. } in
+        components.into_iter().filter(|one| !one.version.is_empty())
+    {
+        hosts.entry((name, version)).or_default().insert(host);
+    }
+    Milestone::evidence(
+        Topic::Versions,
+        hosts.iter().map(|((name, version), hosts)| format!("{name} {version} on {}", few(hosts))),
+    )
 }
 
 async fn read(api: &Api) -> Result<Vec<Component>, ApiError> {

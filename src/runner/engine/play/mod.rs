@@ -86,6 +86,9 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
         events.emit(started(hosts));
         return Ok(PlayResult::Completed);
     };
+    if is_left_out(run, play) {
+        return Ok(PlayResult::Completed);
+    }
     let strategy = Strategy::new(services, play, &scope)?;
     // Lost hosts keep their places in the batches, as in Ansible.
     let sizes = hosts::batch_sizes(services, play, &scope, hosts.len())?;
@@ -138,6 +141,17 @@ async fn run_play(run: &Run, play: &Play) -> Result<PlayResult, Stop> {
         }
     }
     Ok(PlayResult::Completed)
+}
+
+/// Returns whether the tags select nothing in one of the supervisor's plays. Ansible would print it, and gather its facts.
+fn is_left_out(run: &Run, play: &Play) -> bool {
+    let Some(supervisor) = run.services.settings.supervisor_of(play.span.path()) else {
+        return false;
+    };
+    let items = [&play.pre_tasks, &play.tasks, &play.post_tasks].into_iter().flatten();
+    let tasks: Vec<_> = items.flat_map(|item| item.tasks(Tasks::All)).collect();
+    tasks.iter().any(|task| supervisor.is_bookkeeping(task))
+        && !tasks.iter().any(|task| run.selects(play, task))
 }
 
 /// Passes the tasks of a play to the supervisor. `omission` is the reason if the whole play may be left out.

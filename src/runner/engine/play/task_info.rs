@@ -24,6 +24,11 @@ pub(super) fn task_info(services: &Services, task: &Task, scope: &Arc<dyn Scope>
         arguments: (services.settings.show_arguments)
             .then(|| credentials::hide(&arguments(task)).into_owned()),
         handler: task.handler,
+        is_bookkeeping: services.settings.verbosity == 0
+            && services
+                .settings
+                .supervisor_of(task.span.path())
+                .is_some_and(|supervisor| supervisor.is_bookkeeping(task)),
         path: format!("{}:{}", task.span.path().display(), task.span.line),
         no_log: is_no_log(services, &task.keywords, scope),
         looped: task.loop_.is_some(),

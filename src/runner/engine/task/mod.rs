@@ -367,6 +367,9 @@ impl HostTask<'_> {
         outcome: &mut ItemOutcome,
     ) -> Result<(), Failure> {
         let templar = self.services.templar();
+        if self.info.is_bookkeeping {
+            self.services.events.emit(Event::TaskNeeded { task: self.info.clone() });
+        }
         self.check_keywords(dynamic)?;
         self.set_delegate(dynamic, outcome)?;
         outcome.notifications = self.notifications(dynamic)?;

@@ -21,6 +21,25 @@ pub enum Milestone {
     },
     /// The upgrade is planned and checked.
     Plan(Plan),
+    /// These hosts have work in the upgrade, whether the run gets to them or not.
+    Work {
+        control_planes: Vec<String>,
+        workers: Vec<String>,
+    },
+    /// A task has established something that a change ticket wants to know.
+    Evidence {
+        topic: Topic,
+        lines: Vec<String>,
+    },
+    /// The host's node is Ready with this version of the kubelet.
+    Kubelet {
+        version: String,
+    },
+    /// The run relies on the backup that an earlier one has made at this time.
+    EarlierBackup {
+        directory: String,
+        at: String,
+    },
     /// The user has not confirmed the plan.
     Declined,
     /// The run stops at a point where nothing is half done.
@@ -108,7 +127,23 @@ pub enum Milestone {
     },
 }
 
+/// Subject of [`Milestone::Evidence`], in the order of reports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Topic {
+    Findings,
+    Trial,
+    Edits,
+    NodeTest,
+    Updates,
+    Versions,
+}
+
 impl Milestone {
+    pub fn evidence(topic: Topic, lines: impl IntoIterator<Item = String>) -> Self {
+        Self::Evidence { topic, lines: lines.into_iter().collect() }
+    }
+
     /// Returns the milestone for a protection that is impossible.
     pub fn without(protection: Protection, reason: String) -> Self {
         Self::Unprotected(Unprotected {

@@ -23,6 +23,7 @@ use crate::kubernetes::node_test::{Measurement, Verdicts};
 use crate::kubernetes::patience::Patience;
 use crate::kubernetes::{Api, Node};
 use crate::upgrade::cluster::{self, ClusterContext};
+use kup_host::module_utils::Topic;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{
     Needs, Protection, Provider, SchemaOf, Unprotected, needs_nothing, schema_of,
@@ -188,7 +189,8 @@ impl NodeTest {
         let progress = |text: String| context.progress(text);
         let verdicts = release::test(tester, node, worked, limit, &progress).await?;
 
-        let checks = Outcome::from_output(&Checks::from(&verdicts));
+        let checks =
+            Outcome::from_output(&Checks::from(&verdicts)).with_milestones([evidence(&verdicts)]);
         if verdicts.failed().next().is_none() {
             return Ok(checks.with_milestones(gaps(&verdicts)));
         }
@@ -205,8 +207,20 @@ impl NodeTest {
             tester.explain(&verdicts).await,
             node.acceptance(),
         );
-        Err(Failure { msg, result: checks.result, ..Failure::default() }.into())
+        Err(Failure { msg, result: checks.result, ..Failure::default() }
+            .with_milestones(checks.milestones)
+            .into())
     }
+}
+
+fn evidence(verdicts: &Verdicts) -> Milestone {
+    let working = verdicts.working().map(|check| format!("{check}: works"));
+    let unchecked =
+        verdicts.unchecked().map(|(check, reason)| format!("{check}: not checked: {reason}"));
+    Milestone::evidence(
+        Topic::NodeTest,
+        verdicts.failures().into_iter().chain(working).chain(unchecked),
+    )
 }
 
 /// Removes the mark of a test that the user does without.

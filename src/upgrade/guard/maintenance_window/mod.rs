@@ -73,7 +73,9 @@ impl Action for MaintenanceWindow {
             };
             let msg = format!("the maintenance window is closed until {shown}");
             if context.check {
-                return Ok(Outcome::from_output(&Opening { open: false }).with("msg", msg));
+                return Ok(Outcome::from_output(&Opening { open: false })
+                    .with("warnings", [msg.clone()])
+                    .with("msg", msg));
             }
             if !self.wait.0 {
                 return Err(Error::failed(msg));

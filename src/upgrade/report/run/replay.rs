@@ -115,6 +115,7 @@ impl Replay {
             return task.clone();
         }
         let task = Arc::new(TaskInfo {
+            is_bookkeeping: false,
             name: name.to_owned(),
             module: module.to_owned(),
             declaration: (self.declaration)(module),
