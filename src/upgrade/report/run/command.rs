@@ -4,12 +4,15 @@ use std::borrow::Cow;
 
 use serde_json::{Map, Value as Json};
 
+use super::extent::Selection;
 use crate::journal::Start;
 use crate::template::normal_path;
 use crate::upgrade::options::quoted;
 
 /// Variables for `--to`, in journals that do not have the option itself.
 const TARGETS: [&str; 3] = ["kube_version", "rollback_version", "verify_version"];
+/// Playbooks that people run one after the other.
+const PHASES: [&str; 5] = ["backup", "upgrade-cp", "upgrade-worker", "verify", "rollback"];
 /// Options that select what a playbook does, and where they are stored.
 const SELECTIONS: [(&str, &str); 3] =
     [("--limit", "/common/limit"), ("--tags", "/tags"), ("--skip-tags", "/skip_tags")];
@@ -26,6 +29,43 @@ pub(super) fn noun(start: &Start) -> &str {
         Some("verify") => "verification",
         _ => "run",
     }
+}
+
+/// Returns the version that the user has named.
+pub(super) fn target(start: &Start) -> Option<String> {
+    let to = start.options["to"].as_str().map(str::to_owned);
+    to.or_else(|| start.extra_vars.iter().rev().find_map(|text| variable(text, &TARGETS)))
+}
+
+pub(super) fn selection(start: &Start) -> Selection {
+    let Some(path) = start.playbooks.last().map(|path| path.to_string_lossy()) else {
+        return Selection::All;
+    };
+    let path = playbook_name(&path);
+    let (directory, name) = path.split_at(path.rfind('/').map_or(0, |end| end + 1));
+    let name = name.trim_end_matches(".yml");
+
+    let tags = strings(&start.options["tags"]);
+    if name == "upgrade" && !(tags.is_empty() && strings(&start.options["skip_tags"]).is_empty()) {
+        return Selection::Tags {
+            command: if is_of_command(start) { name.to_owned() } else { quoted(&path) },
+            tags,
+        };
+    }
+    let is_phase = name.starts_with("upgrade-") || start.options["noun"].is_string();
+    if is_of_command(start) || !is_phase || !PHASES.contains(&name) {
+        return Selection::All;
+    }
+    Selection::Playbook { directory: directory.to_owned(), name: name.to_owned() }
+}
+
+/// Returns the user's files that have replaced built-in ones.
+pub(super) fn own_files(start: &Start) -> Vec<String> {
+    strings(&start.options["overlay"]["files"])
+}
+
+fn strings(list: &Json) -> Vec<String> {
+    list.as_array().into_iter().flatten().filter_map(Json::as_str).map(str::to_owned).collect()
 }
 
 /// Returns whether a command of kup-play chose the playbook, not the user.
@@ -81,9 +121,9 @@ fn with_options(start: &Start, options: &[(&str, &str)]) -> String {
             None => quoted(&name),
         });
     }
-    let to = start.options["to"].as_str().map(str::to_owned);
-    let to = to.or_else(|| start.extra_vars.iter().rev().find_map(|text| variable(text, &TARGETS)));
-    words.extend(to.into_iter().flat_map(|version| ["--to".to_owned(), quoted(&version)]));
+    words.extend(
+        target(start).into_iter().flat_map(|version| ["--to".to_owned(), quoted(&version)]),
+    );
     for (option, place) in options {
         let values = start.options.pointer(place).and_then(Json::as_array).into_iter().flatten();
         for value in values.filter_map(Json::as_str) {

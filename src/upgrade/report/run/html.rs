@@ -72,6 +72,8 @@ impl RunReport {
             nodes => nodes.collect::<Vec<_>>(),
             hosts => hosts.collect::<Vec<_>>(),
             failures,
+            sections => Value::from(Serde(self.evidence.sections())),
+            phases => Value::from(Serde(self.phases_with_work().collect::<Vec<_>>())),
             ..Value::from(Serde(self))
         })
     }

@@ -1,6 +1,8 @@
 //! Report about a whole run, from its journal.
 
 mod command;
+mod evidence;
+mod extent;
 mod html;
 mod junit;
 mod moves;
@@ -14,13 +16,15 @@ mod services;
 mod tests;
 mod text;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::Serialize;
 
 use crate::events::Status;
 use crate::journal::{History, State, Summary};
+use evidence::Evidence;
+use extent::{Selection, Work};
 use kup_host::module_utils::{Part, Unprotected};
 use moves::MovedPod;
 use services::Services;
@@ -105,6 +109,27 @@ pub(crate) struct RunReport {
     pub progress: Option<RunProgress>,
     /// Commands that make sense now.
     pub next: Vec<NextStep>,
+    /// Command that takes back a run that has finished.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    undo: Option<NextStep>,
+    /// The user's files that have replaced built-in ones.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    own_files: Vec<String>,
+    #[serde(skip_serializing_if = "Evidence::is_empty")]
+    evidence: Evidence,
+    /// Backup of an earlier run on which this one relies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    earlier_backup: Option<EarlierBackup>,
+    #[serde(skip)]
+    selection: Selection,
+    /// Version as the user has written it.
+    #[serde(skip)]
+    requested: Option<String>,
+    #[serde(skip)]
+    work: Work,
+    /// Whether the run has saved the state of a host.
+    #[serde(skip)]
+    has_saved_hosts: bool,
     /// Kind of run by its command, such as `backup`.
     #[serde(skip)]
     noun: String,
@@ -212,6 +237,12 @@ pub(crate) struct Backup {
     pub revision: Option<u64>,
 }
 
+#[derive(Debug, Serialize)]
+struct EarlierBackup {
+    directory: String,
+    at: String,
+}
+
 /// A play on a batch of hosts.
 #[derive(Debug, Serialize)]
 pub(crate) struct Phase {
@@ -279,6 +310,7 @@ impl RunReport {
         }
         report.progress = report.progress();
         report.next = report.next_steps();
+        report.undo = report.rollback_step().filter(|_| run.state == State::Finished);
         report
     }
 
@@ -289,6 +321,7 @@ impl RunReport {
         self.has_changes = false;
         self.progress = Some(RunProgress::NothingChanged);
         self.next.clear();
+        self.undo = None;
         self.nodes.clear();
         self.backups.clear();
     }
@@ -327,6 +360,16 @@ impl RunReport {
             && self.result == State::Finished
             && self.has_changes
             && self.only.is_empty()
+    }
+
+    /// Returns the phases that have taken time, changed something or failed.
+    fn phases_with_work(&self) -> impl Iterator<Item = &Phase> {
+        let active =
+            self.tasks.iter().filter(|task| !matches!(task.status, Status::Ok | Status::Skipped));
+        let active: BTreeSet<_> = active.map(|task| &task.play).collect();
+        self.phases
+            .iter()
+            .filter(move |phase| phase.span.seconds() >= 1.0 || active.contains(&phase.name))
     }
 
     pub(crate) fn failures(&self) -> impl Iterator<Item = &Task> {

@@ -6,17 +6,13 @@ use crate::upgrade::options::{ignoring_checks, quoted};
 
 impl RunReport {
     pub(super) fn next_steps(&self) -> Vec<NextStep> {
-        let is_left =
-            self.is_upgraded() || self.kind == Kind::Upgrade && self.has_switched_repository;
-        let previous = self.previous.as_ref().filter(|_| is_left);
-        let back = previous.map(|version| self.step("rollback", &format!("restores {version}")));
-
+        let back = self.rollback_step().filter(|_| self.result != State::Finished);
         let forward = match self.result {
             State::Finished if !self.left.is_empty() => vec![self.next_part()],
             State::Finished if self.emulation().is_some() => {
                 vec![self.step("upgrade --finish", "ends the emulation, and upgrades the nodes")]
             }
-            State::Finished => Vec::from_iter(self.settings_step()),
+            State::Finished => Vec::from_iter(self.settings_step().or_else(|| self.next_phase())),
             State::Running => return Vec::new(),
             _ if self.has_taken_back() && self.has_reconfigured_others() => {
                 return Vec::from_iter(self.settings_step());
@@ -36,6 +32,13 @@ impl RunReport {
             Some(_) => back.into_iter().chain(forward).collect(),
             None => forward.into_iter().chain(back).collect(),
         }
+    }
+
+    pub(super) fn rollback_step(&self) -> Option<NextStep> {
+        let is_left =
+            self.is_upgraded() || self.kind == Kind::Upgrade && self.has_switched_repository;
+        let previous = self.previous.as_ref().filter(|_| is_left);
+        previous.map(|version| self.step("rollback", &format!("restores {version}")))
     }
 
     /// Returns the command that undoes a change of settings.
@@ -87,7 +90,7 @@ impl RunReport {
         }
     }
 
-    fn step(&self, words: &str, effect: &str) -> NextStep {
+    pub(super) fn step(&self, words: &str, effect: &str) -> NextStep {
         NextStep { command: format!("kup-play {words}{}", self.options), effect: effect.to_owned() }
     }
 }

@@ -30,6 +30,9 @@ pub(crate) struct Node {
     pub is_still_cordoned: bool,
     /// Pods that were evicted, in order.
     pub evicted: Vec<String>,
+    /// The pods among them that nothing replaces.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub deleted: Vec<String>,
     /// Pods that the drain could not move, with the reasons.
     pub blocked: IndexMap<String, String>,
     /// Pods that were evicted after their replacement was ready.
@@ -123,9 +126,22 @@ impl Nodes {
                     node.installed = to.map(str::to_owned);
                 }
             }
+            // The user's own tasks have installed it.
+            Milestone::Kubelet { version }
+                if self.first.get(host).is_some_and(|first| first != version) =>
+            {
+                if let Some(node) =
+                    self.nodes.get_mut(self.names.get(host).map_or(host, String::as_str))
+                    && node.from.is_none()
+                {
+                    node.from = self.first.get(host).cloned();
+                    node.to = Some(version.clone());
+                }
+            }
             Milestone::Drained(drained) => {
                 let node = self.node(&drained.node);
                 node.evicted.extend(drained.evicted.iter().cloned());
+                node.deleted.extend(drained.deleted.iter().cloned());
                 node.replaced.extend(drained.replaced.iter().cloned());
                 node.unreplaced.extend(drained.unreplaced.clone());
                 node.returned.extend(drained.returned.iter().cloned());

@@ -8,7 +8,9 @@ use serde_json::Value as Json;
 use super::moves::{self, Moves};
 use super::nodes::Nodes;
 use super::rollback::Rollback;
-use super::{Backup, Kind, Phase, Remedy, RunReport, Span, Task, command, text};
+use super::{
+    Backup, EarlierBackup, Kind, Phase, Remedy, RunReport, Span, Task, Work, command, text,
+};
 use crate::events::Status;
 use crate::events::UNHEALTHY;
 use crate::journal::{History, Interruption, Key, NotedFailure, Record, Start, State};
@@ -81,6 +83,10 @@ impl Reader {
                 self.open.values_mut().for_each(|open| open.cause = Cause::default());
                 self.report.unrecorded.clear();
                 self.report.is_declined = false;
+                // The reason of a stop, and its advice, have expired.
+                if self.report.is_stopped {
+                    self.report.notes.pop();
+                }
                 self.report.is_stopped = false;
                 self.report.api_down = None;
                 self.report.remedy = Remedy::Resume;
@@ -112,6 +118,7 @@ impl Reader {
                     open.cause = Cause::from_result(result);
                 } else if *part == Part::Kubernetes && !result.contains_key("skipped") {
                     self.nodes.restarted(&key.host);
+                    self.report.work.touched.insert(key.host.clone());
                 }
                 self.report.has_changes |= result.get("changed") == Some(&Json::Bool(true));
                 if let Some(services) = &mut self.report.services {
@@ -251,6 +258,9 @@ impl Reader {
         self.report.command = command::command(start);
         self.report.repetition = command::repetition(start);
         self.report.part_options = command::part_options(start);
+        self.report.selection = command::selection(start);
+        self.report.requested = command::target(start);
+        self.report.own_files = command::own_files(start);
         command::noun(start).clone_into(&mut self.report.noun);
         self.report.cluster = Some(start.cluster.clone()).filter(|name| !name.is_empty());
         self.report.started = to_seconds(&start.at);
@@ -271,6 +281,11 @@ impl Reader {
         match milestone {
             Milestone::Target { current, steps, emulates } => {
                 report.emulates.clone_from(emulates);
+                // A rehearsal has installed its cluster before.
+                if report.to.is_none() {
+                    self.nodes = Nodes::default();
+                    report.work = Work::default();
+                }
                 report.from = report.from.take().or_else(|| current.clone());
                 report.to = steps.last().cloned().or(report.to.take());
             }
@@ -282,6 +297,17 @@ impl Reader {
                 report.to = Some(version.clone());
                 report.only.clone_from(only);
             }
+            Milestone::Work { control_planes, workers } => {
+                report.work.control_planes.clone_from(control_planes);
+                report.work.workers.clone_from(workers);
+            }
+            Milestone::Evidence { topic, lines } => report.evidence.add(*topic, host, lines),
+            Milestone::EarlierBackup { directory, at } => {
+                report.earlier_backup =
+                    Some(EarlierBackup { directory: directory.clone(), at: to_seconds(at) })
+            }
+            Milestone::Saved { .. } => report.has_saved_hosts = true,
+            Milestone::NodeBack { .. } => report.work.touched.extend([host.to_owned()]),
             Milestone::Stopped => report.is_stopped = true,
             Milestone::ApiDown => report.api_down = Some(host.to_owned()),
             Milestone::FinalBackup { directory } => report.final_backup = Some(directory.clone()),
@@ -332,10 +358,12 @@ impl Reader {
         }
     }
 
-    /// Ends the current phase. Phases of a resumed run whose tasks had all been done are left out.
+    /// Ends the current phase. One whose tasks were all skipped, or done before the run was resumed, is left out.
     fn end_phase(&mut self, now: f64) {
         let is_idle = self.report.phases.last().is_some_and(|phase| {
-            !self.report.tasks.iter().rev().any(|task| task.span.to >= phase.span.from)
+            let mut tasks =
+                self.report.tasks.iter().rev().take_while(|task| task.span.to >= phase.span.from);
+            !tasks.any(|task| task.play == phase.name && task.status != Status::Skipped)
         });
         if is_idle {
             self.report.phases.pop();
@@ -400,7 +428,11 @@ impl Reader {
         self.report.api_down.take_if(|_| self.report.is_restored);
         // The control planes already have the new version if an upgrade was started again.
         if self.report.from == self.report.to {
-            self.report.from = self.rollback.oldest().or(self.report.from.take());
+            self.report.from = self
+                .rollback
+                .oldest()
+                .or_else(|| self.report.nodes.iter().find_map(|node| node.from.clone()))
+                .or(self.report.from.take());
         }
         self.report
     }

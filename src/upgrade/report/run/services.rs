@@ -177,7 +177,7 @@ impl Services {
         let unknown: f64 = self.unknown.iter().map(|span| span.seconds()).sum();
         if !self.unknown.is_empty() {
             lines.push(format!(
-                "unknown for {} in which the API was unavailable",
+                "not watched for {}, from the loss of the API until the watch was back",
                 duration(unknown.max(1.0))
             ));
         }

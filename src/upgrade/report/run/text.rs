@@ -103,6 +103,9 @@ impl RunReport {
             let more = more.map(|more| format!(" and {more} more")).unwrap_or_default();
             line("left", &(self.left[..self.left.len().min(SHOWN)].join(", ") + &more));
         }
+        if let Some(updates) = self.evidence.updates() {
+            line("updated", &updates);
+        }
         if !self.moves.is_empty() {
             line("pods", &moves::describe(&self.moves));
         }
@@ -113,7 +116,10 @@ impl RunReport {
             line(if index == 0 { "Services" } else { "" }, text);
         }
         if let Some(backup) = self.backups.last() {
-            line("backup", &backup.directory);
+            let is_export = backup.sha256.is_none() && !self.has_saved_hosts;
+            line(if is_export { "export" } else { "backup" }, &backup.directory);
+        } else if let Some(backup) = &self.earlier_backup {
+            line("backup", &format!("{}, from {}", backup.directory, backup.at));
         }
         if let Some(directory) = &self.final_backup {
             line("new state", directory);
@@ -132,6 +138,12 @@ impl RunReport {
         }
         if self.unhealthy.len() > SHOWN {
             line("unhealthy", &format!("{} more objects", self.unhealthy.len() - SHOWN));
+        }
+        if !self.own_files.is_empty() {
+            line("own files", &self.own_files.join(", "));
+        }
+        if let Some(undo) = &self.undo {
+            line("to undo", &undo.to_string());
         }
         let width = self.next.iter().map(|step| step.command.chars().count()).max().unwrap_or(0);
         for (index, NextStep { command, effect }) in self.next.iter().enumerate() {
@@ -164,7 +176,16 @@ impl RunReport {
 
     /// Describes how long API servers were away. Others respond while one of several is replaced.
     pub(super) fn api_outage(&self) -> Option<String> {
-        let longest = self.api_outages.values().copied().reduce(f64::max)?;
+        let Some(longest) = self.api_outages.values().copied().reduce(f64::max) else {
+            let unwatched = self
+                .services
+                .as_ref()?
+                .unknown
+                .iter()
+                .map(|span| span.seconds())
+                .reduce(|sum, next| sum + next)?;
+            return Some(format!("unavailable for {} at most", duration(unwatched.max(1.0))));
+        };
         Some(match self.api_outages.len() {
             1 => format!("unavailable for {}", duration(longest)),
             servers => {
@@ -231,7 +252,7 @@ impl RunReport {
         let mut text = self.summary_with(usize::MAX, usize::MAX);
         // Writing to a String cannot fail, here and below.
         let _ = writeln!(text, "\nstarted {} by {}: {}", self.started, self.operator, self.command);
-        for phase in &self.phases {
+        for phase in self.phases_with_work() {
             let (from, length) = (duration(phase.span.from), duration(phase.span.seconds()));
             let _ = writeln!(
                 text,
@@ -239,6 +260,9 @@ impl RunReport {
                 phase.name,
                 phase.hosts.join(", ")
             );
+        }
+        for section in self.evidence.sections() {
+            let _ = writeln!(text, "{}:\n  {}", section.title, section.lines.join("\n  "));
         }
         for backup in &self.backups {
             if let (Some(sha256), Some(revision)) = (&backup.sha256, backup.revision) {
@@ -302,6 +326,8 @@ impl RunReport {
     /// Returns ` from A to B`, as far as the versions are known.
     fn versions(&self) -> String {
         match (&self.from, &self.to) {
+            _ if !self.extent().changes_versions() => String::new(),
+            (Some(from), Some(to)) if from == to => format!(" to {to}"),
             (Some(from), Some(to)) => format!(" from {from} to {to}"),
             (None, Some(to)) => format!(" to {to}"),
             _ => String::new(),
@@ -316,7 +342,9 @@ impl RunReport {
         };
         let what = match self.kind {
             Kind::Rollback if !self.only.is_empty() => &workers,
-            Kind::Upgrade => "upgrade",
+            Kind::Upgrade if self.noun == "rehearsal" => &self.noun,
+            Kind::Upgrade => self.extent().noun(),
+            Kind::Other if self.noun == "upgrade" => self.extent().noun(),
             Kind::Rollback => "rollback",
             Kind::Other if self.noun.is_empty() => "run",
             Kind::Other => &self.noun,
@@ -328,6 +356,7 @@ impl RunReport {
     pub(super) fn headline(&self) -> String {
         if self.is_upgrade()
             && self.result == State::Finished
+            && self.extent().changes_versions()
             && self.from == self.to
             && self.nodes.is_empty()
             && !self.has_begun
