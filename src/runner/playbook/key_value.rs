@@ -122,7 +122,13 @@ fn cut(text: &str, words: &[Range<usize>], is_argument: impl Fn(&str) -> bool) -
                 }
             }
 
-            None => split.rest.push_str(text.get(end..range.end).unwrap_or_default()),
+            None => {
+                // Ansible drops a single space at the start of a line, but keeps several.
+                let gap = text.get(end..range.start).unwrap_or_default();
+                split.rest +=
+                    gap.strip_suffix(' ').filter(|gap| gap.ends_with('\n')).unwrap_or(gap);
+                split.rest += word;
+            }
         }
         end = range.end;
     }

@@ -79,6 +79,9 @@ impl<'a> Loader<'a> {
 impl Loader<'_> {
     /// Loads the plays of a playbook, including imported ones.
     pub fn playbook(&self, path: &Path) -> Result<Vec<Play>, Error> {
+        let name = path.to_str().filter(|_| !path.exists());
+        let of_collection = name.and_then(|name| collections::playbook(name, self.names));
+        let path = of_collection.as_deref().unwrap_or(path);
         if !path.exists() {
             return Err(Error::new(format!("the playbook: {} could not be found", path.display())));
         }

@@ -195,10 +195,17 @@ pub fn explain(what: &str, output: &Output) -> Failure {
         matching_lines(&|line| line.starts_with("E:") || line.contains("Unable to locate"))
     };
     let why = if why.is_empty() { output.stderr.trim().to_owned() } else { why };
+
+    // Playbooks look for this error, which apt only prints as its progress if it waits for the lock.
+    let waited = output
+        .stdout
+        .rsplit(['\n', '\r'])
+        .find_map(|line| line.strip_prefix("Waiting for cache lock: "));
+    let error = waited.filter(|_| is_locked(&output.stderr)).map(|line| format!("E: {line}\n"));
     Failure::new(format!("{what}: {why}"))
         .with("rc", output.rc)
         .with("stdout", output.stdout.clone())
-        .with("stderr", output.stderr.clone())
+        .with("stderr", error.unwrap_or_default() + &output.stderr)
 }
 
 /// Returns the versions that the repositories offer, newest first.
@@ -362,5 +369,23 @@ mod tests {
         let changes = planned_changes("Inst a [1] (2 x [all])\nInst b (3 x [all])\nRemv c [4]\n");
         let diff = diff(&changes);
         assert_eq!((diff.before, diff.after), ("a 1\nc 4\n".into(), "a 2\nb 3\n".into()));
+    }
+
+    #[test]
+    fn lock_that_was_waited_for_is_an_error_only_if_it_stayed() {
+        let stdout = "Waiting for cache lock: Could not get lock /var/lib/dpkg/lock-frontend...\n";
+        for (stderr, is_held) in [
+            ("E: Unable to acquire the dpkg frontend lock, is another process using it?\n", true),
+            ("E: Unable to locate package htop\n", false),
+        ] {
+            let output = Output {
+                rc: 100,
+                stdout: stdout.to_owned(),
+                stderr: stderr.to_owned(),
+                ..Output::default()
+            };
+            let shown = explain("no htop", &output).result["stderr"].to_string();
+            assert_eq!(shown.contains("E: Could not get lock"), is_held, "{shown}");
+        }
     }
 }

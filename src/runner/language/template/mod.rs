@@ -39,6 +39,7 @@ use crate::source::{Node, Yaml};
 pub use error::TemplateError;
 pub use fact_words::{mark as mark_fact_word, word as boolean_word};
 pub use file::FileOptions;
+pub use filters::kubernetes::hashed_name;
 pub use filters::paths::normal as normal_path;
 pub use layers::{Layers, put, stacked};
 pub use legacy::keep_strings;

@@ -1,16 +1,20 @@
 //! Objects described by the arguments of `k8s`.
 
+use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
 
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::{Map, Value as Json, json};
 
-use super::K8s;
+use super::selected::has_name;
+use super::{K8s, State};
 use crate::actions::template::Syntax;
 use crate::actions::{Context, Error, files};
 use crate::source;
+use crate::template::hashed_name;
 use crate::transport::ConnectionKind;
 use crate::upgrade::cluster;
+use kup_host::module_utils::http::url::without_login;
 
 /// A template file with custom delimiters.
 #[derive(Deserialize)]
@@ -34,12 +38,32 @@ pub(super) async fn from_arguments(arguments: &K8s, context: &Context) -> Result
     }
     let objects = match (&arguments.definition, &arguments.src, &arguments.template) {
         (Some(definition), ..) => from_definition(definition)?,
+        (_, Some(src), _) if src.starts_with("https://") || src.starts_with("http://") => {
+            from_url(src, context).await?
+        }
         (_, Some(src), _) => from_file(src, context).await?,
         (_, _, Some(template)) => from_templates(template, context)?,
         _ => vec![json!({})],
     };
     let objects = objects.into_iter().filter(|object| !object.is_null()).flat_map(list_items);
     objects.map(|object| complete(arguments, object)).collect()
+}
+
+/// Has the task's host download a file, also in check mode.
+async fn from_url(url: &str, context: &Context) -> Result<Vec<Json>, Error> {
+    let (shown, _) = without_login(url);
+    let arguments = Map::from_iter([
+        ("url".to_owned(), json!(url)),
+        ("return_content".to_owned(), json!(true)),
+    ]);
+    let request = context.with_check(false).request("uri", arguments);
+    let outcome = context.remote.call(request, Vec::new()).await?;
+    let outcome = outcome
+        .map_err(|failure| Error::failed(format!("cannot download {shown}: {}", failure.msg)))?;
+    from_text(
+        outcome.result.get("content").and_then(Json::as_str).unwrap_or_default(),
+        Path::new(&shown),
+    )
 }
 
 /// Reads a file of the task's host, or else of this machine. The built-in playbooks and their hooks read only the latter.
@@ -142,15 +166,32 @@ fn complete(arguments: &K8s, mut object: Json) -> Result<Json, Error> {
     default(&["apiVersion"], &arguments.api_version);
     default(&["kind"], &arguments.kind);
     default(&["metadata", "name"], &arguments.name);
+    default(&["metadata", "generateName"], &arguments.generate_name);
     default(&["metadata", "namespace"], &arguments.namespace);
     if object.get("apiVersion").is_none() {
         object["apiVersion"] = json!("v1");
     }
-    for pointer in ["/kind", "/metadata/name"] {
-        if object.pointer(pointer).and_then(Json::as_str).is_none_or(str::is_empty) {
-            let name = pointer.trim_start_matches('/').replace('/', ".");
-            return Err(Error::failed(format!("an object needs {name}")));
-        }
+    let is_hashed = match object["kind"].as_str() {
+        None | Some("") => return Err(Error::failed("an object needs kind")),
+        Some(kind) => arguments.append_hash.0 && matches!(kind, "ConfigMap" | "Secret"),
+    };
+
+    // With a name that is chosen here, a request whose response was lost can be sent again.
+    if let Some(start) = object.pointer("/metadata/generateName").and_then(Json::as_str)
+        && !has_name(&object)
+        && arguments.state == State::Present
+    {
+        let random = RandomState::new().hash_one(start) % 0x1_0000_0000;
+        object["metadata"]["name"] = json!(format!("{start:.55}{random:08x}"));
+    } else if is_hashed {
+        let name = hashed_name(&object).map_err(|error| Error::failed(error.message))?;
+        object["metadata"]["name"] = json!(name);
     }
-    Ok(object)
+
+    // An empty name is a mistake, which must not select all objects.
+    let selects = arguments.delete_all.0 || !arguments.label_selectors.0.is_empty();
+    if has_name(&object) || selects && object.pointer("/metadata/name").is_none() {
+        return Ok(object);
+    }
+    Err(Error::failed("an object needs metadata.name"))
 }

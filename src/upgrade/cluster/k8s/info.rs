@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value as Json, json};
 
+use super::hidden;
 use super::wait::{self, WaitCondition, Waiting};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Group, Library, Locking, Outcome, Repeat,
@@ -36,6 +37,12 @@ pub(crate) struct K8sInfo {
     /// Field selectors that the objects must match. Default: none.
     #[serde(default)]
     field_selectors: TextList,
+    /// Fields to leave out of the result, such as `data` or `metadata.annotations[example.org/key]`.
+    #[serde(default)]
+    hidden_fields: TextList,
+    /// Return only the metadata of the objects. Default: false.
+    #[serde(default)]
+    metadata_only: Flag,
     /// Wait until there is at least one object and all objects are ready. Default: false.
     #[serde(default)]
     wait: Flag,
@@ -96,11 +103,20 @@ impl Action for K8sInfo {
         } else {
             self.read(&api, &resource).await?
         };
+        let objects: Vec<_> = objects.into_iter().map(|object| self.shown(object)).collect();
         Ok(Outcome::default().with("api_found", true).with("resources", json!(objects)))
     }
 }
 
 impl K8sInfo {
+    fn shown(&self, mut object: Json) -> Json {
+        if self.metadata_only.0 {
+            let metadata = object["metadata"].take();
+            object = json!({"apiVersion": "meta.k8s.io/v1", "kind": "PartialObjectMetadata", "metadata": metadata});
+        }
+        hidden::without(object, &self.hidden_fields)
+    }
+
     async fn read(&self, api: &Api, resource: &Resource) -> Result<Vec<Json>, Error> {
         if let Some(name) = &self.name {
             // Permission to read an object does not imply permission to list them.

@@ -10,7 +10,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Library, Locking, Outcome, Repeat,
 };
 use crate::upgrade::cluster;
-use kup_host::module_utils::args::{Flag, Number};
+use kup_host::module_utils::args::{Flag, Number, TextList};
 
 /// Applies JSON patch operations to an object.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -27,6 +27,9 @@ pub(crate) struct K8sJsonPatch {
     namespace: Option<String>,
     /// Patch operations, each with `op`, `path`, and `value` or `from`.
     patch: Vec<Map<String, Json>>,
+    /// Fields to leave out of the result, such as `data` or `metadata.annotations[example.org/key]`.
+    #[serde(default)]
+    hidden_fields: TextList,
     /// Wait until the object is ready. Default: false.
     #[serde(default)]
     wait: Flag,
@@ -57,8 +60,9 @@ impl Action for K8sJsonPatch {
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
         let namespace = self.namespace.as_deref();
-        let target =
-            Target::find(&api, &self.api_version, &self.kind, namespace, &self.name).await?;
+        let target = Target::find(&api, &self.api_version, &self.kind, namespace, &self.name)
+            .await?
+            .hiding(&self.hidden_fields);
         let before =
             api.get(&target.path).await.map_err(|error| with_status(error.code(), error.into()))?;
         let patched = match self.repeat().is_harmless() {
@@ -68,7 +72,7 @@ impl Action for K8sJsonPatch {
         let result = patched.patch(&target.path, "json", &json!(self.patch), context.check).await;
         let result =
             result.map_err(|error| with_status(error.code(), super::change_error(error)))?;
-        let mut done = Done::new("", Some(&before), result);
+        let mut done = Done::new("", Some(&target.shown(before.clone())), target.shown(result));
         let mut outcome = Outcome::default();
         if context.diff && done.changed {
             outcome = outcome.with_diff(target.diff(Some(&before), &done.result));

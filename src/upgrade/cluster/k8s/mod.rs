@@ -6,6 +6,7 @@ mod definitions;
 pub(crate) mod drain;
 mod drain_outcomes;
 mod drain_results;
+mod hidden;
 pub(crate) mod info;
 mod json_patch;
 pub(crate) mod kubectl_drain;
@@ -14,6 +15,7 @@ mod revisions;
 mod rollback;
 mod rollout;
 mod scale;
+mod selected;
 mod selector;
 mod service;
 mod taint;
@@ -54,8 +56,7 @@ const DELETE: &str = "delete";
 /// type for this kind, or the merged object is invalid, such as a Service with its old and its new ports.
 const REFUSED: [u16; 3] = [400, 415, 422];
 
-/// Creates, changes or deletes objects. kubernetes.core's `append_hash`, `generate_name`, `hidden_fields`,
-/// `validate`, `delete_all` and `label_selectors` are missing.
+/// Creates, changes or deletes objects.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct K8s {
@@ -66,7 +67,7 @@ pub(super) struct K8s {
     /// and `template`.
     #[serde(alias = "resource_definition", alias = "inline")]
     definition: Option<Json>,
-    /// YAML file on the task's host, or else on this machine. Excludes `definition` and `template`.
+    /// YAML file on the task's host, or else on this machine; or a URL, which the host downloads. Excludes `definition` and `template`.
     src: Option<String>,
     /// Jinja2 template on this machine that renders to YAML, or a list of templates. Each is
     /// given by its path, or as a mapping with `path` and the delimiters of the module `template`.
@@ -81,6 +82,23 @@ pub(super) struct K8s {
     name: Option<String>,
     /// Namespace for objects that do not define it. Default: `default`.
     namespace: Option<String>,
+    /// Start of the name for a new object that has none; a random suffix completes it.
+    generate_name: Option<String>,
+    /// Append a hash of its content to the name of a ConfigMap or Secret. Default: false.
+    #[serde(default)]
+    append_hash: Flag,
+    /// Selects the definitions to apply; in state `absent` without a name, the objects to delete.
+    #[serde(default)]
+    label_selectors: TextList,
+    /// In state `absent` without a name, delete all objects of the kind in the namespace. Default: false.
+    #[serde(default, alias = "all")]
+    delete_all: Flag,
+    /// Fields to leave out of the result, such as `data` or `metadata.annotations[example.org/key]`.
+    #[serde(default)]
+    hidden_fields: TextList,
+    /// Has the API server check each definition against its schema first: `fail_on_error` (default: only a warning), and
+    /// `strict` (default: true), which reports unknown fields.
+    validate: Option<Validate>,
     /// Also remove fields that were applied before but are not in the definition, as `kubectl apply` does.
     /// Default: false.
     #[serde(default)]
@@ -136,6 +154,18 @@ struct ServerSideApply {
     force_conflicts: Flag,
 }
 
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Validate {
+    #[serde(default)]
+    fail_on_error: Flag,
+    #[serde(default = "Flag::yes")]
+    strict: Flag,
+    /// The schema is always that of the cluster.
+    #[serde(rename = "version")]
+    _version: Option<Json>,
+}
+
 /// Returns the default API version.
 pub(super) fn v1() -> String {
     "v1".to_owned()
@@ -160,16 +190,32 @@ impl Action for K8s {
     /// The API server completes each request atomically.
     const INTERRUPTIBLE: bool = true;
 
+    fn repeat(&self) -> Repeat {
+        // Each attempt would create another object.
+        let is_generated = self.generate_name.is_some()
+            || self
+                .definition
+                .as_ref()
+                .is_some_and(|definition| definition.to_string().contains("generateName"));
+        if is_generated { Repeat::Unsafe } else { Self::DECLARATION.repeat }
+    }
+
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         if self.apply.0 && self.merge_type.is_some() {
             return Err(Error::failed("parameters are mutually exclusive: merge_type|apply"));
         }
         let api = cluster::api(context).await?;
-        let objects = definitions::from_arguments(&self, context).await?;
+        let mut objects = definitions::from_arguments(&self, context).await?;
+        if let ([object], true) = (&objects[..], self.delete_all.0)
+            && self.state == State::Absent
+            && !selected::has_name(object)
+        {
+            objects = selected::objects(&api, object, &self.label_selectors).await?;
+        }
         let mut whole = Outcome::default();
         let mut results = Vec::new();
         for object in &objects {
-            let one = match self.process_object(&api, object, context, &mut whole).await {
+            let one = match self.process_definition(&api, object, context, &mut whole).await {
                 Err(Error::Failed(failure)) if self.continue_on_error.0 => {
                     let mut error = failure.result;
                     error.insert("msg".to_owned(), json!(failure.msg));
@@ -197,6 +243,48 @@ fn merge_result(mut outcome: Outcome, mut result: Map<String, Json>) -> Outcome 
 }
 
 impl K8s {
+    /// Processes the objects that a definition stands for.
+    async fn process_definition(
+        &self,
+        api: &Api,
+        definition: &Json,
+        context: &Context,
+        whole: &mut Outcome,
+    ) -> Result<Map<String, Json>, Error> {
+        if self.state != State::Absent && !selector::selects(&self.label_selectors.0, definition)? {
+            let mut result = Done { result: json!({}), ..Done::default() }.into_result();
+            result.insert("msg".to_owned(), selected::filtered(definition).into());
+            return Ok(result);
+        }
+        if selected::has_name(definition) {
+            return self.process_object(api, definition, context, whole).await;
+        }
+
+        if self.state != State::Absent || self.label_selectors.0.is_empty() {
+            return Err(Error::failed("an object needs metadata.name"));
+        }
+        let mut answers = Vec::new();
+        for object in selected::objects(api, definition, &self.label_selectors).await? {
+            answers.extend(
+                self.process_object(api, &object, context, whole).await?.shift_remove("result"),
+            );
+        }
+        let changed = !answers.is_empty();
+        let result = if changed { answers.into() } else { json!({}) };
+        Ok(Done { changed, method: DELETE, result, ..Done::default() }.into_result())
+    }
+
+    /// Returns the warning about a definition that its schema does not allow.
+    async fn check(&self, target: &Target<'_>, object: &Json) -> Result<Option<String>, Error> {
+        let Some(validate) = &self.validate else { return Ok(None) };
+        let collection = target.resource.collection(Some(target.namespace))?;
+        let violation = target.api.violation(&collection, object, validate.strict.0).await?;
+        match violation.map(|text| format!("{}: {text}", target.what())) {
+            Some(text) if validate.fail_on_error.0 => Err(Error::failed(text)),
+            warning => Ok(warning),
+        }
+    }
+
     async fn process_object(
         &self,
         api: &Api,
@@ -204,12 +292,9 @@ impl K8s {
         context: &Context,
         whole: &mut Outcome,
     ) -> Result<Map<String, Json>, Error> {
-        let text =
-            |pointer: &str| object.pointer(pointer).and_then(Json::as_str).unwrap_or_default();
-        let namespace = object.pointer("/metadata/namespace").and_then(Json::as_str);
-        let (version, kind, name) = (text("/apiVersion"), text("/kind"), text("/metadata/name"));
-        let target = Target::find(api, version, kind, namespace, name).await?;
+        let target = Target::of(api, object).await?.hiding(&self.hidden_fields);
         let object = &target.resource.with_kind(object.clone());
+        let warning = self.check(&target, object).await?;
         let before = api.get_opt(&target.path).await?;
         let mut done = match (self.state, &before) {
             (State::Absent, _) => self.delete(&target, before.is_some(), context).await?,
@@ -223,6 +308,7 @@ impl K8s {
             },
             _ => self.put(&target, object, before.as_ref(), context.check).await?,
         };
+        done.warning = done.warning.or(warning);
         if context.diff && done.changed && self.state != State::Absent {
             *whole = std::mem::take(whole).with_diff(target.diff(before.as_ref(), &done.result));
         }
@@ -256,7 +342,7 @@ impl K8s {
             }
             answer = target.api.delete_with_answer(&target.path, &options).await?;
         }
-        let result = answer.unwrap_or_else(|| json!({}));
+        let result = target.shown(answer.unwrap_or_else(|| json!({})));
         Ok(Done { changed: is_there, method: DELETE, result, ..Done::default() })
     }
 
@@ -286,7 +372,8 @@ impl K8s {
             }
             Some(_) => ("update", self.patch(target, object, dry).await?),
         };
-        Ok(Done::new(method, before, result))
+        let before = before.map(|object| target.shown(object.clone()));
+        Ok(Done::new(method, before.as_ref(), target.shown(result)))
     }
 
     async fn patch(&self, target: &Target<'_>, object: &Json, dry: bool) -> Result<Json, ApiError> {
@@ -331,7 +418,7 @@ async fn wait_for_object(
     done.duration = Some(began.elapsed().as_secs());
     match waited {
         Ok(result) => {
-            done.result = result;
+            done.result = target.shown(result);
             Ok(())
         }
         // The result still includes the completed operation.

@@ -5,16 +5,15 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::wait::{self, Waiting};
-use super::{Done, Target, merge_result, wait_for_object};
+use super::{Done, K8s, Target, definitions, merge_result, selected, wait_for_object};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Group, Library, Locking, Outcome, Repeat,
 };
-use crate::kubernetes::ApiError;
+use crate::kubernetes::{Api, ApiError};
 use crate::upgrade::cluster;
-use kup_host::module_utils::args::{Flag, Number, Text};
+use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 
-/// Sets the replicas of a workload, or the parallelism of a Job. kubernetes.core's `src` and `resource_definition`
-/// are missing.
+/// Sets the replicas of a workload, or the parallelism of a Job.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sScale {
@@ -22,9 +21,20 @@ pub(crate) struct K8sScale {
     #[serde(default = "super::v1", alias = "api", alias = "version")]
     api_version: String,
     /// Kind of the object.
-    kind: String,
+    kind: Option<String>,
     /// Name of the object.
-    name: String,
+    name: Option<String>,
+    /// Definition that names the object, as for `k8s`.
+    #[serde(alias = "definition", alias = "inline")]
+    resource_definition: Option<Json>,
+    /// File with such a definition.
+    src: Option<String>,
+    /// Without a name, scale all objects with these labels. If there are several, the result has `results`.
+    #[serde(default)]
+    label_selectors: TextList,
+    /// Continue with the other objects after a failure, which `errors` lists. Default: false.
+    #[serde(default)]
+    continue_on_error: Flag,
     /// Namespace of the object. Default: `default`.
     namespace: Option<String>,
     /// Desired number of replicas.
@@ -57,9 +67,55 @@ impl Action for K8sScale {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
-        let namespace = self.namespace.as_deref();
-        let target =
-            Target::find(&api, &self.api_version, &self.kind, namespace, &self.name).await?;
+        let objects = self.objects(&api, context).await?;
+        if let [object] = &objects[..] {
+            return self.scale_one(&api, object, context).await;
+        }
+
+        let (mut whole, mut results, mut errors) = (Outcome::default(), Vec::new(), Vec::new());
+        for object in &objects {
+            match self.scale_one(&api, object, context).await {
+                Err(Error::Failed(failure)) if self.continue_on_error.0 => {
+                    errors.push(json!({"error": failure.msg, "failed": true}))
+                }
+                Err(error) if whole.changed => return Err(error.partial()),
+                one => {
+                    let mut one = one?;
+                    whole.changed |= one.changed;
+                    one.result.insert("changed".to_owned(), one.changed.into());
+                    results.push(one.result);
+                }
+            }
+        }
+        if !errors.is_empty() {
+            whole = whole.with("errors", errors);
+        }
+        Ok(whole.with("results", results))
+    }
+}
+
+impl K8sScale {
+    /// Returns definitions that name the objects.
+    async fn objects(&self, api: &Api, context: &Context) -> Result<Vec<Json>, Error> {
+        let arguments = json!({"api_version": self.api_version, "kind": self.kind, "name": self.name,
+            "namespace": self.namespace, "definition": self.resource_definition, "src": self.src,
+            "label_selectors": self.label_selectors.0});
+        let arguments: K8s =
+            serde_json::from_value(arguments).map_err(|error| Error::failed(error.to_string()))?;
+        match definitions::from_arguments(&arguments, context).await?.into_iter().next() {
+            Some(first) if selected::has_name(&first) => Ok(vec![first]),
+            Some(first) => Ok(selected::objects(api, &first, &self.label_selectors).await?),
+            None => Err(Error::failed("cannot scale: the definition has no object")),
+        }
+    }
+
+    async fn scale_one(
+        &self,
+        api: &Api,
+        object: &Json,
+        context: &Context,
+    ) -> Result<Outcome, Error> {
+        let target = Target::of(api, object).await?;
         let before = api.get(&target.path).await?;
         let field = if target.resource.kind == "Job" { "parallelism" } else { "replicas" };
         let is_now = before.pointer(&format!("/spec/{field}")).and_then(Json::as_i64);
@@ -73,7 +129,7 @@ impl Action for K8sScale {
         let warning = self.mismatch(is_now, version.unwrap_or_default()).map(|mismatch| {
             format!(
                 "{mismatch} for object kind={} name={} namespace={}.",
-                target.resource.kind, self.name, target.namespace
+                target.resource.kind, target.name, target.namespace
             )
         });
         let result = match warning.is_none() && is_now != self.replicas.0 {
@@ -100,9 +156,7 @@ impl Action for K8sScale {
         }
         Ok(merge_result(outcome, done.into_result()))
     }
-}
 
-impl K8sScale {
     /// Returns the condition of the task that an object does not meet, in the words of kubernetes.core.
     fn mismatch(&self, replicas: i64, version: &str) -> Option<String> {
         if let Some(Text(expected)) =

@@ -1,6 +1,45 @@
-//! Label selectors of workloads.
+//! Label selectors in the syntax of queries.
 
-use serde_json::{Map, Value as Json};
+use std::sync::LazyLock;
+
+use regex::Regex;
+use serde_json::{Map, Value as Json, json};
+
+use crate::actions::Error;
+use crate::kubernetes;
+
+/// The first requirement of a selector, with the comma after it.
+static REQUIREMENT: LazyLock<Regex> = LazyLock::new(|| {
+    let pattern = r"(?x)^\s* (?: !\s*(?<absent>[\w./-]+) | (?<key>[\w./-]+)
+        (?: \s*(?<sign>==?|!=)\s*(?<value>[\w.-]*) | \s+(?<word>in|notin)\s*\((?<values>[^)]*)\) )? ) \s*(?:,|$)";
+    Regex::new(pattern).expect("a valid expression")
+});
+
+/// Returns whether an object matches all selectors.
+pub(super) fn selects(selectors: &[String], object: &Json) -> Result<bool, Error> {
+    let text = selectors.join(",");
+    let mut rest = text.as_str();
+    let mut expressions = Vec::new();
+    while !rest.is_empty() {
+        let found = REQUIREMENT
+            .captures(rest)
+            .ok_or_else(|| Error::failed(format!("invalid label selector '{rest}'")))?;
+        let part = |name: &str| found.name(name).map(|part| part.as_str());
+        let operator = match part("sign").or(part("word")) {
+            Some("!=" | "notin") => "NotIn",
+            Some(_) => "In",
+            None if part("key").is_some() => "Exists",
+            None => "DoesNotExist",
+        };
+        let values = part("value").or(part("values")).unwrap_or_default();
+        let values: Vec<_> = values.split(',').map(str::trim).collect();
+        let key = part("key").or(part("absent"));
+        expressions.push(json!({"key": key, "operator": operator, "values": values}));
+        rest = rest.strip_prefix(&found[0]).unwrap_or_default();
+    }
+    let selector = json!({"matchExpressions": expressions});
+    Ok(kubernetes::selector::matches(&selector, &object["metadata"]["labels"]))
+}
 
 /// Converts the selector of an object (`spec.selector`) to label selectors for a query; None if it
 /// has none, or one that cannot be expressed that way.
@@ -32,8 +71,6 @@ pub(super) fn selector(object: &Json) -> Option<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -49,5 +86,18 @@ mod tests {
         assert_eq!(selector(&object(json!({"app": "a"}))), Some(vec!["app=a".into()]));
         assert_eq!(selector(&object(json!({}))), None);
         assert_eq!(selector(&json!({"spec": {}})), None);
+    }
+
+    #[test]
+    fn selectors_of_a_query_match_a_definition() {
+        let object = json!({"metadata": {"labels": {"app": "web", "a.io/tier": "1"}}});
+        let result = |text: &str| selects(&[text.to_owned()], &object).ok();
+        for text in ["app=web", "app == web,!old", "app in (db, web),a.io/tier", "zone!=a", ""] {
+            assert_eq!(result(text), Some(true), "{text}");
+        }
+        for text in ["app=we", "app=web,old", "app notin (db,web)", "!app", "app="] {
+            assert_eq!(result(text), Some(false), "{text}");
+        }
+        assert_eq!(result("app in web"), None);
     }
 }

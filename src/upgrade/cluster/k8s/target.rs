@@ -2,9 +2,11 @@
 
 use serde_json::{Value as Json, json};
 
+use super::hidden;
 use crate::kubernetes::objects::stable_part;
 use crate::kubernetes::{Api, ApiError, MANAGER, ObjectPath, Resource, last_applied};
 use kup_host::module_utils::Diff;
+use kup_host::module_utils::args::TextList;
 use kup_host::yaml;
 
 /// An object and its location in the API.
@@ -14,6 +16,8 @@ pub(super) struct Target<'a> {
     pub namespace: &'a str,
     pub name: &'a str,
     pub path: ObjectPath,
+    /// Fields that results and differences leave out.
+    hidden: TextList,
 }
 
 impl<'a> Target<'a> {
@@ -27,7 +31,25 @@ impl<'a> Target<'a> {
         let resource = Resource::require(api, api_version, kind).await?;
         let namespace = namespace.unwrap_or("default");
         let path = resource.object(Some(namespace), name)?;
-        Ok(Self { api, resource, namespace, name, path })
+        Ok(Self { api, resource, namespace, name, path, hidden: TextList::default() })
+    }
+
+    /// Returns the object that a definition names.
+    pub(super) async fn of(api: &'a Api, object: &'a Json) -> Result<Self, ApiError> {
+        let text =
+            |pointer: &str| object.pointer(pointer).and_then(Json::as_str).unwrap_or_default();
+        let namespace = object.pointer("/metadata/namespace").and_then(Json::as_str);
+        let (version, kind, name) = (text("/apiVersion"), text("/kind"), text("/metadata/name"));
+        Self::find(api, version, kind, namespace, name).await
+    }
+
+    pub(super) fn hiding(self, fields: &TextList) -> Self {
+        Self { hidden: fields.clone(), ..self }
+    }
+
+    /// Returns an object without its hidden fields.
+    pub(super) fn shown(&self, object: Json) -> Json {
+        hidden::without(object, &self.hidden)
     }
 
     pub(super) fn what(&self) -> String {
@@ -35,7 +57,8 @@ impl<'a> Target<'a> {
     }
 
     pub(super) fn diff(&self, before: Option<&Json>, after: &Json) -> Diff {
-        let text = |object: &Json| yaml::to_string(&stable_part(object)).unwrap_or_default();
+        let text =
+            |object: &Json| yaml::to_string(&self.shown(stable_part(object))).unwrap_or_default();
         Diff {
             before_header: self.what(),
             after_header: self.what(),

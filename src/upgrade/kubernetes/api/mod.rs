@@ -267,6 +267,23 @@ impl Api {
         self.patiently(Method::POST, &path, Some(("application/json", object))).await
     }
 
+    /// Returns what the schema of an object's kind does not allow. Unless `is_strict`, it allows unknown fields.
+    pub async fn violation(
+        &self,
+        path: &CollectionPath,
+        object: &Json,
+        is_strict: bool,
+    ) -> Result<Option<String>, ApiError> {
+        let validation = if is_strict { "Strict" } else { "Ignore" };
+        let path = change(MANAGER, true).with("fieldValidation", validation).on(path);
+        match self.patiently(Method::POST, &path, Some(("application/json", object))).await {
+            Err(error) if error.code() == Some(400) => Ok(Some(error.to_string())),
+            // The object can exist already, be a patch, or belong to a namespace that does not exist yet.
+            Err(error) if !matches!(error.code(), Some(404 | 409 | 422)) => Err(error),
+            _ => Ok(None),
+        }
+    }
+
     /// Sends a POST request once: only the caller knows whether it is safe to retry.
     pub async fn post(&self, path: &ApiPath, object: &Json) -> Result<Json, ApiError> {
         self.once(&Method::POST, path.as_str(), Some(("application/json", object))).await

@@ -87,6 +87,23 @@ pub(super) struct Helm {
     /// Do not install custom resource definitions. Default: false.
     #[serde(default)]
     skip_crds: Flag,
+    /// Do not check the values against the chart's schema. Default: false.
+    #[serde(default)]
+    skip_schema_validation: Flag,
+    /// Adopt objects that exist without a release. Default: false.
+    #[serde(default)]
+    take_ownership: Flag,
+    /// Do not verify the certificate of the chart's server. Default: false.
+    #[serde(default, alias = "skip_tls_certs_check")]
+    insecure_skip_tls_verify: Flag,
+    /// Download the chart without TLS. Default: false.
+    #[serde(default)]
+    plain_http: Flag,
+    /// Use server-side apply, with Helm 4: `auto`, `true` or `false`. Default: helm's own.
+    server_side: Option<Text>,
+    /// Take over the fields of other managers, with Helm 4. Default: false.
+    #[serde(default)]
+    force_conflicts: Flag,
     /// Number of revisions to keep. Default: 10.
     history_max: Option<Number>,
     /// Delete the history with the release. Default: true.
@@ -175,6 +192,10 @@ impl Helm {
         let mut source = Vec::new();
         source.extend(self.chart_version.iter().map(|version| format!("--version={}", version.0)));
         source.extend(self.chart_repo_url.iter().map(|url| format!("--repo={}", url.0)));
+        source.extend(
+            self.insecure_skip_tls_verify.0.then(|| "--insecure-skip-tls-verify".to_owned()),
+        );
+        source.extend(self.plain_http.0.then(|| "--plain-http".to_owned()));
         let mut show = vec!["show", "chart", &chart.0];
         show.extend(source.iter().map(String::as_str));
         let info = client.read(&show)?;
@@ -265,8 +286,14 @@ impl Helm {
         add(self.disable_hook.0, "--no-hooks");
         add(self.create_namespace.0, "--create-namespace");
         add(self.skip_crds.0, "--skip-crds");
+        add(self.skip_schema_validation.0, "--skip-schema-validation");
+        add(self.take_ownership.0, "--take-ownership");
+        add(self.force_conflicts.0, "--force-conflicts");
         add(self.replace.0 && self.dependency_update.0, "--dependency-update");
         words.extend(self.timeout.iter().map(|time| format!("--timeout={}", time.0)));
+        words.extend(
+            self.server_side.iter().map(|mode| format!("--server-side={}", mode.0.to_lowercase())),
+        );
         words.extend(self.history_max.iter().map(|number| format!("--history-max={}", number.0)));
         words.extend(self.post_renderer.iter().map(|path| format!("--post-renderer={}", path.0)));
         words.extend(self.values_files.0.iter().map(|path| format!("--values={path}")));

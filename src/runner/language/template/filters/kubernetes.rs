@@ -10,7 +10,11 @@ pub(super) const FILTERS: &[Plugin] =
     &[Plugin::new("k8s_config_resource_name", &["resource"], config_resource_name)];
 
 fn config_resource_name(call: &mut Call) -> Result<Value, TemplateError> {
-    let resource = to_json(call.value()?)?;
+    hashed_name(&to_json(call.value()?)?).map(Value::from)
+}
+
+/// Returns the name of a ConfigMap or Secret with the hash of its content.
+pub fn hashed_name(resource: &serde_json::Value) -> Result<String, TemplateError> {
     let text = |path: &str| resource.pointer(path).and_then(|value| value.as_str());
     let name = text("/metadata/name").ok_or_else(|| {
         TemplateError::new("resource must have a metadata.name key to generate a resource name")
@@ -26,7 +30,7 @@ fn config_resource_name(call: &mut Call) -> Result<Value, TemplateError> {
             let kind = quoted(text("/type").unwrap_or_default());
             marshalled.push_str(&format!(",\"type\":{kind}"));
         }
-        _ => return Err(call.error("the resource must be a ConfigMap or a Secret")),
+        _ => return Err(TemplateError::new("the resource must be a ConfigMap or a Secret")),
     }
     marshalled.push('}');
     let digest = Sha256::digest(marshalled.as_bytes());
@@ -40,7 +44,7 @@ fn config_resource_name(call: &mut Call) -> Result<Value, TemplateError> {
         'e' => 't',
         other => other,
     });
-    Ok(Value::from(format!("{name}-{}", safe.collect::<String>())))
+    Ok(format!("{name}-{}", safe.collect::<String>()))
 }
 
 /// Formats JSON without spaces, with sorted keys and in ASCII.

@@ -9,7 +9,7 @@ mod encoding;
 mod html;
 mod json_query;
 mod keys;
-mod kubernetes;
+pub(super) mod kubernetes;
 pub(super) mod lists;
 mod numbers;
 pub(super) mod password_hash;

@@ -8,6 +8,7 @@ mod password;
 mod sequence;
 mod settings;
 mod tables;
+mod url;
 mod variables;
 
 use std::cell::Cell;
@@ -57,12 +58,13 @@ static LOOKUPS: &[(&str, Function)] = &[
     ("template", files::template),
     ("together", collections::together),
     ("unvault", files::unvault),
+    ("url", url::url),
     ("varnames", variables::varnames),
     ("vars", variables::vars),
 ];
 
 /// Lookups that have effects, or another result each time.
-const UNREPEATABLE: [&str; 4] = ["lines", "password", "pipe", "random_choice"];
+const UNREPEATABLE: [&str; 5] = ["lines", "password", "pipe", "random_choice", "url"];
 
 /// Returns whether a lookup exists, for `with_NAME` and `lookup('NAME')`.
 pub(super) fn exists(name: &str) -> bool {

@@ -36,11 +36,26 @@ def execute_module(self, module_name=None, module_args=None, *_, **__):
     if short in ("copy", "unarchive") and "src" in arguments:
         arguments["remote_src"] = True
         arguments.pop("_original_basename", None)
+    # Ansible's helpers add this argument of the module for Windows.
+    if short == "stat":
+        arguments.pop("get_size", None)
     return run_module(name, arguments, self._task.check_mode)
 
 
 def run_built_in(self, name, tmp=None, task_vars=None):
     return run_module(name, self._task.args, self._task.check_mode)
+
+
+def connection_option(transport, option, variables):
+    """Returns the value that an option of Ansible's own connection plugin has for the host."""
+    from ansible import constants
+    from ansible.plugins.loader import connection_loader
+
+    connection_loader.get(transport, class_only=True)
+    definition = constants.config.get_configuration_definitions("connection", transport)[option]
+    names = [entry["name"] for entry in definition.get("vars", ())]
+    given = {name: variables[name] for name in names if name in variables}
+    return constants.config.get_config_value(option, plugin_type="connection", plugin_name=transport, variables=given)
 
 
 @functools.lru_cache(maxsize=None)
@@ -65,7 +80,7 @@ def prepare_actions():
             pass
 
         def get_option(self, option, hostvars=None):
-            raise KeyError(option)
+            return connection_option(self.transport, option, hostvars or Variables())
 
         def exec_command(self, cmd, in_data=None, sudoable=True):
             stdin = in_data.decode() if isinstance(in_data, bytes) else in_data
