@@ -5,7 +5,7 @@ use clap::{Parser, ValueEnum};
 use clap_complete::ArgValueCompleter;
 
 use super::text_layout;
-use crate::cli::docs::{module_docs, setting_docs, without_links};
+use crate::cli::docs::{examples, module_docs, setting_docs, without_links};
 use crate::cli::error::CommandResult;
 use crate::cli::options::completers;
 use crate::playbook::normalise;
@@ -21,21 +21,24 @@ const INDENT: &str = "      ";
 #[derive(Debug, Parser)]
 #[command(name = "kup-play doc", version)]
 pub(super) struct Options {
-    /// Name to explain, such as drain_timeout, bare-pod or kubectl_drain
-    #[arg(value_name = "NAME", required_unless_present = "list",
-          add = ArgValueCompleter::new(completers::documented_names))]
+    /// Name to explain, such as drain_timeout, bare-pod or kubectl_drain [default: list the modules]
+    #[arg(value_name = "NAME", add = ArgValueCompleter::new(completers::documented_names))]
     pub name: Option<String>,
 
     /// List all modules, or all names of --type
     #[arg(short, long)]
     pub list: bool,
 
+    /// List the names that have all these words in their name or description
+    #[arg(short = 'k', long, value_name = "WORD", num_args = 1.., conflicts_with_all = ["name", "list", "json"])]
+    search: Vec<String>,
+
     /// Look only at names of this type
     #[arg(short = 't', long = "type", value_name = "TYPE")]
     subject: Option<Subject>,
 
     /// Print the arguments of a module as JSON Schema
-    #[arg(short, long, conflicts_with_all = ["list", "subject"])]
+    #[arg(short, long, requires = "name", conflicts_with_all = ["list", "subject"])]
     pub json: bool,
 }
 
@@ -55,14 +58,41 @@ pub(super) fn run(options: Options) -> CommandResult {
     let text = match &options.name {
         Some(name) if options.json => schema(name)?,
         Some(name) if !options.list => explain(name, options.subject)?,
-        _ => list(options.subject.unwrap_or(Subject::Module)),
+        None if !options.search.is_empty() => search(&options.search, options.subject)
+            .with_context(|| format!("nothing mentions '{}'", options.search.join(" ")))?,
+        None if !options.list && options.subject.is_none() => overview(),
+        _ => list(&options.subject.unwrap_or(Subject::Module).summaries()),
     };
     print!("{text}");
     Ok(())
 }
 
-fn list(subject: Subject) -> String {
-    let summaries = subject.summaries();
+fn overview() -> String {
+    let (for_clusters, others): (Vec<_>, Vec<_>) = Subject::Module
+        .summaries()
+        .into_iter()
+        .partition(|(name, _)| examples::find(name).is_some());
+    let others: Vec<_> = others.into_iter().map(|(name, _)| name).collect();
+    let others = paragraph(&others.join(", "), "");
+    let more = "'kup-play doc NAME' explains one; --search WORD finds settings and findings too.";
+    format!("Modules for clusters:\n{}\nOther modules:\n{others}\n{more}\n", list(&for_clusters))
+}
+
+/// Lists what has all words in its name or description, or returns None if nothing has.
+fn search(words: &[String], only: Option<Subject>) -> Option<String> {
+    let subjects = only.as_ref().map_or(Subject::value_variants(), std::slice::from_ref);
+    let sections = subjects.iter().filter_map(|subject| {
+        let mut found = subject.summaries();
+        found.retain(|(name, description)| {
+            let text = format!("{name} {description}").to_lowercase();
+            words.iter().all(|word| text.contains(&word.to_lowercase()))
+        });
+        (!found.is_empty()).then(|| format!("{}:\n{}", subject.heading(), list(&found)))
+    });
+    sections.reduce(|text, section| text + "\n" + &section)
+}
+
+fn list(summaries: &[(String, String)]) -> String {
     let width = summaries.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
 
     let lines = summaries.iter().map(|(name, description)| {
@@ -85,7 +115,11 @@ fn explain(name: &str, subject: Option<Subject>) -> Result<String> {
     let subjects = subject.as_ref().map_or(Subject::value_variants(), std::slice::from_ref);
     let pages: Vec<_> = subjects.iter().filter_map(|subject| subject.page(name)).collect();
     if pages.is_empty() {
-        return Err(unknown(name, subjects));
+        let error = unknown(name, subjects);
+        return Err(match search(&[name.to_owned()], subject) {
+            Some(found) => anyhow!("{error}\n\nThese mention it.\n{}", found.trim_end()),
+            None => error,
+        });
     }
     Ok(pages.join("\n"))
 }
@@ -104,6 +138,15 @@ fn short_name(name: &str) -> String {
 }
 
 impl Subject {
+    fn heading(self) -> &'static str {
+        match self {
+            Self::Setting => "Settings",
+            Self::Finding => "Findings",
+            Self::Module => "Modules",
+            Self::Config => "Configuration",
+        }
+    }
+
     /// Returns all names, each with its description.
     fn summaries(self) -> Vec<(String, String)> {
         match self {
@@ -164,6 +207,10 @@ fn finding_page(name: &str) -> Option<String> {
 fn module_page(name: &str) -> Option<String> {
     let module = module_docs::find(&MODULES, name)?;
     let mut text = format!("{}\n\n{}", module.name, paragraph(&module.description, ""));
+    if let Some(example) = examples::find(module.name) {
+        text += &format!("\nExample:\n  {}\n\n", example.task(module.name));
+        text += &paragraph(&format!("See also: {}", example.neighbours.join(", ")), "");
+    }
     for argument in &module.arguments {
         let kind = match &argument.default {
             _ if argument.is_required => format!("{}, required", argument.kind),

@@ -1,5 +1,6 @@
 //! Documentation of modules and settings, from their declarations.
 
+pub(crate) mod examples;
 pub(crate) mod module_docs;
 #[cfg(test)]
 pub(crate) mod module_lists;

@@ -53,7 +53,7 @@ pub(crate) fn find(registry: &Registry, name: &str) -> Option<ModuleDoc> {
         let aliases = arguments
             .iter()
             .filter(|alias| !properties.contains_key(**alias) && is_alias(alias, name, validate));
-        let (kind, values) = kind(property, &schema["$defs"]);
+        let (kind, mut values) = kind(property, &schema["$defs"]);
         let default = match &property["default"] {
             Json::Null => None,
             Json::String(text) if text.is_empty() => None,
@@ -62,6 +62,15 @@ pub(crate) fn find(registry: &Registry, name: &str) -> Option<ModuleDoc> {
             other => Some(other.to_string()),
         };
         let about = without_default(description(property), default.as_deref());
+        // Some descriptions explain the values themselves: "`held` holds the packages".
+        values.retain(|value| {
+            let name = value.split(':').next().unwrap_or_default();
+            !about.split(&format!("{name} ")).skip(1).any(|rest| {
+                rest.split([' ', ','])
+                    .take(2)
+                    .any(|word| word.ends_with('s') && !word.starts_with('`'))
+            })
+        });
         let about = format!("{about} {}", values.join("; "));
         Argument {
             names: std::iter::once(name.clone())

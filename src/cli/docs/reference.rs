@@ -39,6 +39,12 @@ fn modules_page_matches_the_schemas() {
 
 pub(crate) fn section(module: &ModuleDoc) -> String {
     let mut text = format!("## {}\n\n{}\n", module.name, module.description);
+    if let Some(example) = super::examples::find(module.name) {
+        let links: Vec<_> =
+            example.neighbours.iter().map(|name| format!("[{name}](#{name})")).collect();
+        text += &format!("See also: {}.\n", links.join(", "));
+        text += &format!("\n```yaml\n{}\n```\n", example.task(module.name));
+    }
     if !module.arguments.is_empty() {
         text += "\n| Argument | Type | Default | Description |\n|---|---|---|---|\n";
     }
