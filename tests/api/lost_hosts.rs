@@ -6,8 +6,8 @@ use crate::support::versions::{new, old};
 
 /// A host, the module at which it is lost, and a later task on another host that must not begin without it.
 const LOSSES: [(&str, &str, (&str, &str)); 4] = [
-    ("w1", "host_state", ("Download the packages", "cp1")),
-    ("cp1", "kubeadm", ("Install kubeadm", "w1")),
+    ("w1", "host_state", ("Fetch kubeadm, kubelet, kubectl", "cp1")),
+    ("cp1", "kubeadm", ("Install kubeadm, kubectl", "w1")),
     ("w1", "kubeadm", ("Upgrade the kubelet's configuration", "w2")),
     (
         "w2",

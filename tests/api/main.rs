@@ -32,6 +32,7 @@ mod node_tests;
 mod operator;
 mod outages;
 mod parts;
+mod phases;
 mod pools;
 mod precheck;
 mod progress;

@@ -20,7 +20,11 @@ fn modules_create_scale_roll_back_and_delete_deployment() {
 
 #[test]
 fn modules_patch_replace_and_apply_objects() {
-    Cluster::start().play("cp1", include_str!("modules/config_maps.yml")).run();
+    let cluster = Cluster::start();
+    cluster.play("cp1", include_str!("modules/config_maps.yml")).run();
+
+    let url = crate::support::busy::serve_text("kind: ConfigMap\nmetadata: {name: network}\n");
+    cluster.play("cp1", include_str!("modules/selections.yml")).arg(format!("-eurl={url}")).run();
 }
 
 #[test]

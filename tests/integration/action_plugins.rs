@@ -98,3 +98,18 @@ fn action_ends_with_timeout_and_with_signal() {
     run.signal("INT");
     assert_eq!(run.end().code, Some(99));
 }
+
+#[test]
+fn action_asks_for_a_remote_file() {
+    let lines = "return {'there': self._execute_remote_stat('/etc', task_vars, True)['exists']}";
+    let tasks = "    - {own: {}, register: out, failed_when: not out.there}\n";
+    play(lines, tasks).with_ansible().args("site.yml").run();
+}
+
+#[test]
+fn action_reads_options_of_its_connection() {
+    let lines = "return {name: self._connection.get_option(name) for name in ('ssh_args', 'ssh_executable')}";
+    let tasks = "    - {own: {}, register: out, vars: {ansible_connection: ssh, ansible_ssh_args: -C}}\n    \
+                 - assert: {that: [out.ssh_args == '-C', out.ssh_executable == 'ssh']}\n";
+    play(lines, tasks).with_ansible().args("site.yml").run();
+}

@@ -160,3 +160,26 @@ fn missing_file_of_an_included_role_ends_the_run() {
     test.with_ansible().program("ansible-playbook").args("site.yml").code(4).run();
     test.args("site.yml").env(SETTING, "2.18").code(4).run();
 }
+
+#[test]
+fn playbook_of_a_collection_reads_a_url_and_ends_a_here_document() {
+    let playbook = r#"
+- hosts: all
+  gather_facts: false
+  tasks:
+    - debug: {msg: "{{ [lookup('url', url), lookup('url', url, split_lines=false)] }}"}
+    - debug: {msg: "{{ query('url', url ~ '-missing', errors='ignore') }}"}
+    - {shell: "cat <<END\n one\n  two\n END", register: out}
+    - debug: {var: out.stdout}
+"#;
+    let test =
+        Test::new().file("found/ansible_collections/my/cluster/playbooks/site.yml", playbook);
+    let test = test.file("hosts", "a ansible_connection=local ansible_python_interpreter=python3");
+    let url = crate::support::busy::serve_text("v1.33.4\nv1.34.1\n");
+
+    let printed = test
+        .env("ANSIBLE_COLLECTIONS_PATH", test.path("found"))
+        .compare_with_ansible(&format!("my.cluster.site -i hosts -e url={url}"));
+
+    assert!(printed.contains("v1.33.4,v1.34.1"), "{printed}");
+}

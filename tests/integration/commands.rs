@@ -243,3 +243,12 @@ fn version_option_is_refused_in_place_of_a_target() {
         Test::new().args(line).stdout_contains(env!("CARGO_PKG_VERSION")).run();
     }
 }
+
+#[test]
+fn doc_lists_searches_and_has_examples() {
+    let doc = Test::new().arg("doc");
+    doc.stdout_contains("Modules for clusters:\napt_hold ").run();
+    doc.args("--search Budget").stdout_contains("budget_policy").run();
+    doc.args("--search budget zebra").code(1).stderr_contains("nothing mentions").run();
+    doc.arg("apt-hold").stdout_contains("See also: kube_repository").run();
+}

@@ -50,6 +50,7 @@ mod operator;
 mod overview;
 mod playbook;
 mod python_plugins;
+mod replaced_files;
 mod resume_choice;
 mod retries;
 mod retry_files;

@@ -41,13 +41,14 @@ impl Test {
             .and_then(|path| fs::read_to_string(path).ok())
             .unwrap_or_default();
         let name = Value::from(task).to_string();
+        let name = name.trim_end_matches('"');
         let records = text
             .lines()
-            .filter(|line| line.contains(&name))
+            .filter(|line| line.contains(name))
             .filter_map(|line| serde_json::from_str(line).ok());
         let matches = |record: &Value| {
             (record["record"] == "begun" || record["record"] == "ended")
-                && record["name"] == task
+                && record["name"].as_str().is_some_and(|name| without_version(name) == task)
                 && record["host"] == host
         };
         records.filter(matches).count()
@@ -58,4 +59,9 @@ impl Test {
 pub(crate) fn records(journal: &Path) -> Vec<Value> {
     let text = fs::read_to_string(journal).expect("cannot read the journal");
     text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+}
+
+/// Removes the version from the end of a task's name.
+fn without_version(name: &str) -> &str {
+    name.rsplit_once(" 1.").map_or(name, |(start, _)| start)
 }

@@ -6,6 +6,7 @@ mod ansible;
 pub(crate) mod apiserver;
 pub(crate) mod busy;
 pub(crate) mod files;
+pub(crate) mod guides;
 pub(crate) mod hooks;
 pub(crate) mod journal;
 pub(crate) mod objects;

@@ -48,7 +48,9 @@ impl Typed {
             config: config.into(),
             ..crate::engine_settings()
         };
-        builtin::resolve(&mut self.playbooks).ok()?;
+        for playbook in &mut self.playbooks {
+            builtin::resolve(playbook).ok()?;
+        }
         match self.playbooks.is_empty() {
             true => Prepared::load_inventory(Path::new("."), settings, Layer::default()).ok(),
             false => Prepared::load(&self.playbooks, settings, Layer::default()).ok(),

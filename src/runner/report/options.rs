@@ -33,7 +33,7 @@ pub struct OutputOptions {
     pub custom_stats: bool,
     pub check_mode_markers: bool,
     pub task_path_on_failure: bool,
-    pub(crate) colours: Colours,
+    pub colours: Colours,
     /// Number of context lines around each change in a diff.
     pub diff_context: usize,
 }

@@ -28,7 +28,7 @@ fn interrupt(upgrade: &Test, task: &str, host: &str) -> Output {
 fn rollback_restores_repositories_after_interrupted_downloads() {
     let lab = Lab::new(1, 1);
     let hosts = lab.on_all_hosts(HOST);
-    interrupt(&lab.upgrade(&Lab::user()), "Download the packages", "w1");
+    interrupt(&lab.upgrade(&Lab::user()), "Fetch kubeadm, kubelet, kubectl", "w1");
     assert_ne!(lab.on_all_hosts(HOST), hosts);
 
     lab.kup("rollback --yes").run();
@@ -56,11 +56,11 @@ fn upgrade_started_again_after_each_phase_can_be_rolled_back() {
     let upgrade = lab.upgrade(&user).using_hooks();
 
     interrupt(&upgrade, "Take a snapshot of etcd", "cp1");
-    interrupt(&upgrade, "Download the packages", "w1");
+    interrupt(&upgrade, "Fetch kubeadm, kubelet, kubectl", "w1");
     user.hook("before_upgrade", "- fail:\n");
     upgrade.code(2).run();
     user.with_hooks();
-    interrupt(&upgrade, "Install kubeadm", "cp1");
+    interrupt(&upgrade, "Install kubeadm, kubectl", "cp1");
     interrupt(&upgrade, KUBEADM, "cp1");
     interrupt(&upgrade, "Restart the kubelet", "cp1");
     interrupt(&upgrade, "Upgrade the kubelet's configuration", "w1");

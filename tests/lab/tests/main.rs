@@ -26,6 +26,7 @@ mod mixed_versions;
 mod node_tests;
 mod old_versions;
 mod outages;
+mod own_playbooks;
 mod parts;
 mod precheck;
 mod programs;

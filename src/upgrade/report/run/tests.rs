@@ -174,7 +174,7 @@ fn summary_names_services_without_a_pod_and_the_unknown_time() {
     let lines = "  Services  shop/blog had no ready pod for 7 s, during w1
             shop/db had no ready pod for 2 s, during w1
             shop/web had no ready pod for 1 s, during w1, and still had none
-            unknown for 18 s in which the API was unavailable
+            not watched for 18 s, from the loss of the API until the watch was back
 ";
     assert!(report.summary().contains(lines), "{}", report.summary());
     let services = &json!(report)["services"];
