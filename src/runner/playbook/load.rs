@@ -77,11 +77,13 @@ impl<'a> Loader<'a> {
 }
 
 impl Loader<'_> {
+    /// Finds the playbook of a collection that is meant if no file has this name.
+    pub(crate) fn in_collection(&self, name: &Path) -> Option<PathBuf> {
+        collections::playbook(name.to_str().filter(|_| !name.exists())?, self.names)
+    }
+
     /// Loads the plays of a playbook, including imported ones.
     pub fn playbook(&self, path: &Path) -> Result<Vec<Play>, Error> {
-        let name = path.to_str().filter(|_| !path.exists());
-        let of_collection = name.and_then(|name| collections::playbook(name, self.names));
-        let path = of_collection.as_deref().unwrap_or(path);
         if !path.exists() {
             return Err(Error::new(format!("the playbook: {} could not be found", path.display())));
         }

@@ -129,7 +129,10 @@ impl Prepared {
     pub fn load(paths: &[PathBuf], settings: Settings, extra: Layer) -> Result<Self, LoadError> {
         let directory = paths.first().and_then(|path| absolute(path).parent().map(PathBuf::from));
         let mut prepared = Self::prepare(directory, settings, extra, |loader| {
-            let read = |path: &PathBuf| Ok((path.clone(), loader.playbook(&absolute(path))?));
+            let read = |path: &PathBuf| {
+                let path = loader.in_collection(path).unwrap_or_else(|| path.clone());
+                loader.playbook(&absolute(&path)).map(|plays| (path, plays))
+            };
             paths.iter().map(read).collect()
         })?;
         prepared.check_reachable()?;
