@@ -39,6 +39,12 @@ impl CommandError {
         Self { hint: Some(hint.into()), ..self }
     }
 
+    /// Returns the error as JSON, unless the command has only ended early. Causes that were printed before are not in it.
+    pub(crate) fn document(&self) -> Option<serde_json::Value> {
+        let Self { code, message, hint } = self;
+        (*code != 0).then(|| serde_json::json!({"result": "failed", "exit_code": code, "error": message, "hint": hint}))
+    }
+
     /// Prints the error, and returns the exit code.
     pub(crate) fn report(self) -> u8 {
         if let Some(message) = self.message {

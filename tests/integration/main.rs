@@ -36,6 +36,7 @@ mod host_selection;
 mod hostile;
 mod hostvars;
 mod in_doubt;
+mod inputs;
 mod interruption;
 mod invalid_includes;
 mod inventory;

@@ -6,6 +6,8 @@ mod config;
 mod deprecations;
 mod doc;
 mod etcd;
+mod examples;
+mod habits;
 mod help;
 mod init;
 mod inventory;
@@ -65,10 +67,12 @@ enum Kind {
 
 impl Command {
     pub(super) fn definition(&self) -> clap::Command {
-        match self.kind {
+        let definition = match self.kind {
             Kind::Own(definition, _) => definition(),
             Kind::Procedure(procedure) => procedure::definition(procedure),
-        }
+        };
+        let own = definition.get_after_help().map(|text| format!("{text}\n\n")).unwrap_or_default();
+        definition.after_help(format!("{own}Example:\n  kup-play {}", examples::find(self.name)))
     }
 
     /// Runs the command with all arguments of the program.
@@ -230,6 +234,9 @@ fn execute(mut definition: clap::Command, arguments: Vec<OsString>, run: Run) ->
                     .report();
                 }
                 None => drop(error.print()),
+            }
+            if let Some(hint) = habits::hint(&definition, &error) {
+                eprintln!("hint: {hint}");
             }
             ExitCode::from(if failed { exit_code::FAILED } else { 0 })
         }

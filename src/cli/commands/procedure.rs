@@ -4,7 +4,7 @@ use clap::{Arg, ArgAction, ArgMatches, Args, FromArgMatches};
 
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::LockOptions;
-use crate::cli::options::repair::RepairOptions;
+use crate::cli::options::repair::{FormatOptions, RepairOptions};
 use crate::cli::options::target::IgnoreOptions;
 use crate::cli::runner::procedure::Invocation;
 use crate::upgrade::procedures::Procedure;
@@ -30,7 +30,7 @@ fn with_options(command: clap::Command, procedure: &Procedure) -> clap::Command 
         let help = if procedure.prompts { "Start without a prompt" } else { "Start at once" };
         Arg::new(YES).short('y').long(YES).action(ArgAction::SetTrue).help(help)
     });
-    let command = command.args(to).args(yes);
+    let command = FormatOptions::augment_args(command.args(to).args(yes));
     let command = Common::augment_args(if procedure.has_findings {
         IgnoreOptions::augment_args(command)
     } else {
@@ -56,7 +56,8 @@ pub(crate) fn parse(
     };
     let common = Common::from_arg_matches(matches)?;
     let invocation =
-        Invocation::from_procedure(procedure, to.map(String::as_str), yes, common, lock);
+        Invocation::from_procedure(procedure, to.map(String::as_str), yes, common, lock)
+            .with_format(FormatOptions::from_arg_matches(matches)?.format, None);
     Ok(match procedure.has_findings {
         true => invocation.ignoring(&IgnoreOptions::from_arg_matches(matches)?),
         false => invocation,

@@ -49,8 +49,8 @@ pub(super) struct Options {
     #[arg(long, conflicts_with_all = ["yes", "check"])]
     pub trial: bool,
 
-    /// Output format of the trial's findings
-    #[arg(long, value_enum, default_value_t = Format::Text, requires = "trial")]
+    /// Output format; with json, standard output has only the report of the run or of the trial
+    #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
 
     #[command(flatten)]
@@ -87,5 +87,5 @@ pub(super) fn run(options: Options) -> CommandResult {
     invocation
         .assignments
         .extend(ignore.variable().map(|(name, value)| Assignment::new("--ignore", name, value)));
-    invocation.run()
+    invocation.with_format(format, Some("rollback")).run()
 }

@@ -3,8 +3,10 @@
 use clap::Parser;
 
 use crate::cli::error::{CommandError, CommandResult};
+use crate::cli::options::Format;
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::{LockOptions, TagOptions};
+use crate::cli::options::repair::FormatOptions;
 use crate::cli::options::target::{HostOptions, TargetOptions};
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::procedure::{Assignment, Invocation};
@@ -35,6 +37,9 @@ pub(super) struct Options {
     pub selection: TagOptions,
 
     #[command(flatten)]
+    pub output: FormatOptions,
+
+    #[command(flatten)]
     pub common: Common,
 
     #[command(flatten)]
@@ -42,10 +47,14 @@ pub(super) struct Options {
 }
 
 pub(super) fn run(options: Options) -> CommandResult {
-    let Options { target, hosts, yes, ask_before_batch, fleet, selection, common, lock } = options;
+    let Options { target, hosts, yes, ask_before_batch, fleet, selection, output, common, lock } =
+        options;
     if let Some(directory) = &fleet.clusters {
         if common.is_listing() {
             return fleet::list(directory);
+        }
+        if output.format == Format::Json {
+            return Err(CommandError::from_options("cannot use --format json with --clusters"));
         }
         if !yes && !common.check {
             return Err(CommandError::from_options("cannot ask about several clusters: add --yes"));
@@ -61,5 +70,5 @@ pub(super) fn run(options: Options) -> CommandResult {
     let asks =
         ask_before_batch.then(|| Assignment::new("--ask-before-batch", "ask_before_batch", true));
     invocation.assignments.extend([step, updates, asks].into_iter().flatten());
-    invocation.ignoring(&target.ignore).run()
+    invocation.ignoring(&target.ignore).with_format(output.format, Some("plan")).run()
 }

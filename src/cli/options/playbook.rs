@@ -88,6 +88,11 @@ pub(crate) struct Options {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overlay: Option<Overlay>,
 
+    /// Directory whose variables a built-in playbook reads. A resumed run reads the same, or none.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub working_dir: Option<PathBuf>,
+
     /// Names of the commands, one of which the user may have meant with a playbook that does not exist.
     #[arg(skip)]
     #[serde(skip)]
@@ -117,6 +122,7 @@ impl Options {
             words: None,
             to: None,
             overlay: None,
+            working_dir: None,
             commands: Vec::new(),
             playbooks: vec![playbook],
             common,

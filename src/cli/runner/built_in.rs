@@ -46,6 +46,9 @@ pub(super) fn resolve(options: &mut Options) -> Result<Vec<String>> {
         options.overlay = own.overlay()?;
         texts.extend(own.notices());
     }
+    if options.playbooks.first().is_some_and(|path| builtin::contains(path)) {
+        options.working_dir = std::env::current_dir().ok();
+    }
     Ok(texts)
 }
 

@@ -1,4 +1,4 @@
-//! `--format json` of the repairs: one document with the report of the run and its plan.
+//! `--format json` of the procedures: one document with the report of the run and its plan.
 
 use std::fs::File;
 use std::io;
@@ -11,6 +11,7 @@ use serde_json::Value as Json;
 use super::journal_start;
 use super::playbook::{self, Ended};
 use crate::cli::error::{self, CommandResult, exit_with};
+use crate::cli::options::Format;
 use crate::cli::options::playbook::Options;
 use crate::journal::{State, Store};
 use crate::terminal;
@@ -44,6 +45,17 @@ pub(super) fn print(
     let text = serde_json::to_string_pretty(&document).context("cannot format the report")?;
     terminal::write(&mut stdout, &(text + "\n"));
     exit_with(code)
+}
+
+/// Prints a document for a command that has ended without its answer.
+pub(crate) fn unless_answered<T>(format: Format, answer: CommandResult<T>) -> CommandResult<T> {
+    answer.inspect_err(|error| {
+        if format == Format::Json
+            && let Some(document) = error.document()
+        {
+            println!("{document:#}");
+        }
+    })
 }
 
 /// The document until it is printed.

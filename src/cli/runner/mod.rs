@@ -2,7 +2,7 @@
 
 mod built_in;
 mod cluster_name;
-mod document;
+pub(crate) mod document;
 pub(crate) mod fleet;
 pub(crate) mod hosts;
 pub(crate) mod journal_start;
@@ -11,5 +11,6 @@ mod notifications;
 pub(crate) mod playbook;
 pub(crate) mod procedure;
 pub(crate) mod question;
+mod slips;
 pub(crate) mod start;
 mod summary;

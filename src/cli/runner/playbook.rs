@@ -58,6 +58,7 @@ pub(super) fn complete(options: &mut Options) -> CommandResult {
         eprintln!("{text}");
     }
     if options.playbooks.first().is_some_and(|path| builtin::contains(path)) || options.of_command {
+        super::slips::check(&options.common)?;
         hosts::use_kubeconfig(&mut options.common);
     }
     if is_ansible() && options.common.limit.last().is_some_and(String::is_empty) {
@@ -154,6 +155,9 @@ pub(super) fn execute(
     }
     hosts::check(&prepared, common.columns())?;
 
+    if options.of_command {
+        eprint!("{}", upgrade::settings::listing(&prepared));
+    }
     prepared.recording = record(&prepared)?;
     let output = output_options(options, &config).map_err(CommandError::new)?;
     let notifier = notifications::reporter(&prepared)?;
@@ -224,6 +228,7 @@ fn settings(
         },
         step: options.step,
         overlay: options.overlay.clone(),
+        working_dir: options.working_dir.clone(),
         break_lock: match options.lock.break_lock {
             None => BreakLock::Never,
             Some(BreakWhen::Dead) => BreakLock::Dead,

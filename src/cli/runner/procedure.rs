@@ -44,9 +44,9 @@ impl Assignment {
 impl RepairOptions {
     /// Returns the run of a repair with these options.
     pub(crate) fn invocation(self, procedure: &Procedure) -> Invocation {
-        let Self { yes, format, common, lock } = self;
+        let Self { yes, output, common, lock } = self;
         let invocation = Invocation::from_procedure(procedure, None, yes, common, lock);
-        Invocation { format, plan: procedure.plan, ..invocation }
+        invocation.with_format(output.format, procedure.plan)
     }
 }
 
@@ -73,6 +73,10 @@ impl Invocation {
             ..Options::new(procedure.playbook().into(), common, lock)
         };
         Self::new(options, target.into_iter().chain(yes).collect())
+    }
+
+    pub(crate) fn with_format(self, format: Format, plan: Option<&'static str>) -> Self {
+        Self { format, plan, ..self }
     }
 
     /// Adds the findings of `--ignore`.

@@ -73,6 +73,7 @@ pub(crate) fn watch(
     variables: Vec<(&str, Json)>,
     message: Box<dyn Fn(&str) + Send>,
 ) -> CommandResult<Map<String, Json>> {
+    super::slips::check(common)?;
     let mut common = common.clone();
     super::hosts::use_kubeconfig(&mut common);
     let common = &common;
@@ -82,6 +83,9 @@ pub(crate) fn watch(
     let prepared = prepare(question, common, variables, &config, &own)?;
     super::list::print_hosts(&prepared, common)?;
     super::hosts::check(&prepared, common.columns())?;
+    if question.next.is_some() {
+        eprint!("{}", crate::upgrade::settings::listing(&prepared));
+    }
     let answer = Arc::new(Mutex::new(Answer { module: question.module, ..Answer::default() }));
     let code = start::run_with_reporters(
         prepared,
@@ -107,6 +111,9 @@ fn prepare(
     common.vault.install(config, false)?;
     let mut settings = common.settings(config, passwords)?;
     packages::configure(&mut settings, own.packages().as_deref());
+    // The variables of a copy take precedence, as they do when it runs.
+    settings.working_dir =
+        std::env::current_dir().ok().filter(|here| !own.is_full_copy || *here != own.directory);
     let play = question.play(own);
     let mut used = copies::settings_in(&play);
     used.extend(question.next.into_iter().flat_map(copies::built_in_settings));

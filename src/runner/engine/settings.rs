@@ -31,6 +31,8 @@ pub struct Settings {
     pub inventory: Vec<String>,
     /// The first playbook is built in, so the inventory can override all its variables.
     pub playbook_is_built_in: bool,
+    /// Directory whose variables apply unless the inventory has its own.
+    pub working_dir: Option<PathBuf>,
     pub overlay: Option<Overlay>,
     /// Environment variables of all tasks, below those of the keyword.
     pub environment: BTreeMap<String, String>,

@@ -87,6 +87,8 @@ pub(crate) struct VariableSources {
     pub inventory: Arc<Layer>,
     /// Variables in group_vars/ or host_vars/ next to the playbook.
     pub playbook: Arc<Layer>,
+    /// The same in the working directory.
+    pub working: Arc<Layer>,
     /// One of these files, if it cannot be decrypted.
     pub locked: Option<Arc<LockedFile>>,
     /// Set when the files have been read.
@@ -95,7 +97,8 @@ pub(crate) struct VariableSources {
 
 impl VariableSources {
     pub(crate) fn has_any(&self) -> bool {
-        self.locked.is_some()
+        !self.working.is_empty()
+            || self.locked.is_some()
             || [&self.inline, &self.inventory, &self.playbook].iter().any(|layer| !layer.is_empty())
     }
 }

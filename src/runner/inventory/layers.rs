@@ -11,6 +11,8 @@ use crate::template::{Layer, Value, Variable};
 pub enum Level {
     /// Variables next to a built-in playbook, whose files cannot be edited.
     BuiltIn,
+    /// `group_vars/` and `host_vars/` in the directory in which a built-in playbook is run.
+    Working,
     /// Variables of groups in the inventory sources (3).
     GroupSource,
     /// `group_vars/all` next to the inventory (4).
@@ -67,7 +69,10 @@ impl Inventory {
         let defaults = self.built_in_defaults();
         let playbook =
             if self.directories.playbook_is_built_in { Arc::default() } else { all.playbook };
-        let mut layers = vec![(Level::BuiltIn, defaults), (Level::GroupSource, all.inline)];
+        let mut layers = vec![(Level::BuiltIn, defaults), (Level::Working, all.working)];
+        layers.extend(given_by(&groups, Level::Working, |sources| &sources.working));
+        layers.extend(self.hosts.get(host).map(|host| (Level::Working, host.vars.working.clone())));
+        layers.push((Level::GroupSource, all.inline));
         layers.extend(given_by(&groups, Level::GroupSource, |sources| &sources.inline));
         layers.push((Level::InventoryAll, all.inventory));
         layers.push((Level::PlaybookAll, playbook));

@@ -56,6 +56,7 @@ impl Inventory {
         inventory.directories =
             VarsDirectories::from_sources(sources, reading.playbook_dir.clone());
         inventory.directories.playbook_is_built_in = reading.playbook_is_built_in;
+        inventory.directories.working.clone_from(&reading.working_dir);
         warnings.extend(inventory.settle());
         warnings.extend(inventory.odd_group_names());
         inventory.load_vars_files()?;

@@ -56,6 +56,16 @@ impl Pattern {
         })
     }
 
+    /// Returns the parts that begin with `!`, without it.
+    pub fn exclusions(&self) -> impl Iterator<Item = &str> {
+        self.parts.iter().filter_map(|part| part.strip_prefix('!'))
+    }
+
+    /// Returns the parts that begin with `-`, without it. Other programs take them for exclusions.
+    pub fn subtractions(&self) -> impl Iterator<Item = &str> {
+        self.parts.iter().filter_map(|part| part.strip_prefix('-'))
+    }
+
     /// Builds a pattern. Without a part that selects hosts, it stands for all hosts except the
     /// excluded ones. That is only allowed if no part is blank, because the blank part may be the
     /// missing one.

@@ -102,6 +102,8 @@ pub struct Reading {
     pub playbook_dir: Option<PathBuf>,
     /// Makes the variables next to the playbook defaults.
     pub playbook_is_built_in: bool,
+    /// Directory whose variables apply unless the inventory has its own.
+    pub working_dir: Option<PathBuf>,
     /// The run uses the settings of the built-in playbooks, so it is an error if their groups cannot be added.
     pub has_settings: bool,
     pub cluster_source: Option<&'static dyn super::ClusterSource>,
@@ -145,6 +147,7 @@ impl Reading {
         Ok(Self {
             playbook_dir: None,
             playbook_is_built_in: false,
+            working_dir: None,
             has_settings: false,
             cluster_source: None,
             plugins,

@@ -25,6 +25,7 @@ pub(crate) struct VarsDirectories {
     /// Directories next to the sources, in order.
     pub inventory: Vec<PathBuf>,
     pub playbook: Option<PathBuf>,
+    pub working: Option<PathBuf>,
     /// All other variables take precedence over group_vars/all next to the playbook.
     pub playbook_is_built_in: bool,
     /// Variables in host_vars/ of hosts that need no source.
@@ -72,7 +73,7 @@ impl VarsDirectories {
         }
         sources.files_read = true;
         let Err(error) = self.read_all(sources, directory, name, merge) else { return Ok(()) };
-        let places = self.inventory.iter().chain(&self.playbook);
+        let places = self.inventory.iter().chain(&self.playbook).chain(&self.working);
         let mut paths =
             places.flat_map(|place| files(&place.join(directory), name).unwrap_or_default());
         let locked = paths.find_map(|path| LockedFile::from_path(&path));
@@ -93,6 +94,9 @@ impl VarsDirectories {
         let places = self.inventory.iter();
         let layers = places.map(|place| read(&place.join(directory), name, merge).map(Arc::new));
         sources.inventory = Arc::new(stacked(&layers.collect::<Result<Vec<_>, _>>()?, merge));
+        if let Some(place) = self.working.as_ref().filter(|place| !self.inventory.contains(place)) {
+            sources.working = Arc::new(read(&place.join(directory), name, merge)?);
+        }
         if let Some(place) = &self.playbook {
             sources.playbook = Arc::new(read(&place.join(directory), name, merge)?);
         }

@@ -2,7 +2,9 @@
 
 mod app_checks;
 mod files;
+mod limit;
 mod readers;
+mod sources;
 mod unused;
 mod values;
 mod variables;
@@ -61,11 +63,30 @@ pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), 
     let templar = prepared.manager.templar().without_lookups();
     let settings = Settings { prepared, play, hosts: hosts(prepared), templar };
     let mut warnings = settings.name_warnings();
+    warnings.extend(settings.conflicts());
     let checked = settings.check_all(used, copy, &mut warnings);
     checked.map_err(|error| LoadError::from(error).with_code(exit_code::OPTIONS))?;
     // A template is checked for each host.
     prepared.warnings.extend(warnings.into_iter().collect::<IndexSet<_>>());
     Ok(())
+}
+
+/// Lists the settings that do not have their default, each with its source.
+pub(crate) fn listing(prepared: &Prepared) -> String {
+    let Some((used, play)) = prepared.settings.used_settings.as_ref().zip(prepared.plays().next())
+    else {
+        return String::new();
+    };
+    let templar = prepared.manager.templar().without_lookups();
+    let settings = Settings { prepared, play, hosts: hosts(prepared), templar };
+
+    let lines: IndexSet<_> =
+        settings.user_settings(used).iter().filter_map(sources::line).collect();
+    if lines.is_empty() {
+        String::new()
+    } else {
+        format!("Settings:\n{}", String::from_iter(lines))
+    }
 }
 
 /// Checks the value of a setting without an inventory; returns warnings. Templates are left to the run.
@@ -102,6 +123,7 @@ impl Settings<'_> {
         copy: Option<&Copy>,
         warnings: &mut Vec<String>,
     ) -> Result<(), Error> {
+        self.check_limit()?;
         for user_setting in self.user_settings(used) {
             warnings.extend(self.check(&user_setting)?.iter().map(ToString::to_string));
         }

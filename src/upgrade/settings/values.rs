@@ -49,6 +49,9 @@ impl Settings<'_> {
         if matches!(*name, "wait_for_objects" | "stateful_operators") {
             self.check_expressions(given)?;
         }
+        let doubts =
+            self.rendered(given, host).map(|value| self.batch_doubts(name, &value.to_json()));
+        warnings.extend(doubts.into_iter().flatten().map(|text| error_at(&given.span, text)));
         if let Some(reason) = self.idle(user_setting) {
             warnings.push(error_at(&given.span, format!("'{name}' has no effect: {reason}")));
         }
@@ -100,6 +103,47 @@ impl Settings<'_> {
     fn workers(&self) -> Vec<String> {
         let inventory = self.prepared.manager.inventory();
         Roles::new(inventory.group_hosts(CONTROL_PLANES), inventory.group_hosts(WORKERS)).workers
+    }
+
+    /// Returns warnings about pools without workers, and about batches whose size looks like a percentage.
+    fn batch_doubts(&self, name: &str, value: &Json) -> Vec<String> {
+        let forgotten_sign = |size: &String, workers: usize| {
+            let is_share = size
+                .parse::<usize>()
+                .is_ok_and(|size| (10..100).contains(&size) && size > workers && workers > 2);
+            is_share.then(|| format!("a batch of {size} is more than the {workers} workers: did you mean \"{size}%\"?"))
+        };
+        match name {
+            "worker_serial" => {
+                let workers = self.workers().len();
+                value
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(|size| forgotten_sign(&text(size), workers))
+                    .collect()
+            }
+            "worker_pools" => {
+                let (inventory, mut left, mut doubts) =
+                    (self.prepared.manager.inventory(), self.workers(), Vec::new());
+                for pool in Vec::<PoolSetting>::deserialize(value).unwrap_or_default() {
+                    let selected = Pattern::new(pool.pattern())
+                        .and_then(|pattern| inventory.select(&pattern).ok());
+                    let (hosts, _) = selected.unwrap_or_default();
+                    let own = left.extract_if(.., |worker| hosts.contains(worker)).count();
+                    let reason = "each belongs to the first pool that has it";
+                    doubts.extend(
+                        (own == 0).then(|| {
+                            format!("the pool {} gets no worker: {reason}", pool.pattern())
+                        }),
+                    );
+                    doubts
+                        .extend(pool.serial().iter().filter_map(|size| forgotten_sign(size, own)));
+                }
+                doubts
+            }
+            _ => Vec::new(),
+        }
     }
 
     /// Checks that the canary is a worker.

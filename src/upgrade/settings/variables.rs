@@ -14,6 +14,7 @@ use crate::upgrade::playbooks::copies::has_mark;
 use crate::upgrade::playbooks::current::FORMAT_FILE;
 use crate::upgrade::playbooks::variables::{Reference, Variables};
 use crate::upgrade::state::{hook_variables, schema};
+use crate::vars::node_of;
 use crate::vars::{STATE, error_at, is_magic};
 
 /// Beginning of the variables that the playbooks use among their own tasks.
@@ -21,6 +22,9 @@ const RESERVED: &str = "kup_";
 
 /// Variables that switch protections off in copies without `kup`, although they are not settings.
 const SHARED: [&str; 4] = ["node_drain", "node_gate", "node_has_api", "rollback"];
+/// Names that people guess for `--check`.
+const DRY_RUNS: [&str; 5] = ["check", "check_mode", "dry-run", "dry_run", "dryrun"];
+
 /// Playbooks that upgrade nodes.
 const UPGRADES: [&str; 2] = ["upgrade-cp.yml", "upgrade-worker.yml"];
 
@@ -55,7 +59,58 @@ impl Settings<'_> {
         } else if is_upgrade {
             self.check_shared(&files)?;
         }
+        self.check_extra(&files, warnings)?;
         self.check_defined(&files, warnings)
+    }
+
+    /// Reports variables on the command line that no file mentions. Files of variables can serve other playbooks too.
+    fn check_extra(&self, files: &[File], warnings: &mut Vec<String>) -> Result<(), Error> {
+        let declarations = declarations::get();
+        for (name, value) in &**self.prepared.manager.extra() {
+            let is_known = declarations.defaults.contains_key(name)
+                || declarations.setting(name).is_some()
+                || declarations.similar(name).is_some()
+                || name.starts_with("ansible_")
+                || name.starts_with(STATE);
+            let is_read = || {
+                files.iter().any(|File { variables, .. }| {
+                    variables.optional.contains(name)
+                        || variables.references.iter().any(|found| found.name() == name)
+                })
+            };
+            let Some(typed) = node_of(value).filter(|node| !node.span.path().exists()) else {
+                continue;
+            };
+            if is_known || is_read() || self.is_in_variables(name) {
+                continue;
+            }
+
+            let is_off = typed
+                .as_str()
+                .is_some_and(|text| ["false", "no", "0", ""].contains(&&*text.to_lowercase()))
+                || typed.to_json() == false;
+            if DRY_RUNS.contains(&name.as_str()) && !is_off {
+                let text = format!(
+                    "cannot use '{name}': nothing reads it, so the run would make its changes"
+                );
+                return Err(Error::new(text).with_help("use --check"));
+            }
+            let words = name.replace('_', " ");
+            let text = format!("'{name}' is not a setting, and no playbook or hook reads it");
+            warnings.push(
+                Error::new(text)
+                    .with_help(format!("try 'kup-play doc --search {words}'"))
+                    .to_string(),
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns whether the template of another variable mentions a name.
+    fn is_in_variables(&self, name: &str) -> bool {
+        let layers = self.user_layers();
+        let mut values = layers.iter().flat_map(|layer| layer.values()).filter_map(node_of);
+        values.any(|value| super::is_template(&value) && value.to_json().to_string().contains(name))
     }
 
     fn read(&self, path: &Path, is_hook: bool) -> Option<File> {

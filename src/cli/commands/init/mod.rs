@@ -157,6 +157,8 @@ fn hosts_of(source: &str) -> Result<String> {
     // The example begins with variables for all hosts.
     let (head, _) = EXAMPLE.split_once("  children:\n").context("the example has no groups")?;
     let variables = head.split_once("all:").map_or(head, |(_, rest)| rest);
+    // Without it, ssh's own configuration chooses the user.
+    let variables = variables.replace("ansible_user: ops", "# ansible_user: NAME");
     let mut text = format!(
         "# Host names are the names of the nodes; ansible_host is where ssh finds them.\nall:{variables}  \
          children:\n"

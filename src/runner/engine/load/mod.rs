@@ -348,7 +348,8 @@ impl Prepared {
                     self.settings.modules.can_change_clusters(&task.module, text);
             }
         }
-        let mut directories_: Vec<_> = playbook.into_iter().collect();
+        let mut directories_: Vec<_> =
+            playbook.into_iter().chain(self.settings.working_dir.clone()).collect();
         for source in self.settings.inventory.iter().map(|source| absolute(Path::new(source))) {
             if source.is_dir() {
                 let entries = std::fs::read_dir(&source).into_iter().flatten().flatten();
@@ -378,7 +379,9 @@ pub(in crate::engine) fn reading(
     extra: &Arc<Layer>,
 ) -> Result<Reading, source::Error> {
     let mut reading = Reading::from_config(&settings.config)?;
-    reading.playbook_dir = directory.map(PathBuf::from);
+    reading.playbook_dir =
+        directory.filter(|path| Some(*path) != settings.working_dir.as_deref()).map(PathBuf::from);
+    reading.working_dir.clone_from(&settings.working_dir);
     reading.playbook_is_built_in = settings.playbook_is_built_in;
     reading.cluster_source = settings.cluster_source;
     reading.has_settings = settings.used_settings.is_some();
