@@ -47,11 +47,16 @@
             name: kubeadm-config
           register: kup_kubeadm_config
 
+        - name: Look for kubeadm among your packages
+          own_packages: {step: fetch, packages: [kubeadm], version: "{{ kube_version }}"}
+          register: kup_downloaded
+          when: kup.has_own_packages
+
         - name: List the images of the new kubeadm
           kube_images:
             configuration: "{{ (kup_kubeadm_config.resources | first | default({'data': {}})).data.ClusterConfiguration | default('') }}"
           register: kube_images
-          when: not ansible_check_mode and 'kubeadm' not in kup_after_step.missing | default([])
+          when: not ansible_check_mode and 'kubeadm' not in kup_downloaded.missing | default([])
 
         # Their versions are known only to kubeadm. On a control plane node, it pulls them itself, and fails without them.
         - name: Pull the images of etcd, CoreDNS and pause

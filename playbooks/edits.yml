@@ -19,11 +19,16 @@
       earlier_backup: {folder: "{{ host_backup_dir }}", version: "{{ kube_version }}"}
       when: kup.has_work and kup.backup_began is none
 
+    - name: Look for your packages
+      own_packages: {step: fetch, packages: [kubeadm], version: "{{ kube_version }}"}
+      register: kup_fetched
+      when: kup.has_own_packages and kup.node.needs_kubeadm
+
     - name: Fetch your packages unless download.yml has done that
       include_tasks: tasks/package-step.yml
       vars:
         kup_packages: {step: fetch, names: [kubeadm, kubelet, kubectl], version: "{{ kube_version }}"}
-      when: kup.has_own_packages and kup.node.needs_kubeadm and kup_after_step is undefined
+      when: "'kubeadm' in kup_fetched.missing | default([])"
 
     - name: Keep the edits in the configuration and in patches
       keep_edits:

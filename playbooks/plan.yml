@@ -9,6 +9,11 @@
       upgrade_path: {single: true}
       when: kup.path is none
 
+    - name: Record what works without the precheck
+      include_tasks: tasks/baseline.yml
+      when: kup.baseline is none
+      run_once: true
+
     - import_tasks: tasks/host-work.yml
 
     - name: Find the hosts that lack the version

@@ -13,5 +13,4 @@
 - name: Check the packages of {{ kup_packages.version }}
   own_packages: *step
   args: {before: "{{ kup_before_step.installed }}"}
-  register: kup_after_step
   when: kup.has_own_packages

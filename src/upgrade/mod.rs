@@ -33,6 +33,7 @@ mod verify;
 use crate::actions::{self, OnController, Registry, spec};
 use crate::engine::Settings;
 use kup_host::module_utils::Spec;
+pub(crate) use verify::status::Status;
 
 /// All built-in modules.
 pub(crate) static MODULES: Registry = Registry {
@@ -44,7 +45,7 @@ pub(crate) static MODULES: Registry = Registry {
 pub fn engine_settings() -> Settings {
     Settings {
         modules: MODULES,
-        extension: Some(cluster::Clusters::start),
+        extension: Some(std::sync::Arc::new(cluster::Setup::default())),
         cluster_source: Some(&inventory::Nodes),
         declarations: Some(declarations::get),
         ..Settings::default()
@@ -110,6 +111,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<verify::node_ready::NodeReady>(),
     spec::<verify::part::UpgradePart>(),
     spec::<verify::services::WatchServices>(),
+    spec::<verify::status::ClusterStatus>(),
     spec::<verify::verify_versions::VerifyVersions>(),
     spec::<verify::versions::K8sVersions>(),
     spec::<verify::watch::K8sWatch>(),

@@ -43,9 +43,12 @@ const OF_NODES: [Procedure; 6] = [
 
 const OF_MEMBERS: [Procedure; 3] = [
     // Each member checks the snapshot and restores it. Its previous data are kept aside.
-    Procedure { snapshots: 6, ..asking("etcd restore saved", AtModule("systemd")) },
+    Procedure {
+        snapshots: 6,
+        ..asking("etcd restore saved -e ready_timeout=20", AtModule("systemd"))
+    },
     asking("etcd replace-member cp3", AfterNode("cp3")),
-    asking("etcd remove-member cp3", AtModule("etcd_member")),
+    asking("etcd remove-member cp3 -e ready_timeout=20", AtModule("etcd_member")),
 ];
 
 #[test]

@@ -15,6 +15,7 @@ mod drains;
 mod etcd_restores;
 mod failures;
 mod first_host;
+mod first_look;
 mod fleets;
 mod frame;
 mod gates;

@@ -277,6 +277,11 @@ fn rollback_continues_past_the_node_that_an_upgrade_has_broken() {
     let user = impatient(hosts.user(&cluster));
     upgrade(&user).code(2).run();
     assert_eq!(hosts.kubelets(), [new(), new(), old()]);
+    cluster.assert_status(&[
+        "ended unfinished",
+        "w1: has failed its test",
+        "kup-play upgrade --to",
+    ]);
     hosts.cut_pods(|name, _| name == "w1");
 
     let output = user.args("rollback --yes").run();

@@ -44,7 +44,9 @@ fn later_parts_keep_the_version_and_have_their_own_snapshot() {
     cluster.assert_restored();
     user.upgrade().args("--limit w1").run().assert_message("the selected nodes already run");
 
-    hosts.user(&cluster).upgrade().run().assert_no_message("a part:");
+    let next = cluster.assert_status(&["done cp1, w1", "left w2", "backup /"]);
+    hosts.user(&cluster).args(&next).arg("--yes").run().assert_no_message("a part:");
+    user.arg("status").run().assert_message(&format!("rollback {} is saved", number(old())));
     assert_upgraded(&cluster, &hosts);
 }
 
@@ -173,6 +175,7 @@ fn run_stops_after_its_batch_when_another_user_asks() {
     let output = run.exits_with(99);
     output.assert_message("stopping before w2");
     output.assert_message("was stopped");
+    cluster.assert_status(&["was stopped", "kup-play maintenance"]);
     ["failed", "ERROR", "Ctrl-C"].iter().for_each(|word| output.assert_no_message(word));
     assert!(!user.path("page").exists());
     assert_eq!(nodes.cordons(), ["w1"]);

@@ -8,7 +8,6 @@ use crate::support::versions::{minor, new, old};
 #[track_caller]
 fn assert_summary(command: &Test, present: &[&str], absent: &[&str]) {
     let output = command.run();
-    println!("{output}");
     present.iter().for_each(|text| output.assert_message(text));
     absent.iter().for_each(|text| output.assert_no_message(text));
 }
@@ -34,12 +33,12 @@ fn five_playbooks_say_what_they_did_and_what_comes_next() {
     assert_summary(
         &to("upgrade-cp.yml"),
         &["The upgrade of the control plane", &cp1, "kup-play upgrade-worker.yml"],
-        &[&w1, "waived backup"],
+        &[&w1, "waived backup", "waived baseline"],
     );
     assert_summary(
         &to("upgrade-worker.yml"),
         &["The upgrade of the workers", &w1, "kup-play verify.yml"],
-        &[&cp1, "waived backup"],
+        &[&cp1, "waived"],
     );
     assert_summary(&to("verify.yml"), &["The verification of"], &[&cp1, &w1]);
     hosts.assert_version(new());
@@ -50,6 +49,7 @@ fn five_playbooks_say_what_they_did_and_what_comes_next() {
         &["to undo"],
     );
     hosts.assert_version(old());
+    cluster.assert_status(&["last run rollback", "kup-play precheck"]);
     cluster.assert_restored();
 }
 
@@ -66,8 +66,8 @@ fn resume_takes_the_replaced_file_and_what_it_imports() {
         .file("kubeadm/mine.yml", tasks);
     hosts.fail(Call::first("cp1", "kubeadm"));
 
-    println!("{}", user.upgrade().code(2).run());
-    println!("{}", user.args("report --format html").run());
+    user.upgrade().code(2).run();
+    user.args("report --format html").run().assert_message("Findings of the precheck");
     user.current_dir(user.home()).arg("resume").run().assert_message("my own step");
 
     hosts.assert_version(new());

@@ -124,3 +124,11 @@ fn hosts_without_ssh_are_no_reason_for_a_repair() {
         );
     }
 }
+
+#[test]
+fn dash_without_a_task_is_skipped() {
+    let test = Test::new().file("steps.yml", "- debug: {msg: runs}\n-\n");
+    test.playbook("- {hosts: localhost, gather_facts: false, tasks: [import_tasks: steps.yml]}")
+        .stdout_contains("runs")
+        .run();
+}

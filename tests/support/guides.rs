@@ -13,6 +13,10 @@ pub(crate) fn rollback_of_applications() -> &'static str {
     first_yaml(guide.split_once("## Roll back an application").expect("the section").1)
 }
 
+pub(crate) fn reader_role() -> &'static str {
+    first_yaml(include_str!("../../docs/guides/status.md"))
+}
+
 fn first_yaml(text: &str) -> &str {
     text.split("```").find_map(|block| block.strip_prefix("yaml\n")).expect("an example")
 }

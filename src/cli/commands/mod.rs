@@ -25,6 +25,7 @@ mod rollback;
 mod run;
 mod runs;
 mod schema;
+mod status;
 mod trial;
 mod upgrade;
 mod vault;
@@ -109,6 +110,7 @@ const COMMANDS: &[Command] = commands![
         "operator" operator::Options => operator::run;
     }
     Inspect {
+        "status" status::Options => status::run;
         "precheck" precheck::Options => precheck::run;
         "plan" plan::Options => plan::run;
         "trial" trial::Options => trial::run;

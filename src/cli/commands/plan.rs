@@ -8,8 +8,10 @@ use serde_json::json;
 use super::precheck;
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
+use crate::cli::options::cluster::ClusterOptions;
 use crate::cli::options::common::Common;
 use crate::cli::options::target::{HostOptions, TargetOptions};
+use crate::cli::runner::document::unless_answered;
 use crate::journal::{State, Store};
 use crate::report::duration;
 use crate::upgrade::precheck::Report;
@@ -30,17 +32,25 @@ pub(super) struct Options {
     pub format: Format,
 
     #[command(flatten)]
+    pub cluster: ClusterOptions,
+
+    #[command(flatten)]
     pub common: Common,
 }
 
 /// Exits with status 2 if something prevents the upgrade.
 pub(super) fn run(options: Options) -> CommandResult {
-    let mut variables = options.target.variables();
-    variables.extend(options.hosts.variable());
-    let report = precheck::report(&options.common, variables)?;
+    let common = options.cluster.apply(&options.common, options.target.is_given());
+    let variables = Vec::from_iter(options.hosts.variable());
+    let report =
+        unless_answered(options.format, precheck::report(&common, &options.target, variables))?;
     let last = last_upgrade(&report);
     match options.format {
-        Format::Text => print!("{}", text(&report, last.as_ref())),
+        Format::Text => print!(
+            "{}{}",
+            text(&report, last.as_ref()),
+            precheck::last_line("plan", &report, &common)
+        ),
         Format::Json => {
             let nodes = last.iter().flat_map(|last| &last.nodes);
             let nodes = nodes.map(|node| (node.name.clone(), json!(node.seconds())));
@@ -50,7 +60,7 @@ pub(super) fn run(options: Options) -> CommandResult {
             let plan = json!({"from": report.version, "to": report.target, "emulates": report.emulates, "steps": report.steps,
                 "edits": report.edits().collect::<Vec<_>>(), "renewed_keys": report.renewed_keys,
                 "outages": report.forecast.outages, "replaced": report.forecast.replaced,
-                "host_ports": report.host_ports(), "updates": report.updates, "left": report.left, "errors": report.errors, "last_upgrade": last});
+                "host_ports": report.host_ports(), "updates": report.updates, "left": report.left, "errors": report.errors, "partial": report.partial, "last_upgrade": last});
             println!("{plan:#}");
         }
     }

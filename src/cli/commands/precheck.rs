@@ -5,11 +5,14 @@ use serde_json::{Value as Json, json};
 
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
+use crate::cli::options::cluster::ClusterOptions;
 use crate::cli::options::common::Common;
 use crate::cli::options::target::{HostOptions, TargetOptions};
+use crate::cli::runner::document::unless_answered;
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::question::{self, Question};
-use crate::upgrade::precheck::Report;
+use crate::upgrade::precheck::{Id, Report};
+use kup_host::version::Version;
 
 /// Play that the command runs.
 const QUESTION: Question = Question {
@@ -17,7 +20,7 @@ const QUESTION: Question = Question {
     groups: &["kube_control_plane", "kube_node"],
     tasks: &[
         question::VERSION,
-        include_str!("../../../playbooks/tasks/host-work.yml"),
+        question::HOST_WORK,
         include_str!("../../../playbooks/tasks/precheck.yml"),
     ],
     module: "precheck",
@@ -47,6 +50,9 @@ pub(super) struct Options {
     pub fleet: FleetOptions,
 
     #[command(flatten)]
+    pub cluster: ClusterOptions,
+
+    #[command(flatten)]
     pub common: Common,
 }
 
@@ -58,31 +64,55 @@ pub(super) fn run(options: Options) -> CommandResult {
         }
         return fleet::precheck(directory, options.format == Format::Json);
     }
-    let mut variables = options.target.variables();
-    variables.extend(options.hosts.variable());
+    let mut variables = Vec::from_iter(options.hosts.variable());
     if options.pull {
         variables.push(("precheck_pull_images", json!(true)));
     }
-    print(&options, &report(&options.common, variables)?)
-}
-
-/// Runs the checks and returns their report.
-pub(super) fn report(common: &Common, variables: Vec<(&str, Json)>) -> CommandResult<Report> {
-    question::ask(&QUESTION, common, variables)
-}
-
-fn print(options: &Options, report: &Report) -> CommandResult {
+    let common = options.cluster.apply(&options.common, options.target.is_given() || options.pull);
+    if options.pull && common.is_api_only {
+        return Err(CommandError::from_options(
+            "cannot use --pull without hosts: name an inventory",
+        ));
+    }
+    let report = unless_answered(options.format, report(&common, &options.target, variables))?;
     match options.format {
-        Format::Text => print!("{}", report.text(options.common.columns())),
+        Format::Text => {
+            print!("{}{}", report.text(common.columns()), last_line("precheck", &report, &common))
+        }
         Format::Json => println!("{:#}", json!(report)),
     }
     if report.errors > 0 { Err(CommandError::FINDINGS) } else { Ok(()) }
 }
 
+/// Runs the checks and returns their report.
+pub(super) fn report(
+    common: &Common,
+    target: &TargetOptions,
+    mut variables: Vec<(&str, Json)>,
+) -> CommandResult<Report> {
+    variables.extend(target.variables());
+    if !target.is_given() {
+        variables.push(("kube_version", json!("minor")));
+    }
+    let mut report: Report = question::ask(&QUESTION, common, variables)?;
+    if report.partial && target.to.as_deref().and_then(Version::parse).is_none() {
+        report.forget_patch();
+    }
+    Ok(report)
+}
+
+/// Returns the line about what a partial check lacks.
+pub(super) fn last_line(command: &str, report: &Report, common: &Common) -> String {
+    if !report.partial || report.findings.iter().any(|finding| finding.id == Id::NotKubeadm) {
+        return String::new();
+    }
+    let command = format!("{command} --to {}", report.target);
+    question::without_hosts("packages, disks, certificates, etcd, edits", &command, common) + "\n"
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upgrade::precheck::Id;
 
     fn options(words: &[&str]) -> Result<Options, clap::Error> {
         Options::try_parse_from([&["kup-play precheck", "-i", "inv"], words].concat())

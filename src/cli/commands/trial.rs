@@ -29,6 +29,7 @@ const QUESTION: Question = Question {
 /// plane, and its kubeadm checks each host. The cluster is only read, and nothing remains on the host except the pulled images.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play trial", version, args_override_self = false)]
+#[command(mut_arg("to", crate::cli::options::target::required))]
 pub(super) struct Options {
     /// Manifests to apply to the copy: files, directories and Helm charts
     #[arg(value_name = "PATH", value_hint = ValueHint::AnyPath)]

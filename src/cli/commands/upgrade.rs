@@ -15,6 +15,7 @@ use crate::upgrade::procedures::UPGRADE;
 /// Upgrades a cluster: shows the plan, asks once, and starts.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play upgrade", version, args_override_self = false)]
+#[command(mut_arg("to", crate::cli::options::target::required))]
 pub(super) struct Options {
     #[command(flatten)]
     pub target: TargetOptions,

@@ -8,7 +8,9 @@ use serde_json::{Map, Value as Json};
 
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::Format;
+use crate::cli::options::cluster::ClusterOptions;
 use crate::cli::options::common::Common;
+use crate::cli::runner::document::unless_answered;
 use crate::cli::runner::question::{self, Question};
 use crate::kubernetes::components::{Component, Support, by_version};
 
@@ -32,6 +34,9 @@ pub(super) struct Options {
     pub format: Format,
 
     #[command(flatten)]
+    pub cluster: ClusterOptions,
+
+    #[command(flatten)]
     pub common: Common,
 }
 
@@ -46,10 +51,21 @@ struct Versions {
 
 /// Exits with status 2 if versions do not fit together.
 pub(super) fn run(options: Options) -> CommandResult {
-    let versions: Versions = question::ask(&QUESTION, &options.common, Vec::new())?;
+    let common = options.cluster.apply(&options.common, true);
+    let versions =
+        unless_answered(options.format, question::ask::<Versions>(&QUESTION, &common, Vec::new()))?;
     match options.format {
+        Format::Text if common.is_api_only => println!(
+            "{}{}",
+            versions.table(),
+            question::without_hosts("kubeadm and kubectl", "versions", &common)
+        ),
         Format::Text => print!("{}", versions.table()),
-        Format::Json => println!("{:#}", serde_json::json!(versions)),
+        Format::Json => {
+            let mut document = serde_json::json!(versions);
+            document["partial"] = common.is_api_only.into();
+            println!("{document:#}");
+        }
     }
 
     let is_broken = versions.components.iter().any(|component| component.problem.is_some());

@@ -6,6 +6,7 @@ use clap::Parser;
 use serde_json::json;
 
 use crate::cli::error::CommandResult;
+use crate::cli::options::cluster::ClusterOptions;
 use crate::cli::options::common::Common;
 use crate::cli::runner::question::{self, Question};
 use crate::terminal::on_one_line;
@@ -32,6 +33,9 @@ pub(super) struct Options {
     pub once: bool,
 
     #[command(flatten)]
+    pub cluster: ClusterOptions,
+
+    #[command(flatten)]
     pub common: Common,
 }
 
@@ -56,5 +60,11 @@ pub(super) fn run(options: Options) -> CommandResult {
         };
         let _ = out.flush();
     };
-    question::watch(&QUESTION, &options.common, variables, Box::new(print)).map(drop)
+    question::watch(
+        &QUESTION,
+        &options.cluster.apply(&options.common, true),
+        variables,
+        Box::new(print),
+    )
+    .map(drop)
 }

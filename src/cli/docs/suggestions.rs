@@ -146,8 +146,9 @@ fn suggested_settings_exist() {
 
         for found in setting.captures_iter(&message) {
             let name = &found[1];
-            let is_of_inventory =
-                name.starts_with("ansible_") || [CONTROL_PLANES, WORKERS].contains(&name);
+            let is_of_inventory = name.starts_with("ansible_")
+                || crate::vars::is_magic(name)
+                || [CONTROL_PLANES, WORKERS].contains(&name);
             count += 1;
             assert!(
                 is_of_inventory || declarations.setting(name).is_some() || is_key(name),

@@ -128,6 +128,11 @@ pub(crate) struct Common {
 
     #[command(flatten)]
     pub vault: VaultOptions,
+
+    /// The command asks a question, and contacts no host for it.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub is_api_only: bool,
 }
 
 /// Use of Python for plugins that are not built in.

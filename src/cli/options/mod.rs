@@ -1,5 +1,6 @@
 //! Options that several commands share.
 
+pub(crate) mod cluster;
 pub(crate) mod common;
 pub(crate) mod completers;
 pub(crate) mod extra_vars;

@@ -16,7 +16,7 @@ use kup_node::emulation::Step;
 pub(crate) struct TargetOptions {
     /// Kubernetes version to upgrade to: 1.34.9, 1.34 for its newest patch version, or patch or minor
     /// for the newest patch version of the current or the next minor version
-    #[arg(long, value_name = "VERSION", value_parser = version, required_unless_present = "finish")]
+    #[arg(long, value_name = "VERSION", value_parser = version)]
     pub to: Option<String>,
 
     /// First of two steps: upgrade only the control plane's components, which emulate the current version; no node is drained
@@ -47,7 +47,16 @@ pub(crate) struct IgnoreOptions {
     pub ignore: Vec<Ignore>,
 }
 
+/// Makes `--to` required. Only the commands that change nothing have a default.
+pub(crate) fn required(to: Arg) -> Arg {
+    to.required_unless_present("finish")
+}
+
 impl TargetOptions {
+    pub(crate) fn is_given(&self) -> bool {
+        self.to.is_some() || self.finish
+    }
+
     /// Returns the variables of the playbooks.
     pub(crate) fn variables(&self) -> Vec<(&'static str, Json)> {
         let version = self

@@ -1,7 +1,6 @@
 //! `kup-play PLAYBOOK…`: loads playbooks, and runs or lists them.
 
 use std::collections::BTreeSet;
-use std::io;
 use std::sync::Arc;
 
 use super::{built_in, hosts, journal_start, list, notifications, start, summary};

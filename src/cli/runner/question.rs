@@ -8,14 +8,18 @@ use serde_json::{Map, Value as Json, json};
 
 use super::start;
 use crate::cli::error::{CommandError, CommandResult};
-use crate::cli::options::common::Common;
+use crate::cli::options::common::{Common, sources};
 use crate::cli::options::extra_vars;
 use crate::engine::{LoadError, Prepared};
 use crate::events::{EXPLANATION, Event, Status};
 use crate::exit_code;
+use crate::kubernetes::Source;
 use crate::report::Reporter;
 use crate::settings::Config;
 use crate::template::{Variable, from_json};
+use crate::upgrade::cluster::{Setup, kubeconfig_file};
+use crate::upgrade::inventory::kubeconfig_of;
+use crate::upgrade::options::repeated_options;
 use crate::upgrade::playbooks::current::CurrentFiles;
 use crate::upgrade::playbooks::replacements::Replacements;
 use crate::upgrade::playbooks::{copies, packages};
@@ -25,6 +29,9 @@ use crate::upgrade::state::RunSupervisor;
 pub(crate) const NODES: &str = "kube_control_plane:kube_node";
 /// Tasks of the upgrade that choose the version.
 pub(crate) const VERSION: &str = include_str!("../../../playbooks/tasks/version.yml");
+
+/// Tasks that look for updates of the hosts.
+pub(crate) const HOST_WORK: &str = include_str!("../../../playbooks/tasks/host-work.yml");
 
 /// A question about a cluster.
 pub(crate) struct Question {
@@ -42,10 +49,16 @@ pub(crate) struct Question {
 
 impl Question {
     /// Returns the play that answers the question.
-    fn play(&self, own: &Replacements) -> String {
+    fn play(&self, own: &Replacements, is_api_only: bool) -> String {
         let Self { hosts, groups, tasks, .. } = self;
+        // A provider can hide the control plane.
+        let groups: &[&str] = if is_api_only { &[] } else { groups };
         let vars = json!({"required_groups": groups});
-        let tasks: Vec<_> = tasks.iter().map(|text| own.instead_of(text)).collect();
+        let tasks: Vec<_> = tasks
+            .iter()
+            .filter(|text| !is_api_only || **text != HOST_WORK)
+            .map(|text| own.instead_of(text))
+            .collect();
         let tasks = textwrap::indent(&tasks.join("\n"), "    ");
         format!(
             "- hosts: {hosts}\n  gather_facts: false\n  become: true\n  vars: {vars}\n  tasks:\n{tasks}"
@@ -78,6 +91,9 @@ pub(crate) fn watch(
     super::hosts::use_kubeconfig(&mut common);
     let common = &common;
     let config = Config::load().map_err(LoadError::from_settings)?;
+    if common.is_api_only {
+        name_cluster(common, &config);
+    }
     let own = super::built_in::find_replacements(Path::new("."), common)?;
     own.notices().iter().for_each(|text| eprintln!("{text}"));
     let prepared = prepare(question, common, variables, &config, &own)?;
@@ -95,6 +111,9 @@ pub(crate) fn watch(
     let mut answer = answer.lock().unwrap_or_else(PoisonError::into_inner);
     for text in std::mem::take(&mut answer.messages) {
         eprintln!("{text}");
+    }
+    if answer.result.is_none() && code == exit_code::PARSE && question.module == "precheck" {
+        eprintln!("hint: --no-hosts checks what the API shows, without ssh");
     }
     // Without an answer, the command must not succeed.
     answer.result.take().ok_or(CommandError::exit(code.max(exit_code::ERROR)))
@@ -114,7 +133,8 @@ fn prepare(
     // The variables of a copy take precedence, as they do when it runs.
     settings.working_dir =
         std::env::current_dir().ok().filter(|here| !own.is_full_copy || *here != own.directory);
-    let play = question.play(own);
+    let play = question.play(own, common.is_api_only);
+    settings.extension = Some(Arc::new(setup(common, &settings.inventory)));
     let mut used = copies::settings_in(&play);
     used.extend(question.next.into_iter().flat_map(copies::built_in_settings));
     settings.used_settings = Some(used);
@@ -128,6 +148,29 @@ fn prepare(
     let mut prepared = Prepared::load_ad_hoc(&play, Path::new("."), settings, extra)?;
     crate::upgrade::settings::check(&mut prepared, None)?;
     Ok(prepared)
+}
+
+fn setup(common: &Common, inventory: &[String]) -> Setup {
+    let own = inventory.iter().find(|source| kubeconfig_of(source).is_some()).cloned();
+    let needs_default = common.is_api_only && kubeconfig_file(None).is_none();
+    let fallback = own.or_else(|| needs_default.then(|| "cluster:".to_owned()));
+    Setup { is_question: true, is_api_only: common.is_api_only, fallback, activity: None }
+}
+
+/// Prints the name of the cluster whose API is asked.
+fn name_cluster(common: &Common, config: &Config) {
+    let source = setup(common, &sources(&common.inventory, config)).fallback;
+    if let Some(name) =
+        source.as_deref().and_then(kubeconfig_of).as_ref().and_then(Source::describe)
+    {
+        eprintln!("Cluster {name}");
+    }
+}
+
+/// Returns the last line of an answer for which no host was contacted.
+pub(crate) fn without_hosts(missing: &str, command: &str, common: &Common) -> String {
+    let options = repeated_options(&json!(common));
+    format!("Not checked without ssh: {missing}. With it: kup-play {command}{options}")
 }
 
 /// Events of the run that matter for the output.

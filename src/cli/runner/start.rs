@@ -8,11 +8,14 @@ use crate::cli::error::CommandResult;
 use crate::cli::options::common::Common;
 use crate::engine::{self, Prepared};
 use crate::events::Event;
+use crate::kubernetes::run_record::RunRecord;
 use crate::report::{
     self, Callback, Heartbeat, Live, Log, OutputOptions, Reporter, Settings, TimingReporter,
     Watchers,
 };
 use crate::settings::Config;
+use crate::upgrade::cluster::Setup;
+use crate::upgrade::cluster::activity::Activity;
 use crate::upgrade::report::{NodeProgress, OverviewReporter, milestones};
 
 /// Warning of a build that can only copy itself to hosts, and is linked with the C library of the machine
@@ -28,7 +31,7 @@ const AGENT_WARNING: Option<&str> = if cfg!(any(compiled_agent, target_feature =
 
 /// Runs the plays to the end; returns the exit code.
 pub(crate) fn run(
-    prepared: Prepared,
+    mut prepared: Prepared,
     config: &Config,
     common: &Common,
     output: OutputOptions,
@@ -39,7 +42,7 @@ pub(crate) fn run(
     config.warnings.extend(AGENT_WARNING.map(str::to_owned));
 
     let earlier = prepared.recording.as_ref().map(|recording| milestones(&recording.history));
-    let progress = NodeProgress::new(&earlier.unwrap_or_default());
+    let progress = NodeProgress::new(earlier.as_deref().unwrap_or_default());
     let mut settings = report_settings(common.verbosity(&config), common.check, &config, output);
     settings.position = Some(Arc::new(progress.clone()));
 
@@ -51,10 +54,33 @@ pub(crate) fn run(
     }
     reporters.extend(report::reporters(settings));
     reporters.extend(additional);
+    if let Some(earlier) =
+        earlier.filter(|_| prepared.settings.used_settings.is_some() && !common.check)
+    {
+        let activity = Activity::new(record(&prepared), &earlier);
+        reporters.insert(0, Box::new(activity.clone()));
+        prepared.settings.extension =
+            Some(Arc::new(Setup { activity: Some(activity), ..Setup::default() }));
+    }
     if common.timing {
         reporters.push(Box::new(TimingReporter::start()));
     }
     run_with_reporters(prepared, &config, reporters)
+}
+
+/// Returns what other people learn about a run at its start.
+fn record(prepared: &Prepared) -> RunRecord {
+    let name = prepared.playbooks.first().and_then(|(path, _)| path.file_stem());
+    let absolute = |source: &String| match std::path::absolute(source) {
+        Ok(path) if path.exists() => path.display().to_string(),
+        _ => source.clone(),
+    };
+    RunRecord {
+        procedure: name.unwrap_or_default().to_string_lossy().into_owned(),
+        inventory: prepared.settings.inventory.iter().map(absolute).collect(),
+        limit: prepared.settings.limit.as_ref().map(ToString::to_string),
+        ..RunRecord::default()
+    }
 }
 
 /// Runs the plays like [`run`], with the given reporters.

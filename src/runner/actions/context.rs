@@ -163,7 +163,7 @@ impl Context {
 
     /// Returns a host, with the privileges of the task. The extension can know it by another name.
     pub fn other_host(&self, name: &str) -> Result<Remote, Error> {
-        let host = self.session.extension.host_name(self, name);
+        let host = self.session.extension.host_name(self, name)?;
         if self.remote.host == host {
             return Ok(self.remote.clone());
         }

@@ -21,7 +21,9 @@ pub enum BreakLock {
 }
 
 /// Creates the extension of a run.
-pub type StartExtension = fn(&RunStart<'_>) -> Box<dyn Extension>;
+pub trait StartExtension: std::fmt::Debug + Send + Sync {
+    fn start(&self, run: &RunStart<'_>) -> Box<dyn Extension>;
+}
 
 /// A run at its start. History and progress are empty unless it is resumed.
 pub struct RunStart<'a> {
@@ -58,9 +60,9 @@ pub trait Extension: Any + Send + Sync {
         ready(Ok(())).boxed()
     }
 
-    /// Returns the host of the inventory that a task means by a name.
-    fn host_name(&self, _: &Context, name: &str) -> String {
-        name.to_owned()
+    /// Returns the host of the inventory that a task means by a name, unless the run must not contact it.
+    fn host_name(&self, _: &Context, name: &str) -> Result<String, Error> {
+        Ok(name.to_owned())
     }
 
     /// Takes the lock before a module that declares it.
@@ -101,7 +103,7 @@ pub trait Extension: Any + Send + Sync {
     }
 
     /// Releases the lock after the cleanup.
-    fn end<'a>(&'a self, _: &'a Session) -> BoxFuture<'a, ()> {
+    fn end<'a>(&'a self, _: &'a Session, _has_succeeded: bool) -> BoxFuture<'a, ()> {
         ready(()).boxed()
     }
 }

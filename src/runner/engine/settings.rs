@@ -24,7 +24,7 @@ pub struct Settings {
     /// Source of the settings that the command line does not set.
     pub config: Arc<Config>,
     pub modules: Registry,
-    pub extension: Option<StartExtension>,
+    pub extension: Option<Arc<dyn StartExtension>>,
     pub cluster_source: Option<&'static dyn ClusterSource>,
     /// Returns the settings of the built-in playbooks.
     pub declarations: Option<fn() -> &'static Declarations>,

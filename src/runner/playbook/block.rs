@@ -38,7 +38,7 @@ impl Loader<'_> {
         };
         let mut items = Vec::new();
         for entry in entries {
-            if entry.value == Yaml::Null && !PARTS.contains(&section) && self.names.is_lenient() {
+            if entry.value == Yaml::Null && !PARTS.contains(&section) {
                 continue;
             }
             if entry.as_map().is_none() {

@@ -59,7 +59,7 @@ const NAMES: [(&str, &str); 19] = [
 
 /// Terminal codes of the configured colours.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Colours([String; SETTINGS.len()]);
+pub struct Colours([String; SETTINGS.len()]);
 
 impl Colours {
     /// Reads the colours from the settings: a colour name, or on terminals with 256 colours
@@ -105,7 +105,7 @@ fn code_of(colour: &str) -> Option<String> {
 /// Prepares text for stdout: adds colours if they are enabled, and escapes control characters if
 /// stdout is a terminal.
 #[derive(Clone, Debug)]
-pub(super) struct Palette {
+pub(crate) struct Palette {
     pub colours: Option<Colours>,
     pub is_terminal: bool,
 }

@@ -72,13 +72,24 @@ pub(super) async fn persistent_api_for(context: &Context, access: &Access) -> Re
         return Ok(api.clone());
     }
     let group = named.as_deref().and_then(|named| named.strip_prefix(GROUP));
+    let setup = &context.clusters().setup;
+    let fallback = setup.fallback.as_deref().and_then(crate::upgrade::inventory::kubeconfig_of);
+    if let Some(source) = fallback.as_ref().filter(|_| setup.is_api_only) {
+        return Ok(clusters.entry(key).or_insert(connect(source).await?).clone());
+    }
     let api = match (group, &named) {
         (Some(group), _) => Tunnels::open(context, members(context, &[group])?).await?,
         (None, Some(path)) => {
             let context = kube_context.map(str::to_owned);
             connect(&Source::File { path: paths::expand_home(path), context }).await?
         }
-        (None, None) => Tunnels::open(context, members(context, &CONTROL_PLANE_GROUPS)?).await?,
+        (None, None) => {
+            match (Tunnels::open(context, members(context, &CONTROL_PLANE_GROUPS)?).await, fallback)
+            {
+                (Err(Error::Unreachable(_)), Some(source)) => connect(&source).await?,
+                (opened, _) => opened?,
+            }
+        }
     };
     clusters.insert(key, api.clone());
     Ok(api)

@@ -83,6 +83,10 @@ impl Diagnosis {
 
     /// Returns the command that brings back a control plane without a quorum.
     pub(crate) fn hint(&self, options: &str) -> String {
+        if !self.0.is_empty() && self.0.iter().all(|(_, fault)| *fault == Some(Fault::Unreachable))
+        {
+            return "hint: their state is unknown: check the addresses, the user and the key for ssh".to_owned();
+        }
         match self.has_expired() {
             true => format!("hint: renew them: kup-play renew-certificates{options}"),
             false => format!(

@@ -10,11 +10,13 @@ use futures::future::BoxFuture;
 use serde_json::{Map, Value as Json};
 use tokio::sync::Mutex;
 
+use super::activity::Activity;
 use super::control_planes::SilentHosts;
 use super::lock::{self, Guard, GuardedRun};
 use super::node_names::KnownNames;
 use super::node_test::SurroundingsReader;
 use super::{ClusterContext, cluster_choice, decrypted_copy, rebooting};
+use crate::actions::StartExtension;
 use crate::actions::{
     ClusterEffect, Context, Declaration, Error, Extension, Failure, RunStart, Session,
 };
@@ -22,8 +24,21 @@ use crate::events::Event;
 use crate::kubernetes::Api;
 use crate::kubernetes::drain::handover::Turns;
 
+/// The way in which a command deals with its cluster.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Setup {
+    /// The command only asks, and holds no lock.
+    pub is_question: bool,
+    /// It contacts no host. No playbook can choose that, so such a check never lets an upgrade begin.
+    pub is_api_only: bool,
+    /// The inventory `cluster:…` whose kubeconfig answers a question if no control plane node can.
+    pub fallback: Option<String>,
+    pub activity: Option<Activity>,
+}
+
 #[derive(Default)]
 pub(crate) struct Clusters {
+    pub setup: Setup,
     /// Locks of clusters.
     pub guard: Guard,
     /// API clients of connected clusters, by the source of their kubeconfig.
@@ -40,10 +55,11 @@ pub(crate) struct Clusters {
     rebooting: Vec<String>,
 }
 
-impl Clusters {
-    pub(crate) fn start(run: &RunStart<'_>) -> Box<dyn Extension> {
+impl StartExtension for Setup {
+    fn start(&self, run: &RunStart<'_>) -> Box<dyn Extension> {
         let guard = Guard::new(GuardedRun {
             journal: run.journal.clone(),
+            activity: self.activity.clone(),
             left: run.history.cordons.keys().cloned().collect(),
             steps_done: run.progress.steps_done().clone().into(),
             break_lock: run.break_lock,
@@ -51,9 +67,11 @@ impl Clusters {
             clusters: run.history.clusters.clone(),
         });
         let rebooting = run.progress.hosts_within(rebooting::MODULE);
-        Box::new(Self { guard, rebooting, ..Self::default() })
+        Box::new(Clusters { setup: self.clone(), guard, rebooting, ..Clusters::default() })
     }
+}
 
+impl Clusters {
     pub(crate) fn from_session(session: &Session) -> &Self {
         let extension: &dyn Any = &*session.extension;
         extension
@@ -101,8 +119,11 @@ impl Extension for Clusters {
         })
     }
 
-    fn host_name(&self, context: &Context, name: &str) -> String {
-        context.known_node_names().host(name).to_owned()
+    fn host_name(&self, context: &Context, name: &str) -> Result<String, Error> {
+        if self.setup.is_api_only {
+            return Err(Error::failed("this command contacts no host"));
+        }
+        Ok(context.known_node_names().host(name).to_owned())
     }
 
     fn lock<'a>(
@@ -138,7 +159,7 @@ impl Extension for Clusters {
         self.guard.has_lost()
     }
 
-    fn end<'a>(&'a self, session: &'a Session) -> BoxFuture<'a, ()> {
-        self.guard.leave(&session.events).boxed()
+    fn end<'a>(&'a self, session: &'a Session, has_succeeded: bool) -> BoxFuture<'a, ()> {
+        self.guard.leave(&session.events, has_succeeded).boxed()
     }
 }

@@ -1,5 +1,6 @@
 //! The clusters of a run: the connection to their API, their lock, and the actions that any playbook can use on them.
 
+pub(crate) mod activity;
 pub(crate) mod cluster_choice;
 mod connection;
 mod context;
@@ -30,7 +31,7 @@ pub(crate) use connection::{
     is_up, kubeconfig_file, persistent_api, read_file, server_in, worker_group,
 };
 pub(crate) use context::ClusterContext;
-pub(crate) use extension::Clusters;
+pub(crate) use extension::{Clusters, Setup};
 use kup_host::module_utils::Spec;
 pub(crate) use node_names::NodeNames;
 pub(crate) use roles::Roles;

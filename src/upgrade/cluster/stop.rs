@@ -10,6 +10,9 @@ use crate::upgrade::cluster::ClusterContext;
 /// Returns the result with which a task stops the run. It can be resumed as after Ctrl-C.
 pub(crate) fn stop(context: &Context, reason: String) -> Error {
     context.clusters().guard.note(&context.session.events, reason);
+    if let Some(activity) = &context.clusters().setup.activity {
+        activity.stop();
+    }
     interrupted(Interruption::User).with_milestones([Milestone::Stopped]).into()
 }
 

@@ -72,7 +72,7 @@ impl Cluster<'_> {
         }
     }
 
-    fn source(&self) -> Result<Source, Error> {
+    pub(super) fn source(&self) -> Result<Source, Error> {
         let context = self.context()?;
         Ok(match &self.kubeconfig {
             Some(path) => Source::File { path: path.clone(), context },

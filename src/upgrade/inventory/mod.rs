@@ -36,3 +36,8 @@ impl ClusterSource for Nodes {
         cluster_name(sources)
     }
 }
+
+/// Returns the kubeconfig of an inventory `cluster:…`.
+pub(crate) fn kubeconfig_of(source: &str) -> Option<crate::kubernetes::Source> {
+    cluster::from_source(source)?.source().ok()
+}

@@ -30,6 +30,27 @@ pub enum Source {
     Tunnel { kubeconfig: Secret, address: (String, u16) },
 }
 
+impl Source {
+    /// Returns the context and the server of a kubeconfig on this machine, unless it is invalid.
+    pub fn describe(&self) -> Option<String> {
+        let (kubeconfig, context) = match self {
+            Self::File { path, context } => (read_kubeconfig(path).ok()?, context),
+            Self::Environment { context } => (read_environment().ok()?, context),
+            _ => return None,
+        };
+        let name = context.as_ref().or(kubeconfig.current_context.as_ref())?;
+        let context =
+            kubeconfig.contexts.iter().find(|context| context.name == *name)?.context.as_ref()?;
+        let cluster = kubeconfig
+            .clusters
+            .iter()
+            .find(|cluster| cluster.name == context.cluster)?
+            .cluster
+            .as_ref()?;
+        Some(format!("{name} ({})", kup_host::credentials::hide(cluster.server.as_ref()?)))
+    }
+}
+
 /// Creates an API client; sends no request.
 pub async fn connect(source: &Source) -> Result<Api, ApiError> {
     let config = config(source).await?;

@@ -28,7 +28,7 @@ pub struct Lease {
     namespace: Cow<'static, str>,
     name: Cow<'static, str>,
     leases: CollectionPath,
-    path: ObjectPath,
+    pub(crate) path: ObjectPath,
 }
 
 impl Lease {
@@ -71,6 +71,11 @@ pub struct Observer {
 }
 
 impl Observer {
+    /// Returns for how long the Lease has been seen without a change.
+    pub fn silence(&self) -> Duration {
+        self.seen.as_ref().map(|(_, since)| since.elapsed()).unwrap_or_default()
+    }
+
     pub(crate) fn observe(&mut self, lease: &Json, now: Instant) -> Heartbeat {
         let spec = &lease["spec"];
         match &self.seen {
@@ -170,7 +175,7 @@ fn object(lock: &Lease, identity: &str, version: Option<Json>) -> Json {
     })
 }
 
-fn holder(lease: &Json, heartbeat: Heartbeat) -> Option<Holder> {
+pub(crate) fn holder(lease: &Json, heartbeat: Heartbeat) -> Option<Holder> {
     let identity = holder_identity(lease)?.to_owned();
     let since = lease.pointer("/spec/acquireTime").and_then(Json::as_str).unwrap_or_default();
     Some(Holder { identity, since: since.to_owned(), heartbeat })

@@ -38,6 +38,7 @@ pub mod recreation;
 pub mod resources;
 pub mod restore;
 pub mod rights;
+pub mod run_record;
 pub mod selector;
 pub mod service;
 pub mod startup;

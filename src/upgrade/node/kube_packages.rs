@@ -8,8 +8,7 @@ use kup_host::module_utils::args::{Flag, HostPath, Number, Text, TextList};
 use kup_host::module_utils::packages::{self, KUBERNETES, Request, State};
 use kup_host::module_utils::programs::{Settings, Source};
 use kup_host::module_utils::{
-    ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part,
-    Protection, Repeat,
+    ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part, Repeat,
 };
 
 /// Installs packages at a version and holds them, downloads them, or holds and unholds installed packages. For

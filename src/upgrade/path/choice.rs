@@ -23,7 +23,7 @@ pub(super) struct Installed {
 
 impl Installed {
     /// Returns whether a node in the inventory still runs an older minor version.
-    fn is_interrupted(self) -> bool {
+    pub(super) fn is_interrupted(self) -> bool {
         self.kubelet.is_some_and(|kubelet| kubelet.minor < self.version.minor)
     }
 }

@@ -228,6 +228,21 @@ impl UpgradePath {
         let undecided = target.undecided(installed);
         let (offered, reasons) = match undecided.is_empty() {
             true => Default::default(),
+            false if context.clusters().setup.is_api_only => {
+                if undecided.contains(&installed.version.minor) && !installed.is_interrupted() {
+                    let text = "cannot choose a patch version without the hosts' repositories";
+                    return Err(Error::failed(format!(
+                        "{text}\nhint: name a whole version with --to"
+                    )));
+                }
+                // The first release stands for its minor version.
+                (
+                    undecided
+                        .map(|minor| (minor, vec![Version { major: 1, minor, patch: 0 }]))
+                        .collect(),
+                    Vec::new(),
+                )
+            }
             false => self.offered(context, undecided).await?,
         };
         target.path(installed, &offered).map_err(|missing| match reasons.first() {
@@ -303,7 +318,11 @@ async fn installed(context: &Context, api: &Api) -> Result<(Installed, Parts), E
         }
     });
 
-    let parts = Parts { recorded: kubernetes::parts::begun(api).await?, nodes: nodes.collect() };
+    let recorded = match kubernetes::parts::begun(api).await {
+        Err(error) if error.is_hidden() && context.clusters().setup.is_api_only => None,
+        recorded => recorded?,
+    };
+    let parts = Parts { recorded, nodes: nodes.collect() };
     let kubelet = parts.nodes.iter().filter_map(|node| node.kubelet).min();
     Ok((Installed { version, kubelet }, parts))
 }

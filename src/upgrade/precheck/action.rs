@@ -265,7 +265,11 @@ impl Action for Precheck {
             let later: Vec<_> = later.iter().filter(|later| !is_known(later)).cloned().collect();
             findings.extend(later.into_iter().chain(reviewed.findings.clone()));
             let conditions = reviewed.lines.clone();
-            Report { conditions, ..Report::from_world(world, findings, &ignore) }
+            Report {
+                conditions,
+                partial: context.clusters().setup.is_api_only,
+                ..Report::from_world(world, findings, &ignore)
+            }
         };
         let mut report = loop {
             let report = examine(&world);
@@ -477,6 +481,9 @@ impl Precheck {
         names: &[String],
         version: String,
     ) -> BTreeMap<String, Host> {
+        if context.clusters().setup.is_api_only {
+            return names.iter().map(|name| (name.clone(), Host::NotAsked)).collect();
+        }
         let repository = Some(self.repository.clone()).filter(|repository| *repository != keep());
         let folder = self.backup_folder.0.clone().into();
         let call = PrecheckHost::call(Text(version), folder, repository, self.programs.clone());
@@ -502,7 +509,10 @@ impl Precheck {
         let read = async {
             let api = cluster::api(context).await?;
             let mut cluster = precheck::collect(&api, target.minor).await?;
-            let Some((hosts, settings)) = edits else { return Ok((cluster, None)) };
+            let Some((hosts, settings)) = edits.filter(|_| !context.clusters().setup.is_api_only)
+            else {
+                return Ok((cluster, None));
+            };
             let hosts: Vec<_> = context.known_node_names().hosts(hosts);
             let plan = edit_plan::create(context, &api, &hosts, target, settings.clone(), None);
             let plan = plan.await.inspect_err(|error| {
@@ -524,12 +534,23 @@ async fn examine_workloads(context: &Context, world: &mut World) {
         && let Ok(api) = cluster::api(context).await
     {
         drains::collect(context, &api, world, &reached).await;
-        kubeadm::collect(&api, world).await;
+        let setup = &context.clusters().setup;
+        let foreign = world
+            .cluster
+            .iter()
+            .filter(|_| setup.is_api_only)
+            .find_map(super::question::without_kubeadm);
+        if foreign.is_none() {
+            kubeadm::collect(&api, world).await;
+        }
+        let other_run =
+            if setup.is_question { super::question::other_run(&api).await } else { None };
         let damage = super::damage::examine(&api, &world.plan.drain.health_ignore).await;
         if let Ok(cluster) = &mut world.cluster {
             cluster.unread.extend(
                 damage.as_ref().err().map(|error| format!("the damage of earlier runs ({error})")),
             );
+            cluster.found.extend(foreign.into_iter().chain(other_run));
             cluster.damage = damage.unwrap_or_default();
             cluster.add_unread(context.requests().take_unread());
         }

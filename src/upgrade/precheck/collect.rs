@@ -191,7 +191,8 @@ async fn written(
                 objects.iter().flat_map(|object| removed_apis::used_versions(object, &removals)),
             ),
             // Reviews and similar resources cannot be listed.
-            Err(error) if matches!(error.code(), Some(404 | 405)) => {}
+            Err(error)
+                if matches!(error.code(), Some(404 | 405)) || plural.ends_with("reviews") => {}
             Err(error) => unread.note(plural, &error.to_string()),
         }
     }

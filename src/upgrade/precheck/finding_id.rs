@@ -74,6 +74,14 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: repair the API first.
     ClusterUnreachable,
+    /// In a check without hosts: whether kubeadm manages the cluster.
+    /// Severity: warning.
+    /// Fix: upgrade it with its own tools.
+    NotKubeadm,
+    /// A run that holds the cluster lock, so that the findings can be out of date soon.
+    /// Severity: warning.
+    /// Fix: `kup-play status` says where it stands.
+    RunUnderWay,
     /// Hosts of the inventory that are not a node, or that have the name of another host's node.
     /// Severity: error; warning for a worker that `--limit` leaves out.
     /// Fix: join it, rename it, or remove it from the inventory.

@@ -185,9 +185,18 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Reports the resources about which the checks know nothing.
     pub(super) fn unread_finding(&self) -> Option<Finding> {
-        let evidence = format!("some resources could not be read: {}", few(&self.unread));
+        let (forbidden, failed): (Vec<_>, Vec<_>) =
+            self.unread.iter().partition(|text| text.contains("forbidden"));
+        let names: BTreeSet<_> = forbidden
+            .iter()
+            .filter_map(|text| text.split(" (").next()?.rsplit('/').next())
+            .collect();
+        let forbidden =
+            (!names.is_empty()).then(|| format!("{} (forbidden for this account)", few(names)));
+        let evidence =
+            format!("some resources could not be read: {}", few(forbidden.iter().chain(failed)));
         let finding = Finding::warning(Id::ApiNotRead, "cluster", evidence)
-            .fix("their checks are missing: use a kubeconfig that has the cluster-admin role, or repair that API");
+            .fix("their checks are missing: allow the account to read them, or repair that API");
         (!self.unread.is_empty()).then_some(finding)
     }
 
@@ -223,6 +232,7 @@ impl Cluster {
 /// State of a host, reported by the agent.
 #[derive(Debug)]
 pub(crate) enum Host {
+    NotAsked,
     Unreachable(String),
     Reached {
         facts: Box<Facts>,
@@ -249,7 +259,7 @@ impl World {
         let access = self.hosts.iter().map(|(name, host)| {
             let versions = match host {
                 Host::Reached { facts, .. } => facts.versions.as_ref(),
-                Host::Unreachable(_) => None,
+                Host::NotAsked | Host::Unreachable(_) => None,
             };
             (name.clone(), versions.map_or(Access::Unreachable, Access::from))
         });
@@ -285,7 +295,7 @@ impl World {
     pub(crate) fn facts_mut(&mut self, host: &str) -> Option<&mut Facts> {
         match self.hosts.get_mut(host)? {
             Host::Reached { facts, .. } => Some(facts.as_mut()),
-            Host::Unreachable(_) => None,
+            Host::NotAsked | Host::Unreachable(_) => None,
         }
     }
 
@@ -293,7 +303,7 @@ impl World {
     pub(crate) fn facts(&self) -> impl Iterator<Item = (&str, &Facts)> {
         self.hosts.iter().filter_map(|(name, host)| match host {
             Host::Reached { facts, .. } => Some((name.as_str(), facts.as_ref())),
-            Host::Unreachable(_) => None,
+            Host::NotAsked | Host::Unreachable(_) => None,
         })
     }
 }

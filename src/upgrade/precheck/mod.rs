@@ -25,6 +25,7 @@ mod kubeadm;
 mod load_balancer;
 mod nodes;
 mod packages;
+mod question;
 mod releases;
 mod removed_apis;
 mod removed_settings;
@@ -89,6 +90,21 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
                 .chain(load_balancer::check(world, cluster))
                 .chain(cluster.damage.clone())
                 .collect()
+        }
+        Err(why)
+            if world.facts().all(|(host, _)| !world.plan.is_control_plane(host))
+                && !world.hosts.is_empty() =>
+        {
+            let finding = Finding::error(
+                Id::ClusterUnreachable,
+                "cluster",
+                format!("its state is unknown: {why}"),
+            );
+            vec![
+                finding
+                    .fix("check ssh and the kubeconfig; precheck --no-hosts needs only the latter")
+                    .may_heal_if(true),
+            ]
         }
         Err(why) => vec![
             Finding::error(Id::ClusterUnreachable, "cluster", why)

@@ -29,6 +29,9 @@ pub(crate) struct Report {
     pub target: String,
     /// Hosts that were checked.
     pub hosts: Vec<String>,
+    /// True if only the API was asked.
+    #[serde(default)]
+    pub partial: bool,
     /// Findings, errors first, each with its `id`, `severity`, `object`, `evidence` and `fix`, and whether it is `ignored`.
     pub findings: Vec<Finding>,
     /// Number of findings that stop the upgrade.
@@ -70,7 +73,12 @@ impl Report {
     /// Creates the report for the checked state.
     pub(crate) fn from_world(world: &World, findings: Vec<Finding>, ignore: &[Ignore]) -> Self {
         let version = world.cluster.as_ref().ok().map(|cluster| cluster.version.clone());
-        let hosts = world.hosts.keys().cloned().collect();
+        let hosts = world
+            .hosts
+            .iter()
+            .filter(|(_, host)| !matches!(host, super::Host::NotAsked))
+            .map(|(name, _)| name.clone())
+            .collect();
         let report = Self::new(version, world.target.to_string(), hosts, findings, ignore);
         Self {
             steps: steps::from_world(world),
@@ -120,6 +128,7 @@ impl Report {
             findings,
             steps: Vec::new(),
             is_later: false,
+            partial: false,
             emulated: None,
             emulates: None,
             renewed_keys: Vec::new(),
@@ -128,6 +137,20 @@ impl Report {
             conditions: Vec::new(),
             left: BTreeSet::new(),
         }
+    }
+
+    /// Makes it the report about a minor version, for which its first release has stood.
+    pub(crate) fn forget_patch(&mut self) {
+        let Some(minor) = self.target.strip_suffix(".0").map(str::to_owned) else { return };
+        for defect in self.findings.extract_if(.., |finding| finding.id == Id::TargetDefect) {
+            *(if defect.ignored { &mut self.ignored } else { &mut self.warnings }) -= 1;
+        }
+        for text in
+            self.findings.iter_mut().flat_map(|finding| [&mut finding.evidence, &mut finding.fix])
+        {
+            *text = text.replace(&self.target, &minor);
+        }
+        self.target = minor;
     }
 
     /// Returns true if waiting may be enough: nothing that stops the upgrade will last.
@@ -256,11 +279,18 @@ impl Report {
     /// Formats the report for the terminal.
     pub(crate) fn text(&self, columns: usize) -> String {
         let from = self.version.as_deref().unwrap_or("an unknown version");
-        let hosts = counted(self.hosts.len(), "host");
+        let hosts = if self.partial {
+            "from the API alone".to_owned()
+        } else {
+            counted(self.hosts.len(), "host")
+        };
         let emulated =
             self.emulated.as_ref().map(|it| format!(" (emulating {it})")).unwrap_or_default();
         let mut text = format!("From {from}{emulated} to v{}, {hosts}\n", self.target);
         text += &blocks(self.findings.iter(), columns);
+        if self.partial && !self.forecast.outages.is_empty() {
+            text += &format!("\n{}\n", self.forecast.outages.join("\n"));
+        }
         text + "\n" + &self.counts() + "\n"
     }
 

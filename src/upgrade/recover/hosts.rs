@@ -1,6 +1,5 @@
 //! The work of a recovery on one host, and the reasons against it.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use schemars::JsonSchema;

@@ -23,7 +23,7 @@ use crate::upgrade::cluster::{self, ClusterContext, Roles};
 use crate::upgrade::plan::{apiservers, cluster_configuration, system_pods};
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::PlannedStep;
-use kup_host::module_utils::args::{self, Flag, Text, TextList};
+use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::programs::SAVED_STATES;
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_node::changes::Side;

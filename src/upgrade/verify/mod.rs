@@ -6,6 +6,7 @@ pub(crate) mod health;
 pub(crate) mod node_ready;
 pub(super) mod part;
 pub(crate) mod services;
+pub(crate) mod status;
 pub(crate) mod verify_versions;
 pub(crate) mod versions;
 pub(crate) mod watch;

@@ -52,7 +52,11 @@ impl Action for K8sVersions {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
-        let hosts = context.nodes_in("ansible_play_hosts_all").await;
+        let hosts = if context.clusters().setup.is_api_only {
+            Vec::new()
+        } else {
+            context.nodes_in("ansible_play_hosts_all").await
+        };
         let asked = hosts.into_iter().map(|host| async move {
             (packages(context, &host).await.map_err(Error::message), host)
         });

@@ -6,10 +6,12 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
+use super::status::Status;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::drain::budget;
+use crate::kubernetes::lease::Observer;
 use crate::kubernetes::view::View;
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, node, pod};
 use crate::upgrade::cluster::{self, ClusterContext};
@@ -49,13 +51,17 @@ impl Action for K8sWatch {
         let api = cluster::api(context).await?;
         let api = api.with_patience(PATIENCE);
         let pause = Duration::from_secs(u64::try_from(self.interval.0).unwrap_or(0).max(1));
+        let mut observer = Observer::default();
         loop {
             match read(&api).await {
                 Ok(mut view) => {
                     if let Some(node) = view.current_node().map(str::to_owned) {
                         view.log = log(context, &node).await.map(|log| (node, log));
                     }
-                    context.message(view.text());
+                    let status = Status::read(context, &api, &mut observer).await;
+                    let head =
+                        status.map_or_else(|error| format!("{error}\n"), |status| status.text());
+                    context.message(format!("{head}\n{}", view.text()));
                 }
                 Err(error) if self.once.0 => return Err(error.into()),
                 Err(error) => context.message(format!("{error}\n")),

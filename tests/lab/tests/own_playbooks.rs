@@ -25,7 +25,7 @@ fn user_with_packages(lab: &Lab) -> Test {
             user.file(&format!("debs/{}/{file}", number(version)), content);
         }
     }
-    user
+    user.current_dir(user.directory())
 }
 
 #[test]
@@ -56,8 +56,9 @@ fn one_replaced_file_upgrades_and_rolls_back_without_a_repository() {
 #[test]
 fn upgrade_in_thirty_lines_passes_its_check_and_works() {
     let lab = Lab::new(1, 1);
-    let user = Lab::user().file("site.yml", guides::own_upgrade());
-    let upgrade = lab.play(&user.args(&format!("site.yml -e version={}", number(new()))));
+    let user = Lab::user().playbook(guides::own_upgrade());
+    let upgrade = lab
+        .play(&user.current_dir(user.directory()).args(&format!("-e version={}", number(new()))));
 
     upgrade.arg("--check").run();
     lab.assert_version(old());

@@ -120,7 +120,7 @@ pub async fn run(prepared: Prepared, events: Events) -> u8 {
         session.undo.forget();
     }
     session.undo.run(events).await;
-    session.extension.end(session).await;
+    session.extension.end(session, ended.is_ok() && run.lost().is_empty()).await;
     let error = match &ended {
         Err(Stop::Error(text) | Stop::Parse(text)) => Some(text.clone()),
         _ => None,
@@ -158,8 +158,8 @@ impl Run {
             log_line(&playbooks, id, settings.check)
         });
         let recorder = Recorder::new(recording);
-        let extension = match settings.extension {
-            Some(start) => start(&recorder.run_start(settings.break_lock)),
+        let extension = match &settings.extension {
+            Some(start) => start.start(&recorder.run_start(settings.break_lock)),
             None => Box::new(()),
         };
         let pool = Arc::new(Pool::new(PoolSettings {

@@ -16,6 +16,7 @@ use crate::kubernetes::lease::{
     self, Acquisition, CLUSTER_LOCK, Heartbeat, Holder, Observer, Renewed,
 };
 use crate::kubernetes::{Api, ApiError};
+use crate::upgrade::cluster::activity::Activity;
 use kup_node::cluster_lock::NEWER;
 
 /// Interval between renewals; the lock expires after 30 seconds.
@@ -58,6 +59,14 @@ impl HeldLock {
 }
 
 impl LockParts {
+    /// Leaves the record of the run in the cluster. It only informs, so the run does not depend on it.
+    pub(super) async fn store(&self, activity: &Activity, has_succeeded: bool) {
+        if let Some(api) = &self.api {
+            let _ =
+                timeout(HEARTBEAT, activity.ended(&self.identity, has_succeeded).store(api)).await;
+        }
+    }
+
     pub(super) async fn stop_request(&self) -> Option<String> {
         let request = lease::stop_request(self.api.as_ref()?, &CLUSTER_LOCK, &self.identity);
         timeout(HEARTBEAT, request).await.ok()?.ok()?
@@ -195,7 +204,11 @@ async fn try_acquire(
         guard.note(&context.session.events, text);
     }
     let parts = Arc::new(held);
-    let heartbeat = tokio::spawn(send_heartbeats(parts.clone(), guard.refused.clone()));
+    let heartbeat = tokio::spawn(send_heartbeats(
+        parts.clone(),
+        guard.refused.clone(),
+        guard.run.activity.clone(),
+    ));
     Ok(Some(HeldLock { from, parts, heartbeat }))
 }
 
@@ -306,10 +319,19 @@ fn id_here(holder: &Holder) -> Option<&str> {
 
 /// Renews the lock periodically. If another run has taken it over, this run must not change the
 /// cluster any more.
-async fn send_heartbeats(parts: Arc<LockParts>, refused: watch::Sender<Option<Refusal>>) {
+async fn send_heartbeats(
+    parts: Arc<LockParts>,
+    refused: watch::Sender<Option<Refusal>>,
+    activity: Option<Activity>,
+) {
     let LockParts { identity, api, file } = &*parts;
     loop {
-        tokio::time::sleep(HEARTBEAT).await;
+        let announcement = async {
+            timeout(HEARTBEAT, activity.as_ref()?.current(identity).announce(api.as_ref()?))
+                .await
+                .ok()
+        };
+        tokio::join!(announcement, tokio::time::sleep(HEARTBEAT));
         // A component that does not respond in time is renewed with the next heartbeat.
         let in_file = async { timeout(HEARTBEAT, file.as_ref()?.renew(identity)).await.ok()?.ok() };
         let in_lease = async {

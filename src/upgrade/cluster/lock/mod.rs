@@ -29,6 +29,7 @@ use crate::events::Events;
 use crate::journal::{self, Access, Journal, Record};
 use crate::kubernetes::cluster::KUBE_SYSTEM;
 use crate::kubernetes::{Api, ApiError, kured, node};
+use crate::upgrade::cluster::activity::Activity;
 use crate::upgrade::cluster::{self, ClusterContext};
 use file::LockFile;
 use holding::{HeldLock, LockParts};
@@ -54,6 +55,7 @@ const LOST: &str = "lost the cluster lock to another run, which may be changing 
 #[derive(Default)]
 pub(crate) struct GuardedRun {
     pub journal: Option<Arc<Journal>>,
+    pub activity: Option<Activity>,
     /// Nodes that this run had left cordoned before it was resumed, by cluster and name.
     pub left: Vec<(String, String)>,
     /// The nodes among them whose steps were done.
@@ -204,7 +206,7 @@ impl Guard {
     }
 
     /// Releases all locks.
-    pub(crate) async fn leave(&self, events: &Events) {
+    pub(crate) async fn leave(&self, events: &Events, has_succeeded: bool) {
         previous_locks::settle(self).await;
         let attempts = std::mem::take(&mut *self.attempts());
         for attempt in attempts {
@@ -212,7 +214,11 @@ impl Guard {
             let _ = attempt.release().await;
         }
         let held = std::mem::take(&mut *self.held());
+        let is_of_interest = self.has_changes.load(Ordering::Relaxed) && !self.has_lost();
         for held in held {
+            if let Some(activity) = self.run.activity.as_ref().filter(|_| is_of_interest) {
+                held.parts().store(activity, has_succeeded).await;
+            }
             if let Err(why) = held.release().await {
                 let text = format!(
                     "cannot release the cluster lock: {why}\nhint: your own runs can take it over; \

@@ -1,0 +1,53 @@
+//! `kup-play status`: where a cluster stands.
+
+use clap::Parser;
+
+use crate::cli::error::{CommandError, CommandResult};
+use crate::cli::options::Format;
+use crate::cli::options::cluster::ClusterOptions;
+use crate::cli::options::common::Common;
+use crate::cli::runner::document::unless_answered;
+use crate::cli::runner::question::{self, Question};
+use crate::upgrade::Status;
+
+/// Play that the command runs.
+const QUESTION: Question = Question {
+    hosts: question::NODES,
+    groups: &["kube_control_plane"],
+    tasks: &[TASK],
+    module: "cluster_status",
+    next: None,
+};
+
+const TASK: &str = "
+- cluster_status:
+    folder: '{{ host_backup_dir }}'
+    repository: '{{ kube_repository }}'
+    programs: '{{ kube_programs }}'";
+
+/// Shows the version, the current or last run, the nodes that are left, and the next command.
+#[derive(Debug, Parser)]
+#[command(name = "kup-play status", version, args_override_self = false)]
+pub(super) struct Options {
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Text)]
+    format: Format,
+
+    #[command(flatten)]
+    cluster: ClusterOptions,
+
+    #[command(flatten)]
+    common: Common,
+}
+
+/// Exits with status 2 if the API has not answered.
+pub(super) fn run(options: Options) -> CommandResult {
+    let common = options.cluster.apply(&options.common, false);
+    let status: Status =
+        unless_answered(options.format, question::ask(&QUESTION, &common, Vec::new()))?;
+    match options.format {
+        Format::Text => print!("{}", status.text()),
+        Format::Json => println!("{:#}", serde_json::json!(status)),
+    }
+    if status.api_error.is_some() { Err(CommandError::FINDINGS) } else { Ok(()) }
+}

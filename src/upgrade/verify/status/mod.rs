@@ -1,0 +1,184 @@
+//! Module `cluster_status`: where a cluster stands, for a person who has not followed its runs.
+
+mod hosts;
+mod next;
+mod text;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jiff::ZonedDateTime;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
+};
+use crate::kubernetes::components::{self, Component, Support};
+use crate::kubernetes::lease::{Heartbeat, Observer};
+use crate::kubernetes::run_record::RunRecord;
+use crate::kubernetes::{Api, ApiError, ApiPath, Node, emulation, node};
+use crate::upgrade::cluster::{self, ClusterContext};
+use crate::upgrade::plan::{component_versions, system_pods};
+use hosts::Hosts;
+use kup_host::module_utils::programs::Source;
+use kup_host::version::Version;
+
+/// Time for an answer of the API or of a host.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Time without a heartbeat after which a run counts as unresponsive. It sends one every five seconds.
+const SILENCE: Duration = Duration::from_secs(15);
+
+/// Returns the answer of `kup-play status`.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ClusterStatus {
+    /// Directory of the saved states on the hosts.
+    folder: String,
+    /// Package repositories of later versions, as `address` of `kube_repository`.
+    repository: String,
+    /// Source of the programs, as in `kube_packages`.
+    programs: Option<Source>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Status {
+    /// Version of the newest component of the control plane.
+    version: Option<Version>,
+    emulates: Option<String>,
+    support: Option<Support>,
+    /// Reason why the API has not answered.
+    pub api_error: Option<String>,
+    /// The run that holds the lock.
+    run: Option<Run>,
+    last_run: Option<RunRecord>,
+    /// Reason why nothing is known about runs.
+    runs_unknown: Option<String>,
+    nodes: Nodes,
+    /// None if no host was contacted.
+    hosts: Option<Hosts>,
+    next: Option<next::Next>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Run {
+    #[serde(flatten)]
+    record: RunRecord,
+    since: String,
+    is_unresponsive: bool,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Nodes {
+    /// Nodes that have the version.
+    done: Vec<String>,
+    /// Nodes that have another one.
+    left: BTreeMap<String, Option<Version>>,
+    /// Nodes that are out of service, with the reasons.
+    held: BTreeMap<String, String>,
+}
+
+impl Action for ClusterStatus {
+    const DECLARATION: Declaration =
+        Declaration::new("cluster_status", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .step();
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+    const NAMES_CLUSTER: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let of_api = async {
+            let api = cluster::api(context).await?.with_patience(PATIENCE);
+            let mut observer = Observer::default();
+            while let Ok(Some((holder, _))) = RunRecord::current(&api, &mut observer).await
+                && holder.heartbeat == Heartbeat::Unknown
+                && observer.silence() < SILENCE
+            {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+            Ok::<_, Error>(Status::read(context, &api, &mut observer).await?)
+        };
+        let (status, hosts) = tokio::join!(of_api, Hosts::read(context, &self));
+
+        let status = status.unwrap_or_else(|error| Status {
+            api_error: Some(error.message()),
+            ..Status::default()
+        });
+        Ok(Outcome::from_output(&Status { hosts, ..status }))
+    }
+}
+
+impl Status {
+    pub(super) async fn read(
+        context: &Context,
+        api: &Api,
+        observer: &mut Observer,
+    ) -> Result<Self, ApiError> {
+        let served = api.get(&ApiPath::fixed("/version")).await?;
+        let (nodes, pods) = (node::all(api).await?, system_pods(api).await?);
+        let components = component_versions(&pods);
+        let served = served["gitVersion"].as_str().and_then(Version::parse);
+        let version =
+            components.values().flat_map(|own| own.values().flatten()).max().copied().or(served);
+        let emulated = emulation::of_apiservers(api).await?.into_values().min();
+
+        let mut status = Self {
+            version,
+            emulates: emulated.map(kup_node::emulation::text),
+            support: version.and_then(support),
+            ..Self::default()
+        };
+        for node in &nodes {
+            let name = node.name().to_owned();
+            let own =
+                components.get(&name).into_iter().flat_map(|own| own.values().flatten().copied());
+            status.nodes.held.extend(reason_for_hold(node).map(|reason| (name.clone(), reason)));
+            match own.chain(node.kubelet()).min() {
+                oldest if oldest == version => status.nodes.done.push(name),
+                oldest => {
+                    status.nodes.left.insert(name, oldest);
+                }
+            }
+        }
+
+        match (RunRecord::current(api, observer).await, RunRecord::last(api).await) {
+            (Ok(current), Ok(last)) => {
+                let is_unresponsive = observer.silence() >= SILENCE;
+                status.run = current.map(|(holder, record)| Run {
+                    record,
+                    since: holder.since,
+                    is_unresponsive,
+                });
+                status.last_run = last;
+            }
+            (Err(error), _) | (_, Err(error)) => status.runs_unknown = Some(error.to_string()),
+        }
+        let setup = &context.clusters().setup;
+        status.next = status.next(&context.repeated_options(), setup.fallback.is_none());
+        Ok(status)
+    }
+}
+
+fn support(version: Version) -> Option<Support> {
+    let server = Component {
+        name: "kube-apiserver".to_owned(),
+        version: version.to_string(),
+        ..Component::default()
+    };
+    components::support(&[server], ZonedDateTime::now().date())
+}
+
+fn reason_for_hold(node: &Node) -> Option<String> {
+    let reason = match node.test_failure() {
+        Some(failure) if node.is_cordoned() => {
+            return Some(format!("has failed its test: {failure}"));
+        }
+        _ if !node.is_ready() => "is not Ready",
+        _ if !node.is_cordoned() => return None,
+        _ if node.is_left_out() => "is cordoned, because a rollback has left it out",
+        _ if node.is_cordoned_by_run() => "is cordoned by a run",
+        _ => "is cordoned",
+    };
+    Some(reason.to_owned())
+}

@@ -1,0 +1,131 @@
+//! The command that makes sense now, on any machine. The versions in the cluster outrank the records of runs, which a
+//! restore of etcd can bring back.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use super::Status;
+use crate::kubernetes::run_record::{End, RunRecord};
+use crate::upgrade::options::quoted;
+use kup_host::version::Version;
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Next {
+    pub command: String,
+    pub effect: String,
+}
+
+impl Status {
+    /// `options` are those of this command. Without `has_inventory`, they lack the settings that a run needs.
+    pub(super) fn next(&self, options: &str, has_inventory: bool) -> Option<Next> {
+        let next = |words: String, effect: &str| {
+            Some(Next { command: format!("kup-play {words}"), effect: effect.to_owned() })
+        };
+        let look = if has_inventory { options.to_owned() } else { format!("{options} --no-hosts") };
+        if self.run.as_ref().is_some_and(|run| !run.is_unresponsive) {
+            return next(format!("watch{look}"), "follows the run");
+        }
+
+        let record = self.run.as_ref().map(|run| &run.record).or(self.last_run.as_ref());
+        let unfinished = record.filter(|record| record.end != Some(End::Finished));
+        let work = unfinished.and_then(|record| self.continuation(record)).or_else(|| self.rest());
+        let Some((mut words, effect)) = work else {
+            return match unfinished
+                .filter(|record| record.target.is_none())
+                .and_then(|record| record.holder.split(' ').nth(1))
+            {
+                Some(id) if !id.starts_with('(') => {
+                    next(format!("resume {}", quoted(id)), "continues it, on its own machine")
+                }
+                _ => next(format!("precheck{look}"), "checks the next minor version"),
+            };
+        };
+
+        if self.run.is_some() {
+            words += " --break-lock";
+        }
+        match record.filter(|_| !has_inventory) {
+            Some(record)
+                if !record.inventory.iter().all(|source| source.starts_with("cluster:")) =>
+            {
+                for source in &record.inventory {
+                    words += &format!(
+                        " -i {}",
+                        if Path::new(source).exists() {
+                            quoted(source)
+                        } else {
+                            "INVENTORY".to_owned()
+                        }
+                    );
+                }
+            }
+            _ => words += options,
+        }
+        next(words, effect)
+    }
+
+    /// Returns the command that completes a run without its journal.
+    fn continuation(&self, record: &RunRecord) -> Option<(String, &'static str)> {
+        let target = record
+            .target
+            .as_deref()
+            .and_then(Version::parse)
+            .filter(|target| Some(*target) >= self.version);
+        let words = match (record.procedure.as_str(), target) {
+            (name @ ("rollback" | "maintenance"), _) => name.to_owned(),
+            (_, Some(target)) if record.is_soak => format!("upgrade --to {target} --soak"),
+            (_, Some(target)) if self.emulates.is_none() => format!("upgrade --to {target}"),
+            _ => return None,
+        };
+        let limit = record.limit.as_ref().map(|limit| format!(" --limit {}", quoted(limit)));
+        Some((words + &limit.unwrap_or_default(), "completes the run; add its other options"))
+    }
+
+    /// Returns the command for the nodes that have another version than the control plane.
+    fn rest(&self) -> Option<(String, &'static str)> {
+        if self.emulates.is_some() {
+            return Some(("upgrade --finish".to_owned(), "ends the soak, and upgrades the nodes"));
+        }
+        let (version, newest) = (self.version?, *self.nodes.left.values().flatten().max()?);
+        Some(
+            if newest > version
+                && self.last_run.as_ref().is_some_and(|last| last.procedure == "rollback")
+            {
+                ("rollback".to_owned(), "rolls back the rest")
+            } else {
+                (format!("upgrade --to {}", version.max(newest)), "upgrades the rest")
+            },
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn command(target: &str, end: End, change: impl Fn(&mut Status)) -> String {
+        let last = RunRecord {
+            procedure: "upgrade".to_owned(),
+            target: Some(target.to_owned()),
+            end: Some(end),
+            ..RunRecord::default()
+        };
+        let mut status =
+            Status { version: Version::parse("1.33.4"), last_run: Some(last), ..Status::default() };
+        change(&mut status);
+        status.next("", true).expect("a command").command
+    }
+
+    #[test]
+    fn versions_outrank_the_record() {
+        assert_eq!(command("1.32.3", End::Unfinished, |_| ()), "kup-play precheck");
+        assert_eq!(command("1.34.1", End::Stopped, |_| ()), "kup-play upgrade --to 1.34.1");
+        let has_old_node = |status: &mut Status| {
+            status.nodes.left = [("w1".to_owned(), Version::parse("1.32.3"))].into()
+        };
+        assert_eq!(command("1.34.1", End::Finished, has_old_node), "kup-play upgrade --to 1.33.4");
+        let soaks = |status: &mut Status| status.emulates = Some("1.32".to_owned());
+        assert_eq!(command("1.33.4", End::Finished, soaks), "kup-play upgrade --finish");
+    }
+}

@@ -1,0 +1,141 @@
+//! The status for a terminal.
+
+use std::collections::BTreeMap;
+
+use super::{Hosts, Status};
+use crate::kubernetes::run_record::{End, RunRecord};
+use crate::upgrade::precheck::few;
+use kup_host::version::Version;
+use kup_node::certificate::minute;
+
+/// Lines, each with its label.
+type Lines = Vec<(&'static str, String)>;
+
+impl Status {
+    pub(crate) fn text(&self) -> String {
+        let mut lines = vec![("version", self.version_line())];
+        lines.extend(self.run_lines());
+
+        let nodes = &self.nodes;
+        lines.extend(
+            (!nodes.done.is_empty())
+                .then(|| (if nodes.left.is_empty() { "nodes" } else { "done" }, few(&nodes.done))),
+        );
+        lines.extend(by_version("left", &nodes.left));
+        lines.extend(grouped("held", nodes.held.clone()));
+
+        if let Some(hosts) = &self.hosts {
+            if self.api_error.is_some() {
+                lines.extend(by_version("kubelets", &hosts.kubelets));
+            }
+            lines.extend(hosts.lines());
+        }
+        lines.extend(
+            self.next.iter().map(|next| ("next", format!("{}  # {}", next.command, next.effect))),
+        );
+        lines
+            .iter()
+            .fold(String::new(), |text, (label, line)| text + &format!("{label:13}{line}\n"))
+    }
+
+    fn version_line(&self) -> String {
+        let Some(version) = self.version else {
+            return format!(
+                "unknown: {}",
+                self.api_error.as_deref().unwrap_or("the API names none")
+            );
+        };
+        let soak = self.emulates.as_ref().map(|minor| format!(", in a soak that emulates {minor}"));
+        let support =
+            self.support.as_ref().and_then(|support| match (&support.ends, support.has_ended) {
+                (Some(date), false) => Some(format!("; patches until {date}")),
+                (Some(date), true) => Some(format!("; no patches since {date}")),
+                (None, has_ended) => has_ended.then(|| "; no patches any more".to_owned()),
+            });
+        format!("{version}{}{}", soak.unwrap_or_default(), support.unwrap_or_default())
+    }
+
+    fn run_lines(&self) -> Lines {
+        let mut lines = Lines::from_iter(
+            self.runs_unknown.iter().map(|reason| ("runs", format!("unknown: {reason}"))),
+        );
+        let record = match (&self.run, &self.last_run) {
+            (Some(run), _) => {
+                let RunRecord { phase, step, .. } = &run.record;
+                let label = if run.is_unresponsive { "unresponsive" } else { "locked by" };
+                lines.push((
+                    label,
+                    format!("{}, since {}", describe(&run.record), time(&run.since)),
+                ));
+                lines.extend((!phase.is_empty()).then(|| ("at", format!("{phase}: {step}"))));
+                &run.record
+            }
+            (None, Some(last)) => {
+                let end = match last.end {
+                    Some(End::Finished) => "finished",
+                    Some(End::Stopped) => "was stopped",
+                    _ => "ended unfinished",
+                };
+                let at = time(last.ended.as_deref().unwrap_or_default());
+                lines.push(("last run", format!("{} {end} at {at}", describe(last))));
+                last
+            }
+            (None, None) => return lines,
+        };
+        lines.extend(record.inventory.iter().map(|source| ("inventory", source.clone())));
+        lines.extend(record.backup.clone().map(|directory| ("backup", directory)));
+        lines
+    }
+}
+
+impl Hosts {
+    fn lines(&self) -> Lines {
+        let mut lines = grouped("unknown", self.unknown.clone());
+        if self.kubelets.is_empty() {
+            return lines;
+        }
+        lines.extend(
+            self.certificates_expire
+                .map(|end| ("certificates", format!("valid until {}", minute(end)))),
+        );
+        let offered = few(self.offered.iter().map(ToString::to_string));
+        lines.push(("offered", if offered.is_empty() { "unknown".to_owned() } else { offered }));
+        let rollback = match self.saved {
+            _ if !self.unknown.is_empty() => "unknown".to_owned(),
+            None => "no earlier version is saved".to_owned(),
+            Some(version) if self.without_state.is_empty() => {
+                format!("{version} is saved; 'kup-play rollback --trial' tries it")
+            }
+            Some(version) => format!("{version} is not saved on {}", few(&self.without_state)),
+        };
+        lines.push(("rollback", rollback));
+        lines
+    }
+}
+
+fn describe(record: &RunRecord) -> String {
+    let who = record.holder.rsplit_once(' ').map_or(record.holder.as_str(), |(who, _)| who);
+    let procedure = if record.procedure.is_empty() { "a playbook" } else { &record.procedure };
+    let target = record.target.as_ref().map(|version| format!(" to {version}"));
+    format!("{procedure}{} ({who})", target.unwrap_or_default())
+}
+
+fn time(text: &str) -> String {
+    text.parse().map_or_else(|_| text.to_owned(), |time| minute(time).to_string())
+}
+
+fn by_version(label: &'static str, nodes: &BTreeMap<String, Option<Version>>) -> Lines {
+    let text = |version: Option<Version>| {
+        version.map_or_else(|| "unknown".to_owned(), |version| version.to_string())
+    };
+    grouped(label, nodes.iter().map(|(name, version)| (name.clone(), text(*version))))
+}
+
+/// Returns one line for all nodes that have the same text.
+fn grouped(label: &'static str, nodes: impl IntoIterator<Item = (String, String)>) -> Lines {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for (name, text) in nodes {
+        groups.entry(text.lines().next().unwrap_or_default().to_owned()).or_default().push(name);
+    }
+    groups.iter().map(|(text, names)| (label, format!("{}: {text}", few(names)))).collect()
+}

@@ -1,0 +1,95 @@
+//! `precheck` and `status` for a person who has only a kubeconfig.
+
+use serde_json::{Value as Json, json};
+
+use crate::cluster::{App, Breakpoint, Cluster, number};
+use crate::support::guides;
+use crate::support::test::Test;
+use crate::support::versions::{minor, new};
+
+impl Cluster {
+    /// Returns a person with `~/.kube/config`, whose ssh only leaves a trace.
+    pub(crate) fn visitor(&self, account: Option<&str>) -> Test {
+        let mut kubeconfig: Json =
+            serde_yaml::from_str(&self.user().read("kubeconfig")).expect("a kubeconfig");
+        kubeconfig["users"][0]["user"]["as"] = json!(account);
+        let test = Test::new().file("../home/.kube/config", kubeconfig.to_string());
+        let test = test.executable("ssh", "#!/bin/sh\ntouch \"$0-used\"\nexit 255\n");
+        test.env("ANSIBLE_SSH_EXECUTABLE", test.path("ssh"))
+    }
+
+    /// Checks the status that a visitor sees, and returns the arguments of its next command.
+    #[track_caller]
+    pub(crate) fn assert_status(&self, texts: &[&str]) -> String {
+        let output = self.visitor(None).arg("status").run();
+        texts.iter().for_each(|text| output.assert_message(text));
+        let (_, next) = output.stdout.rsplit_once("  kup-play ").expect("a next command");
+        next.split("  #").next().unwrap_or_default().to_owned()
+    }
+}
+
+/// Creates an object that was applied in an API version which 1.34 does not serve.
+fn use_old_api(cluster: &Cluster) {
+    let applied = json!({"apiVersion": "admissionregistration.k8s.io/v1beta1"}).to_string();
+    cluster.apply(&json!({
+        "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicyBinding",
+        "metadata": {"name": "ours", "annotations": {"kubectl.kubernetes.io/last-applied-configuration": applied}},
+        "spec": {"policyName": "none", "validationActions": ["Audit"]},
+    }));
+}
+
+#[test]
+fn precheck_finds_budget_outage_and_removed_api_without_ssh() {
+    let cluster = Cluster::start();
+    let kubectl = cluster.kubectl();
+    kubectl.args("apply -f -").stdin(guides::reader_role()).run();
+    kubectl
+        .args("create clusterrolebinding reader --clusterrole kup-play-reader --user reader")
+        .run();
+    cluster.deploy(App::new("strict").replicas(2).min_available(2));
+    cluster.deploy(App::new("lonely").pinned_to("w1").with_service());
+    use_old_api(&cluster);
+    let foreign = cluster.visitor(None).arg("precheck").code(2).run();
+    foreign.assert_message("kubeadm does not manage it");
+    foreign.assert_message("budget-blocks-drain");
+
+    let _hosts = cluster.hosts();
+    for account in [None, Some("reader")] {
+        let visitor = cluster.visitor(account);
+        let output = visitor.args("precheck --to 1.34").code(2).run();
+        assert!(output.stderr.starts_with("Cluster "), "{output}");
+        for text in
+            ["default/strict", "default/lonely", "k8s.io/v1beta1", "Not checked without ssh"]
+        {
+            output.assert_message(text);
+        }
+        output.assert_no_message("does not manage");
+        output.assert_no_message("cannot list");
+
+        let plan = visitor.args("plan --format json").code(2).run().json();
+        assert!(plan["partial"] == true && plan["to"] == minor(number(new())), "{plan}");
+        for words in ["versions", "watch --once", "status"] {
+            visitor.args(words).run().assert_message("w1");
+        }
+        visitor.args("maintenance --yes").code(1).run().assert_message("no inventory");
+        assert!(!visitor.path("ssh-used").exists());
+    }
+}
+
+#[test]
+fn status_follows_a_run_and_leads_on_after_its_death() {
+    let cluster = Cluster::start();
+    let user = cluster.user();
+    let drained = Breakpoint::new(&user);
+    let mut run = user.maintenance(&drained.task()).args("--limit w1").start();
+    drained.wait(&mut run);
+
+    cluster.assert_status(&["locked by maintenance", "w1: is cordoned by a run", "kup-play watch"]);
+    cluster.visitor(None).arg("precheck").start().end().assert_message("run-under-way");
+    run.kill();
+    drained.release();
+    let next = cluster.assert_status(&["unresponsive maintenance", "--limit w1 --break-lock"]);
+
+    user.args(&next).arg("--yes").run();
+    cluster.assert_restored();
+}
