@@ -93,3 +93,27 @@ fn status_follows_a_run_and_leads_on_after_its_death() {
     user.args(&next).arg("--yes").run();
     cluster.assert_restored();
 }
+
+#[test]
+fn hosts_confirm_the_roles_in_the_names_of_their_groups() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "cp2", "w1"]);
+    let user = hosts.user(&cluster);
+    let inventory = user
+        .read("inventory")
+        .replace("kube_control_plane", "masters")
+        .replace("kube_node", "ours");
+    let precheck = user.args("precheck --to").arg(new());
+
+    precheck
+        .file("inventory", format!("{inventory}\n[nodes:children]\nmasters\nours\n"))
+        .run()
+        .assert_message("taking masters");
+
+    let wrong = inventory.replace("masters", "others") + "\n[master]\ncp1\n[nodes]\ncp2\nw1\n";
+    precheck
+        .file("inventory", wrong)
+        .code(2)
+        .run()
+        .assert_message("suggests a worker, but it has an API server");
+    user.maintenance("- ping:").code(2).run().assert_message("node-in-other-group");
+}

@@ -42,18 +42,22 @@ fn cluster_of_kubectl_is_used_without_inventory() {
 
 #[test]
 fn groups_with_other_names_are_those_of_the_playbooks() {
-    let groups = "masters: {hosts: {a1: }}\nworkers: {hosts: {b1: }}\n";
+    let groups = "leaders: {hosts: {a1: }}\nworkers: {hosts: {b1: }}\n";
     let test = Test::new().file("hosts.yml", groups);
     let list = test.args("upgrade --to 1.36 -i hosts.yml --list-hosts");
     list.code(1).stderr_contains("kube_groups: {control_plane: GROUP").run();
-    let map = "kube_groups: {control_plane: masters, workers: workers}\n";
+    test.args("precheck -i hosts.yml --list-hosts")
+        .code(1)
+        .stderr_contains("group_vars/all.yml")
+        .run();
+    let map = "kube_groups: {control_plane: leaders, workers: workers}\n";
     let listed = test.file("group_vars/all.yml", map).args("upgrade.yml -i hosts.yml --list-hosts");
     let listed = listed.run().stdout;
     let workers = "'kube_node:!kube_control_plane']\n    hosts (1):\n      b1\n";
     assert!(listed.contains(workers), "{listed}");
-    let wrong = test.file("group_vars/all.yml", map.replace(": masters", ": master"));
+    let wrong = test.file("group_vars/all.yml", map.replace(": leaders", ": leader"));
     let wrong = wrong.args("upgrade.yml -i hosts.yml").code(4);
-    wrong.stderr_contains("all.yml:1:30").stderr_contains("did you mean 'masters'?").run();
+    wrong.stderr_contains("all.yml:1:30").stderr_contains("did you mean 'leaders'?").run();
 }
 
 #[test]

@@ -132,3 +132,17 @@ fn dash_without_a_task_is_skipped() {
         .stdout_contains("runs")
         .run();
 }
+
+#[test]
+fn usual_groups_count_only_for_a_cluster() {
+    let test = Test::new().file("hosts", "[masters]\ncp1\n[k8s_workers]\nw1\n[workers]\nbuilder\n");
+    for words in ["precheck --to 1.33", "upgrade --to 1.33", "rollback"] {
+        let list = test.args(words).args("-i hosts --list-hosts");
+        list.stdout("  hosts (2):\n    cp1\n    w1\n").stderr_contains("taking masters").run();
+    }
+
+    test.playbook("- {hosts: kube_node, tasks: []}")
+        .args("-i hosts")
+        .stdout_contains("no hosts matched")
+        .run();
+}

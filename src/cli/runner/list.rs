@@ -19,6 +19,9 @@ pub(crate) fn print(prepared: &mut Prepared, options: &Options) -> CommandResult
     let mut out = String::new();
     let mut all_warnings: IndexSet<String> = prepared.warnings.iter().cloned().collect();
     let mut idle = Vec::new();
+    // The plays of a command are not the user's.
+    let is_brief = options.of_command && options.common.list_hosts && !options.common.syntax_check;
+    let mut selected = IndexSet::new();
     for (path, plays) in &prepared.playbooks {
         // Writing to a String cannot fail, here and below.
         let _ = writeln!(out, "\nplaybook: {}", path.display());
@@ -27,9 +30,10 @@ pub(crate) fn print(prepared: &mut Prepared, options: &Options) -> CommandResult
             if let Ok((hosts, warnings)) = play_hosts(prepared, play) {
                 any |= !hosts.is_empty();
                 all_warnings.extend(warnings);
+                selected.extend(hosts);
             }
             let lists = options.common.list_hosts || options.list_tasks || options.list_tags;
-            if !lists || options.common.syntax_check {
+            if !lists || is_brief || options.common.syntax_check {
                 continue;
             }
             list_play(&mut out, prepared, options, index, play)?;
@@ -50,7 +54,12 @@ pub(crate) fn print(prepared: &mut Prepared, options: &Options) -> CommandResult
             return exit_with(exit_code::PARSE);
         }
     }
-    print!("{out}");
+    if is_brief {
+        let known = prepared.manager.inventory().host_names();
+        print_names(&selected.into_iter().filter(|host| known.contains(host)).collect::<Vec<_>>());
+    } else {
+        print!("{out}");
+    }
     match idle.first().filter(|_| options.common.list_hosts) {
         Some(error) => Err(CommandError::new(error)),
         None => Ok(()),
@@ -109,10 +118,14 @@ pub(crate) fn print_hosts(prepared: &Prepared, common: &Common) -> CommandResult
         for text in prepared.warnings.iter().chain(&warnings) {
             eprintln!("{}", report::warning(text, common.columns()));
         }
-        println!("  hosts ({}):", hosts.len());
-        hosts.iter().for_each(|host| println!("    {host}"));
+        print_names(&hosts);
     }
     if common.list_hosts || common.syntax_check { Err(CommandError::exit(0)) } else { Ok(()) }
+}
+
+fn print_names(hosts: &[String]) {
+    println!("  hosts ({}):", hosts.len());
+    hosts.iter().for_each(|host| println!("    {host}"));
 }
 
 /// Returns the hosts of the first play, and warnings about its pattern.

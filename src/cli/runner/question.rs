@@ -97,8 +97,10 @@ pub(crate) fn watch(
     let own = super::built_in::find_replacements(Path::new("."), common)?;
     own.notices().iter().for_each(|text| eprintln!("{text}"));
     let prepared = prepare(question, common, variables, &config, &own)?;
+    if !common.syntax_check {
+        super::hosts::check(&prepared, common.columns())?;
+    }
     super::list::print_hosts(&prepared, common)?;
-    super::hosts::check(&prepared, common.columns())?;
     if question.next.is_some() {
         eprint!("{}", crate::upgrade::settings::listing(&prepared));
     }

@@ -66,6 +66,9 @@ impl Inventory {
         // In other playbooks, the variable can be the user's own.
         if reading.has_settings {
             added?;
+            if let Some(cluster) = reading.cluster_source {
+                warnings.extend(cluster.guess_groups(&mut inventory)?);
+            }
         }
         warnings.extend(inventory.directories.extension_warnings());
         if !any && reading.unparsed_warning {

@@ -19,6 +19,9 @@ pub trait ClusterSource: Debug + Sync {
     /// Adds the groups that the built-in playbooks need.
     fn add_groups(&self, inventory: &mut Inventory, extra: &Layer) -> Result<(), Error>;
 
+    /// Fills those groups from others with usual names if they are absent. Returns a sentence about the choice.
+    fn guess_groups(&self, inventory: &mut Inventory) -> Result<Option<String>, Error>;
+
     /// Returns whether a play may name a group that the inventory lacks, without a warning.
     fn is_optional(&self, group: &str, inventory: &Inventory) -> bool;
 

@@ -3,12 +3,14 @@
 mod cluster;
 mod cluster_name;
 mod kube_groups;
+mod usual_groups;
 
 use crate::inventory::{ClusterSource, Inventory, Reader};
 use crate::source::Error;
 use crate::template::Layer;
 pub(crate) use cluster::{CONTROL_PLANES, WORKERS};
 pub(crate) use cluster_name::cluster_name;
+pub(crate) use usual_groups::ROLE_FROM;
 
 #[derive(Debug)]
 pub(super) struct Nodes;
@@ -22,13 +24,16 @@ impl ClusterSource for Nodes {
         kube_groups::add(inventory, extra)
     }
 
+    fn guess_groups(&self, inventory: &mut Inventory) -> Result<Option<String>, Error> {
+        usual_groups::add(inventory)
+    }
+
     fn is_optional(&self, group: &str, inventory: &Inventory) -> bool {
         group == WORKERS && inventory.contains_group(CONTROL_PLANES)
     }
 
     fn hint(&self, groups: &[String]) -> Option<&'static str> {
-        let hint =
-            "kube_groups: {control_plane: GROUP, workers: GROUP} names the groups of the nodes";
+        let hint = "name the groups of the nodes in the file group_vars/all.yml, as kube_groups: {control_plane: GROUP, workers: GROUP}";
         groups.iter().any(|name| name == CONTROL_PLANES).then_some(hint)
     }
 

@@ -257,6 +257,7 @@ impl Action for Precheck {
         };
         let examine = |world: &World| {
             let mut findings = precheck::check(world);
+            findings.extend(super::roles::check(context, world));
             // A finding about the next version has the same cause, unless only the later one is an error.
             let is_known = |later: &Finding| {
                 let key = |it: &Finding| (it.id, it.object.clone(), it.severity);

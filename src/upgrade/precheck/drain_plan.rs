@@ -267,6 +267,9 @@ impl DrainPlan {
             }
         }
         findings.extend(host_work::findings(&self.host_work));
+        if !self.repair.0 {
+            findings.extend(super::roles::check(context, &world));
+        }
         Ok((world, findings))
     }
 }

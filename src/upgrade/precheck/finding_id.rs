@@ -91,7 +91,7 @@ pub(crate) enum Id {
     /// Fix: add them.
     NodeNotInInventory,
     /// Nodes whose host is in the inventory, but in neither `kube_control_plane` nor `kube_node`, such as in
-    /// `kube-node`.
+    /// `kube-node`; hosts that lack the role which [the name of their group](inventory.md#groups-with-other-names) suggests.
     /// Severity: error.
     /// Fix: add the host or its group to the right one.
     NodeInOtherGroup,

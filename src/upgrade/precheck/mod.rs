@@ -30,6 +30,7 @@ mod releases;
 mod removed_apis;
 mod removed_settings;
 mod report;
+mod roles;
 mod runtime;
 mod split;
 mod system;
