@@ -117,3 +117,36 @@ fn hosts_confirm_the_roles_in_the_names_of_their_groups() {
         .assert_message("suggests a worker, but it has an API server");
     user.maintenance("- ping:").code(2).run().assert_message("node-in-other-group");
 }
+
+#[test]
+fn kubeconfigs_work_as_with_kubectl_or_name_their_fault() {
+    let cluster = Cluster::start();
+    let visitor = cluster.visitor(None);
+    let mut kubeconfig: Json =
+        serde_json::from_str(&visitor.read("../home/.kube/config")).expect("a kubeconfig");
+    let nodes = visitor.env("KUBECONFIG", "missing:own").args("inventory --graph -i cluster:");
+
+    let token = format!("{}\n", kubeconfig["users"][0]["user"]["token"].as_str().expect("a token"));
+    kubeconfig["users"][0]["user"] = json!({"tokenFile": "token"});
+    let flat = cluster
+        .kubectl()
+        .args("config view --flatten -o jsonpath={..certificate-authority-data}")
+        .run()
+        .stdout;
+    let server = kubeconfig["clusters"][0]["cluster"]["server"].clone();
+    kubeconfig["clusters"][0]["cluster"] =
+        json!({"server": server, "certificate-authority-data": textwrap::fill(&flat, 64)});
+    let text = format!("{kubeconfig:#}");
+    nodes.file("token", token).file("own", &text).stdout_contains("w1").run();
+
+    let program =
+        r#""exec": {"apiVersion": "client.authentication.k8s.io/v1", "command": "no-login"}"#;
+    for (right, wrong, message) in [
+        ("https://", "", "does not begin with https://"),
+        (r#""tokenFile": "token""#, program, "come from no-login"),
+        (r#""tokenFile":"#, "]", "at line"),
+        ("certificate-authority-data", "unused", "another CA"),
+    ] {
+        nodes.file("own", text.replace(right, wrong)).start().end().assert_message(message);
+    }
+}

@@ -94,6 +94,9 @@ impl Cluster<'_> {
                 "allow the kubeconfig's user to list nodes, and check it with '{kubectl} auth can-i \
                  list nodes'"
             ),
+            _ if error.is_of_other_ca() => {
+                "copy the kubeconfig again: the server has another CA".to_owned()
+            }
             ApiError::Unreachable(_) => {
                 format!(
                     "check the server's address: '{kubectl} get nodes' must work on this machine"

@@ -4,9 +4,10 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
+use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 
+use super::kubeconfig::{kubeconfig_error, parse, read_environment, read_kubeconfig, unwrap_lines};
 use super::{Api, ApiError};
 use kup_host::module_utils::http::proxies;
 use kup_language::secret::Secret;
@@ -73,26 +74,8 @@ pub async fn server_url(source: &Source) -> Result<String, ApiError> {
     Ok(config(source).await?.cluster_url.to_string().trim_end_matches('/').to_owned())
 }
 
-/// Reads a kubeconfig, unless the file is too large to be one.
-pub fn read_kubeconfig(path: &std::path::Path) -> Result<Kubeconfig, KubeconfigError> {
-    check_size(path)?;
-    Kubeconfig::read_from(path)
-}
-
-/// Reads and merges the files in `$KUBECONFIG`, or reads the default one.
-fn read_environment() -> Result<Kubeconfig, KubeconfigError> {
-    let paths = std::env::var_os("KUBECONFIG").unwrap_or_default();
-    std::env::split_paths(&paths).try_for_each(|path| check_size(&path))?;
-    Kubeconfig::read()
-}
-
-fn check_size(path: &std::path::Path) -> Result<(), KubeconfigError> {
-    kup_host::limits::check_file(path)
-        .map_err(|error| KubeconfigError::ReadConfig(error, path.into()))
-}
-
 async fn config(source: &Source) -> Result<Config, ApiError> {
-    let (kubeconfig, context) = match source {
+    let (mut kubeconfig, context) = match source {
         Source::File { path, context } => {
             let read = read_kubeconfig(path);
             (
@@ -113,11 +96,18 @@ async fn config(source: &Source) -> Result<Config, ApiError> {
     if let Some(name) = &context {
         check_context(&kubeconfig, name)?;
     }
+    unwrap_lines(&mut kubeconfig);
     let own_proxy = proxy_in(&kubeconfig, context.as_deref());
     let options = KubeConfigOptions { context, ..KubeConfigOptions::default() };
     let mut config = Config::from_custom_kubeconfig(kubeconfig, &options)
         .await
         .map_err(|error| ApiError::Other(format!("cannot use the kubeconfig: {error}")))?;
+
+    if config.cluster_url.scheme().is_none() {
+        return Err(ApiError::Other(
+            "cannot use the kubeconfig: its server does not begin with https://".to_owned(),
+        ));
+    }
 
     // The library would also send a tunnel through the proxy of the environment, and applies no_proxy to the proxy's name.
     let (proxy, tunnel) = match source {
@@ -186,8 +176,11 @@ fn client_of(mut config: Config) -> Result<Client, ApiError> {
     // The client's own retries of 429 responses wait for minutes and hide the reason of a budget;
     // `Api` and the drain retry requests themselves.
     config.default_retry = false;
+    let program = config.auth_info.exec.as_ref().and_then(|exec| exec.command.as_ref());
+    let program =
+        program.map(|name| format!(", whose credentials come from {name}")).unwrap_or_default();
     Client::try_from(config)
-        .map_err(|error| ApiError::Other(format!("cannot use the kubeconfig: {error}")))
+        .map_err(|error| ApiError::Other(format!("cannot use the kubeconfig{program}: {error}")))
 }
 
 fn url_in(kubeconfig: &Secret) -> Result<http::Uri, ApiError> {
@@ -224,23 +217,6 @@ fn address_of(url: &http::Uri) -> (String, u16) {
 /// it without them.
 fn host_of(uri: &http::Uri) -> Option<&str> {
     Some(uri.host()?.trim_matches(['[', ']']))
-}
-
-fn parse(text: &str, name: &str) -> Result<Kubeconfig, ApiError> {
-    Kubeconfig::from_yaml(text).map_err(|error| kubeconfig_error(&error, name))
-}
-
-fn kubeconfig_error(error: &KubeconfigError, name: &str) -> ApiError {
-    ApiError::Other(match error {
-        KubeconfigError::ReadConfig(error, path) => {
-            format!("cannot read the kubeconfig {}: {error}", path.display())
-        }
-        KubeconfigError::FindPath => {
-            "cannot find a kubeconfig: there is no home directory".to_owned()
-        }
-        // The error itself may quote a part of the file, which contains keys.
-        _ => format!("cannot parse {name}: invalid kubeconfig"),
-    })
 }
 
 fn check_context(kubeconfig: &Kubeconfig, wanted: &str) -> Result<(), ApiError> {

@@ -18,6 +18,7 @@ mod fingerprint;
 pub mod health;
 pub mod helm;
 pub mod host_ports;
+mod kubeconfig;
 pub mod kured;
 pub mod last_applied;
 pub mod leaders;
@@ -50,8 +51,9 @@ pub mod wait;
 mod watch;
 
 pub use api::{Api, ApiError, MANAGER, Observer, Reconnect};
-pub use connect::{Source, client, connect, first_hop, read_kubeconfig, server_of, server_url};
+pub use connect::{Source, client, connect, first_hop, server_of, server_url};
 pub use discovery::Resource;
+pub use kubeconfig::read_kubeconfig;
 pub use node::Node;
 pub use path::{ApiPath, CollectionPath, ObjectPath, Query};
 pub use pod::Pod;

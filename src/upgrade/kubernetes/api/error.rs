@@ -65,6 +65,11 @@ impl ApiError {
         matches!(self, Self::Unreachable(reason) if is_expired(reason))
     }
 
+    /// Returns true if the kubeconfig's CA has not signed the certificate of the server.
+    pub fn is_of_other_ca(&self) -> bool {
+        matches!(self, Self::Unreachable(reason) if reason.contains("UnknownIssuer") || reason.contains("BadSignature"))
+    }
+
     /// Returns true if the server has refused to create an object, or a webhook that decides about that does not respond.
     pub(crate) fn is_of_admission(&self) -> bool {
         matches!(self.code(), Some(400 | 403 | 422)) || self.is_of_webhook()

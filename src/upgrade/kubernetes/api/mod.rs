@@ -403,6 +403,12 @@ impl Api {
                 // Once more when the server is ready.
                 Some(403) => is_starting || !std::mem::replace(&mut was_ready, true),
                 _ if error.is_of_expiry() => !std::mem::replace(&mut was_expired, true),
+                _ if error.is_of_other_ca()
+                    && self.connection.reconnect.is_none()
+                    && self.connection.patience() == FIRST_PATIENCE =>
+                {
+                    false
+                }
                 _ if self.is_unrepeatable && error.is_uncertain() => false,
                 _ => error.is_passing() && kept_by_webhook < TRIES_OF_WEBHOOK,
             };
