@@ -68,9 +68,7 @@
             node_procedure: upgrade
             node_steps: ../kubeadm/worker-kubelet.yml
 
-        - name: Wait before the next batch
-          pause: {seconds: "{{ soak_seconds }}"}
-          when: soak_seconds > 0 and not (kup.node.is_in_last_batch or ansible_check_mode)
+        - import_tasks: tasks/soak.yml
 
         # The verification follows the last batch.
         - import_tasks: tasks/after-batch.yml

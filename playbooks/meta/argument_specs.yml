@@ -378,7 +378,7 @@ argument_specs:
         type: str
         default: ""
         feeds: [precheck.canary]
-        description: Worker that is upgraded first, whatever the order is. Its pool comes first too.
+        description: Worker that is upgraded or maintained first, whatever the order is. Its pool comes first too.
       worker_max_unavailable:
         type: str
         default: ""
@@ -405,7 +405,7 @@ argument_specs:
       soak_seconds:
         type: seconds
         default: 0
-        description: Seconds between two batches of workers, after which the cluster has to be healthy again. Unrelated to the option `--soak`.
+        description: Seconds between two batches of workers in an upgrade or a maintenance, after which the cluster has to be healthy again. Unrelated to the option `--soak`.
       guard_timeout:
         type: seconds
         default: 300

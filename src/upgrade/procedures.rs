@@ -30,8 +30,8 @@ pub(crate) struct Procedure {
     pub target: Option<(&'static str, &'static str)>,
     /// Whether the playbook takes the cluster lock, so that the command has `--break-lock`.
     pub locks: bool,
-    /// Whether findings can stop the playbook, so that the command has `--ignore`.
-    pub has_findings: bool,
+    /// Whether the playbook drains nodes in batches, so that the command has `--ignore` and `--ask-before-batch`.
+    pub has_drains: bool,
     /// Part of `kup` that has the plan, if the procedure is a repair. Its command has the options of all repairs.
     pub plan: Option<&'static str>,
 }
@@ -79,7 +79,7 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
         "maintenance",
         "Updates the operating system of each node and reboots it if necessary, one after the other",
     )
-    .with_countdown("maintenance_confirm").with_findings(),
+    .with_countdown("maintenance_confirm").with_drains(),
     Procedure::new("stop", "stop request", "Asks the run that is changing a cluster to stop before its next batch")
         .without_lock(),
     Procedure::new(
@@ -109,7 +109,7 @@ impl Procedure {
             prompts: false,
             target: None,
             locks: true,
-            has_findings: false,
+            has_drains: false,
             plan: None,
         }
     }
@@ -129,8 +129,8 @@ impl Procedure {
         Self { plan: Some(part), section: Section::Repair, ..self }
     }
 
-    const fn with_findings(self) -> Self {
-        Self { has_findings: true, ..self }
+    const fn with_drains(self) -> Self {
+        Self { has_drains: true, ..self }
     }
 
     const fn in_section(self, section: Section) -> Self {

@@ -100,3 +100,18 @@ fn watch_once_shows_state_and_role_of_nodes() {
 fn wait_until_unavailable(cluster: &Cluster, app: &str) {
     cluster.wait_for(Kind::DEPLOYMENT, app, |app| app["status"]["availableReplicas"].is_null());
 }
+
+#[test]
+fn maintenance_begins_with_the_canary_and_waits_after_it() {
+    let cluster = Cluster::start();
+    let nodes = cluster.history(Kind::NODE);
+
+    let output = cluster
+        .user()
+        .maintenance("- ping:")
+        .args("-v -e worker_canary=w2 -e soak_seconds=1")
+        .run();
+
+    assert_eq!(nodes.cordons(), ["w2", "w1"]);
+    assert_eq!(output.unwrapped().matches("Paused for").count(), 1, "{output}");
+}

@@ -8,6 +8,9 @@
     - import_tasks: ../../tasks/node.yml
       vars: {node_procedure: maintenance, node_steps: ../procedures/maintenance/steps.yml}
 
+    - import_tasks: ../../tasks/soak.yml
+      when: "'kube_control_plane' not in group_names"
+
     - import_tasks: ../../tasks/after-batch.yml
   rescue:
     - import_tasks: ../../tasks/optional-hook.yml

@@ -26,6 +26,7 @@
         nodes: "{{ kup_planned }}"
         serial: "{{ worker_serial }}"
         pools: "{{ worker_pools }}"
+        canary: "{{ worker_canary or omit }}"
         settle: "{{ precheck_settle }}"
       register: drains
       when: kup_planned | length > 0

@@ -6,11 +6,12 @@ use crate::cli::options::common::Common;
 use crate::cli::options::playbook::LockOptions;
 use crate::cli::options::repair::{FormatOptions, RepairOptions};
 use crate::cli::options::target::IgnoreOptions;
-use crate::cli::runner::procedure::Invocation;
+use crate::cli::runner::procedure::{Assignment, Invocation};
 use crate::upgrade::procedures::Procedure;
 
 const TO: &str = "to";
 const YES: &str = "yes";
+const ASK: &str = "ask-before-batch";
 
 /// Returns the options of a procedure's command.
 pub(super) fn definition(procedure: &Procedure) -> clap::Command {
@@ -31,8 +32,10 @@ fn with_options(command: clap::Command, procedure: &Procedure) -> clap::Command 
         Arg::new(YES).short('y').long(YES).action(ArgAction::SetTrue).help(help)
     });
     let command = FormatOptions::augment_args(command.args(to).args(yes));
-    let command = Common::augment_args(if procedure.has_findings {
+    let command = Common::augment_args(if procedure.has_drains {
+        let help = "Ask before each control plane node and each batch of workers";
         IgnoreOptions::augment_args(command)
+            .arg(Arg::new(ASK).long(ASK).action(ArgAction::SetTrue).help(help))
     } else {
         command
     });
@@ -55,10 +58,17 @@ pub(crate) fn parse(
         false => LockOptions::default(),
     };
     let common = Common::from_arg_matches(matches)?;
-    let invocation =
+    let mut invocation =
         Invocation::from_procedure(procedure, to.map(String::as_str), yes, common, lock)
             .with_format(FormatOptions::from_arg_matches(matches)?.format, None);
-    Ok(match procedure.has_findings {
+    if procedure.has_drains && matches.get_flag(ASK) {
+        invocation.assignments.push(Assignment::new(
+            "--ask-before-batch",
+            "ask_before_batch",
+            true,
+        ));
+    }
+    Ok(match procedure.has_drains {
         true => invocation.ignoring(&IgnoreOptions::from_arg_matches(matches)?),
         false => invocation,
     })

@@ -10,7 +10,7 @@ use kup_host::module_utils::packages::{
 };
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part,
-    Repeat, SchemaOf, kernels, schema_of,
+    Repeat, SchemaOf, glob, kernels, schema_of,
 };
 use kup_host::module_utils::{Milestone, Topic};
 
@@ -75,6 +75,9 @@ pub struct Updates {
     pub reboot_required: bool,
     /// ID of the host's present boot.
     pub boot_id: String,
+    /// For `listed`: the installed packages that `exclude` matches.
+    #[serde(default)]
+    pub excluded: Vec<String>,
 }
 
 impl HostUpdates {
@@ -86,6 +89,15 @@ impl HostUpdates {
     pub fn ignore() -> Call<Updates> {
         let (exclude, update_cache) = (TextList::default(), Flag(false));
         Call::new(&Self { state: State::Ignored, exclude, update_cache })
+    }
+
+    fn excluded(&self, context: &Context) -> Result<Vec<String>, Failure> {
+        let manager = packages::of_host(context)
+            .filter(|_| self.state == State::Listed && !self.exclude.0.is_empty());
+        let mut names =
+            manager.map_or(Ok(Vec::new()), |manager| manager.installed_names(context))?;
+        names.retain(|name| self.exclude.0.iter().any(|pattern| glob::matches(pattern, name)));
+        Ok(names)
     }
 
     fn change(
@@ -139,6 +151,7 @@ impl Module for HostUpdates {
             containerd: planned.iter().find_map(containerd),
             reboot_required: packages::is_reboot_required(context)?,
             boot_id: kernels::boot_id().unwrap_or_default(),
+            excluded: self.excluded(context)?,
         };
         let outcome = Outcome::changed(updates.available && self.state != State::Listed)
             .with_output(&updates);
@@ -208,5 +221,19 @@ mod tests {
         );
         assert!(result["stdout"].as_str().is_some_and(|text| text.contains("Package: kubelet\n")));
         assert!(!outcome.changed && host.log().len() == 1);
+    }
+
+    #[test]
+    fn listing_names_the_excluded_packages() {
+        let host = FakeHost::new()
+            .program("apt-get", "true")
+            .program("dpkg-query", "echo containerd.io ii 1; echo nvidia-smi hi 1");
+        let exclude = TextList(vec!["containerd".to_owned(), "nvidia-*".to_owned()]);
+        let module = HostUpdates { state: State::Listed, exclude, update_cache: Flag(false) };
+
+        assert_eq!(
+            module.run(&host.context).expect("a list").result["excluded"],
+            json!(["nvidia-smi"])
+        );
     }
 }

@@ -462,10 +462,6 @@ impl Precheck {
         {
             precheck::sort_by_room(cluster, workers);
         }
-        if let Some(canary) = &world.plan.canary {
-            // The sort is stable.
-            workers.sort_by_key(|host| host != canary);
-        }
         if let Ok(cluster) = &world.cluster {
             // The drains are checked now even if they follow a soak, or a later version.
             let with_kubelets = Request { kubelets: true, step: Step::Finish, ..world.request() };

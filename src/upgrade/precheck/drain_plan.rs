@@ -27,7 +27,7 @@ use crate::kubernetes::poll::{Check, Poll};
 use crate::upgrade::cluster::k8s::kubectl_drain::{NamespacePolicy, policies};
 use crate::upgrade::cluster::{self, ClusterContext, Roles};
 use crate::upgrade::plan::usual_roles;
-use kup_host::module_utils::args::{Flag, Number, TextList};
+use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{Proof, SchemaOf, schema_of};
 use kup_host::version::Version;
 
@@ -47,6 +47,8 @@ pub(crate) struct DrainPlan {
     /// Pools of workers, in their order: patterns of the inventory, or mappings with `hosts` and `serial`. Default: none.
     #[serde(default)]
     pools: Vec<PoolSetting>,
+    /// Worker that is drained first. Default: that of the inventory.
+    canary: Option<Text>,
     /// Results of the module `host_work`, by host. Default: none.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, serde_json::Value>")]
@@ -236,6 +238,7 @@ impl DrainPlan {
             drain: self.settings(context),
             drained: Some(names.nodes(&self.nodes.0)),
             pools: pools::resolve(context, &names, &self.pools)?,
+            canary: self.canary.as_ref().map(|canary| names.node(&canary.0).to_owned()),
             names,
             ..Plan::default()
         };

@@ -260,6 +260,10 @@ pub(crate) enum Id {
     /// Severity: error; warning if only its package lists are old.
     /// Fix: the reason is in the finding.
     HostUpdatesUnknown,
+    /// The installed packages that each pattern of `maintenance_exclude` holds back.
+    /// Severity: info; warning if there are none.
+    /// Fix: write the whole name, with `*` for any text.
+    PackagesExcluded,
     /// [Before a reboot](../guides/maintenance.md#before-a-reboot): swap that a boot would switch on, for a kubelet that refuses it.
     /// Severity: error; warning if it does not exist, or a script may switch it off.
     /// Fix: the command in the finding.

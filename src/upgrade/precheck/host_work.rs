@@ -1,6 +1,6 @@
 //! Module `host_work`: plans what happens to a host's operating system while its node is drained.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
 use kup_host::module_utils::args::{Flag, Text, TextList};
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{SchemaOf, glob, schema_of};
 use kup_host::version::Version;
 use kup_node::containerd_change::ContainerdChange;
 use kup_node::host_updates::{CONTAINERD, HostUpdates, Updates};
@@ -72,6 +72,8 @@ pub(crate) struct HostWork {
     pub summary: String,
     /// Patterns of the packages that the updates leave out.
     pub exclude: Vec<String>,
+    /// The installed packages for each of the user's patterns.
+    pub excluded: BTreeMap<String, Vec<String>>,
     /// Whether containerd gets another version.
     pub changes_containerd: bool,
     /// Findings, as `precheck` returns them.
@@ -149,6 +151,11 @@ impl PlanHostWork {
             return Ok(work);
         }
 
+        for pattern in self.exclude.0.iter().filter(|_| self.packages.0) {
+            let names = updates.excluded.iter().filter(|name| glob::matches(pattern, name));
+            work.excluded.insert(pattern.clone(), names.cloned().collect());
+        }
+
         let has_tasks = !self.tasks.0.is_empty();
         let reboots = self.reboot.reboots(updates.reboot_required || updates.kernel.is_some());
         let may_reboot = self.reboot.reboots(updates.available || has_tasks || chosen.is_some());
@@ -196,7 +203,24 @@ fn packages(count: usize, contents: &[String]) -> String {
 }
 
 pub(super) fn findings(work: &HostsWork) -> impl Iterator<Item = Finding> {
-    work.values().flat_map(|work| work.findings.iter().cloned())
+    work.values().flat_map(|work| work.findings.iter().cloned()).chain(exclusions(work))
+}
+
+/// Reports what each pattern holds back. It may be meant for only some of the hosts.
+fn exclusions(work: &HostsWork) -> impl Iterator<Item = Finding> {
+    let mut excluded = BTreeMap::<&str, BTreeSet<&String>>::new();
+    for (pattern, names) in work.values().flat_map(|work| &work.excluded) {
+        excluded.entry(pattern).or_default().extend(names);
+    }
+
+    excluded.into_iter().map(|(pattern, names)| {
+        if names.is_empty() {
+            Finding::warning(Id::PackagesExcluded, pattern, "matches no installed package")
+                .fix("write the whole name in maintenance_exclude, with * for any text")
+        } else {
+            Finding::info(Id::PackagesExcluded, pattern, format!("holds back {}", few(names)))
+        }
+    })
 }
 
 /// Returns the hosts whose nodes have to be drained.
@@ -217,4 +241,28 @@ pub(super) fn lines(work: &HostsWork) -> Vec<String> {
     let rollback =
         (!hosts.is_empty()).then(|| "A rollback keeps the updates of the hosts.".to_owned());
     lines.chain(rollback).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exclusion_needs_a_package_on_only_one_host() {
+        let work = serde_json::json!({
+            "w1": {"excluded": {"containerd": [], "nvidia-*": []}},
+            "g1": {"excluded": {"containerd": [], "nvidia-*": ["nvidia-smi"]}},
+        });
+        let work = serde_json::from_value(work).expect("work");
+
+        let lines: Vec<_> = findings(&work).map(|finding| finding.line()).collect();
+
+        assert_eq!(
+            lines,
+            [
+                "warning packages-excluded containerd: matches no installed package",
+                "info packages-excluded nvidia-*: holds back nvidia-smi"
+            ]
+        );
+    }
 }

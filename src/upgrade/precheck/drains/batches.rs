@@ -58,6 +58,11 @@ impl<'a> Shares<'a> {
 
 /// Sets the batches of the plan, and gives its workers their order. Those that `--limit` leaves out come last.
 pub(crate) fn arrange(world: &mut World, sizes: &[String]) {
+    if let Some(canary) = &world.plan.canary {
+        // The sort is stable.
+        world.plan.workers.sort_by_key(|host| host != canary);
+    }
+
     let (cluster, plan) = (world.cluster.as_ref().ok(), &world.plan);
     let (others, mut selected): (Vec<_>, Vec<_>) =
         plan.workers.iter().cloned().partition(|host| plan.unselected.contains(host));

@@ -240,6 +240,10 @@ impl PackageManager for Dnf {
         rpm::owns(context, program)
     }
 
+    fn installed_names(&self, context: &Context) -> Result<Vec<String>, Failure> {
+        rpm::installed_names(context)
+    }
+
     fn installed(&self, context: &Context, names: &[String]) -> Result<Installed, Failure> {
         rpm::installed(context, names)
     }

@@ -81,6 +81,11 @@ pub trait PackageManager: Sync {
     /// Returns the versions of those packages that are installed.
     fn installed(&self, context: &Context, names: &[String]) -> Result<Installed, Failure>;
 
+    /// Returns the names of all installed packages, if it can update them.
+    fn installed_names(&self, _: &Context) -> Result<Vec<String>, Failure> {
+        Ok(Vec::new())
+    }
+
     /// Returns the versions in the configured repositories, also those that holds hide. Packages without any
     /// may be missing.
     fn available(&self, context: &Context, names: &[String]) -> Result<Available, Failure>;

@@ -166,6 +166,10 @@ impl PackageManager for Zypper {
         rpm::owns(context, program)
     }
 
+    fn installed_names(&self, context: &Context) -> Result<Vec<String>, Failure> {
+        rpm::installed_names(context)
+    }
+
     fn installed(&self, context: &Context, names: &[String]) -> Result<Installed, Failure> {
         rpm::installed(context, names)
     }

@@ -51,6 +51,10 @@ impl PackageManager for Apt {
         })
     }
 
+    fn installed_names(&self, context: &Context) -> Result<Vec<String>, Failure> {
+        Ok(dpkg::installed(context, &[])?.into_keys().collect())
+    }
+
     fn installed(&self, context: &Context, names: &[String]) -> Result<Installed, Failure> {
         dpkg::installed(context, names)
     }

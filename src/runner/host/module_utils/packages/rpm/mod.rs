@@ -35,6 +35,11 @@ pub(super) fn installed(context: &Context, names: &[String]) -> Result<Installed
     Ok(versions.into_iter().filter_map(|(name, all)| Some((name, all.first()?.clone()))).collect())
 }
 
+pub(super) fn installed_names(context: &Context) -> Result<Vec<String>, Failure> {
+    let listing = commands::command(context, "rpm")?.args(["-qa", "--qf", "%{NAME}\n"]).run()?;
+    Ok(listing.stdout.lines().map(str::to_owned).collect())
+}
+
 /// Returns whether a package has installed the program.
 pub(super) fn owns(context: &Context, program: &Path) -> bool {
     program_paths(program).iter().any(|path| {
