@@ -146,3 +146,15 @@ fn usual_groups_count_only_for_a_cluster() {
         .stdout_contains("no hosts matched")
         .run();
 }
+
+#[test]
+fn precheck_reports_what_the_upgrade_would_stop_at() {
+    let settings = "backup_encrypt: true\napp_checks: [{name: shop, command: 'false'}, {name: blog, command: 'true'}]\n";
+
+    let output = command("precheck --to 1.33.4").file("group_vars/all.yml", settings).code(2).run();
+
+    assert!(
+        output.contains("app-check-fails: shop\n") && output.contains("backup-password-missing"),
+        "{output}"
+    );
+}

@@ -10,6 +10,7 @@ use crate::cli::options::common::Common;
 use crate::cli::options::target::{HostOptions, TargetOptions};
 use crate::cli::runner::document::unless_answered;
 use crate::cli::runner::fleet::{self, FleetOptions};
+use crate::cli::runner::prerequisites;
 use crate::cli::runner::question::{self, Question};
 use crate::upgrade::precheck::{Id, Report};
 use kup_host::version::Version;
@@ -21,6 +22,7 @@ const QUESTION: Question = Question {
     tasks: &[
         question::VERSION,
         question::HOST_WORK,
+        prerequisites::APP_CHECKS,
         include_str!("../../../playbooks/tasks/precheck.yml"),
     ],
     module: "precheck",
@@ -77,9 +79,16 @@ pub(super) fn run(options: Options) -> CommandResult {
     let report = unless_answered(options.format, report(&common, &options.target, variables))?;
     match options.format {
         Format::Text => {
-            print!("{}{}", report.text(common.columns()), last_line("precheck", &report, &common))
+            print!("{}{}", report.text(common.columns()), last_line("precheck", &report, &common));
         }
-        Format::Json => println!("{:#}", json!(report)),
+        Format::Json => {
+            // The other documents have these names.
+            let mut document = json!(report);
+            document["from"] =
+                json!(report.version.as_deref().map(|version| version.trim_start_matches('v')));
+            document["to"] = json!(report.target);
+            println!("{document:#}");
+        }
     }
     if report.errors > 0 { Err(CommandError::FINDINGS) } else { Ok(()) }
 }
@@ -94,7 +103,9 @@ pub(super) fn report(
     if !target.is_given() {
         variables.push(("kube_version", json!("minor")));
     }
-    let mut report: Report = question::ask(&QUESTION, common, variables)?;
+    let (mut report, findings) =
+        question::ask_with_findings::<Report>(&QUESTION, common, variables)?;
+    report.add(findings);
     if report.partial && target.to.as_deref().and_then(Version::parse).is_none() {
         report.forget_patch();
     }

@@ -9,6 +9,7 @@ pub(crate) mod journal_start;
 pub(crate) mod list;
 mod notifications;
 pub(crate) mod playbook;
+pub(crate) mod prerequisites;
 pub(crate) mod procedure;
 pub(crate) mod question;
 mod slips;

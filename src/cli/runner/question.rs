@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};
 
+use super::prerequisites::{self, APP_CHECKS};
 use super::start;
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::{Common, sources};
@@ -23,6 +24,7 @@ use crate::upgrade::options::repeated_options;
 use crate::upgrade::playbooks::current::CurrentFiles;
 use crate::upgrade::playbooks::replacements::Replacements;
 use crate::upgrade::playbooks::{copies, packages};
+use crate::upgrade::precheck::Finding;
 use crate::upgrade::state::RunSupervisor;
 
 /// Hosts of all nodes.
@@ -56,8 +58,11 @@ impl Question {
         let vars = json!({"required_groups": groups});
         let tasks: Vec<_> = tasks
             .iter()
-            .filter(|text| !is_api_only || **text != HOST_WORK)
-            .map(|text| own.instead_of(text))
+            .filter(|text| !is_api_only || ![HOST_WORK, APP_CHECKS].contains(text))
+            .map(|text| match *text {
+                APP_CHECKS => prerequisites::tasks(own.instead_of(text)),
+                _ => own.instead_of(text).to_owned(),
+            })
             .collect();
         let tasks = textwrap::indent(&tasks.join("\n"), "    ");
         format!(
@@ -73,8 +78,18 @@ pub(crate) fn ask<T: DeserializeOwned>(
     common: &Common,
     variables: Vec<(&str, Json)>,
 ) -> CommandResult<T> {
-    let result = watch(question, common, variables, Box::new(|text| eprintln!("{text}")))?;
-    serde_json::from_value(Json::Object(result)).map_err(|error| {
+    ask_with_findings(question, common, variables).map(|(answer, _)| answer)
+}
+
+/// Runs a play like [`ask`], and also returns the findings of [`prerequisites`].
+pub(crate) fn ask_with_findings<T: DeserializeOwned>(
+    question: &Question,
+    common: &Common,
+    variables: Vec<(&str, Json)>,
+) -> CommandResult<(T, Vec<Finding>)> {
+    let (result, findings) =
+        watch(question, common, variables, Box::new(|text| eprintln!("{text}")))?;
+    serde_json::from_value(Json::Object(result)).map(|answer| (answer, findings)).map_err(|error| {
         CommandError::new(format!("cannot read the result of {}: {error}", question.module))
     })
 }
@@ -85,7 +100,7 @@ pub(crate) fn watch(
     common: &Common,
     variables: Vec<(&str, Json)>,
     message: Box<dyn Fn(&str) + Send>,
-) -> CommandResult<Map<String, Json>> {
+) -> CommandResult<(Map<String, Json>, Vec<Finding>)> {
     super::slips::check(common)?;
     let mut common = common.clone();
     super::hosts::use_kubeconfig(&mut common);
@@ -118,7 +133,8 @@ pub(crate) fn watch(
         eprintln!("hint: --no-hosts checks what the API shows, without ssh");
     }
     // Without an answer, the command must not succeed.
-    answer.result.take().ok_or(CommandError::exit(code.max(exit_code::ERROR)))
+    let result = answer.result.take().ok_or(CommandError::exit(code.max(exit_code::ERROR)))?;
+    Ok((result, std::mem::take(&mut answer.findings)))
 }
 
 fn prepare(
@@ -182,6 +198,7 @@ struct Answer {
     result: Option<Map<String, Json>>,
     /// Messages for stderr.
     messages: Vec<String>,
+    findings: Vec<Finding>,
 }
 
 struct Listener(Arc<Mutex<Answer>>, Box<dyn Fn(&str) + Send>);
@@ -203,6 +220,9 @@ impl Reporter for Listener {
                 let message = result.result.get(EXPLANATION).or_else(|| result.result.get("msg"));
                 let message = message.and_then(Json::as_str).unwrap_or("the task failed");
                 answer.messages.push(format!("ERROR! {}: {message}", result.host));
+            }
+            Event::HostFinished(result) | Event::ItemFinished(result) => {
+                answer.findings.extend(prerequisites::finding(result));
             }
             Event::Message { text } => (self.1)(text),
             Event::Warning { text } => eprintln!("[WARNING]: {text}"),

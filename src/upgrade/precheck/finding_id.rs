@@ -264,6 +264,14 @@ pub(crate) enum Id {
     /// Severity: info; warning if there are none.
     /// Fix: write the whole name, with `*` for any text.
     PackagesExcluded,
+    /// Entries of `app_checks` that fail already. An upgrade stops at them, so they cannot be ignored.
+    /// Severity: error.
+    /// Fix: repair the application, or correct the entry.
+    AppCheckFails,
+    /// `backup_encrypt` without a vault password, at which an upgrade stops.
+    /// Severity: warning.
+    /// Fix: `--vault-password-file` or `--ask-vault-pass`.
+    BackupPasswordMissing,
     /// [Before a reboot](../guides/maintenance.md#before-a-reboot): swap that a boot would switch on, for a kubelet that refuses it.
     /// Severity: error; warning if it does not exist, or a script may switch it off.
     /// Fix: the command in the finding.

@@ -109,23 +109,15 @@ impl Report {
         for finding in &mut findings {
             finding.ignored = ignore.iter().any(|it| it.covers(finding.id, &finding.object));
         }
-        findings.sort_by(|a, b| {
-            let key = |f: &Finding| (f.ignored, f.severity, f.id, f.object.clone());
-            key(a).cmp(&key(b))
-        });
-        findings.dedup();
-        let count = |severity: Severity| {
-            findings.iter().filter(|f| !f.ignored && f.severity == severity).count()
-        };
-        Self {
-            errors: count(Severity::Error),
-            warnings: count(Severity::Warning),
-            infos: count(Severity::Info),
-            ignored: findings.iter().filter(|f| f.ignored).count(),
+        let mut report = Self {
+            errors: 0,
+            warnings: 0,
+            infos: 0,
+            ignored: 0,
             version,
             target,
             hosts,
-            findings,
+            findings: Vec::new(),
             steps: Vec::new(),
             is_later: false,
             partial: false,
@@ -136,15 +128,37 @@ impl Report {
             updates: Vec::new(),
             conditions: Vec::new(),
             left: BTreeSet::new(),
-        }
+        };
+        report.add(findings);
+        report
+    }
+
+    pub(crate) fn add(&mut self, findings: Vec<Finding>) {
+        let all = &mut self.findings;
+        all.extend(findings);
+        all.sort_by_cached_key(|finding| {
+            (finding.ignored, finding.severity, finding.id, finding.object.clone())
+        });
+        all.dedup();
+        self.count();
+    }
+
+    fn count(&mut self) {
+        let all = &self.findings;
+
+        let count = |severity| {
+            all.iter().filter(|finding| !finding.ignored && finding.severity == severity).count()
+        };
+        [self.errors, self.warnings, self.infos] =
+            [Severity::Error, Severity::Warning, Severity::Info].map(count);
+        self.ignored = all.iter().filter(|finding| finding.ignored).count();
     }
 
     /// Makes it the report about a minor version, for which its first release has stood.
     pub(crate) fn forget_patch(&mut self) {
         let Some(minor) = self.target.strip_suffix(".0").map(str::to_owned) else { return };
-        for defect in self.findings.extract_if(.., |finding| finding.id == Id::TargetDefect) {
-            *(if defect.ignored { &mut self.ignored } else { &mut self.warnings }) -= 1;
-        }
+        self.findings.retain(|finding| finding.id != Id::TargetDefect);
+        self.count();
         for text in
             self.findings.iter_mut().flat_map(|finding| [&mut finding.evidence, &mut finding.fix])
         {
