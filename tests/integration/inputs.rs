@@ -70,6 +70,7 @@ fn doubtful_batches_are_warnings() {
     for (settings, warning) in [
         ("worker_serial: [1, 25]", "\"25%\""),
         ("worker_pools: [{hosts: kube_node, serial: 25}]", "\"25%\""),
+        ("worker_pools: [{hosts: [w1, gpu], serial: 250%}]", "more than all workers"),
         ("worker_pools: [kube_node, gpu]", "the pool gpu gets no worker"),
     ] {
         let output = upgrade().file("group_vars/all.yml", settings).run();
@@ -157,4 +158,18 @@ fn precheck_reports_what_the_upgrade_would_stop_at() {
         output.contains("app-check-fails: shop\n") && output.contains("backup-password-missing"),
         "{output}"
     );
+}
+
+#[test]
+fn variables_in_the_wrong_form_are_refused() {
+    let test = upgrade().file("settings.yml", "soak_seconds: 1d\n").arg("-e");
+    for (argument, hint) in [
+        ("settings.yml", "-e @settings.yml"),
+        ("node_test: false", "-e node_test=VALUE"),
+        ("{worker_pools: [{host: gpu}]}", "`host`"),
+    ] {
+        test.arg(argument).code(5).stderr_contains(hint).run();
+    }
+    test.arg("@settings.yml").stderr("").run();
+    assert_eq!(test.arg("word").run().stderr.matches("ignoring 'word'").count(), 1);
 }

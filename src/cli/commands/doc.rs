@@ -5,7 +5,7 @@ use clap::{Parser, ValueEnum};
 use clap_complete::ArgValueCompleter;
 
 use super::text_layout;
-use crate::cli::docs::{examples, module_docs, setting_docs, without_links};
+use crate::cli::docs::{examples, further_reading, module_docs, setting_docs, without_links};
 use crate::cli::error::CommandResult;
 use crate::cli::options::completers;
 use crate::playbook::normalise;
@@ -105,7 +105,10 @@ fn list(summaries: &[(String, String)]) -> String {
 
 fn schema(name: &str) -> Result<String> {
     let module = module_docs::find(&MODULES, &short_name(name))
-        .ok_or_else(|| unknown(name, &[Subject::Module]))?;
+        .ok_or_else(|| match explain(name, None) {
+Ok(_) => anyhow!("cannot print '{name}' as JSON: it is not a module\nhint: 'kup-play schema vars' has the settings"),
+Err(_) => unknown(name, &[Subject::Module]),
+})?;
     let schema = module_docs::schema(module.name).context("the module has no schema")?;
     Ok(serde_json::to_string_pretty(&schema)? + "\n")
 }
@@ -191,7 +194,10 @@ fn setting_page(name: &str) -> Option<String> {
         text += &entry(key, &setting_docs::kind(value), &value.description);
     }
 
-    Some(text + "\nSet it in the inventory, in group_vars/all.yml next to it, or with -e.\n")
+    Some(
+        text + &further_reading(&setting.description)
+            + "\nSet it in the inventory, in group_vars/all.yml next to it, or with -e.\n",
+    )
 }
 
 fn finding_page(name: &str) -> Option<String> {
@@ -201,7 +207,7 @@ fn finding_page(name: &str) -> Option<String> {
     if let Some(fix) = &description.fix {
         text += &paragraph(&format!("Fix: {fix}"), "");
     }
-    Some(text)
+    Some(text + &further_reading(&description.checked))
 }
 
 fn module_page(name: &str) -> Option<String> {

@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 
 use crate::cli::error::{CommandError, CommandResult, exit_with};
 use crate::cli::journals::Selection;
-use crate::cli::journals::{none_with, warn_about_damage};
+use crate::cli::journals::{absolute, has_inventory, none_with, warn_about_damage};
 use crate::cli::options::Format;
 use crate::journal::{History, Record, Store, Summary};
 use crate::kubernetes::availability::Observation;
@@ -23,6 +23,10 @@ pub(super) struct ListOptions {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
+
+    /// List only the runs with this inventory
+    #[arg(short, long, value_name = "INVENTORY")]
+    pub inventory: Vec<String>,
 }
 
 /// Shows the journal of a run.
@@ -34,16 +38,19 @@ pub(super) struct ShowOptions {
 }
 
 pub(super) fn list(options: ListOptions) -> CommandResult {
-    exit_with(print_list(options.format)?)
+    exit_with(print_list(options.format, &absolute(&options.inventory)?)?)
 }
 
 /// Prints each run as soon as it is read, because there can be thousands.
-fn print_list(format: Format) -> Result<u8> {
+fn print_list(format: Format, sources: &[String]) -> Result<u8> {
     let mut code = 0;
     let mut all = Vec::new();
     let mut is_empty = true;
     for run in Store::find()?.runs()? {
         let run = run?;
+        if !sources.is_empty() && !has_inventory(&run, sources) {
+            continue;
+        }
         is_empty = false;
         let report = match &run.history {
             Ok(history) => Some((RunReport::new(&run, history), history)),
@@ -62,7 +69,7 @@ fn print_list(format: Format) -> Result<u8> {
         println!("{:#}", Json::Array(all));
     }
     if is_empty {
-        eprintln!("{}", none_with(&[]));
+        eprintln!("{}", none_with(sources));
     }
     Ok(code)
 }

@@ -8,6 +8,7 @@ use crate::cli::options::common::Common;
 use crate::cli::options::playbook::{LockOptions, TagOptions};
 use crate::cli::options::repair::FormatOptions;
 use crate::cli::options::target::{HostOptions, TargetOptions};
+use crate::cli::runner::document::unless_answered;
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::procedure::{Assignment, Invocation};
 use crate::upgrade::procedures::UPGRADE;
@@ -55,7 +56,10 @@ pub(super) fn run(options: Options) -> CommandResult {
             return fleet::list(directory);
         }
         if output.format == Format::Json {
-            return Err(CommandError::from_options("cannot use --format json with --clusters"));
+            return unless_answered(
+                output.format,
+                Err(CommandError::from_options("cannot use --format json with --clusters")),
+            );
         }
         if !yes && !common.check {
             return Err(CommandError::from_options("cannot ask about several clusters: add --yes"));

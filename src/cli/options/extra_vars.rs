@@ -9,6 +9,25 @@ use crate::vars::{Layer, layer_of};
 
 /// Parses all `-e` arguments of a command line; later ones take precedence.
 pub(crate) fn parse(arguments: &[String]) -> Result<Layer, LoadError> {
+    let layer = parse_quietly(arguments)?;
+    for argument in arguments {
+        if let Some(rest) = ignored_part(argument) {
+            eprintln!(
+                "[WARNING]: --extra-vars '{argument}': ignoring '{rest}', which is not in the form key=value, as Ansible does"
+            );
+        }
+    }
+    Ok(layer)
+}
+
+/// Returns the words of an argument that set no variable.
+pub(crate) fn ignored_part(argument: &str) -> Option<String> {
+    let rest = crate::playbook::split_pairs(argument).ok()?.rest;
+    (!rest.is_empty() && !argument.starts_with(['@', '/', '.', '{', '['])).then_some(rest)
+}
+
+/// Parses arguments like [`parse`], without its warnings.
+pub(crate) fn parse_quietly(arguments: &[String]) -> Result<Layer, LoadError> {
     let mut layer = Layer::new();
     for argument in arguments {
         layer.extend(layer_of(&parse_one(argument)?));
@@ -31,13 +50,6 @@ fn parse_one(argument: &str) -> Result<Node, LoadError> {
     }
     let split = crate::playbook::split_pairs(argument)
         .map_err(|error| Error::new(format!("--extra-vars '{argument}': {error}")))?;
-    if !split.rest.is_empty() {
-        eprintln!(
-            "[WARNING]: --extra-vars '{argument}': ignoring '{}', which is not in the form \
-             key=value, as Ansible does",
-            split.rest
-        );
-    }
     let file = source::SourceFile::new(label, argument);
     let span = source::Span::start(&file);
     let string = |text: String| Node::new(Yaml::Str(text), span.clone());

@@ -125,7 +125,7 @@ impl Invocation {
         let variables = &mut options.common.extra_vars;
         let typed = variables.iter().filter(|text| !text.starts_with('@')).cloned();
         // An invalid argument is reported when the playbook is loaded.
-        let typed = extra_vars::parse(&typed.collect::<Vec<_>>()).unwrap_or_default();
+        let typed = extra_vars::parse_quietly(&typed.collect::<Vec<_>>()).unwrap_or_default();
         let mut chosen = Map::new();
         for Assignment { option, setting, value } in assignments {
             let Some(given) = typed.get(setting).and_then(node_of) else {

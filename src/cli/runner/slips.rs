@@ -1,11 +1,37 @@
 //! Options that Ansible ignores, and without which a command for a cluster would do more than was asked.
 
+use std::path::Path;
+
 use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::options::common::Common;
+use crate::cli::options::extra_vars;
 use crate::inventory::Pattern;
+use crate::upgrade::declarations;
 use crate::upgrade::options::quoted;
 
 pub(super) fn check(common: &Common) -> CommandResult {
+    check_variables(&common.extra_vars)?;
+    check_limits(common)
+}
+
+/// Refuses a file without its `@`, and a setting in YAML without its braces.
+fn check_variables(arguments: &[String]) -> CommandResult {
+    for rest in arguments.iter().filter_map(|argument| extra_vars::ignored_part(argument)) {
+        let (name, right) = match rest.split_once(':') {
+            Some((name, _)) if declarations::get().setting(name).is_some() => {
+                (name, format!("{name}=VALUE"))
+            }
+            _ if Path::new(&rest).is_file() => (rest.as_str(), format!("@{rest}")),
+            _ => continue,
+        };
+        let error =
+            CommandError::from_options(format!("cannot use -e {name}: it would set nothing"));
+        return Err(error.with_hint(format!("write -e {right}")));
+    }
+    Ok(())
+}
+
+fn check_limits(common: &Common) -> CommandResult {
     let Some((last, earlier)) = common.limit.split_last() else { return Ok(()) };
     // An invalid pattern is reported when the playbook is loaded.
     let exclusions = |text: &String| -> Vec<String> {

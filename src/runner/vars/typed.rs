@@ -296,10 +296,13 @@ impl Value<'_> {
     }
 }
 
-/// Parses a number, or a duration with the units `h`, `m` and `s`.
+/// Parses a number, or a duration with the units `d`, `h`, `m` and `s`.
 fn seconds(text: &str) -> Option<i64> {
     // The library also reads `10M`, which is a month to some people.
-    let duration = || text.parse::<SignedDuration>().ok().filter(|_| text == text.to_lowercase());
+    let duration = || {
+        let span = text.parse::<jiff::Span>().ok().filter(|_| text == text.to_lowercase())?;
+        span.to_duration(jiff::SpanRelativeTo::days_are_24_hours()).ok()
+    };
     let is_whole = |time: &SignedDuration| time.subsec_nanos() == 0 && !time.is_negative();
     text.parse().ok().or_else(|| duration().filter(is_whole).map(|time| time.as_secs()))
 }

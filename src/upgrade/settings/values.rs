@@ -108,6 +108,9 @@ impl Settings<'_> {
     /// Returns warnings about pools without workers, and about batches whose size looks like a percentage.
     fn batch_doubts(&self, name: &str, value: &Json) -> Vec<String> {
         let forgotten_sign = |size: &String, workers: usize| {
+            if size.strip_suffix('%').and_then(|share| share.parse::<u32>().ok()) > Some(100) {
+                return Some(format!("a batch of {size} is more than all workers"));
+            }
             let is_share = size
                 .parse::<usize>()
                 .is_ok_and(|size| (10..100).contains(&size) && size > workers && workers > 2);

@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer, de};
+use serde_json::Value as Json;
 
 use crate::actions::{Context, Error};
 use crate::upgrade::cluster::NodeNames;
 use kup_host::module_utils::args::TextList;
 
 /// An entry of the setting `worker_pools`.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(untagged, expecting = "expected a pattern of hosts, or a mapping with hosts and serial")]
+#[derive(Clone, Debug, JsonSchema)]
+#[serde(untagged)]
 pub(crate) enum PoolSetting {
     Pattern(String),
     Detailed(Detailed),
@@ -20,11 +21,35 @@ pub(crate) enum PoolSetting {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Detailed {
-    /// Pattern of the inventory.
+    /// Pattern of the inventory, or a list of them.
+    #[serde(deserialize_with = "joined")]
+    #[schemars(with = "TextList")]
     hosts: String,
     /// Sizes of its batches, as in the play keyword `serial`. Default: those of all workers.
     #[serde(default)]
     serial: TextList,
+}
+
+// The derived code would not say which key is wrong.
+impl<'de> Deserialize<'de> for PoolSetting {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match Json::deserialize(deserializer)? {
+            Json::String(pattern) => Ok(Self::Pattern(pattern)),
+            mapping @ Json::Object(_) => {
+                Detailed::deserialize(mapping).map(Self::Detailed).map_err(de::Error::custom)
+            }
+            _ => Err(de::Error::custom(
+                "expected a pattern of hosts, or a mapping with hosts and serial",
+            )),
+        }
+    }
+}
+
+fn joined<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    match Json::deserialize(deserializer)? {
+        Json::String(pattern) => Ok(pattern),
+        list => Ok(TextList::deserialize(list).map_err(de::Error::custom)?.0.join(",")),
+    }
 }
 
 impl PoolSetting {
