@@ -35,6 +35,7 @@
   tasks:
     - name: Decide whether to roll back
       rollback_decision:
+      when: rollback_automatically
 
     - when: kup.node.needs_kubeadm and not kup.is_rolling_back
       block:
@@ -85,6 +86,7 @@
   tasks:
     - name: Decide whether to roll back
       rollback_decision:
+      when: rollback_automatically
 
     - when: kup_network.sample | default({}) | length > 0 and not kup.is_rolling_back
       block:
@@ -114,6 +116,7 @@
   tasks:
     - name: Decide whether to roll back
       rollback_decision:
+      when: rollback_automatically
 
     - when: kup.node.needs_drain and not kup.is_rolling_back
       block:

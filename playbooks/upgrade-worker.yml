@@ -9,6 +9,7 @@
   tasks:
     - name: Decide whether to roll back
       rollback_decision:
+      when: rollback_automatically
 
     - when: kup.node.needs_kubeadm and not kup.is_rolling_back
       block:
@@ -46,6 +47,7 @@
   tasks:
     - name: Decide whether to roll back
       rollback_decision:
+      when: rollback_automatically
 
     - meta: end_host
       when: not kup.node.needs_kubeadm or kup.is_rolling_back or kup.node.has_failed

@@ -72,6 +72,7 @@
   tasks:
     - name: Decide whether to roll back
       rollback_decision: {began: null}
+      when: rollback_automatically
 
     - name: Show why the cluster is rolled back
       debug:

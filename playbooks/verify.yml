@@ -14,7 +14,7 @@
     # An upgrade that has reached every node is not rolled back for its duration.
     - name: Decide whether to roll back
       rollback_decision: {began: null}
-      when: kup.is_upgrading
+      when: kup.is_upgrading and rollback_automatically
 
     - when: not (kup.is_upgrading and kup.is_rolling_back)
       block:
