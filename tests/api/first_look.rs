@@ -3,6 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use crate::cluster::{App, Breakpoint, Cluster, number};
+use crate::node_tests::impatient;
 use crate::support::guides;
 use crate::support::test::Test;
 use crate::support::versions::{minor, new};
@@ -90,7 +91,7 @@ fn status_follows_a_run_and_leads_on_after_its_death() {
     drained.release();
     let next = cluster.assert_status(&["unresponsive maintenance", "--limit w1 --break-lock"]);
 
-    user.args(&next).arg("--yes").run();
+    user.file("node.yml", "- ping:").args(&next).arg("--yes").run();
     cluster.assert_restored();
 }
 
@@ -149,4 +150,19 @@ fn kubeconfigs_work_as_with_kubectl_or_name_their_fault() {
     ] {
         nodes.file("own", text.replace(right, wrong)).start().end().assert_message(message);
     }
+}
+
+#[test]
+fn status_leads_on_after_a_node_has_failed_its_test() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2"]);
+    hosts.cut_pods(|name, all| name == "w1" && all[name].kubelet == number(new()));
+    let user = impatient(hosts.user(&cluster));
+    user.upgrade().code(2).run();
+
+    let next = cluster.assert_status(&["ended unfinished", "w1: has failed its test"]);
+    hosts.cut_pods(|_, _| false);
+    user.args(&next).arg("--yes").run();
+
+    hosts.assert_version(new());
+    cluster.assert_restored();
 }

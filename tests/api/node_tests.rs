@@ -12,7 +12,7 @@ const GPU: &str = "example.com/gpu";
 const CSI_NODE: Kind = Kind("storage.k8s.io/v1", "CSINode");
 
 /// Returns a user whose test of w1 does not wait, unless the file `repaired` exists.
-fn impatient(user: Test) -> Test {
+pub(crate) fn impatient(user: Test) -> Test {
     let repaired = user.path("repaired");
     let tasks = format!(
         "- set_fact: {{ready_timeout: 0}}\n  when: inventory_hostname == 'w1' and '{}' is not exists\n",
@@ -277,11 +277,6 @@ fn rollback_continues_past_the_node_that_an_upgrade_has_broken() {
     let user = impatient(hosts.user(&cluster));
     upgrade(&user).code(2).run();
     assert_eq!(hosts.kubelets(), [new(), new(), old()]);
-    cluster.assert_status(&[
-        "ended unfinished",
-        "w1: has failed its test",
-        "kup-play upgrade --to",
-    ]);
     hosts.cut_pods(|name, _| name == "w1");
 
     let output = user.args("rollback --yes").run();

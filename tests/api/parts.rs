@@ -175,7 +175,7 @@ fn run_stops_after_its_batch_when_another_user_asks() {
     let output = run.exits_with(99);
     output.assert_message("stopping before w2");
     output.assert_message("was stopped");
-    cluster.assert_status(&["was stopped", "kup-play maintenance"]);
+    let next = cluster.assert_status(&["was stopped", "kup-play maintenance"]);
     ["failed", "ERROR", "Ctrl-C"].iter().for_each(|word| output.assert_no_message(word));
     assert!(!user.path("page").exists());
     assert_eq!(nodes.cordons(), ["w1"]);
@@ -183,6 +183,8 @@ fn run_stops_after_its_batch_when_another_user_asks() {
     let nodes = cluster.history(Kind::NODE);
     user.args("resume --yes").run();
     assert_eq!(nodes.cordons(), ["w2"]);
+    user.file("node.yml", "- ping:");
+    other.args(&next).run();
 }
 
 #[test]

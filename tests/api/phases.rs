@@ -49,7 +49,8 @@ fn five_playbooks_say_what_they_did_and_what_comes_next() {
         &["to undo"],
     );
     hosts.assert_version(old());
-    cluster.assert_status(&["last run rollback", "kup-play precheck"]);
+    let next = cluster.assert_status(&["last run rollback", "kup-play precheck"]);
+    cluster.visitor(None).args(&next).run();
     cluster.assert_restored();
 }
 
