@@ -85,6 +85,10 @@ SHAPES = [
         **LARGE,
     ),
     Shape(
+        "look1000", "precheck of 1,000 nodes with 50,000 pods, without hosts", [], command=("precheck", "--no-hosts", *TO),
+        **LARGE,
+    ),
+    Shape(
         "plan1000", "plan for 1,000 nodes with 50,000 pods", [], command=("plan", *TO), **LARGE,
     ),
 ]

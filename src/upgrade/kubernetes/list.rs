@@ -19,6 +19,11 @@ const SMALL_PAGE: usize = 50;
 const METADATA: &str =
     "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 
+/// An object of a list, which another thread can parse.
+pub trait Item: DeserializeOwned + Send + 'static {}
+
+impl<T: DeserializeOwned + Send + 'static> Item for T {}
+
 #[derive(Deserialize)]
 struct Page<T> {
     #[serde(default)]
@@ -102,7 +107,7 @@ impl Api {
     }
 
     /// Lists all objects like [`Api::list`], with the fields of `T` only. Thousands of complete objects need gigabytes.
-    pub async fn list_as<T: DeserializeOwned>(
+    pub async fn list_as<T: Item>(
         &self,
         path: &CollectionPath,
         query: &Query,
@@ -111,46 +116,55 @@ impl Api {
     }
 
     /// Lists all objects like [`Api::list_as`], and returns the `resourceVersion` of the list.
-    pub async fn list_at<T: DeserializeOwned>(
+    pub async fn list_at<T: Item>(
         &self,
         path: &CollectionPath,
         query: &Query,
     ) -> Result<(Vec<T>, String), ApiError> {
-        let mut items = Vec::new();
-        let mut next = String::new();
-        let mut began_anew = false;
-        loop {
-            let answer = self.get_bytes(&page(query.clone(), PAGE, &next).on(path)).await;
-            let bytes = match answer {
-                // The continue token has expired: the server keeps it only for minutes, and loses
-                // it in a restart.
-                Err(ApiError::Status { code: 410, message, reason, .. }) if !next.is_empty() => {
-                    if began_anew {
-                        let path = path.as_str();
-                        let message = format!(
-                            "the list {path} has expired twice while it was read: {message}"
+        // A continue token expires within minutes, and in a restart of the server.
+        match self.pages(path, query).await {
+            Err(error) if error.code() == Some(410) => {
+                self.pages(path, query).await.map_err(|mut error| {
+                    if let ApiError::Status { code: 410, message, .. } = &mut error {
+                        *message = format!(
+                            "the list {} has expired twice while it was read: {message}",
+                            path.as_str()
                         );
-                        return Err(ApiError::Status {
-                            code: 410,
-                            message,
-                            reason,
-                            retry_after: None,
-                        });
                     }
-                    began_anew = true;
-                    items.clear();
-                    next.clear();
-                    continue;
-                }
-                bytes => bytes?,
-            };
+                    error
+                })
+            }
+            list => list,
+        }
+    }
+
+    /// Reads all pages. The server prepares the next one while the last is parsed.
+    async fn pages<T: Item>(
+        &self,
+        path: &CollectionPath,
+        query: &Query,
+    ) -> Result<(Vec<T>, String), ApiError> {
+        let after = |token: &str| page(query.clone(), PAGE, token).on(path);
+        let mut items = Vec::new();
+        let mut bytes = self.get_bytes(&after("")).await?;
+        loop {
+            if let Some(token) = leading_token(&bytes) {
+                let path = path.clone();
+                let parsing = tokio::task::spawn_blocking(move || Page::parse(&path, &bytes));
+                bytes = self.get_bytes(&after(&token)).await?;
+                let page = parsing.await.map_err(|error| ApiError::Other(error.to_string()))??;
+                items.extend(page.items.into_iter().flatten());
+                continue;
+            }
+
             let page = Page::parse(path, &bytes)?;
             items.extend(page.items.into_iter().flatten());
             if page.metadata.next.is_empty() {
-                let version = Some(page.metadata.resource_version).filter(|it| !it.is_empty());
+                let version =
+                    Some(page.metadata.resource_version).filter(|version| !version.is_empty());
                 return Ok((items, version.unwrap_or_else(|| "0".to_owned())));
             }
-            next = page.metadata.next;
+            bytes = self.get_bytes(&after(&page.metadata.next)).await?;
         }
     }
 
@@ -198,6 +212,13 @@ impl Api {
             next = page.metadata.next;
         }
     }
+}
+
+/// Returns the continue token of a page if it precedes the items, as it does for built-in kinds.
+fn leading_token(page: &[u8]) -> Option<String> {
+    let head = &page[..page.iter().position(|byte| *byte == b'[')?];
+    let page: Page<IgnoredAny> = serde_json::from_slice(&[head, b"null}"].concat()).ok()?;
+    Some(page.metadata.next).filter(|token| !token.is_empty())
 }
 
 /// Returns the query for the page after this continue token; without one, for the first.

@@ -72,11 +72,20 @@ pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, Api
 /// Reads the data that drains depend on.
 pub(super) async fn workloads(api: &Api) -> Result<Cluster, ApiError> {
     let version = api.get(&ApiPath::fixed("/version")).await?;
-    let mut cluster =
-        Cluster { version: text(&version, "/gitVersion").to_owned(), ..Cluster::default() };
+    let version = text(&version, "/gitVersion").to_owned();
+    let (nodes, pods, budgets, others) = tokio::try_join!(
+        node::all(api),
+        pod::all(api),
+        budget::all(api),
+        Box::pin(surroundings(api))
+    )?;
+    Ok(Cluster { version, nodes, pods, budgets, ..others })
+}
+
+/// Reads the objects that own the pods or depend on them.
+async fn surroundings(api: &Api) -> Result<Cluster, ApiError> {
+    let mut cluster = Cluster::default();
     let all = Query::default();
-    let (nodes, pods, budgets) = tokio::join!(node::all(api), pod::all(api), budget::all(api));
-    (cluster.nodes, cluster.pods, cluster.budgets) = (nodes?, pods?, budgets?);
     let mut unread = Unread::default();
     for (kind, plural) in [
         ("Deployment", "deployments"),

@@ -543,7 +543,7 @@ fn parsed(bytes: &[u8]) -> Json {
 
 pub(super) async fn collected(body: Body) -> Result<Vec<u8>, ApiError> {
     let collected = body.collect().await;
-    Ok(collected.map_err(|error| ApiError::Unreachable(error.to_string()))?.to_bytes().to_vec())
+    Ok(collected.map_err(|error| ApiError::Unreachable(error.to_string()))?.to_bytes().into())
 }
 
 /// Parses an error response.
