@@ -30,7 +30,10 @@ fn furnished_cluster_comes_back_also_during_a_soak() {
     lose_and_recover(&lab);
     assert_has(&lab.kubectl(&["get", "secret", "later", "-o", "yaml"]), &["word: ZXhhbXBsZQ=="]);
     lab.kup("rollback --check").run();
-    lab.kup("upgrade --yes --finish").run();
+    let status =
+        lab.kup("status").stdout_contains("in a soak").stdout_contains("is saved").run().stdout;
+    let next = status.rsplit("  kup-play ").next().and_then(|line| line.split("  #").next());
+    Lab::user().args(next.expect("a next command")).arg("--yes").run();
     assert!(!lab.ssh("cp1", "cat /etc/kubernetes/patches/*").contains("emulat"));
     lab.assert_version(new());
     furniture::assert_furnished(&lab);
