@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
-use super::Lab;
+use super::{Lab, assert_has};
 use crate::support::test::Test;
 
 /// Removes the packages of Kubernetes, their repository, and everything that Kubernetes and kup-play have kept.
@@ -75,6 +75,7 @@ pub(crate) fn lose_and_recover(lab: &Lab) {
 
     lab.while_worker_requests_app("w1", || {
         lab.wipe("cp1");
+        assert_has(&lab.kup("status").code(2).run(), &["unknown", "kubelets"]);
         let began = Instant::now();
         let output = lab.recover(&user, &backup, "--yes").run();
         println!("{output}\nthe recovery took {} s", began.elapsed().as_secs());
