@@ -1,4 +1,4 @@
-//! What a run tells other people about itself: on the cluster lock while it works, and afterwards on a Lease that nobody
+//! The record of a run for other people: on the cluster lock while it works, and afterwards on a Lease that nobody
 //! holds. That needs no further rights, and no export contains it.
 
 use std::time::Instant;
