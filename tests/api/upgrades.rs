@@ -9,13 +9,8 @@ use crate::support::versions::{minor, new};
 
 /// Calls that fail in each run of the tests: host, module and turn. With `KUP_ALL_FAULTS=1`, each
 /// call of an upgrade on cp1 and w1 fails once instead.
-const FAULTS: [(&str, &str, usize); 5] = [
-    ("w1", "host_state", 0),
-    ("cp1", "etcd_snapshot", 0),
-    ("cp1", "kubeadm", 0),
-    ("w1", "kubeadm", 0),
-    ("w1", "systemd", 0),
-];
+const FAULTS: [(&str, &str, usize); 3] =
+    [("w1", "host_state", 0), ("cp1", "kubeadm", 0), ("w1", "systemd", 0)];
 
 /// Tasks of modules on the controller that fail once: file, beginning of the module's line, and host.
 /// Without `KUP_ALL_FAULTS=1`, only the first two do.

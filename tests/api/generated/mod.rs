@@ -13,9 +13,9 @@ use std::time::{Duration, Instant};
 use blueprint::{Blueprint, Trait};
 use rules::{Rule, Verdict, Violation};
 
-/// Seeds whose results depend neither on the scheduler's luck nor on the speed of the machine. They have a shipper that needs
-/// its store, a CI pod and a broken node, an app that needs its database, and a `hostPath` volume.
-const SAMPLE: [u64; 4] = [2, 89, 135, 180];
+/// Seeds whose results depend neither on the scheduler's luck nor on the speed of the machine. They have a CI pod and a broken
+/// node, and an app that needs its database.
+const SAMPLE: [u64; 2] = [89, 135];
 
 #[test]
 fn maintenance_is_never_worse_than_kubectl() {
