@@ -8,8 +8,7 @@ const INVENTORY: &str = "all: {vars: {required_groups: [masters]}, hosts: {cp1: 
 fn help_lists_commands_in_groups() {
     let help = Test::new().arg("--help").run().stdout;
     assert!(help.starts_with("Upgrades kubeadm clusters"), "{help}");
-    for line in ["Upgrade:\n  upgrade ", "Inspect:\n  precheck ", "Repair:\n  recover ", "Ansible:"]
-    {
+    for line in ["Upgrade:\n  upgrade ", "Inspect:\n  status ", "Repair:\n  recover ", "Ansible:"] {
         assert!(help.contains(line), "no '{line}' in:\n{help}");
     }
     let command = Test::new().args("help resume").run().stdout;

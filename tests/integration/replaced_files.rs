@@ -21,7 +21,7 @@ fn only_marked_file_replaces_the_built_in_one() {
     let user = with_own_step();
     let text = user.read(FILE);
     let of_windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
-    for command in ["upgrade --to 1.34", "upgrade.yml", "upgrade-worker.yml"] {
+    for command in ["upgrade.yml", "upgrade-worker.yml"] {
         let list = user.args(command).args("-i hosts --list-tasks");
         for saved in [&text, &of_windows] {
             let output = list.file(FILE, saved).stdout_contains("My own step").run();

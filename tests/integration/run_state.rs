@@ -194,14 +194,16 @@ fn state_survives_a_resumption() {
 }
 
 #[test]
-fn hook_cannot_change_the_state() {
-    let test =
-        copy().file("own.yml", "- confirm: {question: Go?, confirmed: true, variable: own}\n");
+fn imported_file_changes_the_state_and_a_hook_cannot() {
+    let confirm = "- confirm: {question: Go?, confirmed: true, variable: own}\n";
+    let test = copy().file("own.yml", confirm).file("hooks/before_node.yml", confirm);
     let tasks = "
+        - {import_tasks: tasks/optional-hook.yml, vars: {moment: before_node}}
+        - assert: {that: not kup.confirmed}
         - import_tasks: own.yml
-        - assert: {that: not kup.confirmed}";
+        - assert: {that: kup.confirmed | length == 1}";
 
-    supervised(&test, tasks).run();
+    assert_eq!(supervised(&test, tasks).run().stdout.matches("TASK [confirm]").count(), 2);
 }
 
 #[test]

@@ -222,7 +222,7 @@ fn phases_that_need_no_version_run_without_one() {
     let test = inventory().file("host_vars/cp1.yml", "ansible_become: false\n");
     // The first play of upgrade.yml: only its task for all phases is selected.
     let run = test.args("precheck.yml -i inventory.yml --tags backup --limit cp1").run();
-    assert!(run.contains("skipping: [cp1]") && run.contains("failed=0"), "{run}");
+    assert!(run.contains("skipped=2") && run.contains("failed=0"), "{run}");
     let tasks = test.args("upgrade.yml -i inventory.yml --list-tasks --tags download").run();
     assert!(tasks.contains("List the available versions"), "{tasks}");
 }

@@ -36,9 +36,9 @@ fn hook_runs_if_its_file_exists() {
     let other = test.file("hooks/on_failure.yaml", "- debug: {msg: 'other ending'}\n");
     hook(&other, "{moment: on_failure}").stdout_contains("other ending").run();
     let missing = hook(&test, "{moment: after_node}").run();
-    assert!(missing.contains("skipping: [a]"), "{missing}");
+    assert!(missing.contains("skipped=1"), "{missing}");
     let other = hook(&test, "{moment: before_node, hooks_dir: /none}").run();
-    assert!(other.contains("skipping: [a]"), "{other}");
+    assert!(other.contains("skipped=1"), "{other}");
 }
 
 #[test]

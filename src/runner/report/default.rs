@@ -352,7 +352,7 @@ impl Reporter for DefaultReporter {
                 if self.shows_all()
                     && self.header.as_ref().is_some_and(|next| next.path == task.path) =>
             {
-                self.show_header()
+                self.show_header();
             }
             Event::HostStarted { task, host } => self.host_started(task, host),
             Event::ItemFinished(outcome) => self.result(outcome, true),

@@ -46,7 +46,7 @@ impl Reporter for Activity {
             Event::PlayStarted { name, .. } => record.phase.clone_from(name),
             Event::TaskStarted { task, .. } => record.step.clone_from(&task.name),
             Event::Progress { host, message, verbosity: ..=1 } => {
-                record.step = format!("{host}: {message:.200}")
+                record.step = format!("{host}: {message:.200}");
             }
             Event::HostFinished(result) => {
                 for milestone in &result.milestones {

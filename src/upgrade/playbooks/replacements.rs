@@ -86,7 +86,7 @@ impl Replacements {
             let is_meant = built_in.path.starts_with("kubeadm/");
             match source::read(&path).map(|text| encoding::plain(&text).into_owned()) {
                 Ok(text) if marks_in(&text).next() == Some(&built_in.path) => {
-                    found.files.push(Replacement { built_in, path, text })
+                    found.files.push(Replacement { built_in, path, text });
                 }
                 Ok(_) if is_meant => found.unmarked.push(&built_in.path),
                 Err(error) if is_meant => return Err(error),

@@ -236,7 +236,7 @@ mod tests {
         let role = write(
             root,
             "roles/node/tasks/main.yml",
-            "- kubernetes.core.k8s: {src: a.yml}\n- template: {src: t.j2, dest: /x}\n",
+            "- kubernetes.core.helm: {name: a}\n- template: {src: t.j2, dest: /x}\n",
         );
         let template = write(root, "roles/node/templates/t.j2", "x");
         write(root, "tasks/other.yml", "- debug:\n");

@@ -304,7 +304,7 @@ impl Reader {
             Milestone::Evidence { topic, lines } => report.evidence.add(*topic, host, lines),
             Milestone::EarlierBackup { directory, at } => {
                 report.earlier_backup =
-                    Some(EarlierBackup { directory: directory.clone(), at: to_seconds(at) })
+                    Some(EarlierBackup { directory: directory.clone(), at: to_seconds(at) });
             }
             Milestone::Saved { .. } => report.has_saved_hosts = true,
             Milestone::NodeBack { .. } => report.work.touched.extend([host.to_owned()]),

@@ -122,7 +122,7 @@ mod tests {
         assert_eq!(command("1.32.3", End::Unfinished, |_| ()), "kup-play precheck");
         assert_eq!(command("1.34.1", End::Stopped, |_| ()), "kup-play upgrade --to 1.34.1");
         let has_old_node = |status: &mut Status| {
-            status.nodes.left = [("w1".to_owned(), Version::parse("1.32.3"))].into()
+            status.nodes.left = [("w1".to_owned(), Version::parse("1.32.3"))].into();
         };
         assert_eq!(command("1.34.1", End::Finished, has_old_node), "kup-play upgrade --to 1.33.4");
         let soaks = |status: &mut Status| status.emulates = Some("1.32".to_owned());

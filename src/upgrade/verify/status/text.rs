@@ -56,9 +56,8 @@ impl Status {
     }
 
     fn run_lines(&self) -> Lines {
-        let mut lines = Lines::from_iter(
-            self.runs_unknown.iter().map(|reason| ("runs", format!("unknown: {reason}"))),
-        );
+        let mut lines: Lines =
+            self.runs_unknown.iter().map(|reason| ("runs", format!("unknown: {reason}"))).collect();
         let record = match (&self.run, &self.last_run) {
             (Some(run), _) => {
                 let RunRecord { phase, step, .. } = &run.record;
@@ -121,7 +120,7 @@ fn describe(record: &RunRecord) -> String {
 }
 
 fn time(text: &str) -> String {
-    text.parse().map_or_else(|_| text.to_owned(), |time| minute(time).to_string())
+    text.parse().map_or_else(|_| text.to_owned(), minute)
 }
 
 fn by_version(label: &'static str, nodes: &BTreeMap<String, Option<Version>>) -> Lines {
