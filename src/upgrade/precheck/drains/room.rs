@@ -1,7 +1,7 @@
 //! Free resources: whether the pods of drained nodes fit on the others, by what they request.
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use serde::{Deserialize, Serialize};
 
@@ -53,6 +53,15 @@ pub(super) struct Room<'a> {
     used: Vec<Amounts>,
 }
 
+/// The order in which nodes get pods, the emptiest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank<'a> {
+    percent: i64,
+    pods: i64,
+    name: &'a str,
+    node: usize,
+}
+
 /// Expected places of evicted pods.
 pub(super) struct Placement<'a> {
     /// Nodes that get pods, with what is then requested on them.
@@ -96,6 +105,15 @@ impl<'a> Room<'a> {
         !suitable.is_empty() && suitable.iter().all(is_full)
     }
 
+    fn rank(&self, node: usize, used: &Amounts) -> Option<Rank<'a>> {
+        Some(Rank {
+            percent: fullest(used, self.capacity[node].as_ref()?),
+            pods: used.pods,
+            name: self.names[node],
+            node,
+        })
+    }
+
     /// Finds a place for each pod, as the scheduler would: the largest first, on the node that has most left. Pods
     /// that no node accepts for other reasons are left out.
     pub(super) fn place<'p>(&self, places: &Places<'_, '_>, pods: &[&'p Pod]) -> Placement<'p> {
@@ -104,30 +122,35 @@ impl<'a> Room<'a> {
         let mut used = self.used.clone();
         let mut filled = vec![false; used.len()];
         let mut pending = Vec::new();
+        let unknown: Vec<_> =
+            (0..used.len()).filter(|node| self.capacity[*node].is_none()).collect();
+        let mut ranks: BTreeSet<_> =
+            used.iter().enumerate().filter_map(|(node, used)| self.rank(node, used)).collect();
+
         for (wanted, pod) in pods {
             let suitable = places.positions_for(pod);
-            // Nothing is known about the room of some nodes.
-            if suitable.is_empty() || suitable.iter().any(|node| self.capacity[*node].is_none()) {
+            let is_suitable = |node: &usize| suitable.binary_search(node).is_ok();
+            if suitable.is_empty() || unknown.iter().any(is_suitable) {
                 continue;
             }
-            let with_room = suitable.iter().filter_map(|&node| {
-                let (capacity, used) = (self.capacity[node].as_ref()?, &used[node]);
-                capacity.has_room(used, &wanted).then_some((
-                    fullest(used, capacity),
-                    used.pods,
-                    node,
-                ))
+
+            let emptiest = ranks.iter().copied().find(|&Rank { node, .. }| {
+                is_suitable(&node)
+                    && self.capacity[node]
+                        .as_ref()
+                        .is_some_and(|size| size.has_room(&used[node], &wanted))
             });
-            let emptiest =
-                with_room.min_by_key(|(fullest, pods, node)| (*fullest, *pods, self.names[*node]));
-            match emptiest {
-                Some((_, _, node)) => {
-                    used[node].add(&wanted);
-                    filled[node] = true;
-                }
-                None => pending.push(pod),
-            }
+            let Some(rank @ Rank { node, .. }) = emptiest else {
+                pending.push(pod);
+                continue;
+            };
+
+            used[node].add(&wanted);
+            filled[node] = true;
+            ranks.remove(&rank);
+            ranks.extend(self.rank(node, &used[node]));
         }
+
         let loads = (0..used.len()).filter(|node| filled[*node]).filter_map(|node| {
             let (capacity, used) = (self.capacity[node].as_ref()?, &used[node]);
             Some(Load {

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
 use std::rc::Rc;
 
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::owner;
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
@@ -146,7 +146,7 @@ impl<'a> Places<'a, '_> {
         (0..positions.len()).map(move |index| nodes[positions[index]].name())
     }
 
-    /// Returns the positions of these nodes in the list of nodes.
+    /// Returns the positions of these nodes in the list of nodes, in ascending order.
     pub(super) fn positions_for(&self, pod: &Pod) -> Rc<[usize]> {
         let constraints = constraints(self.scheduler.cluster, pod);
         if let Some(known) = self.known.borrow().get(&constraints) {
@@ -213,8 +213,15 @@ fn constraints(cluster: &Cluster, pod: &Pod) -> String {
     let namespace = (!spec.affinity.is_null()).then_some(&pod.metadata.namespace);
     let required: Vec<_> = placement::required_nodes(pod, cluster.volumes_of(pod)).collect();
     let ports: Vec<_> = pod.host_ports().collect();
-    json!([namespace, spec.node_selector, spec.affinity, spec.tolerations, required, ports])
-        .to_string()
+    serde_json::to_string(&(
+        namespace,
+        &spec.node_selector,
+        &spec.affinity,
+        &spec.tolerations,
+        required,
+        ports,
+    ))
+    .expect("all keys are strings")
 }
 
 /// Returns whether a term of the pod's affinity or anti-affinity means the other pod.
@@ -243,6 +250,8 @@ pub(super) fn is_local(cluster: &Cluster, volume: &Volume) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::upgrade::precheck::testing::{cluster, node, part, pod, typed};
 
