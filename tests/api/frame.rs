@@ -108,8 +108,10 @@ fn prepare(cluster: &Cluster, hosts: &Hosts, procedure: &Procedure) -> Test {
 
     match procedure.damage {
         AfterNode(host) => {
-            user = user
-                .hook("after_node", &format!("{BREAK_APP}  when: inventory_hostname == '{host}'\n"))
+            user = user.hook(
+                "after_node",
+                &format!("{BREAK_APP}  when: inventory_hostname == '{host}'\n"),
+            );
         }
         AtModule(module) => hosts.break_app_at(module),
     }

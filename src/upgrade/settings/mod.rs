@@ -161,6 +161,7 @@ impl Settings<'_> {
         let declarations = declarations::get();
         let mut warnings = BTreeMap::new();
         let mut layers = HashSet::new();
+        let mut names = HashSet::new();
         for host in std::iter::once(RUN).chain(self.hosts.iter().map(String::as_str)) {
             let all = self.layers(host);
             let new: Vec<_> =
@@ -169,6 +170,10 @@ impl Settings<'_> {
                 continue;
             }
             for (name, value) in new.iter().flat_map(|(_, layer)| layer.iter()) {
+                // Each node of a large cluster has the same ones.
+                if !names.insert(name.clone()) {
+                    continue;
+                }
                 let Some(meant) = declarations.similar(name) else { continue };
                 let text = format!("'{name}' is not a setting of the playbooks");
                 let warning = at(value, text).with_help(format!("did you mean '{meant}'?"));
