@@ -173,3 +173,12 @@ fn variables_in_the_wrong_form_are_refused() {
     test.arg("@settings.yml").stderr("").run();
     assert_eq!(test.arg("word").run().stderr.matches("ignoring 'word'").count(), 1);
 }
+
+#[test]
+fn long_list_of_unknown_hosts_gets_few_suggestions() {
+    let names: Vec<_> = (0..10).map(|number| format!("kube_node{number}")).collect();
+
+    let output = upgrade().arg("-l").arg(names.join(",") + ",cp1").run();
+
+    assert_eq!(output.unwrapped().matches("did you mean").count(), 5, "{output}");
+}

@@ -188,8 +188,8 @@ impl Inventory {
             self.cluster_source.is_some_and(|cluster| cluster.is_optional(pattern, self));
         if found.is_empty() && groups.is_empty() && pattern != "all" && !is_optional {
             match self.mismatch {
-                Mismatch::Warning => warnings.push(self.unmatched(pattern)),
-                Mismatch::Error => return Err(Error::new(self.unmatched(pattern))),
+                Mismatch::Warning => warnings.push(self.unmatched(pattern, warnings.len())),
+                Mismatch::Error => return Err(Error::new(self.unmatched(pattern, 0))),
                 Mismatch::Ignore => {}
             }
         }
@@ -225,10 +225,12 @@ impl Inventory {
         ))
     }
 
-    fn unmatched(&self, pattern: &str) -> String {
+    /// Only the first warnings have a suggestion, which takes a comparison with each name.
+    fn unmatched(&self, pattern: &str, earlier: usize) -> String {
+        const SUGGESTIONS: usize = 5;
         let known = self.groups.keys().chain(self.hosts.keys()).map(String::as_str);
         let text = format!("Could not match supplied host pattern, ignoring: {pattern}");
-        match suggest(pattern, known) {
+        match (earlier < SUGGESTIONS).then(|| suggest(pattern, known)).flatten() {
             Some(nearest) => format!("{text} (did you mean '{nearest}'?)"),
             None => text,
         }
