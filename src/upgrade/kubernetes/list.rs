@@ -19,11 +19,6 @@ const SMALL_PAGE: usize = 50;
 const METADATA: &str =
     "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 
-/// An object of a list, which another thread can parse.
-pub trait Item: DeserializeOwned + Send + 'static {}
-
-impl<T: DeserializeOwned + Send + 'static> Item for T {}
-
 #[derive(Deserialize)]
 struct Page<T> {
     #[serde(default)]
@@ -107,7 +102,7 @@ impl Api {
     }
 
     /// Lists all objects like [`Api::list`], with the fields of `T` only. Thousands of complete objects need gigabytes.
-    pub async fn list_as<T: Item>(
+    pub async fn list_as<T: DeserializeOwned>(
         &self,
         path: &CollectionPath,
         query: &Query,
@@ -116,7 +111,7 @@ impl Api {
     }
 
     /// Lists all objects like [`Api::list_as`], and returns the `resourceVersion` of the list.
-    pub async fn list_at<T: Item>(
+    pub async fn list_at<T: DeserializeOwned>(
         &self,
         path: &CollectionPath,
         query: &Query,
@@ -139,7 +134,7 @@ impl Api {
     }
 
     /// Reads all pages. The server prepares the next one while the last is parsed.
-    async fn pages<T: Item>(
+    async fn pages<T: DeserializeOwned>(
         &self,
         path: &CollectionPath,
         query: &Query,
@@ -148,13 +143,11 @@ impl Api {
         let mut items = Vec::new();
         let mut bytes = self.get_bytes(&after("")).await?;
         loop {
+            // The objects are allocated by this thread, which can use their memory again.
+            let mut next = tokio::task::JoinSet::new();
             if let Some(token) = leading_token(&bytes) {
-                let path = path.clone();
-                let parsing = tokio::task::spawn_blocking(move || Page::parse(&path, &bytes));
-                bytes = self.get_bytes(&after(&token)).await?;
-                let page = parsing.await.map_err(|error| ApiError::Other(error.to_string()))??;
-                items.extend(page.items.into_iter().flatten());
-                continue;
+                let (api, uri) = (self.clone(), after(&token));
+                next.spawn(async move { api.get_bytes(&uri).await });
             }
 
             let page = Page::parse(path, &bytes)?;
@@ -164,7 +157,12 @@ impl Api {
                     Some(page.metadata.resource_version).filter(|version| !version.is_empty());
                 return Ok((items, version.unwrap_or_else(|| "0".to_owned())));
             }
-            bytes = self.get_bytes(&after(&page.metadata.next)).await?;
+
+            drop(bytes);
+            bytes = match next.join_next().await {
+                Some(answer) => answer.map_err(|error| ApiError::Other(error.to_string()))??,
+                None => self.get_bytes(&after(&page.metadata.next)).await?,
+            };
         }
     }
 

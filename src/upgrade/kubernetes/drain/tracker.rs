@@ -24,7 +24,7 @@ pub(super) struct Tracker<'a, T = Json> {
     objects: HashMap<String, T>,
 }
 
-impl<'a, T: crate::list::Item> Tracker<'a, T> {
+impl<'a, T: DeserializeOwned> Tracker<'a, T> {
     pub(super) fn new(api: &'a Api, path: &'a CollectionPath, query: Query) -> Self {
         Self { api, path, query, watch: None, next_list: Instant::now(), objects: HashMap::new() }
     }
