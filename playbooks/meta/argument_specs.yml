@@ -129,6 +129,15 @@ argument_specs:
         default: ""
         description: >-
           Name of the cluster in prompts, reports, notifications and backups. Empty: what the inventory is called.
+      wave:
+        type: int
+        default: null
+        description: >-
+          With `--clusters`, upgrade this cluster after those with a lower number, when they run its version and are healthy.
+      wave_delay:
+        type: seconds
+        default: 0
+        description: Seconds for which the earlier waves have to run a version before this cluster gets it.
       upgrade_confirm:
         type: bool
         default: true
@@ -172,7 +181,7 @@ argument_specs:
         default: []
         no_log: true
         description: Webhooks and commands that are told when a run starts, ends a phase, fails and ends.
-        options:
+        options: &targets
           url:
             type: str
             description: Address of a webhook.
@@ -188,6 +197,13 @@ argument_specs:
             elements: str
             choices: [start, phase, failure, end]
             description: "Events to report. Default: all."
+      rehearse_notifications:
+        type: list
+        elements: dict
+        default: []
+        no_log: true
+        description: "The same for a [rehearsal](../guides/rehearsal.md), which ignores `notifications`."
+        options: *targets
       hooks_dir:
         type: path
         default: "{{ inventory_dir | default(kup_play_dir) }}/hooks"
@@ -266,6 +282,7 @@ argument_specs:
         default: []
         feeds:
           - precheck.health_ignore
+          - bluegreen_readiness.ignore
           - drain_plan.health_ignore
           - upgrade_guard.health_ignore
           - k8s_health.ignore
@@ -476,9 +493,19 @@ argument_specs:
       ready_timeout:
         type: seconds
         default: 300
-        feeds: [api_ready.timeout, kubeadm.ready_timeout, node_ready.timeout, verify_versions.timeout, node_test.timeout, cluster_test.timeout, proxy_rollout.timeout]
+        feeds:
+          - api_ready.timeout
+          - kubeadm.ready_timeout
+          - node_ready.timeout
+          - verify_versions.timeout
+          - node_test.timeout
+          - cluster_test.timeout
+          - proxy_rollout.timeout
+          - bluegreen_readiness.timeout
+          - bluegreen_nodes.timeout
+          - rehearsal_setup.timeout
         feeds_when_set: [upgrade_guard.health_timeout]
-        enables_when_unset: [k8s_health.extend_timeout, node_test.extend_timeout]
+        enables_when_unset: [k8s_health.extend_timeout, node_test.extend_timeout, bluegreen_readiness.extend_timeout]
         description: >-
           Seconds to wait for a node to be Ready with the new version, for its DaemonSet pods and devices, and for objects to be healthy again. Unless you set it,
           those for pods and objects count from the last progress.
@@ -492,7 +519,7 @@ argument_specs:
       node_test:
         type: bool
         default: true
-        feeds: [node_test.enabled, cluster_test.enabled]
+        feeds: [node_test.enabled, cluster_test.enabled, bluegreen_nodes.enabled]
         description: >-
           [Test each drained node](node-test.md), and keep one cordoned that fails. Without it, a node is uncordoned when it
           is Ready, and after any failure.

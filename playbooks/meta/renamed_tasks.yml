@@ -76,6 +76,7 @@ Determine how far the upgrade got:
   - Find out how far the upgrade has come
 Show the plan:
   - Say what will be done
+  - Report what was left out
 Ask before changing anything:
   - Ask before anything is changed
 Roll back the control plane:
@@ -280,4 +281,9 @@ Download the saved versions:
   - Renew the key of the package repository
   - Check that the previous version is available
 Install Kubernetes:
+  - Read the version of the cluster
   - Switch the package repository to this version
+Check that the original cluster is not deleted:
+  - Compare the cluster on these hosts with that of the backup
+Wait until the same works in the new cluster:
+  - Read what works in the old cluster

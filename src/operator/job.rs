@@ -4,10 +4,13 @@ use kube::ResourceExt;
 use serde_json::{Map, Value as Json, json};
 use sha2::{Digest, Sha256};
 
+use super::job_settings::JobSettings;
 use super::resource::{ClusterUpgrade, Stage, UpgradeRun};
+use super::validation;
 use crate::kubernetes::drain::OWN_NODE;
 use crate::kubernetes::health::UPGRADE_LABEL;
-use crate::kubernetes::{Api, ApiError, CollectionPath};
+use crate::kubernetes::{Api, ApiError, CollectionPath, Query};
+use crate::upgrade::options::OPERATOR_RUN;
 
 /// Directory of the volume, with the journals, backups and playbooks of this upgrade.
 const WORK: &str = "/work";
@@ -15,8 +18,8 @@ const FILES: &str = "/etc/kup-play";
 /// Time for which the Jobs, and with them the logs, are kept.
 const KEPT: u32 = 14 * 24 * 3600;
 
-/// Variable of the playbooks with the ID of the run, by which a pod finds the journal of earlier ones.
-pub(crate) const RUN_VARIABLE: &str = "operator_run";
+/// User and group of the pods; the image has them.
+const USER: u32 = 65532;
 /// Length of a label's value.
 const LABEL: usize = 63;
 /// Length of a Job's name without the number of the Job: names of pods are a few characters longer.
@@ -52,7 +55,9 @@ pub(super) async fn create(
 ) -> Result<(), ApiError> {
     let namespace = upgrade.namespace().unwrap_or_default();
     let jobs = CollectionPath::new("batch/v1", Some(&namespace), "jobs")?;
-    match api.create(&jobs, &object(upgrade, run, image, upgraded)).await {
+    let mut job = object(upgrade, run, image, upgraded);
+    JobSettings::read(api, &namespace).await?.apply(&mut job["spec"]["template"]["spec"]);
+    match api.create(&jobs, &job).await {
         // The response to an earlier request was lost, or another object has a Job of this name. The next look
         // at the Job finds out.
         Err(error) if error.code() == Some(409) => Ok(()),
@@ -68,6 +73,29 @@ pub(super) async fn stop(api: &Api, namespace: &str, name: &str) -> Result<(), A
     api.delete(&jobs.object(name)?, &options).await.map(drop)
 }
 
+/// Deletes a Job that has ended, and whose log a later one has.
+pub(super) async fn delete(api: &Api, namespace: &str, name: &str) -> Result<(), ApiError> {
+    let jobs = CollectionPath::new("batch/v1", Some(namespace), "jobs")?;
+    api.delete(&jobs.object(name)?, &json!({"propagationPolicy": "Background"})).await.map(drop)
+}
+
+/// Deletes the failed Jobs of an upgrade, for which alerts would keep firing after its success.
+pub(super) async fn delete_failed(api: &Api, upgrade: &ClusterUpgrade) -> Result<(), ApiError> {
+    let namespace = upgrade.namespace().unwrap_or_default();
+    let jobs = CollectionPath::new("batch/v1", Some(&namespace), "jobs")?;
+    let own =
+        Query::default().with_labels(&format!("{UPGRADE_LABEL}={}", label(&upgrade.name_any())));
+    for job in api.list(&jobs, &own).await?.iter().filter(|job| has_condition(job, "Failed")) {
+        delete(api, &namespace, job["metadata"]["name"].as_str().unwrap_or_default()).await?;
+    }
+    Ok(())
+}
+
+pub(super) fn has_condition(job: &Json, kind: &str) -> bool {
+    let mut conditions = job["status"]["conditions"].as_array().into_iter().flatten();
+    conditions.any(|condition| condition["type"] == kind && condition["status"] == "True")
+}
+
 fn object(upgrade: &ClusterUpgrade, run: &UpgradeRun, image: &str, upgraded: &[String]) -> Json {
     let spec = &upgrade.spec;
     let is_own_cluster = spec.kubeconfig.is_none();
@@ -79,6 +107,8 @@ fn object(upgrade: &ClusterUpgrade, run: &UpgradeRun, image: &str, upgraded: &[S
     let mut env = vec![
         json!({"name": "KUP_PLAY_STATE_DIR", "value": format!("{WORK}/state")}),
         json!({"name": "KUP_PLAY_RUN", "value": run.journal()}),
+        // The home directory is root's.
+        json!({"name": "XDG_CACHE_HOME", "value": "/tmp"}),
     ];
     if is_own_cluster {
         env.push(
@@ -133,6 +163,7 @@ fn object(upgrade: &ClusterUpgrade, run: &UpgradeRun, image: &str, upgraded: &[S
                     "serviceAccountName": "kup-play-upgrade",
                     "automountServiceAccountToken": is_own_cluster && spec.inventory.is_none(),
                     "terminationGracePeriodSeconds": 600,
+                    "securityContext": security_context(spec.run_as_root),
                     "tolerations": [
                         {"key": "node-role.kubernetes.io/control-plane", "operator": "Exists"},
                         {"key": "node-role.kubernetes.io/master", "operator": "Exists"},
@@ -158,6 +189,16 @@ fn object(upgrade: &ClusterUpgrade, run: &UpgradeRun, image: &str, upgraded: &[S
             },
         },
     })
+}
+
+fn security_context(is_root: bool) -> Json {
+    match is_root {
+        true => json!({"runAsUser": 0}),
+        false => {
+            json!({"runAsNonRoot": true, "runAsUser": USER, "runAsGroup": USER, "fsGroup": USER,
+            "fsGroupChangePolicy": "OnRootMismatch"})
+        }
+    }
 }
 
 /// Returns the rules for the node of the pod: not the one that is to be drained, and if possible one that
@@ -210,7 +251,7 @@ fn arguments(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Vec<String> {
 }
 
 /// Returns whether the journals of a run have its ID. Those of release 0.1.0 have only the time of their start.
-pub(crate) fn is_marked(run: &str) -> bool {
+pub(super) fn is_marked(run: &str) -> bool {
     run.contains('-')
 }
 
@@ -228,7 +269,8 @@ fn variables(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Map<String, Json> {
         variables.entry("rollback_prefer").or_insert("previous".into());
     }
     let mut set = |name: &str, value: Json| variables.insert(name.to_owned(), value);
-    set("kube_version", run.target.clone().into());
+    let chosen = run.spec.as_deref().and_then(|spec| validation::target(spec).ok());
+    set("kube_version", chosen.unwrap_or_else(|| run.target.clone()).into());
     // Nobody can answer a question.
     set("upgrade_confirm", true.into());
     match run.stage {
@@ -240,7 +282,7 @@ fn variables(upgrade: &ClusterUpgrade, run: &UpgradeRun) -> Map<String, Json> {
         _ => None,
     };
     if is_marked(&run.id) {
-        set(RUN_VARIABLE, run.journal().into());
+        set(OPERATOR_RUN, run.journal().into());
     }
     set("backup_root", format!("{WORK}/backups").into());
     if !spec.batches.is_empty() {
@@ -311,7 +353,7 @@ mod tests {
         let upgrade = upgrade("production-cluster-europe-west-1", "1", json!({}));
         let run = UpgradeRun { id: "20261222T000000Z".to_owned(), job: 2, ..UpgradeRun::default() };
         assert_eq!(name(&upgrade, &run), "production-cluster-europe-west-20261222t000000z-2");
-        assert!(variables(&upgrade, &run).get(RUN_VARIABLE).is_none());
+        assert!(variables(&upgrade, &run).get(OPERATOR_RUN).is_none());
     }
 
     #[test]
@@ -369,7 +411,7 @@ mod tests {
         let variables: Json = serde_json::from_str(words[9]).expect("variables");
         assert_eq!(variables["kube_version"], "patch");
         assert_eq!(variables["drain_timeout"], 60);
-        assert_eq!(variables[RUN_VARIABLE], run.id);
+        assert_eq!(variables[OPERATOR_RUN], run.id);
         assert_eq!(variables["worker_serial"], json!([2, "50%"]));
         assert_eq!(
             variables["rollback_on"],

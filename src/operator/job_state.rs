@@ -4,7 +4,8 @@ use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use serde_json::Value as Json;
 
-use super::job::label;
+use super::job::{has_condition, label};
+use super::pod::NEEDS_ROOT;
 use super::resource::ClusterUpgrade;
 use crate::exit_code;
 use crate::kubernetes::health::UPGRADE_LABEL;
@@ -48,6 +49,8 @@ pub(super) enum State {
     Failed(String),
     /// The pod was stopped, evicted or lost; the run can be resumed.
     Interrupted,
+    /// The pod has found that only root can use the volume, with this reason, and has done nothing.
+    NeedsRoot(String),
 }
 
 /// Reads the state of a Job.
@@ -112,18 +115,13 @@ pub(super) async fn running_pod(
     Ok(None)
 }
 
-async fn pods(api: &Api, namespace: &str, labels: &str) -> Result<Vec<Json>, ApiError> {
+pub(super) async fn pods(api: &Api, namespace: &str, labels: &str) -> Result<Vec<Json>, ApiError> {
     let pods = CollectionPath::new("v1", Some(namespace), "pods")?;
     api.list(&pods, &Query::default().with_labels(labels)).await
 }
 
 fn from_objects(job: &Json, pods: &[Json]) -> State {
-    let conditions = job.pointer("/status/conditions").and_then(Json::as_array);
-    let is_set = |kind: &str| {
-        let is_true = |one: &Json| one["type"] == kind && one["status"] == "True";
-        conditions.is_some_and(|all| all.iter().any(is_true))
-    };
-    if is_set("Complete") {
+    if has_condition(job, "Complete") {
         return State::Succeeded;
     }
     let active = pods.iter().find(|pod| is_active(pod));
@@ -132,7 +130,7 @@ fn from_objects(job: &Json, pods: &[Json]) -> State {
     if end.is_some() || job.pointer("/metadata/deletionTimestamp").is_some() {
         return State::Stopping { node, end };
     }
-    if !is_set("Failed") {
+    if !has_condition(job, "Failed") {
         let is_started = |pod: &Json| text(pod, "/status/phase").as_deref() == Some("Running");
         if pods.is_empty() || active.is_some_and(|pod| !is_started(pod)) {
             let since = time(job, "/metadata/creationTimestamp").unwrap_or_else(super::now);
@@ -156,6 +154,9 @@ fn from_objects(job: &Json, pods: &[Json]) -> State {
         return State::Interrupted;
     }
     let last = ended.and_then(|ended| text(ended, "/message"));
+    if code == Some(i64::from(NEEDS_ROOT)) {
+        return State::NeedsRoot(last.unwrap_or_default().trim().to_owned());
+    }
     State::Failed(
         last.as_deref()
             .and_then(failure_in_log)

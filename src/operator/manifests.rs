@@ -1,11 +1,18 @@
 //! Manifests that install the operator: those of the Helm chart.
 
-use kube::CustomResourceExt;
-use serde_json::Value as Json;
+use std::path::Path;
 
+use anyhow::Context;
+use kube::CustomResourceExt;
+use regex::{Captures, Regex};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json};
+
+use super::job_settings::JobSettings;
 use super::resource::ClusterUpgrade;
 
 const CHART: &str = include_str!("../../packaging/chart/templates/operator.yaml");
+const VALUES: &str = include_str!("../../packaging/chart/values.yaml");
 
 /// Returns the custom resource definition.
 pub(crate) fn definition() -> anyhow::Result<String> {
@@ -29,23 +36,67 @@ fn limit_numbers(schema: &mut Json) {
     }
 }
 
+/// The values of the chart, with the meaning in its `values.yaml`. Each one replaces its default as a whole.
+#[derive(Default, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase")]
+struct Values {
+    image: Option<String>,
+    replicas: Option<u32>,
+    image_pull_secrets: Option<Vec<Map<String, Json>>>,
+    resources: Option<Map<String, Json>>,
+    node_selector: Option<Map<String, Json>>,
+    tolerations: Option<Vec<Map<String, Json>>>,
+    env: Option<Vec<Map<String, Json>>>,
+    jobs: Option<JobSettings>,
+}
+
 /// Returns everything that `kubectl apply` needs.
-pub(crate) fn all(namespace: &str, image: &str) -> anyhow::Result<String> {
-    let values =
-        [(".Release.Namespace", namespace), (".Values.image", image), (".Values.replicas", "1")];
-    let operator = values.iter().fold(CHART.to_owned(), |text, (name, value)| {
-        text.replace(&format!("{{{{ {name} }}}}"), value)
-    });
+pub(crate) fn all(
+    namespace: &str,
+    image: Option<String>,
+    file: Option<&Path>,
+) -> anyhow::Result<String> {
+    let read = |path: &Path| -> anyhow::Result<Option<Values>> {
+        Ok(serde_yaml::from_str(std::fs::read_to_string(path)?.trim_start_matches('\u{feff}'))?)
+    };
+    let own =
+        file.map(|path| read(path).with_context(|| format!("cannot read {}", path.display())));
+    let own = own.transpose()?.flatten().unwrap_or_default();
+    let own = Values { image: image.or(own.image), ..own };
+
+    let mut values: Map<String, Json> = serde_yaml::from_str(VALUES)?;
+    let own = serde_json::from_value::<Map<String, Json>>(serde_json::to_value(own)?)?;
+    values.extend(own.into_iter().filter(|(_, value)| !value.is_null()));
+    let operator = render(&CHART.replace("{{ .Release.Namespace }}", namespace), &values.into())?;
+
     let definition = definition()?;
     Ok(format!(
         "apiVersion: v1\nkind: Namespace\nmetadata:\n  name: {namespace}\n---\n{definition}---\n{operator}"
     ))
 }
 
+/// Fills in the few forms of Helm's templates that the chart has.
+fn render(template: &str, values: &Json) -> anyhow::Result<String> {
+    let forms = Regex::new(
+        r"\n *\{\{- range \.Values\.(?<list>\w+) \}\}(?<item>\n *- )\{\{ toJson \. \}\}\n *\{\{- end \}\}|\{\{ \.Values\.(?<name>\w+)(?<pipe>[^}]*)\}\}",
+    )?;
+    let filled = forms.replace_all(template, |found: &Captures| {
+        if let Some(list) = found.name("list") {
+            let items = values[list.as_str()].as_array().into_iter().flatten();
+            return items.flat_map(|item| [found["item"].to_owned(), item.to_string()]).collect();
+        }
+        let value = &values[&found["name"]];
+        match (found["pipe"].trim(), value.as_str()) {
+            ("| toJson | quote", _) => Json::from(value.to_string()).to_string(),
+            ("", Some(text)) => text.to_owned(),
+            _ => value.to_string(),
+        }
+    });
+    Ok(filled.into_owned())
+}
+
 #[cfg(test)]
 mod tests {
-    use serde::Deserialize;
-
     use super::*;
 
     /// The chart contains the generated definition. With KUP_UPDATE_DOCS=1, the file is written.
@@ -65,7 +116,8 @@ mod tests {
 
     #[test]
     fn manifests_are_complete_without_helm() {
-        let text = all("tools", "registry.example/kup-play:1").expect("manifests");
+        let text =
+            all("tools", Some("registry.example/kup-play:1".to_owned()), None).expect("manifests");
         assert!(!text.contains("{{"), "{text}");
         let objects: Vec<Json> = serde_yaml::Deserializer::from_str(&text)
             .map(|document| Json::deserialize(document).expect("an object"))

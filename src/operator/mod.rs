@@ -3,10 +3,13 @@
 
 mod clusters;
 mod job;
+mod job_settings;
 mod job_state;
 mod leader;
 pub(crate) mod manifests;
+pub(crate) mod pod;
 mod references;
+mod report;
 mod resource;
 mod run;
 mod schedule;
@@ -38,7 +41,6 @@ use serde_json::{Value as Json, json};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{Mutex, MutexGuard};
 
-pub(crate) use self::job::{RUN_VARIABLE, is_marked};
 use self::resource::{ClusterUpgrade, Phase, UpgradeStatus};
 use self::start::Start;
 use crate::kubernetes::health::UPGRADE_LABEL;
@@ -67,7 +69,7 @@ struct Operator {
     settings: Settings,
     api: Api,
     upgrades: kube::Api<DynamicObject>,
-    recorder: Recorder,
+    client: kube::Client,
     identities: clusters::Identities,
     /// Held from the check that no other run works on a cluster until the new run has been saved.
     starting: Mutex<()>,
@@ -79,7 +81,7 @@ impl Operator {
         Self {
             api: Api::new(client.clone()),
             upgrades: kube::Api::namespaced_with(client.clone(), &settings.namespace, &resource),
-            recorder: Recorder::new(client, Reporter::from("kup-play")),
+            client,
             settings,
             identities: Mutex::default(),
             starting: Mutex::default(),
@@ -106,8 +108,12 @@ pub(crate) async fn run(settings: Settings) -> anyhow::Result<()> {
     let watched = watcher::Config::default().timeout(WATCH);
     let operator = Arc::new(Operator::new(client, settings));
     let (upgrades, resource) = (operator.upgrades.clone(), stored::resource());
-    let controller = Controller::new_with(upgrades, watched.clone(), resource)
-        .owns(jobs, watched.labels(UPGRADE_LABEL));
+    let controller = Controller::new_with(upgrades.clone(), watched.clone(), resource.clone())
+        .owns(jobs, watched.clone().labels(UPGRADE_LABEL));
+    let known = controller.store();
+    let controller = controller.watches_with(upgrades, resource, watched, move |changed| {
+        waves::waiting_for(&changed, &known)
+    });
     // There is only one controller.
     let _ = store.set(controller.store());
     let work = controller.shutdown_on_signal().run(reconcile, retry, operator).for_each(|done| {
@@ -185,7 +191,7 @@ async fn reconcile(cached: Arc<DynamicObject>, operator: Arc<Operator>) -> Resul
         operator.warn(&object, &upgrade).await;
     }
     let (pause, _starting) = match status.current_run().cloned() {
-        Some(run) => (operator.follow(&upgrade, &run, &mut status).await?, None),
+        Some(run) => (operator.follow(&object, &upgrade, &run, &mut status).await?, None),
         None => operator.start_if_due(&upgrade, &mut status).await?,
     };
     operator.save(&object, status).await?;
@@ -202,8 +208,12 @@ impl Operator {
     ) -> Result<(Duration, Option<MutexGuard<'_, ()>>), Error> {
         let now = now();
         let start = start::decide(upgrade, status, now);
+        let has_wave = upgrade.spec.wave.is_some();
+        if has_wave {
+            waves::note_version(self, upgrade, status).await;
+        }
         if start == Start::Later(None) {
-            return Ok((IDLE, None));
+            return Ok((if has_wave { NEEDS } else { IDLE }, None));
         }
         let missing =
             references::missing(&self.api, &self.settings.namespace, &upgrade.spec).await?;
@@ -223,8 +233,8 @@ impl Operator {
             }
         };
         let all = self.upgrades.list(&ListParams::default()).await?.items;
-        let unhealthy = match waves::check(self, upgrade, status.changed, &all).await {
-            Ok(unhealthy) => unhealthy,
+        let clearance = match waves::check(self, upgrade, status.changed, &all).await {
+            Ok(clearance) => clearance,
             Err(reason) => {
                 status.set(Phase::Waiting, reason);
                 return Ok((PROGRESS, None));
@@ -244,7 +254,10 @@ impl Operator {
             return Ok((IDLE, None));
         }
         if let Some(run) = &mut status.run {
-            run.unhealthy = unhealthy;
+            run.unhealthy = clearance.unhealthy;
+            if let Some((spec, version)) = run.spec.as_mut().zip(clearance.version) {
+                (spec.version, spec.channel) = (Some(version.to_string()), None);
+            }
         }
         // The next step creates the Job, after the run has been saved.
         Ok((Duration::ZERO, Some(starting)))
@@ -340,7 +353,9 @@ impl Operator {
         };
         // Events are only information.
         let about = object.object_ref(&stored::resource());
-        if let Err(error) = self.recorder.publish(&event, &about).await {
+        // A recorder that has seen an event with this reason would only count it, and keep the old message.
+        let recorder = Recorder::new(self.client.clone(), Reporter::from("kup-play"));
+        if let Err(error) = recorder.publish(&event, &about).await {
             eprintln!("[WARNING]: cannot record an event: {}", on_one_line(&error.to_string()));
         }
     }

@@ -1,6 +1,7 @@
 //! Objects that a ClusterUpgrade names. Without them, the pod of its Job would wait without a reason in its status.
 
 use super::clusters;
+use super::job_settings::JobSettings;
 use super::resource::ClusterUpgradeSpec;
 use crate::kubernetes::{Api, ApiError, CollectionPath};
 
@@ -25,6 +26,10 @@ pub(super) async fn missing(
         if api.get_opt(&path).await?.is_none() {
             problems.push(format!("cannot find {kind} {name}"));
         }
+    }
+    match JobSettings::read(api, namespace).await {
+        Err(ApiError::Other(reason)) => problems.push(reason),
+        read => drop(read?),
     }
     if let Some(name) = &spec.kubeconfig {
         match clusters::connect(api, namespace, name).await {

@@ -6,6 +6,8 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
+use kup_host::version::Version;
+
 /// An upgrade of a cluster with kup-play.
 #[derive(Clone, Debug, Default, PartialEq, CustomResource, Deserialize, Serialize, JsonSchema)]
 #[kube(
@@ -81,8 +83,17 @@ pub(crate) struct ClusterUpgradeSpec {
     /// the operator.
     pub kubeconfig: Option<String>,
 
-    /// Upgrade this cluster after those of the same namespace with a lower wave, when they are healthy.
+    /// Upgrade this cluster after those of the same namespace with a lower wave, when they run its version and are healthy.
+    /// With a minor version or a channel, it gets their patch version.
     pub wave: Option<u32>,
+
+    /// Time for which the earlier waves have to run a version before this cluster gets it, such as `48h`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wave_delay: Option<String>,
+
+    /// Run the Jobs as root. Default: only if the volume requires it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub run_as_root: bool,
 
     /// Your own tasks: a ConfigMap with before_upgrade.yml, after_node.yml and so on.
     pub hooks: Option<String>,
@@ -180,6 +191,13 @@ pub(crate) struct UpgradeStatus {
     /// Numbers of nodes by version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nodes: Option<String>,
+    /// The oldest version in the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+    /// Time at which that version was first seen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "time")]
+    pub version_since: Option<Timestamp>,
     /// Schedule to which `nextStart` belongs.
     pub schedule: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -237,13 +255,23 @@ pub(crate) struct UpgradeRun {
     pub id: String,
     /// Number of its current Job.
     pub job: u32,
+    /// The oldest version in the cluster before the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from: Option<String>,
+    /// Phase of the playbook, such as `Upgrade the workers`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub phase: Option<String>,
+    /// Hosts that this phase works on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub batch: Vec<String>,
     /// Node of the current pod.
     pub node: Option<String>,
     /// Node that the next pod must not use, because it is to be drained.
     pub avoid: Option<String>,
     /// Generation of the spec, and the version or channel, with which it has started.
     pub generation: i64,
-    /// The spec with which it has started, until it ends: changes apply to the next run.
+    /// The spec with which it has started, until it ends: changes apply to the next run. It has the version that earlier waves
+    /// have chosen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any_object_or_null")]
     pub spec: Option<Box<ClusterUpgradeSpec>>,
@@ -331,10 +359,26 @@ impl UpgradeStatus {
             run.succeeded = Some(succeeded);
             run.message = message.into();
             run.spec = None;
+            if succeeded {
+                (run.phase, run.batch) = (None, Vec::new());
+            }
         }
         let count = if succeeded { &mut self.succeeded } else { &mut self.failed };
         *count += 1;
         self.rest();
+    }
+
+    /// Continues the current run in a new state.
+    pub(super) fn resume(&mut self, run: UpgradeRun, message: &str) {
+        self.run = Some(run);
+        self.set(Phase::Running, message);
+    }
+
+    pub(super) fn note_version(&mut self, version: Version, now: Timestamp) {
+        let version = Some(version.to_string());
+        if self.version != version {
+            (self.version, self.version_since) = (version, Some(now));
+        }
     }
 
     /// Sets the phase to the result of the last run.

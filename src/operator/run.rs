@@ -2,12 +2,21 @@
 
 use std::time::Duration;
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
+use kube::ResourceExt;
+use kube::core::DynamicObject;
+use kube::runtime::events::EventType;
 
 use super::job_state::{self, State};
-use super::resource::{ClusterUpgrade, Phase, Stage, UpgradeRun, UpgradeStatus};
-use super::{IDLE, Operator, PROGRESS, job, soak, start};
+use super::resource::{
+    ClusterUpgrade, ClusterUpgradeSpec, Phase, Stage, UpgradeRun, UpgradeStatus,
+};
+use super::{IDLE, Operator, PROGRESS, job, report, soak, start, validation};
+use crate::kubernetes::lease::Observer;
+use crate::kubernetes::run_record::RunRecord;
 use crate::kubernetes::{ApiError, Node, node};
+use crate::upgrade::precheck::few;
+use crate::upgrade::waves::Versions;
 
 /// Number of Jobs of a run. Each node can stop a pod once; more Jobs mean that the run makes no progress.
 const JOBS: u32 = 30;
@@ -16,68 +25,73 @@ const START: SignedDuration = SignedDuration::from_hours(1);
 /// Interval at which a Job is read whose pod is being stopped.
 const STOPPING: Duration = Duration::from_secs(3);
 
+/// The current Job of a run.
+struct Current<'a> {
+    /// The upgrade with the spec of the run.
+    upgrade: ClusterUpgrade,
+    run: &'a UpgradeRun,
+    name: String,
+    /// End of the messages, if the spec has changed.
+    later: &'static str,
+    soak: SignedDuration,
+    now: Timestamp,
+}
+
+impl<'a> Current<'a> {
+    fn new(upgrade: &ClusterUpgrade, run: &'a UpgradeRun) -> Self {
+        // A mistyped time must not end a soak.
+        let [current, started] = [Some(&upgrade.spec), run.spec.as_deref()].map(|spec| {
+            spec.and_then(|spec| spec.soak.as_deref())
+                .map_or(Ok(SignedDuration::ZERO), |text| validation::duration("soak", text))
+        });
+        let soak = current.or(started).unwrap_or_default();
+
+        // Another inventory or volume would not fit to the journal of the run.
+        let spec = run.spec.as_deref().unwrap_or(&upgrade.spec);
+        let others = ClusterUpgradeSpec {
+            version: spec.version.clone(),
+            channel: spec.channel,
+            paused: spec.paused,
+            soak: spec.soak.clone(),
+            run_as_root: spec.run_as_root,
+            ..upgrade.spec.clone()
+        };
+        let has_changed =
+            others != *spec || validation::target(&upgrade.spec).as_ref() != Ok(&run.target);
+        let later = if has_changed { "; the next run uses the changed spec" } else { "" };
+
+        let upgrade = ClusterUpgrade { spec: spec.clone(), ..upgrade.clone() };
+        Self { name: job::name(&upgrade, run), upgrade, run, later, soak, now: super::now() }
+    }
+}
+
 impl Operator {
     /// Brings the current run one step further. Returns the time until the next one.
     pub(super) async fn follow(
         &self,
+        object: &DynamicObject,
         upgrade: &ClusterUpgrade,
         run: &UpgradeRun,
         status: &mut UpgradeStatus,
     ) -> Result<Duration, ApiError> {
         let is_paused = upgrade.spec.paused;
-        // A mistyped time must not end a soak.
-        let [current, started] = [Some(&upgrade.spec), run.spec.as_deref()].map(|spec| {
-            spec.and_then(|spec| spec.soak.as_deref())
-                .map_or(Ok(SignedDuration::ZERO), soak::duration)
-        });
-        let time = current.or(started).unwrap_or_default();
+        let current = Current::new(upgrade, run);
+        let Current { upgrade, name, later, now, .. } = &current;
         if run.stage == Some(Stage::Soak) {
-            return Ok(wait(status, time, is_paused));
+            return Ok(wait(status, current.soak, is_paused));
         }
-        let mut upgrade = upgrade.clone();
-        let mut later = "";
-        // Another inventory or volume would not fit to the journal of the run.
-        if let Some(spec) = &run.spec {
-            let started = ClusterUpgrade { spec: (**spec).clone(), ..upgrade.clone() };
-            upgrade.spec.paused = spec.paused;
-            upgrade.spec.soak.clone_from(&spec.soak);
-            if upgrade.spec != started.spec {
-                later = "; the next run uses the changed spec";
-            }
-            upgrade = started;
-        }
-        let (now, namespace) = (super::now(), &self.settings.namespace);
-        let name = job::name(&upgrade, run);
-        let state = job_state::read(&self.api, &upgrade, &name).await?;
-        let nodes = self.nodes(&upgrade).await;
-        if let Ok(nodes) = &nodes {
-            status.nodes = Some(count_versions(nodes));
-        }
+
+        let state = job_state::read(&self.api, upgrade, name).await?;
+        // The API is unavailable while its server is upgraded.
+        let nodes = self.observe(upgrade, status).await.unwrap_or_default();
         match state {
             State::Missing if is_paused => {
                 status.set(Phase::Paused, "continues when spec.paused is false");
                 return Ok(IDLE);
             }
-            State::Missing => {
-                let upgraded = nodes.as_deref().map(newest).unwrap_or_default();
-                job::create(&self.api, &upgrade, run, &self.settings.image, &upgraded).await?;
-                status.set(Phase::Running, format!("Job {name}{later}"));
-            }
-            // Release 0.1.0 gave the Jobs of similar objects the same name.
-            State::Foreign if !job::is_marked(&run.id) => {
-                if let Some(current) = &mut status.run {
-                    current.id = start::run_id(&upgrade, Some(run), now);
-                }
-                status.set(Phase::Running, "starting");
-                return Ok(Duration::ZERO);
-            }
-            State::Foreign => {
-                let reason = format!("cannot create Job {name}: it belongs to another object");
-                status.end_run(false, reason, now);
-                return Ok(Duration::ZERO);
-            }
+            State::Missing => self.create_job(&current, &nodes, status).await?,
             State::Starting { .. } | State::Running { .. } if is_paused => {
-                job::stop(&self.api, namespace, &name).await?;
+                job::stop(&self.api, &self.settings.namespace, name).await?;
                 status.set(
                     Phase::Running,
                     "stopping after the current tasks, because spec.paused is true",
@@ -87,59 +101,163 @@ impl Operator {
             State::Starting { since, reason }
                 if run.node.is_none() && now.duration_since(since) > START =>
             {
-                job::stop(&self.api, namespace, &name).await?;
+                job::stop(&self.api, &self.settings.namespace, name).await?;
                 let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
-                let text = format!("the pod of Job {name} did not start within an hour{reason}");
-                status.end_run(false, text, now);
+                status.end_run(
+                    false,
+                    format!("the pod of Job {name} did not start within an hour{reason}"),
+                    *now,
+                );
                 return Ok(Duration::ZERO);
             }
             State::Starting { reason: Some(reason), .. } => {
-                let text = format!("the pod of Job {name} waits: {reason}{later}");
-                status.set(Phase::Running, text);
+                status.set(Phase::Running, format!("the pod of Job {name} waits: {reason}{later}"));
             }
             State::Starting { .. } => status.set(Phase::Running, format!("Job {name}{later}")),
             State::Running { node, problem } => {
-                let problem = problem.map(|problem| format!(" waits: {problem}"));
-                let problem = problem.unwrap_or_default();
-                status.set(Phase::Running, format!("Job {name}{problem}{later}"));
+                let problem =
+                    problem.map(|problem| format!(" waits: {problem}")).unwrap_or_default();
+                let position = status.run.as_ref().and_then(position).unwrap_or_default();
+                status.set(Phase::Running, format!("{position}Job {name}{problem}{later}"));
                 if let Some(run) = &mut status.run {
                     run.node = node.or(run.node.take());
                 }
             }
             State::Stopping { .. } => return Ok(STOPPING),
-            State::Succeeded => {
-                soak::after_job(status, Ok(()), time, now);
-                return Ok(Duration::ZERO);
-            }
-            State::Failed(reason) => {
-                soak::after_job(
-                    status,
-                    Err(format!("{reason} (kubectl logs job/{name})")),
-                    time,
-                    now,
-                );
-                return Ok(Duration::ZERO);
-            }
-            State::Interrupted if run.job >= run.stage_job + JOBS => {
-                status.end_run(false, format!("stopped {JOBS} times, last in Job {name}"), now);
-                return Ok(Duration::ZERO);
-            }
-            State::Interrupted => {
-                if let Some(run) = &mut status.run {
-                    run.job += 1;
-                    // Nodes of another cluster are not those that the run drains.
-                    run.avoid = run.node.take().filter(|_| upgrade.spec.kubeconfig.is_none());
-                }
-                status.set(Phase::Running, "resuming the run with another pod");
+            ended => {
+                self.after_job(object, &current, ended, status).await?;
                 return Ok(Duration::ZERO);
             }
         }
         Ok(PROGRESS)
     }
 
-    async fn nodes(&self, upgrade: &ClusterUpgrade) -> Result<Vec<Node>, ApiError> {
-        node::all(&self.cluster(upgrade).await?).await
+    async fn create_job(
+        &self,
+        current: &Current<'_>,
+        nodes: &[Node],
+        status: &mut UpgradeStatus,
+    ) -> Result<(), ApiError> {
+        let Current { upgrade, run, name, later, .. } = current;
+        match job::create(&self.api, upgrade, run, &self.settings.image, &newest(nodes)).await {
+            // The values of the chart, or a policy, have to change.
+            Err(error) if matches!(error.code(), Some(403 | 422)) => {
+                status.set(Phase::Running, format!("cannot create Job {name}: {error}"));
+                return Ok(());
+            }
+            created => created?,
+        }
+
+        // Only a Job that was interrupted has a successor in the same stage.
+        if run.job > run.stage_job.max(1) {
+            let previous = job::name(upgrade, &UpgradeRun { job: run.job - 1, ..(*run).clone() });
+            job::delete(&self.api, &self.settings.namespace, &previous).await?;
+        }
+        if let Some(run) = status.run.as_mut().filter(|run| run.job == 1 && !nodes.is_empty()) {
+            run.from.clone_from(&status.version);
+        }
+        status.set(Phase::Running, format!("Job {name}{later}"));
+        Ok(())
     }
+
+    /// Continues the run with another Job, or ends it.
+    async fn after_job(
+        &self,
+        object: &DynamicObject,
+        current: &Current<'_>,
+        state: State,
+        status: &mut UpgradeStatus,
+    ) -> Result<(), ApiError> {
+        let &Current { ref upgrade, run, ref name, soak, now, .. } = current;
+        if matches!(state, State::Succeeded | State::Failed(_))
+            && let Err(error) =
+                report::store(&self.api.clone().with_patience(PROGRESS), upgrade, name).await
+        {
+            eprintln!("[WARNING]: {}: cannot store the report: {error}", upgrade.name_any());
+        }
+
+        let mut next = status.run.clone().unwrap_or_default();
+        match state {
+            State::Succeeded => {
+                if run.stage != Some(Stage::Rollback) {
+                    job::delete_failed(&self.api, upgrade).await?;
+                }
+                soak::after_job(status, Ok(()), soak, now);
+            }
+            State::Failed(reason) => soak::after_job(
+                status,
+                Err(format!("{reason} (kubectl logs job/{name})")),
+                soak,
+                now,
+            ),
+            // Release 0.1.0 gave the Jobs of similar objects the same name.
+            State::Foreign if !job::is_marked(&run.id) => {
+                next.id = start::run_id(upgrade, Some(run), now);
+                status.resume(next, "starting");
+            }
+            State::Foreign => status.end_run(
+                false,
+                format!("cannot create Job {name}: it belongs to another object"),
+                now,
+            ),
+            _ if run.job >= run.stage_job + JOBS => {
+                status.end_run(false, format!("stopped {JOBS} times, last in Job {name}"), now)
+            }
+            State::NeedsRoot(reason) => {
+                let warning = format!(
+                    "the Jobs run as root, and violate the Pod Security level restricted: {reason}"
+                );
+                self.publish(object, EventType::Warning, "RunAsRoot", &warning).await;
+                next.spec = Some(Box::new(ClusterUpgradeSpec {
+                    run_as_root: true,
+                    ..upgrade.spec.clone()
+                }));
+                status.resume(
+                    UpgradeRun { job: run.job + 1, node: None, ..next },
+                    "starting again as root",
+                );
+            }
+            _ => {
+                // Nodes of another cluster are not those that the run drains.
+                next.avoid = next.node.take().filter(|_| upgrade.spec.kubeconfig.is_none());
+                status.resume(
+                    UpgradeRun { job: run.job + 1, ..next },
+                    "resuming the run with another pod",
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Records the versions of the cluster and the position of the run. Returns the nodes.
+    async fn observe(
+        &self,
+        upgrade: &ClusterUpgrade,
+        status: &mut UpgradeStatus,
+    ) -> Result<Vec<Node>, ApiError> {
+        let api = self.cluster(upgrade).await?;
+        let nodes = node::all(&api).await?;
+        status.nodes = Some(count_versions(&nodes));
+        if let Ok(versions) = Versions::read(&api, &nodes).await {
+            status.note_version(versions.oldest, super::now());
+        }
+
+        // The manifests of an earlier release do not allow this.
+        let lock = RunRecord::current(&api, &mut Observer::default()).await.ok().flatten();
+        let record = lock
+            .map(|(_, record)| record)
+            .filter(|record| record.holder.contains("@kup-play ") && !record.phase.is_empty());
+        if let Some((run, record)) = status.run.as_mut().zip(record) {
+            (run.phase, run.batch) = (Some(record.phase), record.batch);
+        }
+        Ok(nodes)
+    }
+}
+
+/// Returns the beginning of the message while a pod runs.
+fn position(run: &UpgradeRun) -> Option<String> {
+    let batch = if run.batch.is_empty() { String::new() } else { format!(": {}", few(&run.batch)) };
+    Some(format!("{}{batch}; ", run.phase.as_ref()?))
 }
 
 /// Lets a run soak until its next check. Returns the time until then.

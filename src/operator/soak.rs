@@ -9,14 +9,6 @@ const CHECKS: i32 = 12;
 /// Shortest time between two of them.
 const INTERVAL: SignedDuration = SignedDuration::from_mins(5);
 
-/// Parses `spec.soak`.
-pub(super) fn duration(text: &str) -> Result<SignedDuration, String> {
-    let time = text.trim().parse::<SignedDuration>().ok().filter(SignedDuration::is_positive);
-    time.filter(|time| time.as_hours() <= 24 * 366).ok_or_else(|| {
-        format!("invalid spec.soak '{text}': expected hours or minutes, such as 72h or 90m")
-    })
-}
-
 impl UpgradeRun {
     /// Returns the ID of the current stage's journal.
     pub(super) fn journal(&self) -> String {
@@ -28,6 +20,7 @@ impl UpgradeRun {
 
     fn begin(&mut self, stage: Stage) {
         self.job += 1;
+        (self.phase, self.batch) = (None, Vec::new());
         (self.stage, self.stage_job, self.node, self.avoid) = (Some(stage), self.job, None, None);
     }
 
@@ -82,7 +75,16 @@ pub(super) fn after_job(
             let message = format!("{}; {rollback}", run.message);
             status.end_run(false, message, now);
         }
-        (_, Ok(())) => status.end_run(true, "upgraded", now),
+        (_, Ok(())) => {
+            let message = match &status.version {
+                Some(version) if run.from.as_ref() == Some(version) => {
+                    format!("already upgraded to {version}")
+                }
+                Some(version) => format!("upgraded to {version}"),
+                None => "upgraded".to_owned(),
+            };
+            status.end_run(true, message, now);
+        }
         (_, Err(reason)) => status.end_run(false, reason, now),
     }
 }

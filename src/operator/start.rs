@@ -126,28 +126,32 @@ pub(super) fn run_id(
     format!("{}-{hash}", now.strftime("%Y%m%dT%H%M%SZ"))
 }
 
-/// Returns the reason why the upgrades of a later wave have to wait for this one.
-pub(super) fn unfinished(upgrade: &ClusterUpgrade, now: Timestamp) -> Option<String> {
+/// The reason why an upgrade has not done what its spec says.
+#[derive(Debug, PartialEq)]
+pub(super) enum Unfinished {
+    /// It keeps all later waves waiting.
+    Halted(&'static str),
+    /// It waits for its turn or its time.
+    Pending(&'static str),
+}
+
+pub(super) fn unfinished(upgrade: &ClusterUpgrade, now: Timestamp) -> Option<Unfinished> {
     let mut status = upgrade.status.clone().unwrap_or_default();
     if status.current_run().is_some() {
-        return Some("is running".to_owned());
+        return Some(Unfinished::Halted("is running"));
     }
     let start = decide(upgrade, &mut status, now);
     let ended = status.run.as_ref().and_then(|run| run.succeeded);
     let target = validate(&upgrade.spec).ok().map(|valid| valid.target);
     let has_new_target = status.run.as_ref().map(|run| &run.target) != target.as_ref();
-    match (start, status.phase, ended) {
-        (_, Phase::Invalid | Phase::Paused, _) => Some(format!("is {:?}", status.phase)),
-        (Start::Now(_), ..) => Some("is about to start".to_owned()),
-        (_, _, None) => Some("has not started yet".to_owned()),
-        (_, _, Some(false)) => Some("has failed".to_owned()),
-        // Its success was that of an earlier upgrade.
-        (_, phase, Some(true)) if has_new_target || phase == Phase::Waiting => {
-            Some("has not started yet".to_owned())
-        }
-        (_, _, Some(true)) => None,
-    }
-    .map(|text| text.to_lowercase())
+    Some(match (start, status.phase, ended) {
+        (_, Phase::Invalid, _) => Unfinished::Halted("is invalid"),
+        (_, Phase::Paused, _) => Unfinished::Halted("is paused"),
+        (_, _, Some(false)) => Unfinished::Halted("has failed"),
+        (Start::Now(_), ..) => Unfinished::Pending("is about to start"),
+        (_, phase, Some(true)) if !has_new_target && phase != Phase::Waiting => return None,
+        _ => Unfinished::Pending("has not started yet"),
+    })
 }
 
 fn expression(schedule: &Schedule) -> String {
@@ -260,14 +264,14 @@ mod tests {
     fn later_waves_wait_for_everything_but_success() {
         let mut first = upgrade(json!({"wave": 1}));
         let now = at("23T00:00");
-        assert_eq!(unfinished(&first, now).as_deref(), Some("is about to start"));
+        assert_eq!(unfinished(&first, now), Some(Unfinished::Pending("is about to start")));
         first.status = Some(run(&first, false));
-        assert_eq!(unfinished(&first, now).as_deref(), Some("has failed"));
+        assert_eq!(unfinished(&first, now), Some(Unfinished::Halted("has failed")));
         first.status = None;
         first.status = Some(run(&first, true));
         assert_eq!(unfinished(&first, now), None);
         first.spec.paused = true;
-        assert_eq!(unfinished(&first, now).as_deref(), Some("is paused"));
+        assert_eq!(unfinished(&first, now), Some(Unfinished::Halted("is paused")));
     }
 
     #[test]
@@ -280,7 +284,10 @@ mod tests {
             assert_eq!(unfinished(&first, at("23T00:00")), None);
 
             first.spec.version = Some("1.37".to_owned());
-            assert_eq!(unfinished(&first, at("23T00:00")).as_deref(), Some("has not started yet"));
+            assert_eq!(
+                unfinished(&first, at("23T00:00")),
+                Some(Unfinished::Pending("has not started yet"))
+            );
         }
     }
 }

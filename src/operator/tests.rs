@@ -328,29 +328,30 @@ async fn killed_operator_continues_at_every_request() {
         let mut was_killed = false;
         for _ in 0..20 {
             let operator = cluster.operator();
-            if step(&operator, "prod").await.is_err() {
+            let failed = step(&operator, "prod").await.is_err();
+            if cluster
+                .0
+                .lock()
+                .expect("not poisoned")
+                .requests_left
+                .take_if(|left| failed || *left == 0)
+                .is_some()
+            {
                 was_killed = true;
-                cluster.0.lock().expect("not poisoned").requests_left = None;
             }
             if cluster.status("prod")["phase"] == "Succeeded" {
                 break;
             }
-            let jobs = cluster.jobs();
-            match jobs.len() {
-                1 if cluster.get(&jobs[0])["status"].is_null() => {
-                    cluster.put_pod(&jobs[0], "Failed", 99);
-                }
-                2 => {
-                    let last = jobs.iter().find(|job| job.ends_with("-2")).expect("a second Job");
-                    cluster.put_pod(last, "Succeeded", 0);
-                }
-                _ => {}
+            match cluster.jobs().last() {
+                Some(job) if job.ends_with("-1") => cluster.put_pod(job, "Failed", 99),
+                Some(job) => cluster.put_pod(job, "Succeeded", 0),
+                None => {}
             }
         }
         let status = cluster.status("prod");
         assert_eq!((&status["phase"], &status["succeeded"]), (&json!("Succeeded"), &json!(1)));
         assert_eq!(status["run"]["job"], 2, "{status:#}");
-        assert_eq!(cluster.jobs().len(), 2);
+        assert_eq!(cluster.jobs().len(), 1, "no failed Job remains");
         if !was_killed {
             assert!(requests > 15, "only {requests} requests");
             return;
@@ -425,8 +426,8 @@ async fn edited_object_finishes_its_run_with_the_old_spec() {
     cluster.put_pod(&cluster.jobs()[0], "Failed", 137);
     cluster.settle("prod").await;
     let jobs = cluster.jobs();
-    assert_eq!((jobs.len(), volume(&jobs[1])), (2, json!("claim")));
-    cluster.put_pod(&jobs[1], "Succeeded", 0);
+    assert_eq!((jobs.len(), volume(&jobs[0])), (1, json!("claim")));
+    cluster.put_pod(&jobs[0], "Succeeded", 0);
     let status = cluster.settle("prod").await;
     assert_eq!((&status["phase"], &status["run"]["target"]), (&json!("Running"), &json!("1.36")));
     let jobs: Vec<_> = cluster.jobs().into_iter().filter(|job| !jobs.contains(job)).collect();
@@ -441,8 +442,8 @@ async fn run_continues_although_its_object_became_invalid() {
     cluster.apply("prod", json!({"wave": 5_000_000_000_u64}));
     cluster.put_pod(&cluster.jobs()[0], "Failed", 137);
     cluster.settle("prod").await;
-    assert_eq!(cluster.jobs().len(), 2);
-    cluster.put_pod(&cluster.jobs()[1], "Succeeded", 0);
+    assert_eq!(cluster.status("prod")["run"]["job"], 2);
+    cluster.put_pod(&cluster.jobs()[0], "Succeeded", 0);
     let status = cluster.settle("prod").await;
     assert_eq!((&status["phase"], &status["succeeded"]), (&json!("Invalid"), &json!(1)));
 }
@@ -523,9 +524,48 @@ async fn run_of_lost_node_is_resumed_on_another_one() {
     deleted(SignedDuration::from_mins(2));
     cluster.settle("prod").await;
     let jobs = cluster.jobs();
-    assert_eq!(jobs.len(), 2);
-    let affinity = cluster.get(&jobs[1])["spec"]["template"]["spec"]["affinity"].to_string();
+    assert!(jobs.len() == 1 && jobs[0].ends_with("-2"), "{jobs:?}");
+    let affinity = cluster.get(&jobs[0])["spec"]["template"]["spec"]["affinity"].to_string();
     assert!(affinity.contains(r#""operator":"NotIn","values":["w1"]"#), "{affinity}");
+}
+
+#[tokio::test]
+async fn run_continues_as_root_when_its_volume_requires_it() {
+    let cluster = Cluster::new();
+    cluster.apply("prod", json!({}));
+    cluster.settle("prod").await;
+    let user = || {
+        cluster.get(&cluster.jobs()[0])["spec"]["template"]["spec"]["securityContext"]["runAsUser"]
+            .clone()
+    };
+    assert_eq!(user(), 65532);
+
+    cluster.put_pod(&cluster.jobs()[0], "Failed", super::pod::NEEDS_ROOT.into());
+    let status = cluster.settle("prod").await;
+
+    assert_eq!(user(), 0);
+    assert!(status["message"].as_str().is_some_and(|text| text.ends_with("-2")), "{status:#}");
+}
+
+#[tokio::test]
+async fn later_wave_waits_for_its_delay() {
+    let cluster = Cluster::new();
+    cluster.apply("first", json!({"wave": 1, "version": "1.35"}));
+    cluster.step("first").await;
+    let set = |name: &str, field: &str, hours| {
+        cluster.change(&format!("{UPGRADES}/{name}"), |upgrade| {
+            upgrade["status"][field] = ago(SignedDuration::from_hours(hours))
+        });
+    };
+    // The cluster is a minor version ahead, so the later wave has to assume that it installs something.
+    cluster.apply("second", json!({"wave": 2, "version": "1.34", "waveDelay": "48h"}));
+    cluster.step("second").await;
+    set("second", "changed", 1);
+
+    set("first", "versionSince", 47);
+    assert!(cluster.settle("second").await["message"].to_string().contains("for spec.waveDelay"));
+    set("first", "versionSince", 49);
+    assert_eq!(cluster.settle("second").await["phase"], "Running");
 }
 
 #[test]
@@ -621,6 +661,8 @@ fn mistakes_are_found_when_an_object_is_accepted() {
         ),
         (json!({"ssh": {"secret": "a/b"}}), "spec.ssh.secret 'a/b': expected the name of a Secret"),
         (json!({"kubeconfig": ""}), "spec.kubeconfig ''"),
+        (json!({"wave": 2, "waveDelay": "2 days"}), "invalid spec.waveDelay '2 days'"),
+        (json!({"waveDelay": "48h"}), "needs spec.wave"),
         (json!({"inventory": {}}), "either a secret or a configMap"),
         (json!({"backupBeforeUpgrade": false, "rollback": {}}), "needs a backup"),
     ] {

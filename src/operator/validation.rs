@@ -1,5 +1,6 @@
 //! Validation of a spec: mistakes are found when an object is created or changed, not when its run starts.
 
+use jiff::SignedDuration;
 use serde_json::Value as Json;
 
 use super::resource::{Channel, ClusterUpgradeSpec, Files, Window};
@@ -31,10 +32,14 @@ pub(super) fn validate(spec: &ClusterUpgradeSpec) -> Result<Valid, String> {
         return Err("a rollback needs a backup: set backupBeforeUpgrade to true".to_owned());
     }
     if let Some(time) = &spec.soak {
-        super::soak::duration(time)?;
+        duration("soak", time)?;
         if !spec.backup_before_upgrade || spec.channel == Some(Channel::Patch) {
             return Err("a soak needs a backup, and a minor version as its target".to_owned());
         }
+    }
+    if let Some(time) = &spec.wave_delay {
+        duration("waveDelay", time)?;
+        spec.wave.ok_or("spec.waveDelay needs spec.wave")?;
     }
     batches(&spec.batches)?;
     Ok(Valid {
@@ -45,7 +50,7 @@ pub(super) fn validate(spec: &ClusterUpgradeSpec) -> Result<Valid, String> {
     })
 }
 
-fn target(spec: &ClusterUpgradeSpec) -> Result<String, String> {
+pub(super) fn target(spec: &ClusterUpgradeSpec) -> Result<String, String> {
     match (&spec.version, spec.channel) {
         (Some(text), None) => version(text).ok_or_else(|| {
             format!(
@@ -72,6 +77,14 @@ fn version(text: &str) -> Option<String> {
     let parts: Option<Vec<_>> = text.split('.').map(number).collect();
     let is_valid = matches!(parts?[..], [1, minor] | [1, minor, _] if minor >= OLDEST);
     is_valid.then(|| text.to_owned())
+}
+
+/// Parses a field of the spec with a time.
+pub(super) fn duration(field: &str, text: &str) -> Result<SignedDuration, String> {
+    let time = text.trim().parse::<SignedDuration>().ok().filter(SignedDuration::is_positive);
+    time.filter(|time| time.as_hours() <= 24 * 366).ok_or_else(|| {
+        format!("invalid spec.{field} '{text}': expected hours or minutes, such as 72h or 90m")
+    })
 }
 
 /// Checks the names of other objects.

@@ -1,92 +1,177 @@
-//! Waves: upgrades of several clusters, one group after the other, with checks in between.
+//! Waves: an upgrade waits until the clusters of the earlier ones run its version, and are healthy.
 
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use kube::core::DynamicObject;
+use kube::runtime::reflector::{ObjectRef, Store};
 
-use super::Operator;
-use super::resource::ClusterUpgrade;
-use super::{start, stored};
+use super::resource::{ClusterUpgrade, UpgradeStatus};
+use super::start::{self, Unfinished};
+use super::{Operator, stored, validation};
 use crate::kubernetes::health::Health;
 use crate::kubernetes::{ApiError, node};
+use crate::upgrade::path::TargetVersion;
+use crate::upgrade::precheck::few;
+use crate::upgrade::waves::{self, Baseline, Earlier, Versions};
+use kup_host::version::Version;
 
 /// Time after a change in which the earlier waves are expected to change too: `kubectl apply` and others send
 /// one object after the other.
 const SETTLE: SignedDuration = SignedDuration::from_secs(10);
-/// Number of objects that a message names.
-const NAMED: usize = 3;
 
-/// Checks that all earlier waves are upgraded and healthy. Returns the objects of this cluster that do not
-/// work already, or the reason to wait.
+/// The conditions with which a run starts.
+#[derive(Default)]
+pub(super) struct Clearance {
+    /// Version that the earlier waves have chosen.
+    pub version: Option<Version>,
+    /// Objects of the cluster that do not work already.
+    pub unhealthy: Vec<String>,
+}
+
+/// The state of a cluster.
+struct Observation {
+    versions: Versions,
+    unhealthy: Vec<String>,
+    /// Reasons why it is less healthy than before its last run.
+    problems: Vec<String>,
+}
+
+/// Returns the reason to wait, unless the earlier waves allow the run.
 pub(super) async fn check(
     operator: &Operator,
     upgrade: &ClusterUpgrade,
     changed: Option<Timestamp>,
     all: &[DynamicObject],
-) -> Result<Vec<String>, String> {
-    let Some(wave) = upgrade.spec.wave else { return Ok(Vec::new()) };
+) -> Result<Clearance, String> {
+    let (Some(wave), Some(target)) = (upgrade.spec.wave, target_of(upgrade)) else {
+        return Ok(Clearance::default());
+    };
     let now = super::now();
     if changed.is_some_and(|changed| now.duration_since(changed) < SETTLE) {
         return Err("waits for changes of earlier waves".to_owned());
     }
+    let waits = |reason: String| format!("waits for an earlier wave: {reason}");
+
     let is_earlier = |other: &&DynamicObject| {
         other.data["spec"]["wave"].as_u64().is_some_and(|other| other < u64::from(wave))
     };
-    let read = |other: &DynamicObject| {
-        let invalid = |_| format!("waits for an earlier wave: {} is invalid", other.name_any());
-        stored::read(other).map_err(invalid)
-    };
-    let earlier = all.iter().filter(is_earlier).map(read).collect::<Result<Vec<_>, _>>()?;
-    for other in &earlier {
-        if let Some(reason) = start::unfinished(other, now) {
-            return Err(format!("waits for an earlier wave: {} {reason}", other.name_any()));
+    let mut others = Vec::new();
+    for object in all.iter().filter(is_earlier) {
+        let other =
+            stored::read(object).map_err(|_| waits(format!("{} is invalid", object.name_any())))?;
+        match start::unfinished(&other, now) {
+            Some(Unfinished::Halted(reason)) => {
+                return Err(waits(format!("{} {reason}", other.name_any())));
+            }
+            unfinished => others.push((other, unfinished)),
         }
     }
-    for other in &earlier {
-        let problem = match health(operator, other).await {
-            Ok((_, broken)) if broken.is_empty() => continue,
-            Ok((_, broken)) => summary(&broken),
-            Err(error) => error.to_string(),
-        };
-        return Err(format!(
-            "waits for an earlier wave: {} is not healthy: {problem}",
-            other.name_any()
-        ));
+
+    let own = observe(operator, upgrade)
+        .await
+        .map_err(|error| format!("cannot check the cluster: {error}"))?;
+    let mut earlier = Vec::new();
+    for (other, unfinished) in &others {
+        let name = other.name_any();
+        let seen = observe(operator, other)
+            .await
+            .map_err(|error| waits(format!("{name} is not healthy: {error}")))?;
+        let will_choose = !matches!(target, TargetVersion::Exact(_))
+            && target_of(other).is_some_and(|theirs| {
+                seen.versions.minor_of(theirs) == own.versions.minor_of(target)
+            });
+        if let Some(Unfinished::Pending(reason)) = unfinished.as_ref().filter(|_| will_choose) {
+            return Err(waits(format!("{name} {reason}")));
+        }
+        if !seen.problems.is_empty() {
+            return Err(waits(format!("{name} is not healthy: {}", few(&seen.problems))));
+        }
+
+        let mut status = other.status.clone().unwrap_or_default();
+        status.note_version(seen.versions.oldest, now);
+        earlier.push(Earlier {
+            name,
+            version: seen.versions.oldest,
+            since: status.version_since.unwrap_or(now),
+        });
     }
-    let before = health(operator, upgrade).await;
-    before
-        .map(|(unhealthy, _)| unhealthy)
-        .map_err(|error| format!("cannot check the cluster: {error}"))
+
+    let version = waves::choose(target, own.versions, &earlier).map_err(waits)?;
+    let delay = upgrade
+        .spec
+        .wave_delay
+        .as_deref()
+        .map(|text| validation::duration("waveDelay", text))
+        .transpose()?;
+    let has_work = version.is_none_or(|version| version > own.versions.oldest);
+    match delay
+        .and_then(|delay| waves::end_of_delay(&earlier, delay))
+        .filter(|end| has_work && *end > now)
+    {
+        Some(end) => Err(end
+            .strftime("waits until %F %H:%M UTC, for spec.waveDelay after the earlier waves")
+            .to_string()),
+        None => Ok(Clearance { version, unhealthy: own.unhealthy }),
+    }
 }
 
-/// Returns the objects of a cluster that do not work, and those of them that worked before its last run.
-async fn health(
+/// Returns the upgrades that can be waiting for this one.
+pub(super) fn waiting_for(
+    changed: &DynamicObject,
+    all: &Store<DynamicObject>,
+) -> Vec<ObjectRef<DynamicObject>> {
+    let wave = |object: &DynamicObject| object.data["spec"]["wave"].as_u64();
+    let has_succeeded = wave(changed).is_some() && changed.data["status"]["phase"] == "Succeeded";
+    let mut later = all.state();
+    later.retain(|other| {
+        has_succeeded && wave(other) > wave(changed) && other.data["status"]["phase"] == "Waiting"
+    });
+    later.iter().map(|other| ObjectRef::from_obj_with(&**other, stored::resource())).collect()
+}
+
+fn target_of(upgrade: &ClusterUpgrade) -> Option<TargetVersion> {
+    TargetVersion::parse(&validation::target(&upgrade.spec).ok()?)
+}
+
+/// Records the version of an idle cluster, which somebody else can change too.
+pub(super) async fn note_version(
     operator: &Operator,
     upgrade: &ClusterUpgrade,
-) -> Result<(Vec<String>, Vec<String>), ApiError> {
-    let api = operator.cluster(upgrade).await?;
-    let nodes = node::all(&api).await?;
-    let down = nodes.iter().filter(|node| !node.is_ready());
-    let down: Vec<_> = down.map(|node| node.name().to_owned()).collect();
-    // The operator may not read the applications of its own cluster.
-    if upgrade.spec.kubeconfig.is_none() {
-        return Ok((Vec::new(), down));
+    status: &mut UpgradeStatus,
+) {
+    let read = async {
+        let api = operator.cluster(upgrade).await?;
+        Versions::read(&api, &node::all(&api).await?).await
+    };
+    // Later waves report a cluster that does not answer.
+    if let Ok(versions) = read.await {
+        status.note_version(versions.oldest, super::now());
     }
-    let now = Health::read(&api).await?;
-    let run = upgrade.status.as_ref().and_then(|status| status.run.as_ref());
-    let broken = run.map_or_else(Vec::new, |run| {
-        let began = run.started.map(|time| time.to_string()).unwrap_or_default();
-        now.broken_since(&Health::with_unhealthy(&began, &run.unhealthy))
-    });
-    let broken = broken.into_iter().map(|one| format!("{}: {}", one.object, one.reason));
-    let unhealthy = now.unhealthy.into_iter().map(|one| one.object).collect();
-    Ok((unhealthy, down.into_iter().chain(broken).collect()))
 }
 
-fn summary(objects: &[String]) -> String {
-    let named = objects.iter().take(NAMED).cloned().collect::<Vec<_>>().join("; ");
-    match objects.len().saturating_sub(NAMED) {
-        0 => named,
-        more => format!("{named} and {more} more"),
-    }
+async fn observe(operator: &Operator, upgrade: &ClusterUpgrade) -> Result<Observation, ApiError> {
+    let api = operator.cluster(upgrade).await?;
+    let nodes = node::all(&api).await?;
+    let versions = Versions::read(&api, &nodes).await?;
+    // The operator cannot read the applications of its own cluster.
+    let health = if upgrade.spec.kubeconfig.is_some() {
+        Health::read(&api).await?
+    } else {
+        Health::default()
+    };
+
+    let current = Baseline::new(&health);
+    let run = upgrade.status.as_ref().and_then(|status| status.run.as_ref());
+    let before = run.map_or_else(
+        || current.clone(),
+        |run| Baseline {
+            at: run.started.map(|time| time.to_string()).unwrap_or_default(),
+            unhealthy: run.unhealthy.clone(),
+        },
+    );
+    Ok(Observation {
+        versions,
+        problems: before.problems(&nodes, &health),
+        unhealthy: current.unhealthy,
+    })
 }

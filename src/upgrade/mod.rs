@@ -4,6 +4,7 @@
 //! Imports go one way: `settings`, `state`, `playbooks`, `procedures`, the phases, `precheck`, `edits`, `plan`, `cluster`.
 
 mod backup;
+mod bluegreen;
 pub(crate) mod cluster;
 pub(crate) mod declarations;
 mod edits;
@@ -20,6 +21,7 @@ pub(crate) mod precheck;
 mod preflight;
 pub(crate) mod procedures;
 pub(crate) mod recover;
+mod rehearsal;
 pub(crate) mod repair;
 pub(crate) mod report;
 mod rollback;
@@ -29,6 +31,7 @@ pub(crate) mod settings;
 pub(crate) mod state;
 mod trial;
 mod verify;
+pub(crate) mod waves;
 
 use crate::actions::{self, OnController, Registry, spec};
 use crate::engine::Settings;
@@ -67,6 +70,11 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<backup::restore::K8sRestore>(),
     spec::<backup::retention::OldBackups>(),
     spec::<backup::safety_snapshot::SafetySnapshot>(),
+    spec::<bluegreen::cron_jobs::BluegreenCronJobs>(),
+    spec::<bluegreen::nodes::BluegreenNodes>(),
+    spec::<bluegreen::plan::BluegreenPlan>(),
+    spec::<bluegreen::readiness::BluegreenReadiness>(),
+    spec::<bluegreen::traffic::BluegreenTraffic>(),
     spec::<keep_edits::KeepEdits>(),
     spec::<guard::awaiting_nodes::AwaitingNodes>(),
     spec::<guard::gate::UpgradeGuard>(),
@@ -88,6 +96,8 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<recover::files::RecoveryFiles>(),
     spec::<recover::snapshot::RecoverySnapshot>(),
     spec::<recover::trial::RecoveryTrial>(),
+    spec::<rehearsal::plan::RehearsalPlan>(),
+    spec::<rehearsal::setup::RehearsalSetup>(),
     spec::<repair::certificate_plan::CertificatePlan>(),
     spec::<repair::control_plane_ready::ControlPlaneReady>(),
     spec::<repair::etcd_cluster::EtcdCluster>(),
@@ -114,6 +124,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<verify::status::ClusterStatus>(),
     spec::<verify::verify_versions::VerifyVersions>(),
     spec::<verify::versions::K8sVersions>(),
+    spec::<waves::position::FleetPosition>(),
     spec::<verify::watch::K8sWatch>(),
 ];
 

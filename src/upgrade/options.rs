@@ -2,6 +2,9 @@
 
 use serde_json::Value as Json;
 
+/// Variable with the ID of a run of the operator, by which a pod finds the journal of earlier ones.
+pub(crate) const OPERATOR_RUN: &str = "operator_run";
+
 /// Options with their places among the common ones.
 const REPEATED: [(&str, &str); 17] = [
     ("-i", "/inventory"),
@@ -22,17 +25,22 @@ const REPEATED: [(&str, &str); 17] = [
     ("--ask-vault-pass", "/vault/ask_vault_password"),
     ("-e", "/extra_vars"),
 ];
-/// Variables that tell how hosts are reached and where backups are, and that are never secret.
-const VARIABLES: [&str; 9] = [
+/// Variables that tell how hosts are reached and where files are, and that are never secret.
+const VARIABLES: [&str; 14] = [
     "ansible_port",
     "ansible_ssh_private_key_file",
     "ansible_user",
     "backup_root",
+    "bluegreen_from",
+    "bluegreen_switch",
+    "bluegreen_to",
     "hooks_dir",
     "host_backup_dir",
     "kube_groups",
     "kube_programs",
     "kube_repository",
+    "rehearse_backup",
+    "rehearse_dir",
 ];
 
 /// Returns the option with which kubeadm ignores its preflight checks of these names.

@@ -32,7 +32,7 @@ pub(crate) struct Procedure {
     pub locks: bool,
     /// Whether the playbook drains nodes in batches, so that the command has `--ignore` and `--ask-before-batch`.
     pub has_drains: bool,
-    /// Part of `kup` that has the plan, if the procedure is a repair. Its command has the options of all repairs.
+    /// Part of `kup` that has the plan, which `--format json` prints.
     pub plan: Option<&'static str>,
 }
 
@@ -67,6 +67,21 @@ pub(crate) const RESTORE_ETCD: Procedure = Procedure::new("restore-etcd", "resto
 pub(crate) const RECOVER: Procedure =
     Procedure::new("recover", "recovery", "").with_prompt("recover_confirm").with_plan("recovery");
 
+/// The blue-green switch, whose command has a file of its own too.
+pub(crate) const BLUEGREEN: Procedure = Procedure::new("bluegreen", "blue-green switch", "")
+    .with_prompt("bluegreen_confirm")
+    .with_plan("switch");
+
+pub(crate) const REHEARSE: Procedure = Procedure::new(
+    "rehearse",
+    "rehearsal",
+    "Tries an upgrade on spare hosts, with the settings and objects of a backup",
+)
+.with_prompt("rehearse_confirm")
+.with_target("kube_version", "Kubernetes version to upgrade to")
+.with_plan("rehearsal")
+.in_section(Section::Upgrade);
+
 /// The other procedures, in the order of the help.
 pub(crate) const PROCEDURES: &[Procedure] = &[
     Procedure::new("backup", "backup", "Backs up a cluster: etcd, all objects, and the files of every host"),
@@ -91,11 +106,7 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
     Procedure::new("restore-resources", "restore of objects", "Restores objects from a backup")
         .with_prompt("restore_confirm")
         .in_section(Section::Repair),
-    Procedure::new("rehearse", "rehearsal", "Tries an upgrade on spare hosts, with the objects of a backup")
-        .with_prompt("rehearse_confirm")
-        .with_target("kube_version", "Kubernetes version to upgrade to"),
-    Procedure::new("bluegreen", "blue-green switch", "Copies the applications to another cluster, and switches the traffic")
-        .with_prompt("bluegreen_confirm"),
+    REHEARSE,
 ];
 
 impl Procedure {
@@ -153,7 +164,7 @@ impl Procedure {
     fn all() -> impl Iterator<Item = &'static Self> {
         let repairs =
             [&RECONFIGURE, &DEFRAGMENT, &REPLACE_MEMBER, &REMOVE_MEMBER, &RESTORE_ETCD, &RECOVER];
-        PROCEDURES.iter().chain([&UPGRADE, &ROLLBACK]).chain(repairs)
+        PROCEDURES.iter().chain([&UPGRADE, &ROLLBACK, &BLUEGREEN]).chain(repairs)
     }
 
     /// Returns whether a playbook is that of a procedure which does not change the cluster, such as `verify.yml`.

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{Cluster, Kind};
+use crate::cluster::{Cluster, Hosts, Kind};
 use crate::support::run::Output;
 use crate::support::test::Test;
-use crate::support::versions::{new, old};
+use crate::support::versions::{minor, new, number, old};
 
 const NAMES: [&str; 2] = ["berlin", "oslo"];
 
@@ -36,15 +36,63 @@ fn backup(user: &Test, cluster: &Cluster) -> (PathBuf, Json) {
     own.remove(0)
 }
 
-#[test]
-fn clusters_in_one_directory_have_their_own_backups_and_rollbacks() {
-    let clusters = NAMES.map(|_| Cluster::with_hosts(&["cp1"]));
-    // Each inventory refers to files of its own user.
+/// Returns a user with both inventories, and the users to whose files these refer.
+fn fleet(clusters: &[(Cluster, Hosts); 2]) -> (Test, [Test; 2]) {
     let owners = clusters.each_ref().map(|(cluster, hosts)| hosts.user(cluster));
     let user = owners[0].without_env("K8S_AUTH_KUBECONFIG").without_env("ANSIBLE_INVENTORY");
     for (owner, name) in owners.iter().zip(NAMES) {
         user.file(&format!("clusters/{name}.ini"), owner.read("inventory"));
     }
+    (user, owners)
+}
+
+#[test]
+fn later_wave_waits_until_the_first_is_upgraded_and_healthy() {
+    let clusters = NAMES.map(|_| Cluster::with_hosts(&["cp1"]));
+    let [(_, berlin), (first, oslo)] = &clusters;
+    let (user, _owners) = fleet(&clusters);
+    for (name, settings) in [("berlin", "wave=2\nwave_delay=1h"), ("oslo", "wave=1")] {
+        let file = format!("clusters/{name}.ini");
+        user.file(&file, format!("{}\n[all:vars]\n{settings}\n", user.read(&file)));
+    }
+    let upgrade = user.args("upgrade --clusters clusters --to").arg(minor(new()));
+    let row = |name: &str| format!("{name} {} {}", number(old()), number(new()));
+
+    let declined = upgrade.run_on_terminal(&[("Type yes", "no\n")]);
+    declined.assert_message(&format!("1 {} 2 {}", row("oslo"), row("berlin")));
+    oslo.assert_version(old());
+
+    let mut run = upgrade.arg("--yes").start();
+    run.wait_for_message("wave 2 starts at");
+    run.signal("INT");
+    run.exits_with(99).assert_message(&format!("{} upgraded", row("oslo")));
+    berlin.assert_version(old());
+
+    let upgrade = upgrade.args("-e wave_delay=1");
+    first.apply(&json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "broken"},
+        "spec": {"selector": {"app": "none"}, "ports": [{"port": 80}]}}));
+    upgrade
+        .arg("--yes")
+        .start()
+        .exits_with(2)
+        .assert_message("oslo is not healthy: default/services/broken");
+    upgrade
+        .args("--yes -e health_ignore=*/broken")
+        .start()
+        .exits_with(0)
+        .assert_message(&format!("{} upgraded", row("berlin")));
+
+    let status = user.args("status --clusters clusters").run();
+    assert_eq!(
+        status.stdout.lines().filter_map(|line| line.split(' ').next()).collect::<Vec<_>>(),
+        ["cluster", "oslo", "berlin"]
+    );
+}
+
+#[test]
+fn clusters_in_one_directory_have_their_own_backups_and_rollbacks() {
+    let clusters = NAMES.map(|_| Cluster::with_hosts(&["cp1"]));
+    let (user, _owners) = fleet(&clusters);
 
     // Both begin in the same second, if the machine is fast enough.
     on_both(&user, "backup");

@@ -5,6 +5,7 @@
 mod applications;
 mod automatic_rollback;
 mod backups;
+mod bluegreen;
 mod budgets;
 mod cluster;
 mod conditions;
@@ -45,3 +46,4 @@ mod services;
 #[path = "../support/mod.rs"]
 mod support;
 mod upgrades;
+mod waves;

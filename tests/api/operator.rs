@@ -3,11 +3,12 @@
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{Cluster, Kind};
+use crate::cluster::{Cluster, Kind, wait};
+use crate::support::guides;
 use crate::support::run::Run;
 use crate::support::versions::new;
 
-const UPGRADE: Kind = Kind("kup-play.dev/v1alpha1", "ClusterUpgrade");
+pub(crate) const UPGRADE: Kind = Kind("kup-play.dev/v1alpha1", "ClusterUpgrade");
 
 /// Objects that an upgrade refers to.
 const REFERENCES: &str = "
@@ -59,7 +60,48 @@ fn upgrade_waits_when_its_claim_is_missing() {
     assert_eq!(status["message"], "cannot find PersistentVolumeClaim other");
 }
 
-fn install(cluster: &Cluster) {
+#[test]
+fn pods_have_the_values_of_the_chart_and_are_restricted() {
+    let cluster = Cluster::start();
+    let user = cluster.user().file("values.yml", guides::file(guides::OPERATOR, "values.yml"));
+    let _operator = start_operator(&cluster);
+    cluster.apply_yaml(&user.args("operator manifests --values values.yml").run().stdout);
+    cluster.patch(
+        Kind::NAMESPACE,
+        "kup-play",
+        json!({"metadata": {"labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}),
+    );
+
+    cluster.apply(&upgrade("paused", json!(false)));
+
+    for component in ["operator", "upgrade"] {
+        let pod = wait::for_ok("a pod with the values", || {
+            let is_wanted = |pod: &Json| {
+                pod["metadata"]["labels"]["app.kubernetes.io/component"] == component
+                    && pod["spec"]["imagePullSecrets"][0]["name"] == "registry"
+            };
+            cluster.list(Kind::POD).into_iter().find(is_wanted).ok_or_else(String::new)
+        });
+        let spec = pod["spec"].to_string();
+        for part in [
+            r#""pool":"tools""#,
+            r#""key":"tools""#,
+            "node-role.kubernetes.io/control-plane",
+            "HTTPS_PROXY",
+            r#""limits":{"memory""#,
+        ] {
+            assert!(spec.contains(part), "{component} lacks {part}: {spec}");
+        }
+    }
+
+    user.file("values.yml", "jobs:\n  nodeselector: {}\n");
+    user.args("operator manifests --values values.yml")
+        .code(1)
+        .stderr_contains("unknown field `nodeselector`")
+        .run();
+}
+
+pub(crate) fn install(cluster: &Cluster) {
     cluster.apply_yaml(&cluster.user().args("operator manifests").run().stdout);
     cluster.apply_yaml(REFERENCES);
     cluster.wait_for_discovery(UPGRADE, true);
@@ -68,12 +110,16 @@ fn install(cluster: &Cluster) {
 /// Installs the operator, and runs it as a process, which is killed at the end of the test.
 fn start_operator(cluster: &Cluster) -> Run {
     install(cluster);
+    run_operator(cluster)
+}
+
+pub(crate) fn run_operator(cluster: &Cluster) -> Run {
     let user = cluster.user();
     user.env("KUBECONFIG", user.path("kubeconfig")).args("operator --listen 127.0.0.1:0").start()
 }
 
 /// Returns a valid ClusterUpgrade, in which one field of `spec` is then set.
-fn upgrade(field: &str, value: Json) -> Json {
+pub(crate) fn upgrade(field: &str, value: Json) -> Json {
     let mut spec = json!({"version": new(), "ssh": {"secret": "ssh"}, "storage": "kup-play"});
     spec[field] = value;
     let metadata = json!({"name": "own", "namespace": "kup-play"});

@@ -44,6 +44,39 @@ fn each_entry_is_a_cluster_or_is_named() {
 }
 
 #[test]
+fn plan_has_the_order_of_the_waves() {
+    let inventory = |settings: &str| {
+        format!(
+            "[kube_control_plane]\ncp ansible_host=127.0.0.1 ansible_port=1\n[all:vars]\n{settings}\n"
+        )
+    };
+    let test = Test::new()
+        .file("all/prod.ini", inventory(""))
+        .file("all/staging.ini", inventory(""))
+        .file("all/a.ini", inventory(""));
+    let upgrade = test.args("upgrade --to 1.34.2 --clusters all").code(5);
+    let order = || {
+        let plan = upgrade.stderr_contains("add --yes").run().stdout;
+        plan.lines()
+            .skip(1)
+            .map(|line| line.split_whitespace().take(2).collect::<Vec<_>>().join(" "))
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(order(), ["1 a", "2 prod", "2 staging", "The order"]);
+
+    test.file("all/prod.ini", inventory("wave=10")).file("all/staging.ini", inventory("wave=0"));
+    assert_eq!(order(), ["0 staging", "10 prod", "last a", "Clusters whose"]);
+
+    test.file("all/staging.ini", inventory("wave=first"));
+    upgrade
+        .arg("--yes")
+        .stderr_contains("cannot plan the upgrade of all/staging.ini")
+        .stderr_contains("wave")
+        .run();
+    assert!(!test.path("all/logs").exists());
+}
+
+#[test]
 fn row_has_the_error_and_not_a_warning_before_it() {
     let test = Test::new().file("all/empty/notes.txt", "");
     test.args("precheck --to 1.34.2 --clusters all")

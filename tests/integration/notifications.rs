@@ -138,3 +138,38 @@ fn busy_webhook_gets_the_notification_later_but_does_not_delay_the_end() {
     let bodies = server.join().expect("requests");
     assert!(bodies[0]["event"] == "end" && bodies[0] == bodies[1], "{bodies:?}");
 }
+
+#[test]
+fn rehearsal_has_its_own_notifications_and_name() {
+    let test = Test::new();
+    let target =
+        |file: &str| format!("[{{command: \"sh -c 'cat >> {}'\"}}]", test.path(file).display());
+    let settings = format!(
+        "cluster_name: production\nnotifications: {}\nrehearse_notifications: {}\n",
+        target("pager"),
+        target("chat")
+    );
+    test.file("group_vars/all.yml", settings)
+        .file("hooks/before_node.yml", "- debug: {msg: x}\n")
+        .file(
+            "rehearsal.ini",
+            "[kube_control_plane]\ncp1 ansible_connection=local ansible_become=false\n",
+        );
+
+    for words in ["rehearse --to 1.36", "rehearse.yml -e kube_version=1.36"] {
+        let rehearse = test.args(words).args("-i rehearsal.ini -e rehearse_backup=missing").code(2);
+        assert!(rehearse.run().unwrapped().contains("the original cluster: hooks, notifications."));
+        assert!(
+            rehearse
+                .args("-e rehearse_hooks=true")
+                .run()
+                .unwrapped()
+                .contains("the original cluster: notifications.")
+        );
+    }
+    assert_eq!(test.read("pager"), "");
+    assert!(
+        test.read("chat").contains("rehearsal-of-production")
+            && !test.read("chat").contains("\"production\"")
+    );
+}

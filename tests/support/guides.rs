@@ -17,6 +17,29 @@ pub(crate) fn reader_role() -> &'static str {
     first_yaml(include_str!("../../docs/guides/status.md"))
 }
 
+pub(crate) const BLUE_GREEN: &str = include_str!("../../docs/guides/blue-green.md");
+pub(crate) const REHEARSAL: &str = include_str!("../../docs/guides/rehearsal.md");
+pub(crate) const OPERATOR: &str = include_str!("../../docs/guides/operator.md");
+
+/// Returns the example that begins with a comment with the name of a file.
+pub(crate) fn file<'a>(guide: &'a str, name: &str) -> &'a str {
+    blocks(guide, "yaml\n")
+        .find(|block| block.starts_with(&format!("# {name}")))
+        .expect("the example")
+}
+
+/// Returns the arguments of the commands in the first example for a shell.
+pub(crate) fn commands<const N: usize>(guide: &str) -> [&str; N] {
+    let lines = blocks(guide, "sh\n").next().expect("an example").lines();
+    Vec::from_iter(lines.filter_map(|line| line.strip_prefix("kup-play ")))
+        .try_into()
+        .expect("another number of commands")
+}
+
 fn first_yaml(text: &str) -> &str {
-    text.split("```").find_map(|block| block.strip_prefix("yaml\n")).expect("an example")
+    blocks(text, "yaml\n").next().expect("an example")
+}
+
+fn blocks<'a>(text: &'a str, language: &'static str) -> impl Iterator<Item = &'a str> {
+    text.split("```").filter_map(move |block| block.strip_prefix(language))
 }

@@ -76,6 +76,13 @@ impl Test {
         .env("PATH", format!("{programs}:{path}"))
     }
 
+    /// Runs kup-play as a user without root, who owns the test's files.
+    pub(crate) fn unprivileged(&self) -> Self {
+        self.program(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/unprivileged"))
+            .env("TEST_BINARY", binary())
+            .env("TEST_DIRECTORY", self.temporary.path())
+    }
+
     pub(super) fn with(&self, change: impl FnOnce(&mut Self)) -> Self {
         let mut test = self.clone();
         change(&mut test);

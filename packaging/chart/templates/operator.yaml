@@ -33,6 +33,13 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list]
+  # The log and the report of a run are copied to a ConfigMap.
+  - apiGroups: [""]
+    resources: [pods/log]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [create, update]
   # Reasons why a pod does not start.
   - apiGroups: [""]
     resources: [events]
@@ -75,6 +82,11 @@ rules:
     resources: [namespaces]
     resourceNames: [kube-system]
     verbs: [get]
+  # The cluster lock has the phase of a run.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [kup-play]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -91,6 +103,15 @@ subjects:
   - kind: ServiceAccount
     name: kup-play-upgrade
     namespace: {{ .Release.Namespace }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: kup-play-jobs
+  namespace: {{ .Release.Namespace }}
+data:
+  jobs: {{ .Values.jobs | toJson | quote }}
+  imagePullSecrets: {{ .Values.imagePullSecrets | toJson | quote }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -116,12 +137,17 @@ spec:
         prometheus.io/port: "8080"
     spec:
       serviceAccountName: kup-play
+      imagePullSecrets: {{ .Values.imagePullSecrets | toJson }}
+      nodeSelector: {{ .Values.nodeSelector | toJson }}
       # While a worker is drained, a control plane may be the only other node.
       tolerations:
         - key: node-role.kubernetes.io/control-plane
           operator: Exists
         - key: node-role.kubernetes.io/master
           operator: Exists
+        {{- range .Values.tolerations }}
+        - {{ toJson . }}
+        {{- end }}
       containers:
         - name: operator
           image: "{{ .Values.image }}"
@@ -133,6 +159,9 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
           ports:
             - name: metrics
               containerPort: 8080
@@ -140,10 +169,7 @@ spec:
             httpGet:
               path: /healthz
               port: metrics
-          resources:
-            requests:
-              cpu: 10m
-              memory: 32Mi
+          resources: {{ .Values.resources | toJson }}
           securityContext:
             runAsNonRoot: true
             runAsUser: 65532

@@ -5,11 +5,11 @@ argument_specs:
       bluegreen_from:
         type: str
         default: blue
-        description: Inventory group with the control plane nodes of the old cluster.
+        description: Inventory group with the hosts of the old cluster, control plane nodes first.
       bluegreen_to:
         type: str
         default: green
-        description: Inventory group with the control plane nodes of the new cluster.
+        description: Inventory group with the hosts of the new cluster, control plane nodes first.
       bluegreen_dir:
         type: path
         default: "{{ inventory_dir | default(kup_play_dir) }}/bluegreen"
@@ -32,14 +32,25 @@ argument_specs:
         elements: str
         default: []
         description: Patterns of objects to leave out.
+      bluegreen_accept:
+        type: list
+        elements: str
+        default: []
+        description: Patterns of workloads, Secrets, claims and nodes that can be missing or broken in the new cluster.
       bluegreen_system:
         type: list
         elements: str
         default:
-          - kube-*/*
+          - kube-system/*
+          - kube-public/*
+          - kube-node-lease/*
+          - kube-flannel/*
           - default/services/kubernetes
           - default/endpoints*/kubernetes
-          - _cluster/namespaces/kube-*
+          - _cluster/namespaces/kube-system
+          - _cluster/namespaces/kube-public
+          - _cluster/namespaces/kube-node-lease
+          - _cluster/namespaces/kube-flannel
           - _cluster/clusterrole*/system:*
           - _cluster/clusterrole*/kubeadm:*
           - _cluster/clusterrole*/cluster-admin
@@ -49,7 +60,7 @@ argument_specs:
           - _cluster/flowschemas*
           - _cluster/prioritylevelconfigurations*
           - _cluster/priorityclasses*/system-*
-        description: Patterns of objects that belong to the cluster itself, and are not copied.
+        description: Patterns of objects that belong to the cluster itself, and are copied only if `bluegreen_include` has their name.
       bluegreen_switch:
         type: path
         default: ""
@@ -62,4 +73,4 @@ argument_specs:
       bluegreen_confirm:
         type: bool
         default: false
-        description: Switch without a prompt.
+        description: Copy and switch without a prompt.

@@ -5,7 +5,27 @@ argument_specs:
       rehearse_backup:
         type: path
         default: ""
-        description: An unencrypted backup of the cluster.
+        description: Directory of a backup of the original cluster.
+      rehearse_dir:
+        type: path
+        default: "{{ inventory_dir | default(kup_play_dir) }}/rehearsals"
+        description: Directory on this machine for the backups and the hooks of rehearsals.
+      rehearse_hooks:
+        type: bool
+        default: false
+        description: Run the hooks, `node_tasks` and `app_checks` that the rehearsal shares with the original cluster.
+      rehearse_delete:
+        type: list
+        elements: str
+        default: []
+        feeds: [rehearsal_plan.delete]
+        description: Names of the clusters on the hosts of the rehearsal that can be deleted although they have workloads.
+      rehearse_drop_edits:
+        type: list
+        elements: str
+        default: []
+        feeds: [rehearsal_plan.drop_edits, rehearsal_setup.drop_edits]
+        description: More flags and edits to leave out, as in `drop_edits`.
       rehearse_options:
         type: str
         default: ""
@@ -21,6 +41,7 @@ argument_specs:
       rehearse_replaces_original:
         type: bool
         default: false
+        feeds: [rehearsal_plan.replaces_original]
         description: Rehearse even on the hosts of the original cluster, which is deleted.
       rehearse_real:
         type: list
@@ -48,7 +69,9 @@ argument_specs:
           - kube-system/secrets/bootstrap-*
           - default/services/kubernetes
           - default/endpoints*/kubernetes
-          - _cluster/namespaces/kube-*
+          - _cluster/namespaces/kube-system
+          - _cluster/namespaces/kube-public
+          - _cluster/namespaces/kube-node-lease
           - _cluster/clusterrole*/system:*
           - _cluster/*webhookconfigurations*
           - _cluster/apiservices*

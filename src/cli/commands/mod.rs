@@ -1,5 +1,6 @@
 //! The table of commands, and the help that is made from it.
 
+mod bluegreen;
 mod clean;
 pub(super) mod completions;
 mod config;
@@ -108,6 +109,7 @@ const COMMANDS: &[Command] = commands![
         "rollback" rollback::Options => rollback::run;
         "init" init::Options => init::run;
         "operator" operator::Options => operator::run;
+        "bluegreen" bluegreen::Options => bluegreen::run;
     }
     Inspect {
         "status" status::Options => status::run;

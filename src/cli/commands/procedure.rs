@@ -4,7 +4,7 @@ use clap::{Arg, ArgAction, ArgMatches, Args, FromArgMatches};
 
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::LockOptions;
-use crate::cli::options::repair::{FormatOptions, RepairOptions};
+use crate::cli::options::repair::FormatOptions;
 use crate::cli::options::target::IgnoreOptions;
 use crate::cli::runner::procedure::{Assignment, Invocation};
 use crate::upgrade::procedures::Procedure;
@@ -16,14 +16,10 @@ const ASK: &str = "ask-before-batch";
 /// Returns the options of a procedure's command.
 pub(super) fn definition(procedure: &Procedure) -> clap::Command {
     let command = clap::Command::new(format!("kup-play {}", procedure.name));
-    let command = match procedure.plan {
-        Some(_) => RepairOptions::augment_args(command),
-        None => with_options(command, procedure),
-    };
+    let command = with_options(command, procedure);
     command.version(env!("CARGO_PKG_VERSION")).about(procedure.about).long_about(None)
 }
 
-/// Adds the options of a procedure that is not a repair.
 fn with_options(command: clap::Command, procedure: &Procedure) -> clap::Command {
     let to =
         procedure.target.map(|(_, help)| Arg::new(TO).long(TO).value_name("VERSION").help(help));
@@ -47,10 +43,6 @@ pub(crate) fn parse(
     procedure: &Procedure,
     matches: &ArgMatches,
 ) -> Result<Invocation, clap::Error> {
-    if procedure.plan.is_some() {
-        return Ok(RepairOptions::from_arg_matches(matches)?.invocation(procedure));
-    }
-
     let to = procedure.target.and_then(|_| matches.get_one::<String>(TO));
     let yes = procedure.confirmation.is_some() && matches.get_flag(YES);
     let lock = match procedure.locks {
@@ -60,7 +52,7 @@ pub(crate) fn parse(
     let common = Common::from_arg_matches(matches)?;
     let mut invocation =
         Invocation::from_procedure(procedure, to.map(String::as_str), yes, common, lock)
-            .with_format(FormatOptions::from_arg_matches(matches)?.format, None);
+            .with_format(FormatOptions::from_arg_matches(matches)?.format, procedure.plan);
     if procedure.has_drains && matches.get_flag(ASK) {
         invocation.assignments.push(Assignment::new(
             "--ask-before-batch",

@@ -7,6 +7,7 @@ use crate::cli::options::Format;
 use crate::cli::options::cluster::ClusterOptions;
 use crate::cli::options::common::Common;
 use crate::cli::runner::document::unless_answered;
+use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::question::{self, Question};
 use crate::upgrade::Status;
 
@@ -25,6 +26,9 @@ const TASK: &str = "
     repository: '{{ kube_repository }}'
     programs: '{{ kube_programs }}'";
 
+/// A further argument of that task. Without `--clusters`, a variable of this name can be the user's own.
+const WAVE: &str = "    wave: '{{ omit if wave is none else wave }}'";
+
 /// Shows the version, the current or last run, the nodes that are left, and the next command.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play status", version, args_override_self = false)]
@@ -32,6 +36,9 @@ pub(super) struct Options {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
+
+    #[command(flatten)]
+    fleet: FleetOptions,
 
     #[command(flatten)]
     cluster: ClusterOptions,
@@ -42,9 +49,21 @@ pub(super) struct Options {
 
 /// Exits with status 2 if the API has not answered.
 pub(super) fn run(options: Options) -> CommandResult {
+    if let Some(directory) = &options.fleet.clusters {
+        if options.common.is_listing() {
+            return fleet::list(directory);
+        }
+        return fleet::status(directory, options.format == Format::Json);
+    }
+
+    let question = if options.fleet.in_fleet {
+        Question { tasks: &[TASK, WAVE], ..QUESTION }
+    } else {
+        QUESTION
+    };
     let common = options.cluster.apply(&options.common, false);
     let status: Status =
-        unless_answered(options.format, question::ask(&QUESTION, &common, Vec::new()))?;
+        unless_answered(options.format, question::ask(&question, &common, Vec::new()))?;
     match options.format {
         Format::Text => print!("{}", status.text()),
         Format::Json => println!("{:#}", serde_json::json!(status)),

@@ -11,6 +11,7 @@ use crate::cli::options::target::{HostOptions, TargetOptions};
 use crate::cli::runner::document::unless_answered;
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::procedure::{Assignment, Invocation};
+use crate::upgrade::path::TargetVersion;
 use crate::upgrade::procedures::UPGRADE;
 
 /// Upgrades a cluster: shows the plan, asks once, and starts.
@@ -24,7 +25,7 @@ pub(super) struct Options {
     #[command(flatten)]
     pub hosts: HostOptions,
 
-    /// Start without a prompt; required with --clusters
+    /// Start without a prompt
     #[arg(short, long)]
     pub yes: bool,
 
@@ -61,11 +62,18 @@ pub(super) fn run(options: Options) -> CommandResult {
                 Err(CommandError::from_options("cannot use --format json with --clusters")),
             );
         }
-        if !yes && !common.check {
-            return Err(CommandError::from_options("cannot ask about several clusters: add --yes"));
-        }
-        return fleet::upgrade(directory, common.check);
+        let request = fleet::Request {
+            target: target.to.as_deref().and_then(TargetVersion::parse),
+            is_soak: target.soak,
+            is_check: common.check,
+            is_confirmed: yes,
+        };
+        return fleet::upgrade(directory, &request);
     }
+    if fleet.in_fleet {
+        return fleet::print_position(&common, &target);
+    }
+
     let mut invocation =
         Invocation::from_procedure(&UPGRADE, target.to.as_deref(), yes, common, lock);
     invocation.options.selection = selection;

@@ -54,6 +54,11 @@ pub(crate) struct Options {
     #[arg(long)]
     pub journal: bool,
 
+    /// Print phases and nodes instead of tasks, as the commands do
+    #[arg(long, hide = true)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub short_output: bool,
+
     #[command(flatten)]
     #[serde(flatten)]
     pub lock: LockOptions,
@@ -133,6 +138,7 @@ impl Options {
             start_at_task: None,
             step: false,
             journal: false,
+            short_output: false,
             lock,
         }
     }

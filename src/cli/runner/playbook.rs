@@ -120,7 +120,9 @@ pub(super) fn execute(
             .as_ref()
             .and_then(|copy| copy.text(packages::STEPS).and(copy.text(packages::FILE)));
         let has_own_packages = packages::configure(&mut settings, text);
-        let supervisor = files.map(|files| Arc::new(RunSupervisor::new(files, has_own_packages)));
+        let is_rehearsal = copy.as_ref().is_some_and(Copy::is_rehearsal);
+        let supervisor =
+            files.map(|files| Arc::new(RunSupervisor::new(files, has_own_packages, is_rehearsal)));
         settings.supervisor = supervisor.clone().map(|supervisor| supervisor as _);
         let extra = extra_vars::parse(&options.common.extra_vars)?;
         let mut prepared = engine::Prepared::load(&options.playbooks, settings, extra)?;
@@ -131,9 +133,9 @@ pub(super) fn execute(
             files.retain(|path| !builtin::contains(path) && copies::is_unrelated(path));
             prepared.settings.unrelated_playbooks = files;
         }
-        Ok((config, prepared, supervisor))
+        Ok((config, prepared, supervisor, is_rehearsal))
     });
-    let (config, mut prepared, supervisor) = match loaded {
+    let (config, mut prepared, supervisor, is_rehearsal) = match loaded {
         Ok(loaded) => loaded,
         Err(error) => {
             let error = match suggestion(options).filter(|_| !is_ansible()) {
@@ -157,11 +159,14 @@ pub(super) fn execute(
     if options.of_command {
         eprint!("{}", upgrade::settings::listing(&prepared));
     }
+    if is_rehearsal && let Some(line) = upgrade::settings::rehearsal::isolate(&prepared) {
+        eprintln!("{}", textwrap::fill(&line, common.columns()));
+    }
     prepared.recording = record(&prepared)?;
     let output = output_options(options, &config).map_err(CommandError::new)?;
-    let notifier = notifications::reporter(&prepared)?;
+    let notifier = notifications::reporter(&prepared, is_rehearsal)?;
     let id = prepared.recording.as_ref().map(|recording| recording.journal.id().to_owned());
-    let code = start::run(prepared, &config, common, output, notifier)?;
+    let code = start::run(prepared, &config, common, output, notifier, is_rehearsal)?;
     Ok(Ended { code, id, supervisor })
 }
 
@@ -171,7 +176,7 @@ fn output_options(options: &Options, config: &Config) -> Result<OutputOptions, S
     let mut output = OutputOptions::from_config(config)?;
     let asks_for_tasks =
         options.common.verbosity(config) > 0 || config.is_set("DEFAULT_STDOUT_CALLBACK");
-    if options.of_command && !asks_for_tasks {
+    if (options.of_command || options.short_output) && !asks_for_tasks {
         output.callback = Callback::Own;
     }
     Ok(output)

@@ -36,6 +36,7 @@ pub(crate) fn run(
     common: &Common,
     output: OutputOptions,
     additional: Option<Box<dyn Reporter>>,
+    is_rehearsal: bool,
 ) -> CommandResult<u8> {
     let mut config = config.clone();
     config.warnings.extend(output.enabled.warnings.iter().cloned());
@@ -48,7 +49,7 @@ pub(crate) fn run(
 
     let mut reporters: Vec<Box<dyn Reporter>> = vec![Box::new(progress.clone())];
     if settings.output.callback == Callback::Own {
-        reporters.push(Box::new(OverviewReporter::start(&settings, progress)));
+        reporters.push(Box::new(OverviewReporter::start(&settings, progress, is_rehearsal)));
     } else if !std::io::stdout().is_terminal() {
         reporters.push(Box::new(Heartbeat::start(settings.position.clone())));
     }

@@ -7,8 +7,16 @@ use super::file::is_script;
 use kup_host::limits;
 
 /// Directories next to an inventory that have a meaning of their own.
-const DIRECTORIES: [&str; 7] =
-    ["backups", "bluegreen", "group_vars", "hooks", "host_vars", "logs", "vars_plugins"];
+const DIRECTORIES: [&str; 8] = [
+    "backups",
+    "bluegreen",
+    "group_vars",
+    "hooks",
+    "host_vars",
+    "logs",
+    "rehearsals",
+    "vars_plugins",
+];
 /// Extensions of inventories.
 const FORMATS: [&str; 5] = ["ini", "json", "toml", "yaml", "yml"];
 /// Extensions of copies, and of inventories that somebody has set aside.

@@ -148,7 +148,10 @@ impl Store {
         let entries = match fs::read_dir(&self.directory) {
             Ok(entries) => entries,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(error) => return Err(error),
+            Err(error) => {
+                let text = format!("cannot read {}: {error}", self.directory.display());
+                return Err(io::Error::new(error.kind(), text));
+            }
         };
         let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
         let mut ids: Vec<_> = names.filter(|id| self.path(id).is_file()).collect();

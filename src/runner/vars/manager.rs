@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 use serde_json::{Map, Value as Json};
 
@@ -30,6 +30,8 @@ pub struct Manager {
     /// Defaults of the built-in playbooks' variables, if the run needs them.
     declarations: Option<&'static Declarations>,
     state: Option<Arc<dyn StateVariable>>,
+    /// Values that the caller has put in place of the user's for the whole run.
+    imposed: OnceLock<Arc<Layer>>,
     /// Values that tasks have chosen for extra variables.
     chosen: RwLock<Arc<Layer>>,
     hosts: RwLock<HashMap<String, HostVariables>>,
@@ -38,6 +40,10 @@ pub struct Manager {
     /// Cached value of `groups`, which every condition on a group reads.
     groups: RwLock<Option<Value>>,
     cache: Option<FactCache>,
+}
+
+fn as_data(variables: &Map<String, Json>) -> impl Iterator<Item = (String, Variable)> {
+    variables.iter().map(|(name, value)| (name.clone(), Variable::Data(template::from_json(value))))
 }
 
 /// Variables that tasks have set for a host.
@@ -88,6 +94,7 @@ impl Manager {
             extra: Arc::new(extra),
             declarations: None,
             state: None,
+            imposed: OnceLock::new(),
             chosen: RwLock::default(),
             hosts: RwLock::default(),
             changes: AtomicUsize::new(0),
@@ -149,13 +156,15 @@ impl Manager {
         &self.extra
     }
 
+    /// Replaces variables for the whole run, also extra ones. Only the first call has an effect.
+    pub fn impose(&self, variables: &Map<String, Json>) {
+        self.imposed.get_or_init(|| Arc::new(as_data(variables).collect()));
+    }
+
     /// Replaces extra variables until the playbook is repeated.
     pub fn choose(&self, variables: &Map<String, Json>) {
-        let variables = variables
-            .iter()
-            .map(|(name, value)| (name.clone(), Variable::Data(template::from_json(value))));
         let mut chosen = self.chosen.write().unwrap_or_else(PoisonError::into_inner);
-        Arc::make_mut(&mut chosen).extend(variables);
+        Arc::make_mut(&mut chosen).extend(as_data(variables));
     }
 
     /// Forgets the variables that tasks have set, except facts, before a playbook is repeated.
@@ -241,7 +250,9 @@ impl Manager {
     ) -> TaskScope {
         let role = layers.role.as_ref();
         let chosen = self.chosen.read().unwrap_or_else(PoisonError::into_inner).clone();
-        let mut stack = vec![chosen, self.extra.clone()];
+        let mut stack = vec![chosen];
+        stack.extend(self.imposed.get().cloned());
+        stack.push(self.extra.clone());
         stack.extend(layers.include.iter().cloned());
         stack.extend(role.iter().flat_map(|role| role.parameter_layers()));
         stack.push(variables.set);

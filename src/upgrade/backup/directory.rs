@@ -124,6 +124,18 @@ pub(crate) struct Begun {
     pub hosts: Vec<String>,
 }
 
+/// Returns the reason why a directory without the description of a cluster cannot be used.
+pub(crate) fn not_a_backup(directory: &Path) -> String {
+    let reason = format!("it is not a complete backup, because it has no resources/{CLUSTER}");
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
+    match entries.filter(|path| time_of(path).is_some()).max() {
+        Some(newest) => {
+            format!("{reason}\nhint: name one of the backups in it, such as {}", newest.display())
+        }
+        None => reason,
+    }
+}
+
 /// State of a backup directory.
 #[derive(Debug)]
 pub(crate) enum Backup {

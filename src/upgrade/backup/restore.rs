@@ -12,6 +12,7 @@ use crate::actions::{
 };
 use crate::events::Event;
 use crate::kubernetes::restore::{self, Done, ObjectResult, Options};
+use crate::upgrade::cluster::object_patterns::{ObjectPatterns, matches, names};
 use crate::upgrade::cluster::selectors::Selectors;
 use crate::upgrade::cluster::{self, lock};
 use kup_host::module_utils::Diff;
@@ -42,6 +43,12 @@ pub(crate) struct K8sRestore {
     /// Patterns for objects to exclude. Default: none.
     #[serde(default)]
     exclude: TextList,
+    /// Patterns for objects that are restored only if a pattern in `include` has their own name. Default: none.
+    #[serde(default)]
+    unless_named: TextList,
+    /// Restore CronJobs suspended, until `bluegreen_cron_jobs` hands them over. Default: false.
+    #[serde(default)]
+    suspend_cron_jobs: Flag,
     /// Replace existing objects with the saved version. If false, fields added by others since the
     /// export are kept (server-side apply), except in Services. Default: false.
     #[serde(default)]
@@ -100,21 +107,17 @@ impl Action for K8sRestore {
         if !context.check {
             lock::enter(context).await?;
         }
-        let named =
-            |list: &[String], name: &str| list.iter().any(|pattern| glob::matches(pattern, name));
-        let wanted = |name: &str| {
-            let include = self.include.all();
-            (include.is_empty() || named(include, name)) && !named(&self.exclude.0, name)
-        };
-        let is_real = |name: &str| named(&self.real.0, name);
-        let is_named = |name: &str| {
-            let mut patterns = self.include.all().iter().chain(&self.real.0);
-            patterns.any(|pattern| names_object(pattern, name))
+        let (include, real) = (self.include.all(), &self.real.0);
+        let patterns = ObjectPatterns {
+            include,
+            exclude: &self.exclude.0,
+            unless_named: &self.unless_named.0,
         };
         let options = Options {
-            wanted: &wanted,
-            is_real: &is_real,
-            is_named: &is_named,
+            wanted: &|name| patterns.selects(name),
+            is_real: &|name| matches(real, name),
+            is_named: &|name| names(include, name) || names(real, name),
+            suspends_cron_jobs: self.suspend_cron_jobs.0,
             replace: self.replace.0,
             prune: self.prune.0,
             is_foreign: self.other_cluster.0,
@@ -141,15 +144,6 @@ impl Action for K8sRestore {
         }
         outcome(&put, context.diff)
     }
-}
-
-/// Returns whether a pattern selects an object by its own name, and not only by its namespace or kind.
-fn names_object(pattern: &str, name: &str) -> bool {
-    let [own_pattern, own_name] =
-        [pattern, name].map(|text| text.rsplit('/').next().unwrap_or(text));
-    glob::matches(pattern, name)
-        && glob::matches(own_pattern, own_name)
-        && own_pattern.contains(char::is_alphanumeric)
 }
 
 /// Builds the outcome. Failures of single objects fail the task after all others have been
@@ -281,17 +275,5 @@ mod tests {
             outcome(&[], false).expect("an outcome").result["msg"],
             "0 restored, 0 unchanged, 0 left out"
         );
-    }
-
-    #[test]
-    fn object_is_named_by_its_own_name() {
-        let name = "kube-system/deployments.apps/cluster-autoscaler";
-        for pattern in [name, "*/cluster-autoscaler", "*autoscaler*", "kube-system/*/cluster-*"] {
-            assert!(names_object(pattern, name), "{pattern}");
-        }
-        for pattern in ["*", "kube-system/*", "kube-*", "kube-system/deployments.apps/*", "shop/*"]
-        {
-            assert!(!names_object(pattern, name), "{pattern}");
-        }
     }
 }

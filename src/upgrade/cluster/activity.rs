@@ -7,6 +7,9 @@ use crate::kubernetes::run_record::{End, RunRecord};
 use crate::report::Reporter;
 use kup_host::module_utils::Milestone;
 
+/// Number of the hosts of a phase that the record has.
+const NAMED: usize = 10;
+
 /// Clones share one record.
 #[derive(Clone, Debug)]
 pub(crate) struct Activity(Arc<Mutex<RunRecord>>);
@@ -43,7 +46,10 @@ impl Reporter for Activity {
     fn event(&mut self, event: &Event) {
         let mut record = self.record();
         match event {
-            Event::PlayStarted { name, .. } => record.phase.clone_from(name),
+            Event::PlayStarted { name, hosts, .. } if !hosts.is_empty() => {
+                record.phase.clone_from(name);
+                record.batch = hosts.iter().take(NAMED).cloned().collect();
+            }
             Event::TaskStarted { task, .. } => record.step.clone_from(&task.name),
             Event::Progress { host, message, verbosity: ..=1 } => {
                 record.step = format!("{host}: {message:.200}");

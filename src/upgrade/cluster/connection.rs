@@ -43,6 +43,17 @@ pub(crate) async fn api(context: &Context) -> Result<Api, Error> {
     api_for(context, &context.access).await
 }
 
+/// Returns the API client for the cluster whose control plane nodes are in a group of the inventory.
+pub(crate) async fn api_of_group(context: &Context, group: &str) -> Result<Api, Error> {
+    api_for(context, &Access::new(Some(format!("{GROUP}{group}")), None)).await
+}
+
+/// Connects to the cluster of these control plane nodes. No other task gets this connection.
+pub(crate) async fn api_through(context: &Context, hosts: &[&str]) -> Result<Api, Error> {
+    let planes = hosts.iter().map(|host| context.other_host(host));
+    Tunnels::open(context, planes.collect::<Result<_, _>>()?).await
+}
+
 async fn api_for(context: &Context, access: &Access) -> Result<Api, Error> {
     let api = persistent_api_for(context, access).await?.with_observer(context.requests().clone());
     Ok(match context.is_retried {

@@ -14,6 +14,7 @@ pub(crate) mod lock;
 mod lock_cluster;
 mod node_names;
 pub(crate) mod node_test;
+pub(crate) mod object_patterns;
 pub(crate) mod rebooting;
 mod requests;
 mod roles;
@@ -27,8 +28,9 @@ use connection::{
     persistent_api_for,
 };
 pub(crate) use connection::{
-    admin_conf, api, apiserver, control_plane_group, control_plane_names, hosts_in, is_known,
-    is_up, kubeconfig_file, persistent_api, read_file, server_in, worker_group,
+    admin_conf, api, api_of_group, api_through, apiserver, control_plane_group,
+    control_plane_names, hosts_in, is_known, is_up, kubeconfig_file, persistent_api, read_file,
+    server_in, worker_group,
 };
 pub(crate) use context::ClusterContext;
 pub(crate) use extension::{Clusters, Setup};

@@ -8,6 +8,7 @@ pub mod cluster;
 pub mod components;
 pub mod conditions;
 mod connect;
+pub mod cron_jobs;
 mod daemon_sets;
 mod data_format;
 pub mod discovery;
@@ -49,6 +50,7 @@ pub mod view;
 pub mod volume;
 pub mod wait;
 mod watch;
+pub mod workloads;
 
 pub use api::{Api, ApiError, MANAGER, Observer, Reconnect};
 pub use connect::{Source, client, connect, first_hop, server_of, server_url};

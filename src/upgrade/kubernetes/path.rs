@@ -91,6 +91,11 @@ impl ObjectPath {
         Self(self.subresource("scale"))
     }
 
+    /// Returns the path through which an object's status is written.
+    pub fn status(&self) -> Self {
+        Self(self.subresource("status"))
+    }
+
     /// Returns the path of a subresource, such as `log`.
     pub fn subresource(&self, name: &'static str) -> ApiPath {
         ApiPath(format!("{}/{name}", self.as_str()).into())

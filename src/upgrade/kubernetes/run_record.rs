@@ -29,6 +29,9 @@ pub struct RunRecord {
     pub target: Option<String>,
     pub is_soak: bool,
     pub phase: String,
+    /// The first of the hosts that the phase works on.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub batch: Vec<String>,
     /// The current task, or its reason for waiting.
     pub step: String,
     pub backup: Option<String>,

@@ -1,11 +1,22 @@
 //! PersistentVolumes, with the fields that tell where their data are.
 
+use std::path::Path;
+
 use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::api::unless_hidden;
 use crate::pod::Metadata;
 use crate::{Api, ApiError, CollectionPath, Pod, Query};
+
+/// Directories that belong to the system or to Kubernetes, with everything in them.
+const SYSTEM: &str = "/bin /boot /dev /etc /lib /lib64 /opt/cni /proc /run /sbin /sys /tmp/.X11-unix /usr/bin /usr/lib /usr/lib64 \
+    /usr/libexec /usr/local/bin /usr/local/share/ca-certificates /usr/sbin /usr/share /usr/src /var/cache /var/lib/calico /var/lib/cni \
+    /var/lib/containerd /var/lib/containers /var/lib/docker/containers /var/lib/kubelet /var/lock /var/log /var/run";
+/// Directories of the system in which people also create their own.
+const PARENTS: &str = "/ /tmp /usr /var /var/lib /var/lib/docker /var/tmp";
+/// Directories in which even a claim has no data.
+const VOLATILE: &str = "/dev /proc /sys /var/log";
 
 static ALL: CollectionPath = CollectionPath::fixed("/api/v1/persistentvolumes");
 
@@ -40,6 +51,29 @@ pub struct HostPath {
     /// Kind of file, such as `Socket`; empty for any.
     #[serde(rename = "type")]
     pub kind: String,
+}
+
+impl HostPath {
+    pub fn can_have_data(&self) -> bool {
+        let is_special = matches!(self.kind.as_str(), "Socket" | "CharDevice" | "BlockDevice")
+            || self.path.ends_with(".sock");
+        !is_special && !is_within(&self.path, VOLATILE)
+    }
+
+    /// Returns whether a path that a pod mounts at `target` is neither one of the system nor one for logs.
+    pub fn is_of_application(&self, target: &str) -> bool {
+        let path = Path::new(&self.path);
+        let is_of_system = is_within(&self.path, SYSTEM)
+            || PARENTS.split(' ').any(|parent| path == Path::new(parent));
+        let has_logs = is_within(target, "/var/log")
+            || self.path.ends_with(".log")
+            || path.iter().any(|name| name == "log" || name == "logs");
+        self.can_have_data() && !is_of_system && !has_logs
+    }
+}
+
+fn is_within(path: &str, directories: &str) -> bool {
+    directories.split(' ').any(|directory| Path::new(path).starts_with(directory))
 }
 
 impl Volume {

@@ -153,6 +153,15 @@ impl Archive {
         self.0.iter().map(|(path, entry)| (path.as_path(), entry))
     }
 
+    /// Returns the files and directories in a directory, sorted.
+    pub fn list(&self, directory: &Path) -> Vec<&Path> {
+        self.0
+            .keys()
+            .map(PathBuf::as_path)
+            .filter(|path| path.parent() == Some(directory))
+            .collect()
+    }
+
     pub fn profile(&self) -> Profile {
         Profile::new(&|path| self.file(path).map(<[u8]>::to_vec))
     }

@@ -50,7 +50,7 @@ fn is_list(name: &str) -> bool {
 
 /// One occurrence of a flag: `--name=value`, `--name value`, or `--name`, whose value is `true`.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Occurrence<'a> {
+pub struct Occurrence<'a> {
     /// Name without the dashes.
     pub name: &'a str,
     pub value: &'a str,
@@ -59,7 +59,7 @@ pub(crate) struct Occurrence<'a> {
 }
 
 /// Returns the flags of a command line in their order.
-pub(crate) fn occurrences(words: &[String]) -> Vec<Occurrence<'_>> {
+pub fn occurrences(words: &[String]) -> Vec<Occurrence<'_>> {
     let mut found = Vec::new();
     for (position, word) in words.iter().enumerate().filter(|(_, word)| word.starts_with('-')) {
         let flag = word.trim_start_matches('-');
@@ -93,7 +93,7 @@ pub(crate) fn last_value<'a>(words: &'a [String], name: &str) -> Option<&'a str>
 }
 
 /// Returns a command line without the flags of some names, and without their values.
-pub(crate) fn without(words: &[String], is_removed: impl Fn(&str) -> bool) -> Vec<String> {
+pub fn without(words: &[String], is_removed: impl Fn(&str) -> bool) -> Vec<String> {
     let mut rest = words.to_vec();
     for flag in occurrences(words).into_iter().rev().filter(|flag| is_removed(flag.name)) {
         rest.drain(flag.positions);
@@ -102,7 +102,7 @@ pub(crate) fn without(words: &[String], is_removed: impl Fn(&str) -> bool) -> Ve
 }
 
 /// Returns the command line of a container.
-pub(crate) fn command_line(container: &Json) -> Vec<String> {
+pub fn command_line(container: &Json) -> Vec<String> {
     COMMAND_LISTS.iter().flat_map(|list| words(&container[list])).collect()
 }
 

@@ -66,7 +66,9 @@ mod unit_log;
 mod upgrade_process;
 mod wait;
 
+pub use self::kubelet::flags_file::{FILE as KUBELET_FLAGS_FILE, FlagsFile};
 pub use self::kubelet::runtime::has_instance_file;
+pub use self::static_pod::Manifest;
 use kup_host::module_utils::Spec;
 use kup_host::modules::{Modules, OnHost, spec};
 

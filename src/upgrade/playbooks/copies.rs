@@ -16,7 +16,7 @@ use crate::playbook::Overlay;
 use crate::source;
 use crate::template::normal_path;
 use crate::upgrade::declarations;
-use crate::upgrade::procedures::ROLLBACK;
+use crate::upgrade::procedures::{REHEARSE, ROLLBACK};
 /// Start of the line that marks a file; its path in the built-in playbooks follows.
 pub(super) const MARK: &str = "# kup-play: ";
 /// Keywords and variables whose line names another file of the playbook.
@@ -271,13 +271,22 @@ impl Copy {
     pub(crate) fn used_settings(&self) -> UsedSettings {
         // These are used by the program itself.
         let of_run = ["kube_groups", "notifications", "required_groups"];
-        settings_among(&self.words()).into_iter().chain(of_run).collect()
+        let of_rehearsal = ["rehearse_dir", "rehearse_hooks", "rehearse_notifications"];
+        let of_rehearsal = of_rehearsal.into_iter().filter(|_| self.is_rehearsal());
+        settings_among(&self.words()).into_iter().chain(of_run).chain(of_rehearsal).collect()
     }
 
     /// Returns whether the run begins with a rollback.
     pub(crate) fn is_rollback(&self) -> bool {
         let first = self.playbooks.first().and_then(|playbook| playbook.originals().next());
         first.is_some_and(|name| name == ROLLBACK.playbook())
+    }
+
+    /// Returns whether one of the playbooks is a rehearsal, or imports one.
+    pub(crate) fn is_rehearsal(&self) -> bool {
+        let mut originals = self.playbooks.iter().flat_map(Playbook::originals);
+        originals
+            .any(|name| name == REHEARSE.playbook() || name.starts_with("procedures/rehearse/"))
     }
 
     /// Compares the playbooks with the built-in ones that they are copies of.

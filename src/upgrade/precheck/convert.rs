@@ -11,8 +11,8 @@ use crate::actions::{
 };
 use crate::kubernetes::export;
 use crate::source;
+use crate::upgrade::cluster::object_patterns::ObjectPatterns;
 use kup_host::module_utils::args::TextList;
-use kup_host::module_utils::glob;
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::paths;
 use kup_host::version::Version;
@@ -29,6 +29,12 @@ pub(crate) struct K8sConvert {
     /// Patterns for objects to leave as they are, matched against `NAMESPACE/KIND.GROUP/NAME`. Default: none.
     #[serde(default)]
     exclude: TextList,
+    /// Patterns for the objects to convert. Default: all.
+    #[serde(default)]
+    include: TextList,
+    /// Patterns for objects that are converted only if a pattern in `include` has their own name. Default: none.
+    #[serde(default)]
+    unless_named: TextList,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -51,6 +57,11 @@ impl Action for K8sConvert {
         let files = find_manifests(&directory).map_err(|error| {
             Error::failed(format!("cannot read {}: {error}", directory.display()))
         })?;
+        let patterns = ObjectPatterns {
+            include: &self.include.0,
+            exclude: &self.exclude.0,
+            unless_named: &self.unless_named.0,
+        };
         let (mut converted, mut left) = (Vec::new(), Vec::new());
         for file in files {
             let failed = |error: &dyn std::fmt::Display| {
@@ -58,7 +69,7 @@ impl Action for K8sConvert {
             };
             let text = source::read_text(&file).map_err(|error| failed(&error))?;
             let name = export::name_in(&directory, &file, &text);
-            if self.exclude.0.iter().any(|pattern| glob::matches(pattern, &name)) {
+            if !patterns.selects(&name) {
                 continue;
             }
             let checked = check_manifest(&text, target.minor);

@@ -68,7 +68,7 @@ impl Backup {
     pub(super) fn read(directory: PathBuf) -> Result<Self, String> {
         let description = directory.join("resources").join(CLUSTER);
         if !description.exists() {
-            return Err(not_a_backup(&directory));
+            return Err(backup::directory::not_a_backup(&directory));
         }
         let cluster = FORMAT.read::<Cluster>(&description).map_err(|error| error.to_string())?;
         let data = read_snapshot(&directory)?;
@@ -227,17 +227,6 @@ pub(super) fn lacks(host: &str, files: &Profile, data: &Contents) -> Vec<String>
         format!("the control plane of {host} needs {}, which its files lack", path.display())
     });
     keys.chain(missing).collect()
-}
-
-fn not_a_backup(directory: &Path) -> String {
-    let reason = format!("it is not a complete backup, because it has no resources/{CLUSTER}");
-    let entries = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
-    match entries.filter(|path| backup::directory::time_of(path).is_some()).max() {
-        Some(newest) => {
-            format!("{reason}\nhint: name one of the backups in it, such as {}", newest.display())
-        }
-        None => reason,
-    }
 }
 
 fn read_snapshot(directory: &Path) -> Result<Contents, String> {

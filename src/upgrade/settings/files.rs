@@ -101,7 +101,7 @@ impl Settings<'_> {
         }
     }
 
-    fn next_to_inventory(&self, path: &str, host: &str) -> PathBuf {
+    pub(super) fn next_to_inventory(&self, path: &str, host: &str) -> PathBuf {
         let inventory = self.prepared.manager.inventory();
         let directory = inventory.source_dir(host).map(PathBuf::from);
         directory.unwrap_or_else(|| self.own_directory(host)).join(path)

@@ -4,6 +4,7 @@ mod app_checks;
 mod files;
 mod limit;
 mod readers;
+pub(crate) mod rehearsal;
 mod sources;
 mod unused;
 mod values;
@@ -26,9 +27,10 @@ use crate::upgrade::playbooks::copies::Copy;
 use crate::vars::{BatchVars, TaskLayers, error_at, node_of};
 
 /// Settings that apply to the whole run, so that values of single hosts have no effect.
-const OF_RUN: [&str; 7] = [
+const OF_RUN: [&str; 8] = [
     "kube_groups",
     "notifications",
+    "rehearse_notifications",
     "required_groups",
     "worker_canary",
     "worker_order",
@@ -59,9 +61,7 @@ struct Settings<'a> {
 /// about probable mistakes.
 pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), LoadError> {
     let Some(used) = &prepared.settings.used_settings else { return Ok(()) };
-    let Some(play) = prepared.plays().next() else { return Ok(()) };
-    let templar = prepared.manager.templar().without_lookups();
-    let settings = Settings { prepared, play, hosts: hosts(prepared), templar };
+    let Some(settings) = Settings::new(prepared) else { return Ok(()) };
     let mut warnings = settings.name_warnings();
     warnings.extend(settings.conflicts());
     let checked = settings.check_all(used, copy, &mut warnings);
@@ -73,12 +73,11 @@ pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), 
 
 /// Lists the settings that do not have their default, each with its source.
 pub(crate) fn listing(prepared: &Prepared) -> String {
-    let Some((used, play)) = prepared.settings.used_settings.as_ref().zip(prepared.plays().next())
+    let Some((used, settings)) =
+        prepared.settings.used_settings.as_ref().zip(Settings::new(prepared))
     else {
         return String::new();
     };
-    let templar = prepared.manager.templar().without_lookups();
-    let settings = Settings { prepared, play, hosts: hosts(prepared), templar };
 
     let lines: IndexSet<_> =
         settings.user_settings(used).iter().filter_map(sources::line).collect();
@@ -107,7 +106,13 @@ pub(crate) fn typed(prepared: &Prepared, name: &str, value: &Node) -> Json {
     converted.as_ref().unwrap_or(value).to_json()
 }
 
-impl Settings<'_> {
+impl<'a> Settings<'a> {
+    /// Returns `None` for playbooks without a play.
+    fn new(prepared: &'a Prepared) -> Option<Self> {
+        let templar = prepared.manager.templar().without_lookups();
+        Some(Self { prepared, play: prepared.plays().next()?, hosts: hosts(prepared), templar })
+    }
+
     /// Returns the layers of a host in which users set variables, highest precedence first.
     fn layers(&self, host: &str) -> Vec<(Option<Level>, Arc<Layer>)> {
         let manager = &self.prepared.manager;

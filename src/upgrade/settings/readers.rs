@@ -37,7 +37,7 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
         "drain_budget_policies" => budget_policies,
         "drain_order" => |value| pod_groups("order", value),
         "drain_wait_for" => |value| pod_groups("wait_for", value),
-        "drop_edits" => edit_patterns,
+        "drop_edits" | "rehearse_drop_edits" => edit_patterns,
         "kube_programs" => {
             |value| accepts("precheck", json!({"version": "1.0.0", "programs": value}))
         }
@@ -48,7 +48,7 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
             _ => Ok(Vec::new()),
         },
         "maintenance_window" => window,
-        "notifications" => notifications,
+        "notifications" | "rehearse_notifications" => notifications,
         "precheck_addons" => addons,
         "precheck_ignore" => ignored_findings,
         "prometheus_url" => |value| match text(value) {

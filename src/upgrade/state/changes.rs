@@ -6,7 +6,8 @@ use serde_json::{Value as Json, json};
 use super::node::is_control_plane;
 use super::protections::Evidence;
 use super::{
-    Change, Drains, Etcd, Members, Path, Plan, Reconfiguration, Recovery, Renewal, Rollback,
+    Change, Drains, Etcd, Members, Path, Plan, Reconfiguration, Recovery, Rehearsal, Renewal,
+    Rollback, Switch,
 };
 use crate::actions::Error;
 use crate::actions::output::parse;
@@ -55,9 +56,11 @@ proofs! {
     |planned: PlannedWork| Change::HostWork { host: planned.host, work: planned.work },
     |plan: Reconfiguration| Change::Reconfiguration(plan.into()),
     |plan: Recovery| Change::Recovery(plan.into()),
+    |plan: Rehearsal| Change::Rehearsal(plan.into()),
     |plan: Renewal| Change::Renewal(plan.into()),
     |_: Restored| Change::Restored,
     |plan: Rollback| Change::Rollback(plan.into()),
+    |plan: Switch| Change::Switch(plan),
     |trial: Tried| Change::Tried(trial.lines),
 }
 

@@ -18,11 +18,13 @@ use self::protections::Evidence;
 #[cfg(test)]
 pub(crate) use self::supervisor::fed_arguments;
 pub(crate) use self::supervisor::{RunSupervisor, hook_variables};
+use super::bluegreen::plan::Switch;
 use super::path::Path;
 use super::plan::Plan;
 use super::precheck::drain_plan::Drains;
 use super::precheck::host_work::{HostWork, HostsWork};
 use super::recover::plan::Recovery;
+use super::rehearsal::plan::Rehearsal;
 use super::repair::certificate_plan::Renewal;
 use super::repair::etcd_cluster::Status as Etcd;
 use super::repair::reconfigure::plan::Plan as Reconfiguration;
@@ -38,6 +40,10 @@ struct RunState {
     only_asks: bool,
     /// Whether `kubeadm/packages.yml` has your own tasks instead of `kube_packages`.
     has_own_packages: bool,
+    /// Whether the run is a [rehearsal](../guides/rehearsal.md).
+    is_rehearsal: bool,
+    /// Whether the playbook is repeated, for a further minor version.
+    is_repeated: bool,
     /// Settings whose prompts have been answered, such as `upgrade_confirm`.
     confirmed: BTreeSet<String>,
     /// The versions on the way to the target.
@@ -99,6 +105,10 @@ struct RunState {
     renewal: Option<Renewal>,
     /// The plan of a change of settings.
     reconfiguration: Option<Reconfiguration>,
+    /// The plan of a blue-green switch.
+    switch: Option<Switch>,
+    /// The plan of a rehearsal.
+    rehearsal: Option<Rehearsal>,
 }
 
 /// A change of the state, as the journal stores it.
@@ -132,6 +142,8 @@ enum Change {
     Recovery(Box<Recovery>),
     Renewal(Box<Renewal>),
     Reconfiguration(Box<Reconfiguration>),
+    Switch(Switch),
+    Rehearsal(Box<Rehearsal>),
     Protection(Evidence),
 }
 
@@ -140,6 +152,8 @@ impl RunState {
         Self {
             only_asks,
             has_own_packages: false,
+            is_rehearsal: false,
+            is_repeated: false,
             confirmed: BTreeSet::new(),
             path: None,
             plan: None,
@@ -168,6 +182,8 @@ impl RunState {
             recovery: None,
             renewal: None,
             reconfiguration: None,
+            switch: None,
+            rehearsal: None,
         }
     }
 
@@ -176,6 +192,9 @@ impl RunState {
         let mut next = Self {
             confirmed: self.confirmed.clone(),
             has_own_packages: self.has_own_packages,
+            is_rehearsal: self.is_rehearsal,
+            is_repeated: true,
+            rehearsal: self.rehearsal.clone(),
             ..Self::new(self.only_asks)
         };
         if self.rollback.is_some() {
@@ -228,6 +247,8 @@ impl RunState {
             Change::Renewal(renewal) => self.renewal = self.renewal.take().or(Some(*renewal)),
             Change::Recovery(recovery) => self.recovery = Some(*recovery),
             Change::Reconfiguration(plan) => self.reconfiguration = Some(*plan),
+            Change::Switch(switch) => self.switch = Some(switch),
+            Change::Rehearsal(plan) => self.rehearsal = Some(*plan),
             Change::Protection(_) | Change::BackedUp(_) => {}
         }
 

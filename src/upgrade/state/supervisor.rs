@@ -117,8 +117,8 @@ impl State {
 
 impl RunSupervisor {
     /// Creates the supervisor of a run of these playbooks.
-    pub(crate) fn new(files: CurrentFiles, has_own_packages: bool) -> Self {
-        Self::with_state(files, RunState { has_own_packages, ..RunState::new(false) })
+    pub(crate) fn new(files: CurrentFiles, has_own_packages: bool, is_rehearsal: bool) -> Self {
+        Self::with_state(files, RunState { has_own_packages, is_rehearsal, ..RunState::new(false) })
     }
 
     /// Creates the supervisor of a command that only answers a question.

@@ -171,12 +171,22 @@ impl ClusterTest {
     }
 }
 
-async fn report(api: &Api, testers: Vec<Tester>) -> Result<Outcome, Error> {
-    let measured = measure_all(&testers, Extent::Whole).await?.into_iter();
-    let mut all: BTreeMap<_, _> = measured.map(|(name, (verdicts, _))| (name, verdicts)).collect();
+/// Measures nodes for which no earlier measurement tells what to expect.
+pub(crate) async fn measure_in_service(
+    api: &Api,
+    testers: &[Tester],
+    extent: Extent,
+) -> Result<BTreeMap<String, (Verdicts, Measurement)>, ApiError> {
+    let mut all = measure_all(testers, extent).await?;
     if api.get_opt(&PROXY).await.is_ok_and(|proxy| proxy.is_none()) {
-        all.values_mut().for_each(excuse_services);
+        all.values_mut().for_each(|(verdicts, _)| excuse_services(verdicts));
     }
+    Ok(all)
+}
+
+async fn report(api: &Api, testers: Vec<Tester>) -> Result<Outcome, Error> {
+    let measured = measure_in_service(api, &testers, Extent::Whole).await?.into_iter();
+    let all: BTreeMap<_, _> = measured.map(|(name, (verdicts, _))| (name, verdicts)).collect();
 
     // A fault of all nodes can be a policy, or an old one of the cluster.
     let works_elsewhere =

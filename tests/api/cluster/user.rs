@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::{Cluster, process, wait};
 use crate::support::run::{Output, Run};
-use crate::support::test::{Test, binary};
+use crate::support::test::Test;
 use crate::support::versions::{minor, new};
 
 /// All hosts are this machine. The settings keep the playbooks away from its packages and its power switch.
@@ -29,9 +29,7 @@ impl Cluster {
     pub(crate) fn user(&self) -> Test {
         let test = Test::new().file("inventory", INVENTORY);
         test.file("kubeconfig", &self.control_plane.kubeconfig)
-            .program(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/api/cluster/unprivileged"))
-            .env("TEST_BINARY", binary())
-            .env("TEST_DIRECTORY", test.directory().parent().expect("a temporary directory"))
+            .unprivileged()
             .env("ANSIBLE_INVENTORY", test.path("inventory"))
             .env("ANSIBLE_GATHERING", "explicit")
             .env("K8S_AUTH_KUBECONFIG", test.path("kubeconfig"))

@@ -1,12 +1,10 @@
-//! Several clusters: the operator's waves, and a move from blue to green.
+//! Several clusters: the operator's waves.
 
 use std::fs;
-use std::path::PathBuf;
 
-use serde_json::{Value as Json, json};
+use serde_json::json;
 
-use crate::harness::requests::Requests;
-use crate::harness::{Lab, assert_unchanged};
+use crate::harness::{Lab, assert_has};
 use crate::support::versions::{new, old};
 
 const NAMES: [&str; 2] = ["berlin", "oslo"];
@@ -76,69 +74,7 @@ fn operator_upgrades_other_clusters_in_waves() {
     set_image("web=docker.io/library/pause:1");
     operator.wait_for_phase("second", "Succeeded");
     assert_eq!([second.versions(), operator.versions()], [[new()], [old()]]);
-}
 
-const FRONT: &str = "apiVersion: v1
-kind: Service
-metadata: {name: front}
-spec: {type: NodePort, selector: {app: app}, ports: [{port: 80, targetPort: 8080, nodePort: 30080}]}
-";
-const SWITCH: &str = "- shell: echo {{ active }} >> {{ bluegreen_dir }}.switched
-  delegate_to: localhost
-  become: false
-";
-
-/// Returns the variables with which cp1 is reached.
-fn first_host(lab: &Lab) -> Json {
-    let inventory: Json = serde_yaml::from_str(&lab.read_inventory()).expect("YAML");
-    let own = &inventory["all"]["children"]["kube_control_plane"]["hosts"]["cp1"];
-    let mut variables = inventory["all"]["vars"].clone();
-    variables["ansible_host"] = own["ansible_host"].clone();
-    variables
-}
-
-/// Sends requests to the cluster that the switch has named, as clients do with DNS.
-fn follow_switch(switched: PathBuf, labs: [&Lab; 2]) -> Requests {
-    let addresses = labs.map(|lab| {
-        let address = first_host(lab)["ansible_host"].as_str().map(|host| format!("{host}:30080"));
-        address.and_then(|address| address.parse().ok()).expect("an address")
-    });
-    Requests::start(move || {
-        let active = fs::read_to_string(&switched).unwrap_or_default();
-        addresses[usize::from(active.trim_end().ends_with("green"))]
-    })
-}
-
-#[test]
-fn applications_move_to_another_cluster() {
-    let [blue, green] = ["blue", "green"].map(|name| Lab::with_name(name, 1, 1));
-    blue.create_shop();
-    blue.start_app();
-    blue.apply(FRONT);
-    let inventory = json!({"all": {"children": {
-        "blue": {"hosts": {"blue-cp1": first_host(&blue)}},
-        "green": {"hosts": {"green-cp1": first_host(&green)}},
-    }}});
-    let user = Lab::user().file("inventory.yml", inventory.to_string()).file("switch.yml", SWITCH);
-    let variables = json!({"bluegreen_dir": user.path("export"), "bluegreen_switch": user.path("switch.yml"),
-        "bluegreen_confirm": true, "bluegreen_watch": 1});
-    let copy = user.args("bluegreen.yml -i").arg(user.path("inventory.yml"));
-    let copy = copy.arg("-e").arg(variables.to_string());
-    let switched = user.path("export.switched");
-    let requests = follow_switch(switched.clone(), [&blue, &green]);
-
-    copy.run();
-    let objects = ["-n", "shop", "get", "deployment,service,configmap,pdb", "-o", "name"];
-    assert_eq!(green.kubectl(&objects), blue.kubectl(&objects));
-    assert_eq!(user.read("export.switched"), "green\n");
-    assert_unchanged(&copy.run(), &["blue-cp1".to_owned()]);
-
-    // A check that fails after the switch switches back.
-    user.executable("check", &format!("#!/bin/sh\ntest $(wc -l < {}) -lt 3\n", switched.display()));
-    let checks = json!({"app_checks": [{"command": user.path("check")}]});
-    let failing = copy.arg("-e").arg(checks.to_string()).code(2);
-    failing.stdout_contains("the traffic was switched back").run();
-    copy.args("--tags switch-back").run();
-    assert_eq!(user.read("export.switched"), "green\ngreen\ngreen\nblue\nblue\n");
-    requests.assert_unnoticed();
+    // Only root can write to this volume.
+    assert_has(&operator.kubectl(&["-n", "kup-play", "get", "events"]), &["the Jobs run as root"]);
 }

@@ -1,9 +1,9 @@
-//! Three control plane nodes that the operator upgrades from within, and the rehearsal of an upgrade.
+//! Three control plane nodes that the operator upgrades from within.
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use crate::harness::Lab;
+use crate::harness::{Lab, assert_has};
 use crate::support::versions::new;
 
 #[test]
@@ -11,6 +11,13 @@ fn operator_upgrades_its_own_cluster_on_schedule() {
     let lab = Lab::new(3, 1);
     lab.start_app();
     lab.install_operator(&[("own", &lab)]);
+    lab.ssh("cp1", "install -d -m 777 /srv/shared/volume");
+    lab.kubectl(&[
+        "label",
+        "namespace",
+        "kup-play",
+        "pod-security.kubernetes.io/enforce=restricted",
+    ]);
     let at = |minutes, format: &str| {
         (Timestamp::now() + SignedDuration::from_mins(minutes)).strftime(format).to_string()
     };
@@ -31,25 +38,15 @@ fn operator_upgrades_its_own_cluster_on_schedule() {
     assert!(status["run"]["job"].as_u64() > Some(1), "{status:#}");
     assert!(watch.fewest_ready() >= 2);
     lab.assert_version(new());
-}
 
-#[test]
-fn upgrade_is_rehearsed_with_the_objects_of_a_backup() {
-    let lab = Lab::new(3, 1);
-    lab.create_shop();
-    lab.start_app();
-    lab.kup("backup").run();
-    let user = Lab::user();
-
-    // The cluster of the backup is deleted, and created again. Hosts of the lab have no modules of the kernel.
-    let variables = json!({
-        "rehearse_backup": lab.list_backups()[0], "kube_version": new(), "backup_root": user.path("rehearsed"),
-        "rehearse_confirm": true, "rehearse_replaces_original": true,
-        "rehearse_options": "--ignore-preflight-errors=all", "rehearse_image": "docker.io/library/pause:1",
-    });
-    let rehearsal = lab.play(&user.args("rehearse.yml -e").arg(variables.to_string()));
-    rehearsal.stdout_contains("succeeded on 4 hosts").run();
-
-    assert_eq!(lab.versions(), [new(); 4]);
-    lab.kubectl(&["-n", "shop", "get", "deployment", "web"]);
+    let get = |words: &str| {
+        lab.kubectl(&format!("-n kup-play get {words}").split(' ').collect::<Vec<_>>())
+    };
+    assert_eq!(get("jobs -o jsonpath={.items[*].status.failed}"), "");
+    assert_has(&get("events"), &["Upgrade the control plane nodes: cp"]);
+    assert_has(
+        &get("configmap own-report -o jsonpath={.data.log}"),
+        &["Try the new version", "resuming run"],
+    );
+    assert_has(&get("configmap own-report -o jsonpath={.data.report}"), &["finished"]);
 }

@@ -38,6 +38,7 @@ mod requests;
 mod rollbacks;
 mod rpm;
 mod safety;
+mod second_cluster;
 mod step_to_1_34;
 mod systems;
 mod trial;

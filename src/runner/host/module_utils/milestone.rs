@@ -119,6 +119,12 @@ pub enum Milestone {
     },
     /// A step has run without one of its protections.
     Unprotected(Unprotected),
+    /// A blue-green switch has begun or completed a step.
+    Traffic(Traffic),
+    /// The run rehearses the upgrade of this cluster, as its backup describes it.
+    Original {
+        description: String,
+    },
     /// The controller has a backup of the cluster.
     Backup {
         directory: String,
@@ -127,10 +133,25 @@ pub enum Milestone {
     },
 }
 
+/// The place of the traffic in a blue-green switch. Clusters have the names of their groups in the inventory.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "state", rename_all = "snake_case")]
+pub enum Traffic {
+    /// The run has not switched it.
+    Untouched,
+    /// The user's tasks are sending it to this cluster.
+    Switching { to: String },
+    /// It goes to this cluster, which does not have the CronJobs yet.
+    Switched { to: String, is_back: bool },
+    /// The CronJobs have followed it. The lines tell how many, and which have not.
+    HandedOver { to: String, is_back: bool, cron_jobs: Vec<String> },
+}
+
 /// Subject of [`Milestone::Evidence`], in the order of reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Topic {
+    LeftOut,
     Findings,
     Trial,
     Edits,

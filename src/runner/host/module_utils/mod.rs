@@ -49,7 +49,7 @@ pub mod validation;
 pub use call::Call;
 pub use coerce::coerced;
 pub use declaration::{ClusterEffect, Declaration, Group, Locking, Part, Quirks, ReadFile, Repeat};
-pub use milestone::{Drained, Milestone, Origin, Plan, PlannedStep, Topic, Unprotected};
+pub use milestone::{Drained, Milestone, Origin, Plan, PlannedStep, Topic, Traffic, Unprotected};
 pub use module::{Context, Diff, EXPLANATION, Failure, Module, Outcome, Reply, SkippedDiff};
 pub use progress::Progress;
 pub use protection::{Needs, Proof, Protection, Provider, Situation, needs_nothing};

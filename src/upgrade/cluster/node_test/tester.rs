@@ -83,6 +83,34 @@ impl Tester {
         Self { batch: vec![self.name.clone()], ..self }
     }
 
+    /// Sets the host of a node that does not belong to the inventory's cluster.
+    pub(crate) fn on_host(self, remote: Option<Remote>) -> Self {
+        Self { remote: remote.ok_or_else(|| "the inventory lacks its host".to_owned()), ..self }
+    }
+
+    /// Checks that the node starts a pod, which takes no host.
+    pub(crate) async fn start_pod(
+        &self,
+        node: &Node,
+        image: Option<&str>,
+    ) -> Result<Verdicts, ApiError> {
+        let no_peers = BTreeSet::new();
+        let mut network = Network::new(self, image.unwrap_or_default(), &no_peers);
+        if image.is_none() {
+            network.verdicts.set(
+                Check::Pod,
+                Verdict::NotChecked("no host has named an image of pause".to_owned()),
+            );
+            return Ok(network.verdicts);
+        }
+        self.with_cleanup(async {
+            network.start(node, START).await?;
+            network.end().await
+        })
+        .await?;
+        Ok(network.verdicts)
+    }
+
     pub(crate) fn ignoring(self, patterns: &[String]) -> Self {
         Self { ignored: patterns.to_vec(), ..self }
     }

@@ -109,7 +109,7 @@ pub struct Owner {
     pub api_version: String,
     pub kind: String,
     pub name: String,
-    uid: String,
+    pub(crate) uid: String,
     controller: bool,
 }
 

@@ -53,7 +53,7 @@ pub(super) fn reason(object: &Json, without_selector: &WithoutSelector) -> Optio
     if has(object, "/metadata/deletionTimestamp") {
         return Some("it was being deleted");
     }
-    if has_controller(object) {
+    if controller(object).is_some() {
         return Some("it is created by its controller");
     }
     match kind {
@@ -105,9 +105,20 @@ fn has_finished(job: &Json) -> bool {
     })
 }
 
-fn has_controller(object: &Json) -> bool {
+/// Returns the reference to the controller of an object.
+pub(super) fn controller(object: &Json) -> Option<&Json> {
     let owners = object.pointer("/metadata/ownerReferences").and_then(Json::as_array);
-    owners.into_iter().flatten().any(|owner| owner.get("controller") == Some(&Json::Bool(true)))
+    owners.into_iter().flatten().find(|owner| owner["controller"] == true)
+}
+
+/// Returns whether a workload has finished, is being deleted, or mirrors a static pod.
+pub(super) fn is_obsolete(workload: &Json) -> bool {
+    has(workload, "/metadata/deletionTimestamp")
+        || match text(workload, "/kind") {
+            "Pod" => pod_reason(workload).is_some(),
+            "Job" => has_finished(workload),
+            _ => false,
+        }
 }
 
 fn has(object: &Json, pointer: &str) -> bool {

@@ -193,7 +193,7 @@ impl<'a> Transfer<'a> {
 }
 
 /// Returns whether a Service selects the pods of a workload.
-fn selects(service: &Json, workload: &Json) -> bool {
+pub(super) fn selects(service: &Json, workload: &Json) -> bool {
     let selector = service.pointer("/spec/selector").and_then(Json::as_object);
     let labels = ["/spec/template/metadata/labels", "/metadata/labels"];
     let labels = labels.iter().find_map(|pointer| workload.pointer(pointer));

@@ -3,11 +3,13 @@
 mod difference;
 mod exclusions;
 mod foreign;
+pub mod gaps;
 pub mod order;
 mod placeholder;
 mod programs;
 mod replacement;
 mod saved_object;
+mod secrets;
 #[cfg(test)]
 mod tests;
 
@@ -21,6 +23,7 @@ use serde_json::{Value as Json, json};
 use super::discovery::{self, DEFINITIONS, Resource};
 use super::objects::{recreatable, stable_part};
 use super::{Api, ApiError, ObjectPath, Query};
+use crate::cron_jobs;
 use crate::poll::{Check, Poll};
 pub use difference::changed as changed_fields;
 use exclusions::WithoutSelector;
@@ -51,6 +54,8 @@ pub struct Options<'a> {
     pub is_real: &'a (dyn Fn(&str) -> bool + Sync),
     /// Returns whether the user has named this object, and not only its namespace.
     pub is_named: &'a (dyn Fn(&str) -> bool + Sync),
+    /// CronJobs wait until they are handed over.
+    pub suspends_cron_jobs: bool,
     /// Change nothing.
     pub dry: bool,
 }
@@ -89,6 +94,48 @@ pub fn is_of_cluster(object: &Json) -> bool {
     exclusions::reason(object, &WithoutSelector::from_objects(std::iter::empty())).is_some()
 }
 
+/// Returns whether an object runs a known part of the pod network.
+pub(crate) fn is_of_network(object: &Json) -> bool {
+    programs::Program::new(object) == Some(programs::Program::Network)
+}
+
+/// Returns whether an object may refer to a Secret.
+pub fn refers_to_secrets(object: &Json) -> bool {
+    !secrets::references(object).is_empty()
+}
+
+/// The objects of an export that the options select.
+struct Selection<'a> {
+    taken: Vec<SavedObject>,
+    /// Those that are not restored nevertheless, each with the reason.
+    skipped: BTreeMap<String, &'static str>,
+    services: WithoutSelector,
+    transfer: Option<Transfer<'a>>,
+}
+
+impl<'a> Selection<'a> {
+    fn new(mut saved: Vec<SavedObject>, options: &'a Options<'a>) -> Self {
+        let services = WithoutSelector::from_objects(saved.iter().map(|saved| &saved.object));
+        saved.retain(|saved| (options.wanted)(&saved.name));
+        let is_transfer = options.is_foreign || options.placeholder.is_some();
+        let transfer = is_transfer.then(|| Transfer::new(&saved, options));
+
+        let mut skipped = BTreeMap::new();
+        saved.retain(|saved| {
+            let reason = exclusions::reason(&saved.object, &services);
+            let reason = reason.or_else(|| transfer.as_ref()?.reason(saved));
+            skipped.extend(reason.map(|reason| (saved.name.clone(), reason)));
+            reason.is_none()
+        });
+        Self { taken: saved, skipped, services, transfer }
+    }
+
+    /// Returns the reason why a cluster may lack an object.
+    fn reason(&self, name: &str) -> &'static str {
+        self.skipped.get(name).copied().unwrap_or("it is not copied")
+    }
+}
+
 /// Restores the objects in a directory. Returns an error only if the restore could not start;
 /// errors of single objects are in their results.
 pub async fn restore(
@@ -97,21 +144,17 @@ pub async fn restore(
     options: &Options<'_>,
 ) -> Result<Vec<ObjectResult>, ApiError> {
     let saved = saved_object::all(directory)?;
-    let services = WithoutSelector::from_objects(saved.iter().map(|saved| &saved.object));
     let kinds: HashSet<_> = saved.iter().filter_map(|saved| kind_in(&saved.name)).collect();
-    let wanted: Vec<_> = saved.into_iter().filter(|saved| (options.wanted)(&saved.name)).collect();
-    let names: HashSet<_> = wanted.iter().map(|saved| saved.name.clone()).collect();
-    let defined: HashSet<_> = wanted.iter().filter_map(|saved| defines(&saved.object)).collect();
-    let is_transfer = options.is_foreign || options.placeholder.is_some();
-    let transfer = is_transfer.then(|| Transfer::new(&wanted, options));
-    let mut done = Vec::new();
+    let Selection { taken, skipped, services, transfer } = Selection::new(saved, options);
+    let names = taken.iter().map(|saved| &saved.name).chain(skipped.keys());
+    let names: HashSet<_> = names.cloned().collect();
+    let defined: HashSet<_> = taken.iter().filter_map(|saved| defines(&saved.object)).collect();
+    let skipped =
+        skipped.into_iter().map(|(name, why)| ObjectResult::new(name, Done::Skipped(why)));
+    let mut done: Vec<_> = skipped.collect();
     let mut groups: BTreeMap<usize, Vec<SavedObject>> = BTreeMap::new();
-    for saved in wanted {
-        let reason = exclusions::reason(&saved.object, &services);
-        match reason.or_else(|| transfer.as_ref()?.reason(&saved)) {
-            Some(why) => done.push(ObjectResult::new(saved.name, Done::Skipped(why))),
-            None => groups.entry(order::rank(&saved.object)).or_default().push(saved),
-        }
+    for saved in taken {
+        groups.entry(order::rank(&saved.object)).or_default().push(saved);
     }
     let mut resources = discovery::all(api).await?;
     let autoscaled = autoscaled(api, &resources).await?;
@@ -200,7 +243,12 @@ impl Target<'_> {
         let mut attempts = 0;
         loop {
             attempts += 1;
-            let Some(live) = self.api.get_opt(&path).await? else {
+            let live = self.api.get_opt(&path).await?;
+            let is_held =
+                self.options.suspends_cron_jobs && resource.full_name() == "cronjobs.batch";
+            let held = is_held.then(|| cron_jobs::copy(wanted, live.as_ref()));
+            let wanted = held.as_ref().unwrap_or(wanted);
+            let Some(live) = live else {
                 return Ok((self.create(&path, wanted).await?, Vec::new()));
             };
             let put = match (self.options.replace, kind) {

@@ -3,9 +3,10 @@
 use serde_json::{Value as Json, json};
 
 use super::programs::{PODS, list};
+use crate::last_applied;
 
 /// Fields of a container that a placeholder keeps.
-const CONTAINER: [&str; 3] = ["name", "ports", "resources"];
+const CONTAINER: [&str; 4] = ["name", "ports", "resources", "securityContext"];
 /// Fields of a pod that only make sense with its own images, or with programs that are placeholders too.
 const POD: [&str; 8] = [
     // They would never end.
@@ -22,6 +23,9 @@ const POD: [&str; 8] = [
 /// Gives all containers of an object this image. They need no data: only volumes that make a difference to a
 /// drain remain.
 pub(super) fn replace_images(object: &mut Json, image: &str) {
+    if super::programs::pod(object).is_some() {
+        forget_definition(object);
+    }
     for pointer in PODS {
         let Some(pod) = object.pointer_mut(pointer) else { continue };
         let volumes = list(pod, "volumes").filter(|volume| volume.get("emptyDir").is_some());
@@ -53,6 +57,16 @@ pub(super) fn replace_images(object: &mut Json, image: &str) {
     }
 }
 
+/// Reduces the definition that kubectl has stored, which has the variables of the containers, to its API version.
+fn forget_definition(object: &mut Json) {
+    let Some(last) = last_applied::previous(object) else { return };
+    let metadata =
+        json!({"name": last["metadata"]["name"], "namespace": last["metadata"]["namespace"]});
+    let rest =
+        json!({"apiVersion": last["apiVersion"], "kind": last["kind"], "metadata": metadata});
+    object["metadata"]["annotations"][last_applied::ANNOTATION] = rest.to_string().into();
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -76,6 +90,18 @@ mod tests {
         let mut map = json!({"kind": "ConfigMap", "data": {"containers": "x"}});
         replace_images(&mut map, "pause:3");
         assert_eq!(map, json!({"kind": "ConfigMap", "data": {"containers": "x"}}));
+    }
+
+    #[test]
+    fn variables_are_removed_from_the_last_applied_definition() {
+        let container = json!({"name": "web", "env": [{"name": "PASSWORD", "value": "hunter2"}]});
+        let pod = json!({"apiVersion": "v1", "kind": "Pod", "spec": {"containers": [container]}});
+        let mut pod = last_applied::annotated(&pod);
+
+        replace_images(&mut pod, "pause:3");
+
+        assert!(!pod.to_string().contains("hunter2"), "{pod}");
+        assert_eq!(last_applied::previous(&pod).expect("a definition")["apiVersion"], "v1");
     }
 
     #[test]

@@ -64,6 +64,7 @@ impl Fixture {
             placeholder: None,
             is_real: &|_| false,
             is_named: &|_| false,
+            suspends_cron_jobs: false,
             dry: false,
         };
         change(&mut options);

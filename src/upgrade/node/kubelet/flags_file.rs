@@ -10,12 +10,12 @@ use crate::layout::Root;
 use kup_host::module_utils::Failure;
 use kup_host::module_utils::files::write_private;
 
-pub(super) const FILE: &str = "/var/lib/kubelet/kubeadm-flags.env";
+pub const FILE: &str = "/var/lib/kubelet/kubeadm-flags.env";
 const VARIABLE: &str = "KUBELET_KUBEADM_ARGS=\"";
 
 /// The content of the file.
 #[derive(Debug, PartialEq)]
-pub(crate) struct FlagsFile {
+pub struct FlagsFile {
     /// The kubelet's flags.
     pub words: Vec<String>,
     /// The text without them.
@@ -24,14 +24,14 @@ pub(crate) struct FlagsFile {
 
 impl FlagsFile {
     /// Returns `None` unless the text has kubeadm's variable once, with a value in quotes.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
+    pub fn parse(text: &str) -> Option<Self> {
         let [before, rest] = text.split(VARIABLE).collect::<Vec<_>>()[..] else { return None };
         let (value, after) = rest.split_once('"')?;
         let words = value.split_whitespace().map(str::to_owned).collect();
         Some(Self { words, frame: format!("{before}{VARIABLE}\"{after}") })
     }
 
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         self.frame.replacen(VARIABLE, &format!("{VARIABLE}{}", self.words.join(" ")), 1)
     }
 }

@@ -10,7 +10,7 @@ use crate::{flags, tree};
 
 /// A manifest that cannot be parsed has no values.
 #[derive(Debug, Default)]
-pub(crate) struct Manifest {
+pub struct Manifest {
     volumes: Json,
     container: Json,
     flags: Map<String, Json>,
@@ -29,14 +29,14 @@ impl Manifest {
         Self::new(component, &tree::read(text).unwrap_or_default())
     }
 
-    pub(crate) fn new(component: &str, pod: &Json) -> Self {
+    pub fn new(component: &str, pod: &Json) -> Self {
         let container = pod["spec"]["containers"][Self::container_index(component, pod)].clone();
         let flags = flags::parse(&flags::command_line(&container)).1;
         Self { volumes: pod["spec"]["volumes"].clone(), container, flags }
     }
 
     /// Returns the position of the container with the name of the component, or else that of the first.
-    pub(crate) fn container_index(component: &str, pod: &Json) -> usize {
+    pub fn container_index(component: &str, pod: &Json) -> usize {
         let mut containers = entries(&pod["spec"]["containers"]);
         containers.position(|container| container["name"] == component).unwrap_or(0)
     }
@@ -97,18 +97,22 @@ impl Manifest {
     }
 
     /// Returns the last value of a flag, which is the one in effect.
-    pub(crate) fn flag(&self, name: &str) -> Option<&str> {
+    pub fn flag(&self, name: &str) -> Option<&str> {
         flags::values(self.flags.get(name)?).last()
     }
 
     /// Returns the path on the host of the file or directory in a flag.
     pub(crate) fn host_path(&self, flag: &str) -> Option<PathBuf> {
-        let inside = Path::new(self.flag(flag)?);
+        Some(self.locate(Path::new(self.flag(flag)?)))
+    }
+
+    /// Returns the path on the host for one in the container.
+    pub fn locate(&self, inside: &Path) -> PathBuf {
         let mounted = self.mounts().filter_map(|mount| {
             let rest = inside.strip_prefix(&mount.to).ok()?;
             Some((rest.components().count(), mount.from.join(rest).components().collect()))
         });
-        Some(mounted.min().map_or_else(|| inside.to_owned(), |(_, path)| path))
+        mounted.min().map_or_else(|| inside.to_owned(), |(_, path)| path)
     }
 }
 

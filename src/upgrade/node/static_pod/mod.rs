@@ -27,7 +27,8 @@ use crate::image::Image;
 pub(crate) use component::Component;
 use kup_host::module_utils::files::{self, cannot};
 use kup_host::module_utils::{Failure, processes};
-pub(crate) use manifest::{Manifest, Mount};
+pub use manifest::Manifest;
+pub(crate) use manifest::Mount;
 pub(crate) use readiness::Probe;
 
 fn running_path(root: Root, name: &str) -> PathBuf {

@@ -1,7 +1,6 @@
 //! Pods that a drain could move away from a directory with their data. They would start with an empty one, and be ready.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::time::Duration;
 
 use super::evicted::drained_pods;
@@ -16,14 +15,6 @@ use crate::upgrade::precheck::finding::{Finding, Id, few};
 use crate::upgrade::precheck::input::{Cluster, World};
 use kup_node::directory_probe::{DirectoryProbe, Storage};
 
-/// Directories that belong to the system or to Kubernetes, with everything in them.
-const SYSTEM: &str = "/bin /boot /dev /etc /lib /lib64 /opt/cni /proc /run /sbin /sys /tmp/.X11-unix /usr/bin /usr/lib /usr/lib64 \
-    /usr/libexec /usr/local/bin /usr/local/share/ca-certificates /usr/sbin /usr/share /usr/src /var/cache /var/lib/calico /var/lib/cni \
-    /var/lib/containerd /var/lib/containers /var/lib/docker/containers /var/lib/kubelet /var/lock /var/log /var/run";
-/// Directories of the system in which people also create their own.
-const PARENTS: &str = "/ /tmp /usr /var /var/lib /var/lib/docker /var/tmp";
-/// Directories in which even a claim has no data.
-const VOLATILE: &str = "/dev /proc /sys /var/log";
 /// Time for a host to answer. A file system whose server is gone never does.
 const ANSWER: Duration = Duration::from_secs(30);
 
@@ -68,7 +59,7 @@ fn find<'a>(world: &World, cluster: &'a Cluster) -> Vec<Directory<'a>> {
                 Writable::Claim(claim) => {
                     let volume =
                         cluster.volumes.get(&(pod.metadata.namespace.clone(), claim.to_owned()));
-                    (volume.and_then(Volume::host_path).filter(|path| can_have_data(path)), volume)
+                    (volume.and_then(Volume::host_path).filter(|path| path.can_have_data()), volume)
                 }
                 // An operator of storage knows the node of each of its pods.
                 Writable::HostPath(_)
@@ -77,7 +68,7 @@ fn find<'a>(world: &World, cluster: &'a Cluster) -> Vec<Directory<'a>> {
                     continue;
                 }
                 Writable::HostPath(path) => {
-                    (Some(path).filter(|path| is_of_application(path, target)), None)
+                    (Some(path).filter(|path| path.is_of_application(target)), None)
                 }
             };
             found.extend(path.map(|HostPath { path, .. }| Directory {
@@ -90,27 +81,6 @@ fn find<'a>(world: &World, cluster: &'a Cluster) -> Vec<Directory<'a>> {
     }
     found.retain(|directory| !directory.destinations.is_empty());
     found
-}
-
-fn can_have_data(HostPath { path, kind }: &HostPath) -> bool {
-    let is_special =
-        matches!(kind.as_str(), "Socket" | "CharDevice" | "BlockDevice") || path.ends_with(".sock");
-    !is_special && !is_within(path, VOLATILE)
-}
-
-/// Returns whether a path that a pod mounts at `target` is neither one of the system nor one for logs.
-fn is_of_application(source: &HostPath, target: &str) -> bool {
-    let path = Path::new(&source.path);
-    let is_of_system = is_within(&source.path, SYSTEM)
-        || PARENTS.split(' ').any(|parent| path == Path::new(parent));
-    let has_logs = is_within(target, "/var/log")
-        || source.path.ends_with(".log")
-        || path.iter().any(|name| name == "log" || name == "logs");
-    can_have_data(source) && !is_of_system && !has_logs
-}
-
-fn is_within(path: &str, directories: &str) -> bool {
-    directories.split(' ').any(|directory| Path::new(path).starts_with(directory))
 }
 
 impl Answers {
@@ -201,7 +171,7 @@ mod tests {
     #[test]
     fn sockets_logs_and_system_directories_are_not_data() {
         let is_data = |path: &str, target| {
-            is_of_application(&HostPath { path: path.to_owned(), kind: String::new() }, target)
+            HostPath { path: path.to_owned(), kind: String::new() }.is_of_application(target)
         };
 
         for path in [

@@ -22,7 +22,7 @@ use crate::report::course::Course;
 use crate::report::duration;
 use crate::report::screen::Screen;
 use crate::report::{Reporter, Settings, dump, json};
-use kup_host::module_utils::{Drained, Milestone, Quirks, Repeat};
+use kup_host::module_utils::{Drained, Milestone, Quirks, Repeat, Traffic};
 use layout::{clock, cut, wrap};
 
 /// Interval at which the lines on a terminal are updated.
@@ -39,8 +39,9 @@ const DECLINED: &str = "Nothing was changed: not confirmed; --yes starts without
 pub(crate) struct OverviewReporter(Arc<Mutex<Overview>>);
 
 impl OverviewReporter {
-    pub(crate) fn start(settings: &Settings, progress: NodeProgress) -> Self {
-        let overview = Arc::new(Mutex::new(Overview::new(settings, progress)));
+    pub(crate) fn start(settings: &Settings, progress: NodeProgress, is_rehearsal: bool) -> Self {
+        let overview =
+            Arc::new(Mutex::new(Overview { is_rehearsal, ..Overview::new(settings, progress) }));
         let shared = Arc::downgrade(&overview);
         thread::spawn(move || tick(&shared));
         Self(overview)
@@ -85,6 +86,7 @@ struct Overview {
     course: Course,
     progress: NodeProgress,
     started: Instant,
+    is_rehearsal: bool,
     /// Name of the current phase.
     name: String,
     /// The current phase until something happens in it: one with nothing to do is not printed.
@@ -113,6 +115,7 @@ impl Overview {
             course: Course::new(settings.position.clone()),
             progress,
             started: now,
+            is_rehearsal: false,
             name: String::new(),
             unprinted: None,
             last: now,
@@ -129,6 +132,9 @@ impl Overview {
         match event {
             Event::PlayStarted { name, hosts, .. } if !hosts.is_empty() => {
                 name.trim().clone_into(&mut self.name);
+                if self.is_rehearsal && !name.contains("rehearsal") {
+                    self.name += " (rehearsal)";
+                }
                 let hosts = match hosts.len() {
                     1..=3 => hosts.join(", "),
                     hosts => format!("{hosts} hosts"),
@@ -244,6 +250,9 @@ impl Overview {
                 }
             }
             Milestone::Drained(drained) => self.drained(drained),
+            Milestone::Traffic(Traffic::Switched { to, .. }) => {
+                self.print(Colour::Ok, "  ", &format!("the traffic goes to {to}"));
+            }
             Milestone::NodeBack { node } => {
                 let version = self.installed.remove(node);
                 let version = version.map(|version| format!(" with {version}")).unwrap_or_default();

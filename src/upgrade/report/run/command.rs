@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json};
 use super::extent::Selection;
 use crate::journal::Start;
 use crate::template::normal_path;
-use crate::upgrade::options::quoted;
+use crate::upgrade::options::{OPERATOR_RUN, quoted};
 
 /// Variables for `--to`, in journals that do not have the option itself.
 const TARGETS: [&str; 3] = ["kube_version", "rollback_version", "verify_version"];
@@ -73,6 +73,10 @@ fn is_of_command(start: &Start) -> bool {
     start.options["of_command"] == true
 }
 
+pub(super) fn is_of_operator(start: &Start) -> bool {
+    start.extra_vars.iter().any(|text| variable(text, &[OPERATOR_RUN]).is_some())
+}
+
 /// Returns the command of a run, without the name of the program.
 pub(super) fn command(start: &Start) -> String {
     with_options(start, &[&[("-i", "/common/inventory")], &SELECTIONS[..]].concat())
@@ -124,7 +128,11 @@ fn with_options(start: &Start, options: &[(&str, &str)]) -> String {
     words.extend(
         target(start).into_iter().flat_map(|version| ["--to".to_owned(), quoted(&version)]),
     );
-    for (option, place) in options {
+    // The words of such a command stand for its tags.
+    let has_own_words = is_of_command && start.options["words"].is_string();
+    for (option, place) in
+        options.iter().filter(|(option, _)| *option != "--tags" || !has_own_words)
+    {
         let values = start.options.pointer(place).and_then(Json::as_array).into_iter().flatten();
         for value in values.filter_map(Json::as_str) {
             words.extend([(*option).to_owned(), quoted(value)]);

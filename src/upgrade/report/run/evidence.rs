@@ -76,6 +76,7 @@ impl Evidence {
 
 fn title(topic: Topic) -> &'static str {
     match topic {
+        Topic::LeftOut => "Left out",
         Topic::Findings => "Findings of the precheck",
         Topic::Trial => "Trial",
         Topic::Edits => "Manual edits",

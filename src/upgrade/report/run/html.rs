@@ -62,6 +62,7 @@ impl RunReport {
         environment.get_template("report.html")?.render(context! {
             title => self.headline(),
             state => self.state(),
+            traffic_lines => Value::from(Serde(self.traffic_lines())),
             api => self.api_outage(),
             service_lines => self.service_lines(usize::MAX),
             service_lanes => services.collect::<Vec<_>>(),

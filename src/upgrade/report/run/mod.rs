@@ -12,6 +12,7 @@ mod reader;
 mod replay;
 mod rollback;
 mod services;
+mod switch;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -23,9 +24,10 @@ use serde::Serialize;
 
 use crate::events::Status;
 use crate::journal::{History, State, Summary};
+use crate::upgrade::procedures::REHEARSE;
 use evidence::Evidence;
 use extent::{Selection, Work};
-use kup_host::module_utils::{Part, Unprotected};
+use kup_host::module_utils::{Part, Traffic, Unprotected};
 use moves::MovedPod;
 use services::Services;
 
@@ -148,6 +150,15 @@ pub(crate) struct RunReport {
     /// Directory of the backup of the upgraded cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     final_backup: Option<String>,
+    /// Place of the traffic after a blue-green switch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    traffic: Option<Traffic>,
+    /// The cluster whose upgrade is rehearsed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    original: Option<String>,
+    /// Whether a pod of the operator has run it, whose paths exist nowhere else.
+    #[serde(skip)]
+    is_of_operator: bool,
     /// Number of nodes in the plan.
     #[serde(skip)]
     planned: usize,
@@ -310,7 +321,7 @@ impl RunReport {
         }
         report.progress = report.progress();
         report.next = report.next_steps();
-        report.undo = report.rollback_step().filter(|_| run.state == State::Finished);
+        report.undo = report.undo_step().filter(|_| run.state == State::Finished);
         report
     }
 
@@ -322,6 +333,7 @@ impl RunReport {
         self.progress = Some(RunProgress::NothingChanged);
         self.next.clear();
         self.undo = None;
+        self.traffic = None;
         self.nodes.clear();
         self.backups.clear();
     }
@@ -342,12 +354,19 @@ impl RunReport {
 
     /// Whether the run concerns the nodes or the data of a cluster.
     pub(crate) fn is_about_cluster(&self) -> bool {
-        self.kind != Kind::Other || !self.nodes.is_empty() || !self.backups.is_empty()
+        self.kind != Kind::Other
+            || !self.nodes.is_empty()
+            || !self.backups.is_empty()
+            || self.traffic.is_some()
     }
 
     /// Whether the run is an upgrade or a rollback.
     pub(crate) fn changes_versions(&self) -> bool {
         self.kind != Kind::Other
+    }
+
+    fn is_rehearsal(&self) -> bool {
+        self.noun == REHEARSE.noun || self.original.is_some()
     }
 
     pub(crate) fn is_upgrade(&self) -> bool {

@@ -6,14 +6,18 @@ use crate::upgrade::options::{ignoring_checks, quoted};
 
 impl RunReport {
     pub(super) fn next_steps(&self) -> Vec<NextStep> {
-        let back = self.rollback_step().filter(|_| self.result != State::Finished);
+        let back = self.undo_step().filter(|_| self.result != State::Finished);
         let forward = match self.result {
+            State::Finished if self.is_rehearsal() || self.is_of_operator => Vec::new(),
             State::Finished if !self.left.is_empty() => vec![self.next_part()],
             State::Finished if self.emulation().is_some() => {
                 vec![self.step("upgrade --finish", "ends the emulation, and upgrades the nodes")]
             }
             State::Finished => Vec::from_iter(self.settings_step().or_else(|| self.next_phase())),
             State::Running => return Vec::new(),
+            // The operator continues its runs itself.
+            _ if self.is_of_operator => Vec::new(),
+            _ if self.has_switched_back() => return Vec::new(),
             _ if self.has_taken_back() && self.has_reconfigured_others() => {
                 return Vec::from_iter(self.settings_step());
             }
@@ -22,6 +26,7 @@ impl RunReport {
                 return Vec::new();
             }
             // A resumed run would continue the upgrade.
+            _ if self.rolled_back.is_some() && self.is_rehearsal() => return Vec::new(),
             _ if self.rolled_back.is_some() => {
                 return vec![self.step("rollback", "completes the rollback")];
             }
@@ -34,7 +39,12 @@ impl RunReport {
         }
     }
 
-    pub(super) fn rollback_step(&self) -> Option<NextStep> {
+    /// Returns the command that takes the run back. A rollback of a rehearsal would have the hooks of the original.
+    pub(super) fn undo_step(&self) -> Option<NextStep> {
+        self.switch_back_step().or_else(|| self.rollback_step().filter(|_| !self.is_rehearsal()))
+    }
+
+    fn rollback_step(&self) -> Option<NextStep> {
         let is_left =
             self.is_upgraded() || self.kind == Kind::Upgrade && self.has_switched_repository;
         let previous = self.previous.as_ref().filter(|_| is_left);

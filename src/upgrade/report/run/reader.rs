@@ -270,6 +270,10 @@ impl Reader {
         let mut common = start.options["common"].as_object().cloned().unwrap_or_default();
         common.insert("extra_vars".to_owned(), start.extra_vars.clone().into());
         self.report.options = crate::upgrade::options::repeated_options(&common.into());
+        self.report.is_of_operator = command::is_of_operator(start);
+        if self.report.is_of_operator {
+            " -i INVENTORY -e backup_root=VOLUME/backups".clone_into(&mut self.report.options);
+        }
         let inventory = start.options.pointer("/common/inventory").and_then(Json::as_array);
         let inventory = inventory.into_iter().flatten().filter_map(Json::as_str);
         self.report.inventory = inventory.map(str::to_owned).collect();
@@ -308,6 +312,8 @@ impl Reader {
             }
             Milestone::Saved { .. } => report.has_saved_hosts = true,
             Milestone::NodeBack { .. } => report.work.touched.extend([host.to_owned()]),
+            Milestone::Traffic(traffic) => report.traffic = Some(traffic.clone()),
+            Milestone::Original { description } => report.original = Some(description.clone()),
             Milestone::Stopped => report.is_stopped = true,
             Milestone::ApiDown => report.api_down = Some(host.to_owned()),
             Milestone::FinalBackup { directory } => report.final_backup = Some(directory.clone()),

@@ -6,6 +6,7 @@ use super::{Kind, NextStep, Node, RETURNED, RunProgress, RunReport, Task, moves}
 use crate::events::Status;
 use crate::journal::State;
 use crate::report::duration;
+use crate::upgrade::procedures::REHEARSE;
 
 /// Number of nodes and failures that are listed.
 const SHOWN: usize = 5;
@@ -60,6 +61,9 @@ impl RunReport {
             let _ = writeln!(text, "  {name:<9} {value}");
         };
         line("run", &format!("{}, {}{}", self.id, duration(self.seconds), self.sessions()));
+        if let Some(original) = &self.original {
+            line("original", original);
+        }
         let failures: Vec<_> = self.failures().collect();
         for task in failures.iter().take(SHOWN) {
             let text = self.cause(failure(task));
@@ -102,6 +106,9 @@ impl RunReport {
             let more = self.left.len().checked_sub(SHOWN).filter(|more| *more > 0);
             let more = more.map(|more| format!(" and {more} more")).unwrap_or_default();
             line("left", &(self.left[..self.left.len().min(SHOWN)].join(", ") + &more));
+        }
+        for (label, text) in self.traffic_lines() {
+            line(label, &text);
         }
         if let Some(updates) = self.evidence.updates() {
             line("updated", &updates);
@@ -201,6 +208,11 @@ impl RunReport {
 
     /// Describes the state in which an unfinished run has left the cluster.
     pub(crate) fn state(&self) -> Option<String> {
+        let note = if self.is_rehearsal() { " (rehearsal)" } else { "" };
+        self.cluster_state().map(|state| state + note)
+    }
+
+    fn cluster_state(&self) -> Option<String> {
         if let Some(host) = self.api_down.as_ref().filter(|_| self.result != State::Finished) {
             return Some(format!(
                 "The API server on {host} is down: read 'journalctl -u kubelet' there, or roll back, which needs no API"
@@ -224,6 +236,9 @@ impl RunReport {
                 "Nothing was upgraded: there are only backups and downloads".to_owned()
             }
             RunProgress::Restored => "The previous version is restored".to_owned(),
+            RunProgress::HalfDone if self.has_switched_back() => {
+                "The traffic is back in the old cluster; the new one keeps its copies".to_owned()
+            }
             RunProgress::HalfDone if self.has_taken_back() && !self.has_reconfigured_others() => {
                 "Stopped: all nodes have the previous settings".to_owned()
             }
@@ -340,9 +355,11 @@ impl RunReport {
             ..=SHOWN => format!("rollback of only {}", self.only.join(", ")),
             count => format!("rollback of only {count} workers"),
         };
+        if self.is_rehearsal() {
+            return format!("{}{}", REHEARSE.noun, self.versions());
+        }
         let what = match self.kind {
             Kind::Rollback if !self.only.is_empty() => &workers,
-            Kind::Upgrade if self.noun == "rehearsal" => &self.noun,
             Kind::Upgrade => self.extent().noun(),
             Kind::Other if self.noun == "upgrade" => self.extent().noun(),
             Kind::Rollback => "rollback",
@@ -356,6 +373,7 @@ impl RunReport {
     pub(super) fn headline(&self) -> String {
         if self.is_upgrade()
             && self.result == State::Finished
+            && !self.is_rehearsal()
             && self.extent().changes_versions()
             && self.from == self.to
             && self.nodes.is_empty()

@@ -21,6 +21,7 @@ use crate::kubernetes::{Api, ApiError, ApiPath, Node, emulation, node};
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::plan::{component_versions, system_pods};
 use hosts::Hosts;
+use kup_host::module_utils::args::Number;
 use kup_host::module_utils::programs::Source;
 use kup_host::version::Version;
 
@@ -40,10 +41,14 @@ pub(crate) struct ClusterStatus {
     repository: String,
     /// Source of the programs, as in `kube_packages`.
     programs: Option<Source>,
+    /// Number of the cluster's wave, which is only passed on. Default: none.
+    wave: Option<Number>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Status {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wave: Option<i64>,
     /// Version of the newest component of the control plane.
     version: Option<Version>,
     emulates: Option<String>,
@@ -105,7 +110,7 @@ impl Action for ClusterStatus {
             api_error: Some(error.message()),
             ..Status::default()
         });
-        Ok(Outcome::from_output(&Status { hosts, ..status }))
+        Ok(Outcome::from_output(&Status { wave: self.wave.map(|wave| wave.0), hosts, ..status }))
     }
 }
 

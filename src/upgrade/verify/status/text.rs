@@ -38,6 +38,21 @@ impl Status {
             .fold(String::new(), |text, (label, line)| text + &format!("{label:13}{line}\n"))
     }
 
+    /// Returns the version, the nodes and the run, for a table of several clusters.
+    pub(crate) fn cells(&self) -> Vec<String> {
+        let Some(version) = self.version else {
+            return self.version_line().lines().take(1).map(str::to_owned).collect();
+        };
+        let soak = if self.emulates.is_some() { " (soak)" } else { "" };
+
+        let (done, held) = (self.nodes.done.len(), self.nodes.held.len());
+        let held = if held > 0 { format!(", {held} held") } else { String::new() };
+        let nodes = format!("{done} of {}{held}", done + self.nodes.left.len());
+        let run =
+            self.run_lines().into_iter().next().map(|(label, line)| format!("{label}: {line}"));
+        vec![format!("{version}{soak}"), nodes, run.unwrap_or_default()]
+    }
+
     fn version_line(&self) -> String {
         let Some(version) = self.version else {
             return format!(

@@ -1,0 +1,162 @@
+//! Several clusters: `--clusters DIR`. Each cluster has an inventory of its own and a process of its own, so that no cluster sees
+//! the variables of another.
+
+mod children;
+mod plan;
+mod position;
+mod precheck;
+mod status;
+mod table;
+mod upgrade;
+mod upgrade_log;
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus, Output, Stdio};
+use std::sync::{Mutex, PoisonError};
+use std::{fs, io, thread};
+
+use anyhow::{Context, Result, anyhow, bail};
+use clap::Args;
+use serde::de::DeserializeOwned;
+
+pub(crate) use self::position::print as print_position;
+pub(crate) use self::precheck::precheck;
+pub(crate) use self::status::status;
+pub(crate) use self::upgrade::{Request, upgrade};
+use crate::cli::error::{CommandResult, exit_with};
+use crate::exit_code;
+use crate::inventory::DirectoryEntry;
+use crate::upgrade::inventory::cluster_name;
+
+/// Number of clusters that are checked or upgraded at the same time.
+const PARALLEL: usize = 4;
+
+/// Selection of several clusters.
+#[derive(Clone, Debug, Default, Args)]
+pub(crate) struct FleetOptions {
+    /// Directory with an inventory for each cluster, used instead of --inventory
+    #[arg(long, value_name = "DIR", conflicts_with = "inventory")]
+    pub clusters: Option<PathBuf>,
+
+    /// Answer the process that works on all clusters
+    #[arg(long, hide = true)]
+    pub in_fleet: bool,
+}
+
+/// A cluster and the command for it.
+struct Cluster {
+    name: String,
+    inventory: PathBuf,
+}
+
+/// Returns the clusters of a directory, sorted by name: each inventory file, and each directory. Warns about what it
+/// leaves out.
+fn clusters(directory: &Path) -> Result<Vec<Cluster>> {
+    let failed = || format!("cannot read the clusters in {}", directory.display());
+    let mut found = Vec::new();
+    let paths = fs::read_dir(directory).with_context(failed)?.map(|entry| Ok(entry?.path()));
+    let mut paths = paths.collect::<io::Result<Vec<_>>>().with_context(failed)?;
+    paths.sort();
+    for path in paths {
+        let file = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let name = match DirectoryEntry::from_path(&path) {
+            DirectoryEntry::Inventory => {
+                cluster_name(&[path.display().to_string()]).unwrap_or(file)
+            }
+            DirectoryEntry::DottedInventory => file,
+            DirectoryEntry::Support => continue,
+            DirectoryEntry::LeftOut(reason) => {
+                eprintln!("[WARNING]: {} is left out: {reason}", path.display());
+                continue;
+            }
+        };
+        found.push(Cluster { name, inventory: path });
+    }
+    if found.is_empty() {
+        bail!("no inventory found in {}", directory.display());
+    }
+    // Each cluster has a log with its name.
+    let names: Vec<_> = found.iter().map(|cluster| cluster.name.clone()).collect();
+    for cluster in &mut found {
+        if names.iter().filter(|name| **name == cluster.name).count() > 1 {
+            let file = cluster.inventory.file_name().unwrap_or_default();
+            cluster.name = file.to_string_lossy().into_owned();
+        }
+    }
+    found.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(found)
+}
+
+impl Cluster {
+    /// Returns the command of this process for the cluster. `options` replace those of the same name.
+    fn command(&self, options: &[(&str, &str)]) -> io::Result<Command> {
+        let is_replaced =
+            |name: &str| name == "--clusters" || options.iter().any(|(own, _)| *own == name);
+        let mut arguments = Vec::<OsString>::new();
+        let mut words = std::env::args_os().skip(1);
+        while let Some(word) = words.next() {
+            let text = word.to_string_lossy();
+            if is_replaced(&text) {
+                words.next();
+            } else if !text.split_once('=').is_some_and(|(name, _)| is_replaced(name)) {
+                arguments.push(word);
+            }
+        }
+
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args(arguments).arg("-i").arg(&self.inventory).stdin(Stdio::null());
+        command.args(options.iter().flat_map(|(name, value)| [name, value]));
+        Ok(command)
+    }
+}
+
+/// Reads the JSON that the process of a cluster has printed. The error is the one that it has printed instead.
+fn answer<T: DeserializeOwned>(output: &Output) -> Result<T> {
+    serde_json::from_slice(&output.stdout).map_err(|_| {
+        let text = String::from_utf8_lossy(&output.stderr);
+        let error = text.lines().find(|line| line.starts_with("ERROR!"));
+        anyhow!(
+            "{}",
+            error.or_else(|| text.lines().next()).unwrap_or("it failed without a message")
+        )
+    })
+}
+
+/// Runs a function for all clusters, a few at a time; returns the results in their order.
+fn in_parallel<C: Sync, T: Send>(clusters: &[C], run: impl Fn(&C) -> T + Sync) -> Vec<T> {
+    let next = Mutex::new(0);
+    let results = Mutex::new(Vec::new());
+    thread::scope(|scope| {
+        for _ in 0..PARALLEL.min(clusters.len()) {
+            scope.spawn(|| {
+                loop {
+                    let index = {
+                        let mut next = next.lock().unwrap_or_else(PoisonError::into_inner);
+                        *next += 1;
+                        *next - 1
+                    };
+                    let Some(cluster) = clusters.get(index) else { return };
+                    let result = run(cluster);
+                    results.lock().unwrap_or_else(PoisonError::into_inner).push((index, result));
+                }
+            });
+        }
+    });
+    let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
+    results.sort_by_key(|(index, _)| *index);
+    results.into_iter().map(|(_, result)| result).collect()
+}
+
+/// Passes an option that only lists or checks to each cluster of a directory, and ends with the highest exit code.
+pub(crate) fn list(directory: &Path) -> CommandResult {
+    let highest = clusters(directory)?.iter().try_fold(0, |highest, cluster| -> Result<u8> {
+        println!("cluster {}", cluster.name);
+        Ok(code(cluster.command(&[])?.status()?).max(highest))
+    });
+    exit_with(highest?)
+}
+
+fn code(status: ExitStatus) -> u8 {
+    status.code().map_or(exit_code::FAILED, |code| code as u8)
+}

@@ -1,0 +1,234 @@
+//! Module `rehearsal_plan`: tells what a rehearsal deletes, creates and leaves out.
+
+use std::path::Path;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use super::component::Component;
+use super::configuration::Configuration;
+use super::flags::{OF_HOSTS, OUTSIDE};
+use super::kubelet::Kubelet;
+use super::occupants::{self, Occupant};
+use super::original::Original;
+use super::{LeftOut, addons, labels};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Repeat, output,
+};
+use crate::upgrade::backup::identity;
+use crate::upgrade::cluster::{self, Roles};
+use crate::upgrade::path::TargetVersion;
+use crate::upgrade::precheck::few;
+use kup_host::module_utils::args::{Flag, Text, TextList};
+use kup_host::module_utils::{SchemaOf, Topic, schema_of};
+use kup_node::layout;
+
+const NO_HOST: &str = "the rehearsal has no host for the edits of these nodes";
+
+/// Reads a backup and examines the hosts of a rehearsal. Fails for a cluster on them that the rehearsal must not delete.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RehearsalPlan {
+    /// Directory of the backup on this machine.
+    path: String,
+    /// The version to reach, as in `upgrade_path`.
+    version: Text,
+    /// Names of the clusters that may be deleted although they have workloads. Default: none.
+    #[serde(default)]
+    delete: TextList,
+    /// The cluster of the backup itself may be deleted. Default: false.
+    #[serde(default)]
+    replaces_original: Flag,
+    /// Patterns (`COMPONENT:NAME`) of flags and edits to leave out. Default: none.
+    #[serde(default)]
+    drop_edits: TextList,
+}
+
+/// The plan of a rehearsal.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Rehearsal {
+    /// Version of the original cluster.
+    version: String,
+    /// The plan as text.
+    lines: Vec<String>,
+    /// The sentences of the prompt.
+    question: String,
+    /// Names of the flags, edits and labels that the rehearsal lacks, in one line for each reason.
+    left_out: Vec<String>,
+    /// kubeadm's `ClusterConfiguration`, without an endpoint.
+    configuration: Json,
+    /// The configurations of the kubelets and of kube-proxy.
+    components: Vec<Json>,
+    /// Objects of CoreDNS and kube-proxy that are restored with their edits.
+    addons: Vec<String>,
+}
+
+impl Action for RehearsalPlan {
+    const DECLARATION: Declaration =
+        Declaration::new("rehearsal_plan", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .step();
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+    const RESULTS: &'static [SchemaOf] = &[schema_of::<Rehearsal>];
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        let original = Original::open(&self.path, &self.drop_edits.0).await?;
+        let hosts = super::hosts(context);
+        let all: Vec<_> = hosts.control_planes.iter().chain(&hosts.workers).collect();
+        self.check(context, &original, &hosts)?;
+
+        let occupants = occupants::find(context, &all).await?;
+        occupants.iter().try_for_each(|occupant| self.check_deletion(&original, occupant))?;
+
+        let mut rehearsal = Rehearsal::new(&original, &hosts)?;
+        let description = identity::describe(&original.cluster);
+        let mut lines =
+            vec![format!("A rehearsal of the upgrade to {} of {description}", self.version.0)];
+        for (title, part) in [
+            ("The rehearsal deletes", occupants.iter().flat_map(Occupant::lines).collect()),
+            ("The rehearsal leaves out some settings, because", rehearsal.left_out.clone()),
+        ] {
+            lines.extend((!part.is_empty()).then(|| title.to_owned()));
+            lines.extend(part.iter().map(|line| format!("  {line}")));
+        }
+        let deleted = occupants
+            .iter()
+            .map(|one| format!("The cluster {} on {} will be deleted. ", one.name(), one.hosts()));
+        rehearsal.question = format!(
+            "{}The rehearsal will create its own on {}.",
+            String::from_iter(deleted),
+            few(&all)
+        );
+        rehearsal.lines = lines;
+
+        let left_out = Milestone::evidence(Topic::LeftOut, rehearsal.left_out.clone());
+        Ok(output::proving(rehearsal)?
+            .with_milestones([Milestone::Original { description }, left_out]))
+    }
+}
+
+impl RehearsalPlan {
+    /// Finds what would fail, or reach another cluster, after the hosts have lost theirs.
+    fn check(&self, context: &Context, original: &Original, hosts: &Roles) -> Result<(), Error> {
+        let refuse = |reason: String, hint: &str| {
+            Err(Error::failed(format!("cannot rehearse: {reason}\nhint: {hint}")))
+        };
+        if let Some(path) = cluster::kubeconfig_file(None) {
+            return refuse(
+                format!("the objects would go to the cluster of {path}"),
+                "unset K8S_AUTH_KUBECONFIG",
+            );
+        }
+        if hosts.control_planes.is_empty() {
+            return refuse(
+                "the inventory has no control plane node".to_owned(),
+                "add a host to kube_control_plane",
+            );
+        }
+        let selected = cluster::hosts_in(context, "ansible_play_hosts_all");
+        if let Some(host) =
+            hosts.control_planes.iter().chain(&hosts.workers).find(|host| !selected.contains(host))
+        {
+            return refuse(
+                format!("--limit leaves out {host}"),
+                "use an inventory with only the hosts of the rehearsal",
+            );
+        }
+
+        let current = original.version;
+        match TargetVersion::parse(&self.version.0) {
+            None => refuse("kube_version is not set".to_owned(), "choose a version with --to"),
+            Some(TargetVersion::Exact(version)) if version < current => {
+                refuse(format!("the backup is of {current}"), "choose a later version")
+            }
+            Some(TargetVersion::Minor(minor)) if minor < current.minor => {
+                refuse(format!("the backup is of {current}"), "choose a later version")
+            }
+            Some(_) => Ok(()),
+        }
+    }
+
+    fn check_deletion(&self, original: &Original, occupant: &Occupant) -> Result<(), Error> {
+        if occupant.is_original(original) {
+            return match self.replaces_original.0 {
+                true => Ok(()),
+                false => Err(Error::failed(format!(
+                    "cannot rehearse on {}: the cluster of the backup runs on these hosts\n\
+                     hint: use the inventory of other hosts, or set rehearse_replaces_original to true to delete the cluster",
+                    occupant.hosts()
+                ))),
+            };
+        }
+        if occupant.is_disposable() || occupant.is_among(&self.delete.0) {
+            return Ok(());
+        }
+
+        let names: Vec<_> = self.delete.0.iter().cloned().chain([occupant.name()]).collect();
+        Err(Error::failed(format!(
+            "cannot rehearse: that would delete {}\nhint: use other hosts; to delete this cluster, add -e rehearse_delete={}",
+            occupant.lines().join("\n"),
+            names.join(",")
+        )))
+    }
+}
+
+impl Rehearsal {
+    pub(super) fn new(original: &Original, hosts: &Roles) -> Result<Self, Error> {
+        let models = original.models(hosts);
+        let (_, first) = models
+            .first()
+            .ok_or_else(|| Error::failed("cannot rehearse: the backup has no node"))?;
+        let Configuration { cluster, components, mut left_out, .. } =
+            Configuration::new(original, first);
+
+        for (host, model) in &models {
+            left_out.extend(&Kubelet::new(original, model).left_out);
+            if hosts.control_planes.iter().any(|plane| plane == host) {
+                Component::all(original, model)
+                    .iter()
+                    .for_each(|component| left_out.extend(&component.selection.left_out));
+            }
+        }
+        note_nodes(original, hosts, &mut left_out);
+        labels::distribute(original, hosts, &mut left_out);
+        let addons = addons::choose(original, &mut left_out);
+
+        Ok(Self {
+            version: original.version.to_string(),
+            lines: Vec::new(),
+            question: String::new(),
+            left_out: left_out.lines(),
+            configuration: cluster,
+            components,
+            addons,
+        })
+    }
+}
+
+/// Notes the user's static pods, and the nodes whose own settings no host gets.
+fn note_nodes(original: &Original, hosts: &Roles, left_out: &mut LeftOut) {
+    let models = original.models(hosts);
+    for one in &original.nodes {
+        for path in one.files.list(Path::new(layout::MANIFESTS)) {
+            let name = path.file_stem().unwrap_or_default().to_string_lossy();
+            if !layout::STATIC_PODS.contains(&&*name) && !name.starts_with('.') {
+                left_out.add(OUTSIDE, format!("the static pod {name}"));
+            }
+        }
+
+        let settings = |node| {
+            let components =
+                Component::all(original, node).into_iter().map(|component| component.settings());
+            (Kubelet::new(original, node).settings(), components.collect::<Vec<_>>())
+        };
+        if !one.has_files() {
+            left_out.add(
+                OF_HOSTS,
+                format!("the edits of {}, whose files are not in the backup", one.node.name()),
+            );
+        } else if !models.iter().any(|(_, model)| settings(model) == settings(one)) {
+            left_out.add(NO_HOST, one.node.name());
+        }
+    }
+}

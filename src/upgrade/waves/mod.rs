@@ -1,0 +1,132 @@
+//! Waves: no cluster gets a version before all clusters of the earlier waves run it. The operator and `--clusters` share this rule.
+
+pub(crate) mod position;
+#[cfg(test)]
+mod tests;
+
+use jiff::{SignedDuration, Timestamp};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::path::TargetVersion;
+use super::plan::{component_versions, system_pods};
+use crate::kubernetes::health::Health;
+use crate::kubernetes::{Api, ApiError, Node};
+use kup_host::version::Version;
+
+/// The versions of a cluster's kubelets and static pods.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Versions {
+    pub oldest: Version,
+    /// The oldest one in the control plane.
+    pub control_plane: Version,
+    pub newest: Version,
+}
+
+impl Versions {
+    /// Reads the static pods. Without the right to do so, the kubelets tell: they get a version last.
+    pub(crate) async fn read(api: &Api, nodes: &[Node]) -> Result<Self, ApiError> {
+        let pods = match system_pods(api).await {
+            Err(error) if error.is_hidden() => Vec::new(),
+            pods => pods?,
+        };
+        let components = component_versions(&pods);
+        let components: Vec<_> =
+            components.values().flat_map(|own| own.values().flatten().copied()).collect();
+        let all: Vec<_> =
+            nodes.iter().filter_map(Node::kubelet).chain(components.iter().copied()).collect();
+        let (Some(&oldest), Some(&newest)) = (all.iter().min(), all.iter().max()) else {
+            return Err(ApiError::Other("no node reports its version".to_owned()));
+        };
+
+        let of_nodes =
+            nodes.iter().filter(|node| node.is_control_plane()).filter_map(Node::kubelet).min();
+        Ok(Self {
+            oldest,
+            control_plane: components.into_iter().min().or(of_nodes).unwrap_or(oldest),
+            newest,
+        })
+    }
+
+    /// Returns the minor version that a target means for this cluster.
+    pub(crate) fn minor_of(self, target: TargetVersion) -> u32 {
+        match target {
+            TargetVersion::Exact(version) => version.minor,
+            TargetVersion::Minor(minor) => minor,
+            TargetVersion::NextMinor if self.oldest.minor == self.control_plane.minor => {
+                self.control_plane.minor + 1
+            }
+            TargetVersion::NextMinor | TargetVersion::Patch => self.control_plane.minor,
+        }
+    }
+}
+
+/// A cluster of an earlier wave.
+#[derive(Clone, Debug)]
+pub(crate) struct Earlier {
+    pub name: String,
+    /// Version that all of it runs.
+    pub version: Version,
+    /// Time since which it does so at least.
+    pub since: Timestamp,
+}
+
+/// Returns the version that a cluster installs, or `None` if it can choose any that its target allows. The error tells which
+/// earlier cluster it has to wait for.
+pub(crate) fn choose(
+    target: TargetVersion,
+    own: Versions,
+    earlier: &[Earlier],
+) -> Result<Option<Version>, String> {
+    let Some(last) = earlier.iter().min_by_key(|cluster| cluster.version) else { return Ok(None) };
+    let lacks = |wanted: String| Err(format!("{} runs {}, not {wanted}", last.name, last.version));
+
+    let minor = own.minor_of(target);
+    let version = match target {
+        TargetVersion::Exact(version) => version,
+        _ if last.version.minor > minor => return Ok(None),
+        _ if last.version.minor < minor => return lacks(format!("1.{minor}")),
+        _ if own.newest.minor != minor => last.version,
+        // An upgrade that has begun is completed with its version.
+        _ if own.oldest.minor < minor => own.newest,
+        _ => own.newest.max(last.version),
+    };
+    if version > last.version && version > own.oldest {
+        lacks(version.to_string())
+    } else {
+        Ok(Some(version))
+    }
+}
+
+/// Returns the time at which all earlier clusters have run their versions for this long.
+pub(crate) fn end_of_delay(earlier: &[Earlier], delay: SignedDuration) -> Option<Timestamp> {
+    let since = earlier.iter().map(|cluster| cluster.since).max()?;
+    Some(since.checked_add(delay).unwrap_or(Timestamp::MAX))
+}
+
+/// Objects that did not work before the upgrade of a cluster.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Baseline {
+    /// Time in RFC 3339 format. Objects that are newer do not count, unless it is empty.
+    pub at: String,
+    pub unhealthy: Vec<String>,
+}
+
+impl Baseline {
+    pub(crate) fn new(health: &Health) -> Self {
+        Self {
+            at: health.at.clone(),
+            unhealthy: health.unhealthy.iter().map(|one| one.object.clone()).collect(),
+        }
+    }
+
+    /// Returns the reasons why a cluster is not healthy: nodes that are not Ready, and objects that have stopped working.
+    pub(crate) fn problems(&self, nodes: &[Node], now: &Health) -> Vec<String> {
+        let down = nodes
+            .iter()
+            .filter(|node| !node.is_ready())
+            .map(|node| format!("{} is not Ready", node.name()));
+        let broken = now.broken_since(&Health::with_unhealthy(&self.at, &self.unhealthy));
+        down.chain(broken.iter().map(crate::kubernetes::health::Unhealthy::line)).collect()
+    }
+}

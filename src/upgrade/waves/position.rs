@@ -1,0 +1,93 @@
+//! Module `fleet_position`: what `--clusters` has to know about a cluster.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Baseline, Versions};
+use crate::actions::{
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
+};
+use crate::kubernetes::health::Health;
+use crate::kubernetes::node;
+use crate::kubernetes::run_record::{End, RunRecord};
+use crate::upgrade::cluster;
+use kup_host::module_utils::args::{Number, Text, TextList};
+use kup_host::version::Version;
+
+/// Time for an answer of the API.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// Returns the wave of a cluster with its versions and its health, or with the reason why these are unknown.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FleetPosition {
+    /// Number of the cluster's wave. Default: none.
+    wave: Option<Number>,
+    /// Seconds for which earlier waves have to run a version.
+    delay: Number,
+    /// The version that the cluster would choose itself; empty if that is unknown.
+    target: Text,
+    /// Objects that did not work at an earlier time: `at` and `unhealthy`.
+    baseline: Baseline,
+    /// Patterns for objects whose health does not matter.
+    ignore: TextList,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Position {
+    pub wave: Option<i64>,
+    /// Seconds.
+    pub delay: i64,
+    pub target: Option<Version>,
+    pub state: Result<State, String>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct State {
+    pub versions: Versions,
+    /// End of the last upgrade, if that has installed what the control plane runs.
+    pub since: Option<Timestamp>,
+    pub baseline: Baseline,
+    /// Reasons why it is less healthy than in the given baseline.
+    pub problems: Vec<String>,
+}
+
+impl Action for FleetPosition {
+    const DECLARATION: Declaration =
+        Declaration::new("fleet_position", Repeat::Reads, Locking::None, ClusterEffect::None)
+            .step();
+    const ONCE: bool = true;
+    const INTERRUPTIBLE: bool = true;
+
+    async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        Ok(Outcome::from_output(&Position {
+            wave: self.wave.map(|wave| wave.0),
+            delay: self.delay.0,
+            target: Version::parse(&self.target.0),
+            state: self.state(context).await.map_err(|error| error.message()),
+        }))
+    }
+}
+
+impl FleetPosition {
+    async fn state(&self, context: &Context) -> Result<State, Error> {
+        let api = cluster::api(context).await?.with_patience(PATIENCE);
+        let nodes = node::all(&api).await?;
+        let versions = Versions::read(&api, &nodes).await?;
+        let health = Health::read(&api).await?.without(&self.ignore.0);
+
+        let last = RunRecord::last(&api).await?.filter(|run| {
+            run.end == Some(End::Finished)
+                && run.target.as_deref().and_then(Version::parse) == Some(versions.control_plane)
+        });
+        Ok(State {
+            versions,
+            since: last.and_then(|run| run.ended?.parse().ok()),
+            baseline: Baseline::new(&health),
+            problems: self.baseline.problems(&nodes, &health),
+        })
+    }
+}

@@ -1,0 +1,73 @@
+//! Blue-green switches between two clusters of scripted hosts.
+
+use serde_json::{Value as Json, json};
+
+use crate::cluster::{App, Cluster, Hold, Kind};
+use crate::support::test::Test;
+
+const CRON_JOB: Kind = Kind("batch/v1", "CronJob");
+const LAST_START: &str = "2026-12-22T00:00:00Z";
+
+const SWITCH: &str = "- {shell: 'echo {{ active }} >> {{ inventory_dir }}/switched', delegate_to: localhost, become: false}";
+
+/// Returns the group of a cluster's hosts, which have its name before theirs.
+fn group(name: &str, owner: &Test) -> String {
+    let inventory = owner.read("inventory");
+    let (hosts, variables) = inventory.split_once("[all:vars]").expect("variables");
+    let hosts: String = hosts
+        .lines()
+        .filter(|line| !line.starts_with('['))
+        .flat_map(|line| [name, "-", line, "\n"])
+        .collect();
+    format!("[{name}]\n{hosts}[{name}:vars]{variables}")
+}
+
+fn suspended(cluster: &Cluster) -> Json {
+    json!(["invoices", "retired"].map(|name| cluster.get(CRON_JOB, name)["spec"]["suspend"].take()))
+}
+
+#[test]
+fn traffic_and_cron_jobs_move_only_to_a_complete_cluster() {
+    let [(blue, blue_hosts), (green, green_hosts)] =
+        [(); 2].map(|()| Cluster::with_hosts(&["cp1", "w1"]));
+    let owners = [blue_hosts.user(&blue), green_hosts.user(&green)];
+    blue.apply_yaml(include_str!("../lab/moved.yaml"));
+    blue.deploy(App::new("app"));
+    blue.patch_status(CRON_JOB, "invoices", json!({"lastScheduleTime": LAST_START}));
+    let user = owners[0].without_env("K8S_AUTH_KUBECONFIG");
+    user.file("inventory", group("blue", &owners[0]) + &group("green", &owners[1]))
+        .file("switch.yml", SWITCH);
+    let command = user.args("bluegreen -e bluegreen_switch=switch.yml");
+    let refused = |options: &str| {
+        command.args("--yes -e ready_timeout=1").args(options).start().exits_with(2)
+    };
+
+    refused("--limit green").assert_message("--limit leaves out blue-cp1");
+    green.hold("app", Hold::Unready);
+    let output = refused("-e bluegreen_accept=kube-system/*/ingress-controler");
+    for gap in [
+        "kube-system/deployments.apps/ingress-controller",
+        "default/secrets/certificate",
+        "default/deployments.apps/app: 0 of 1",
+    ] {
+        output.assert_message(gap);
+    }
+    assert_eq!(
+        (user.read("switched"), suspended(&blue), suspended(&green)),
+        (String::new(), json!([false, true]), json!([true, true]))
+    );
+
+    green.release("app");
+    green
+        .apply(&json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "certificate"}}));
+    let command = command.args("-e bluegreen_accept=kube-system/*/ingress-controller");
+    command.arg("--yes").start().exits_with(0).assert_message("traffic goes to green");
+    assert_eq!([suspended(&blue), suspended(&green)], [json!([true, true]), json!([false, true])]);
+    assert_eq!(green.get(CRON_JOB, "invoices")["status"]["lastScheduleTime"], LAST_START);
+    assert!(green.get(Kind::DEPLOYMENT, "kube-prometheus-stack/grafana").is_object());
+
+    command.arg("--back").start().exits_with(0).assert_message("traffic goes to blue");
+    assert_eq!([suspended(&blue), suspended(&green)], [json!([false, true]), json!([true, true])]);
+    command.start().exits_with(2).assert_message("not confirmed");
+    assert_eq!(user.read("switched"), "green\nblue\n");
+}
