@@ -76,7 +76,6 @@ Determine how far the upgrade got:
   - Find out how far the upgrade has come
 Show the plan:
   - Say what will be done
-  - Report what was left out
 Ask before changing anything:
   - Ask before anything is changed
 Roll back the control plane:

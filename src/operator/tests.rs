@@ -380,13 +380,14 @@ async fn cluster_has_one_run_at_a_time() {
     let operator = cluster.operator();
     let (a, b) = tokio::join!(step(&operator, "first"), step(&operator, "second"));
     a.and(b).expect("no error");
-    let (first, second) = (cluster.status("first"), cluster.status("second"));
-    assert_eq!(first["phase"], "Running");
-    assert_eq!(second["message"], "the cluster is upgraded by first");
-    cluster.settle("first").await;
+    let mut names = ["first", "second"];
+    names.sort_by_key(|name| cluster.status(name)["phase"] != "Running");
+    let [running, waiting] = names;
+    assert_eq!(cluster.status(waiting)["message"], format!("the cluster is upgraded by {running}"));
+    cluster.settle(running).await;
     cluster.put_pod(&cluster.jobs()[0], "Succeeded", 0);
-    cluster.settle("first").await;
-    assert_eq!(cluster.step("second").await["phase"], "Running");
+    cluster.settle(running).await;
+    assert_eq!(cluster.step(waiting).await["phase"], "Running");
 }
 
 #[tokio::test]

@@ -109,6 +109,9 @@ spec:
                     description: Roll back if the checks after the upgrade fail.
                     type: boolean
                 type: object
+              runAsRoot:
+                description: 'Run the Jobs as root. Default: only if the volume requires it.'
+                type: boolean
               schedule:
                 description: |-
                   Times at which the upgrade starts. Without a schedule, it starts at once, and again when `version` or
@@ -165,12 +168,18 @@ spec:
                 pattern: ^v?1\.\d+(\.\d+)?$
                 type: string
               wave:
-                description: Upgrade this cluster after those of the same namespace with a lower wave, when they are healthy.
+                description: |-
+                  Upgrade this cluster after those of the same namespace with a lower wave, when they run its version and are healthy.
+                  With a minor version or a channel, it gets their patch version.
                 format: uint32
                 minimum: 0.0
                 nullable: true
                 type: integer
                 maximum: 4294967295.0
+              waveDelay:
+                description: Time for which the earlier waves have to run a version before this cluster gets it, such as `48h`.
+                nullable: true
+                type: string
               window:
                 description: 'Times at which nodes may be taken out of service. Default: always.'
                 nullable: true
@@ -272,6 +281,11 @@ spec:
                     description: Node that the next pod must not use, because it is to be drained.
                     nullable: true
                     type: string
+                  batch:
+                    description: Hosts that this phase works on.
+                    items:
+                      type: string
+                    type: array
                   checked:
                     description: Start of the last check since.
                     format: date-time
@@ -279,6 +293,10 @@ spec:
                     type: string
                   ended:
                     format: date-time
+                    nullable: true
+                    type: string
+                  from:
+                    description: The oldest version in the cluster before the run.
                     nullable: true
                     type: string
                   generation:
@@ -302,13 +320,19 @@ spec:
                     description: Node of the current pod.
                     nullable: true
                     type: string
+                  phase:
+                    description: Phase of the playbook, such as `Upgrade the workers`.
+                    nullable: true
+                    type: string
                   soakStarted:
                     description: End of the first step.
                     format: date-time
                     nullable: true
                     type: string
                   spec:
-                    description: 'The spec with which it has started, until it ends: changes apply to the next run.'
+                    description: |-
+                      The spec with which it has started, until it ends: changes apply to the next run. It has the version that earlier waves
+                      have chosen.
                     nullable: true
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
@@ -360,6 +384,15 @@ spec:
                 minimum: 0.0
                 type: integer
                 maximum: 4294967295.0
+              version:
+                description: The oldest version in the cluster.
+                nullable: true
+                type: string
+              versionSince:
+                description: Time at which that version was first seen.
+                format: date-time
+                nullable: true
+                type: string
             required:
             - observedGeneration
             - phase

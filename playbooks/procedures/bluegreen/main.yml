@@ -171,7 +171,7 @@
 
         - name: Switch the traffic to the new cluster
           include_tasks: switch.yml
-          vars: {active: "{{ bluegreen_to }}", kup_may_fail: "{{ kup.switch is none }}"}
+          vars: {kup_active: "{{ bluegreen_to }}", kup_may_fail: "{{ kup.switch is none }}"}
 
         - name: Watch the applications
           include_tasks: ../../tasks/app-checks.yml
@@ -188,7 +188,7 @@
       rescue:
         - name: Switch the traffic back
           include_tasks: switch.yml
-          vars: {active: "{{ bluegreen_from }}", kup_may_fail: true}
+          vars: {kup_active: "{{ bluegreen_from }}", kup_may_fail: true}
 
         - name: Remember that the traffic was switched back
           set_fact:
@@ -210,7 +210,7 @@
       block:
         - name: Switch the traffic back to the old cluster
           include_tasks: switch.yml
-          vars: {active: "{{ bluegreen_from }}", kup_may_fail: true}
+          vars: {kup_active: "{{ bluegreen_from }}", kup_may_fail: true}
 
         - name: Report the lost host
           fail:
@@ -234,4 +234,4 @@
 
     - name: Switch the traffic to the old cluster
       include_tasks: switch.yml
-      vars: {active: "{{ bluegreen_from }}", kup_may_fail: false}
+      vars: {kup_active: "{{ bluegreen_from }}", kup_may_fail: false}

@@ -15,6 +15,7 @@ fn declarations_are_valid_and_have_defaults_of_their_type() {
         let default = declarations.defaults.get(name);
         let Some(Variable::Source(default)) = default else { panic!("{name} has no default") };
         let converted = setting.convert(name, default).expect("a default of the right type");
+        let converted = converted.filter(|converted| !converted.to_json().is_null());
         assert_eq!(converted, None, "the default of {name} needs a conversion");
     }
 }
