@@ -201,7 +201,7 @@ impl Operator {
                 now,
             ),
             _ if run.job >= run.stage_job + JOBS => {
-                status.end_run(false, format!("stopped {JOBS} times, last in Job {name}"), now)
+                status.end_run(false, format!("stopped {JOBS} times, last in Job {name}"), now);
             }
             State::NeedsRoot(reason) => {
                 let warning = format!(

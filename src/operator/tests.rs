@@ -555,7 +555,7 @@ async fn later_wave_waits_for_its_delay() {
     cluster.step("first").await;
     let set = |name: &str, field: &str, hours| {
         cluster.change(&format!("{UPGRADES}/{name}"), |upgrade| {
-            upgrade["status"][field] = ago(SignedDuration::from_hours(hours))
+            upgrade["status"][field] = ago(SignedDuration::from_hours(hours));
         });
     };
     // The cluster is a minor version ahead, so the later wave has to assume that it installs something.

@@ -31,7 +31,9 @@ pub(crate) fn file<'a>(guide: &'a str, name: &str) -> &'a str {
 /// Returns the arguments of the commands in the first example for a shell.
 pub(crate) fn commands<const N: usize>(guide: &str) -> [&str; N] {
     let lines = blocks(guide, "sh\n").next().expect("an example").lines();
-    Vec::from_iter(lines.filter_map(|line| line.strip_prefix("kup-play ")))
+    lines
+        .filter_map(|line| line.strip_prefix("kup-play "))
+        .collect::<Vec<_>>()
         .try_into()
         .expect("another number of commands")
 }

@@ -104,7 +104,7 @@ struct Handover<'a> {
 }
 
 impl Handover<'_> {
-    /// Returns `None` if the new cluster cannot be used on the way back.
+    /// Returns `None` if the new cluster cannot be used during a switch back.
     async fn suspend(&mut self, context: &Context) -> Result<Option<Other>, Error> {
         let (from, _) = self.task.groups();
         let suspended = match self.read_other(context).await {
@@ -202,7 +202,7 @@ impl Handover<'_> {
                     None if !self.task.back.0 => continue,
                     None => job.resume(&self.api, Some(Timestamp::now())).await?,
                     Some(theirs) if theirs.state == State::Suspended => {
-                        job.set(&self.api, State::Suspended).await?
+                        job.set(&self.api, State::Suspended).await?;
                     }
                     Some(theirs) if theirs.is_exclusive && theirs.has_active_jobs && waits => {
                         busy.push((name, job));

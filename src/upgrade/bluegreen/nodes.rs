@@ -64,7 +64,7 @@ impl Action for BluegreenNodes {
             Ok::<_, Error>(poll::Check::new(failures(&results).is_empty(), results))
         };
         let progress = |results: &Results| {
-            context.progress(format!("testing {}", few(failures(results).keys())))
+            context.progress(format!("testing {}", few(failures(results).keys())));
         };
         let results =
             Poll::new(self.timeout.seconds(), PAUSE).until(test, progress).await?.into_state();

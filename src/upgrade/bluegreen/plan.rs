@@ -37,7 +37,7 @@ pub(crate) struct Switch {
     question: Option<String>,
     /// Workloads, Secrets and claims without which the traffic is not switched.
     lacking: Vec<String>,
-    /// Those that the user has accepted.
+    /// Such objects that the user has accepted.
     accepted: Vec<String>,
 }
 

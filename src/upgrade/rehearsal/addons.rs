@@ -71,7 +71,7 @@ fn reaches_outside(object: &Json) -> bool {
         || containers.len() > 1
         || containers
             .iter()
-            .flat_map(|container| container["env"].as_array())
+            .filter_map(|container| container["env"].as_array())
             .flatten()
             .any(is_secret)
 }

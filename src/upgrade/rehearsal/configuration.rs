@@ -81,10 +81,10 @@ impl Configuration {
         let flags = selection.flags.iter().cloned();
         match settings.get_mut("extraArgs") {
             Some(Json::Array(list)) => {
-                *list = flags.map(|(name, value)| json!({"name": name, "value": value})).collect()
+                *list = flags.map(|(name, value)| json!({"name": name, "value": value})).collect();
             }
             Some(Json::Object(map)) => {
-                *map = flags.map(|(name, value)| (name, json!(value))).collect()
+                *map = flags.map(|(name, value)| (name, json!(value))).collect();
             }
             _ => {}
         }

@@ -46,12 +46,12 @@ impl Files<'_> {
 
         let mut document = self.node.document(&path)?;
         let mut note = |reason, part: &str| {
-            left_out.add(reason, format!("{part} in {}:--{flag}", self.component))
+            left_out.add(reason, format!("{part} in {}:--{flag}", self.component));
         };
         match flag {
             "audit-policy-file" => {}
             "admission-control-config-file" => {
-                self.admission(Path::new(value), &mut document, &mut note)
+                self.admission(Path::new(value), &mut document, &mut note);
             }
             "authentication-config" => remove(&mut document, "anonymous", OF_JOIN, &mut note),
             "authorization-config" => {

@@ -42,7 +42,7 @@ impl LeftOut {
 
     fn lines(&self) -> Vec<String> {
         let line = |(reason, names): (&&str, &IndexSet<String>)| {
-            format!("{reason}: {}", Vec::from_iter(names.iter().cloned()).join(", "))
+            format!("{reason}: {}", names.iter().cloned().collect::<Vec<_>>().join(", "))
         };
         self.0.iter().map(line).collect()
     }

@@ -24,7 +24,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A cluster with nodes among the hosts.
 pub(super) struct Occupant {
-    /// Those hosts, with their addresses.
+    /// The hosts, with their addresses.
     members: Vec<Member>,
     /// Its contents, or the reason why they are not known.
     contents: Result<Contents, String>,

@@ -97,7 +97,7 @@ impl Action for RehearsalPlan {
             .map(|one| format!("The cluster {} on {} will be deleted. ", one.name(), one.hosts()));
         rehearsal.question = format!(
             "{}The rehearsal will create its own on {}.",
-            String::from_iter(deleted),
+            deleted.collect::<String>(),
             few(&all)
         );
         rehearsal.lines = lines;

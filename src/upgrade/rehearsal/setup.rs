@@ -147,7 +147,7 @@ impl RehearsalSetup {
             let name = format!("{component}-{}", context.host.to_lowercase());
 
             let poll = Poll::new(self.timeout.seconds(), Duration::from_secs(2));
-            let progress = |_: &()| context.progress(format!("waiting for {name}"));
+            let progress = |(): &()| context.progress(format!("waiting for {name}"));
             if poll.until(|| is_current(&api, &name, modified), progress).await? != Check::Done(())
             {
                 return Err(Error::failed(format!(

@@ -22,7 +22,7 @@ fn original(configuration: &Json, files: &[(&str, &str)]) -> (Original, tempfile
             .expect("a file");
     };
     let object = |name: &str, object: Json| {
-        write(&format!("resources/{name}"), object.to_string().as_bytes())
+        write(&format!("resources/{name}"), object.to_string().as_bytes());
     };
 
     object(

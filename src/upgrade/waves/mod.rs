@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::path::TargetVersion;
 use super::plan::{component_versions, system_pods};
-use crate::kubernetes::health::Health;
+use crate::kubernetes::health::{Health, Unhealthy};
 use crate::kubernetes::{Api, ApiError, Node};
 use kup_host::version::Version;
 
@@ -127,6 +127,6 @@ impl Baseline {
             .filter(|node| !node.is_ready())
             .map(|node| format!("{} is not Ready", node.name()));
         let broken = now.broken_since(&Health::with_unhealthy(&self.at, &self.unhealthy));
-        down.chain(broken.iter().map(crate::kubernetes::health::Unhealthy::line)).collect()
+        down.chain(broken.iter().map(Unhealthy::line)).collect()
     }
 }

@@ -67,7 +67,7 @@ impl Action for FleetPosition {
             wave: self.wave.map(|wave| wave.0),
             delay: self.delay.0,
             target: Version::parse(&self.target.0),
-            state: self.state(context).await.map_err(|error| error.message()),
+            state: self.state(context).await.map_err(Error::message),
         }))
     }
 }

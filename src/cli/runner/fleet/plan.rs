@@ -59,6 +59,7 @@ impl Member {
                 self.version.filter(|_| earlier.is_some_and(<[_]>::is_empty) || request.is_exact());
             return;
         };
+        // Any patch of that minor version is behind the cluster.
         if own.oldest.minor > own.minor_of(target) && !request.is_exact() {
             self.version = Some(Version { minor: own.minor_of(target), patch: 0, ..own.oldest });
             return;
@@ -78,7 +79,7 @@ impl Member {
             Ok(version) => self.version = version.or(self.version),
             Err(reason) if has_waves => {
                 (self.version, self.obstacle) =
-                    (self.version.filter(|_| request.is_exact()), Some(reason))
+                    (self.version.filter(|_| request.is_exact()), Some(reason));
             }
             Err(_) => {}
         }

@@ -107,7 +107,7 @@ pub fn refers_to_secrets(object: &Json) -> bool {
 /// The objects of an export that the options select.
 struct Selection<'a> {
     taken: Vec<SavedObject>,
-    /// Those that are not restored nevertheless, each with the reason.
+    /// Selected objects that are not restored, each with the reason.
     skipped: BTreeMap<String, &'static str>,
     services: WithoutSelector,
     transfer: Option<Transfer<'a>>,
