@@ -36,7 +36,7 @@ fn limit_numbers(schema: &mut Json) {
     }
 }
 
-/// The values of the chart, with the meaning in its `values.yaml`. Each one replaces its default as a whole.
+/// The values of the chart, with the meaning in its `values.yaml`.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 struct Values {
@@ -64,15 +64,27 @@ pub(crate) fn all(
     let own = own.transpose()?.flatten().unwrap_or_default();
     let own = Values { image: image.or(own.image), ..own };
 
-    let mut values: Map<String, Json> = serde_yaml::from_str(VALUES)?;
-    let own = serde_json::from_value::<Map<String, Json>>(serde_json::to_value(own)?)?;
-    values.extend(own.into_iter().filter(|(_, value)| !value.is_null()));
-    let operator = render(&CHART.replace("{{ .Release.Namespace }}", namespace), &values.into())?;
+    let mut values = serde_yaml::from_str(VALUES)?;
+    merge(&mut values, serde_json::to_value(own)?);
+    let operator = render(&CHART.replace("{{ .Release.Namespace }}", namespace), &values)?;
 
     let definition = definition()?;
     Ok(format!(
         "apiVersion: v1\nkind: Namespace\nmetadata:\n  name: {namespace}\n---\n{definition}---\n{operator}"
     ))
+}
+
+/// Merges mappings key by key, as Helm does.
+fn merge(values: &mut Json, own: Json) {
+    match own {
+        Json::Null => {}
+        Json::Object(own) if values.is_object() => {
+            for (key, value) in own {
+                merge(&mut values[key], value);
+            }
+        }
+        own => *values = own,
+    }
 }
 
 /// Fills in the few forms of Helm's templates that the chart has.

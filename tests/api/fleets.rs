@@ -82,6 +82,10 @@ fn later_wave_waits_until_the_first_is_upgraded_and_healthy() {
         .exits_with(0)
         .assert_message(&format!("{} upgraded", row("berlin")));
 
+    user.args("upgrade --clusters clusters --yes --to 1.21")
+        .code(5)
+        .stderr_contains("a later version")
+        .run();
     let status = user.args("status --clusters clusters").run();
     assert_eq!(
         status.stdout.lines().filter_map(|line| line.split(' ').next()).collect::<Vec<_>>(),

@@ -74,6 +74,12 @@ struct Fleet<'a> {
 pub(crate) fn upgrade(directory: &Path, request: &Request) -> CommandResult {
     let plan = Plan::read(clusters(directory)?, request)?;
     print!("{}", plan.text());
+    if plan.members().all(|(_, member)| member.is_ahead()) {
+        return Err(CommandError::from_options(
+            "cannot upgrade: all clusters have a later version",
+        )
+        .with_hint("check --to"));
+    }
     if !request.is_confirmed && !request.is_check {
         confirm()?;
     }

@@ -16,6 +16,15 @@ pub(crate) fn furnished(control_planes: usize, traits: &str) -> Lab {
     lab
 }
 
+/// Returns a furnished cluster with applications that a copy can lose or run twice.
+pub(crate) fn with_applications() -> Lab {
+    let lab = furnished(1, "edits,expired-key,hardened,moved-etcd,patches");
+    lab.apply(include_str!("../../moved.yaml"));
+    lab.create_shop();
+    lab.start_app();
+    lab
+}
+
 /// Checks that the edits of [`TRAITS`] are in effect, and that the cluster has its data.
 #[track_caller]
 pub(crate) fn assert_furnished(lab: &Lab) {

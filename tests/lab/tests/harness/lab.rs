@@ -137,6 +137,19 @@ impl Lab {
         fs::read_to_string(self.inventory()).expect("cannot read the inventory")
     }
 
+    /// Copies the keys to a directory in the user's home, and returns the inventory with them.
+    pub(crate) fn inventory_for(&self, user: &Test, directory: &str) -> serde_json::Value {
+        let directory = user.home().join(directory);
+        fs::create_dir(&directory).expect("cannot create a directory");
+        for file in ["id_ed25519", "known_hosts"] {
+            fs::copy(self.path(file), directory.join(file)).expect("cannot copy a key");
+        }
+        let text = self
+            .read_inventory()
+            .replace(&*self.directory.to_string_lossy(), &directory.to_string_lossy());
+        serde_yaml::from_str(&text).expect("YAML")
+    }
+
     /// Returns the address of the programs, for a cluster without packages.
     pub(crate) fn programs(&self) -> String {
         self.run("path", &["programs"]).trim().to_owned()
