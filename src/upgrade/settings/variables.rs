@@ -9,6 +9,7 @@ use super::{RUN, Settings, at};
 use crate::source::{self, Error, suggest};
 use crate::template::Layer;
 use crate::upgrade::declarations;
+use crate::upgrade::options::OPERATOR_RUN;
 use crate::upgrade::playbooks::builtin::FILES;
 use crate::upgrade::playbooks::copies::has_mark;
 use crate::upgrade::playbooks::current::FORMAT_FILE;
@@ -71,7 +72,8 @@ impl Settings<'_> {
                 || declarations.setting(name).is_some()
                 || declarations.similar(name).is_some()
                 || name.starts_with("ansible_")
-                || name.starts_with(STATE);
+                || name.starts_with(STATE)
+                || name == OPERATOR_RUN;
             let is_read = || {
                 files.iter().any(|File { variables, .. }| {
                     variables.optional.contains(name)

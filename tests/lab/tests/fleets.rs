@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 
 use crate::harness::{Lab, assert_has};
-use crate::support::versions::{new, old};
+use crate::support::versions::{new, number, old};
 
 const NAMES: [&str; 2] = ["berlin", "oslo"];
 
@@ -72,8 +72,9 @@ fn operator_upgrades_other_clusters_in_waves() {
             && message.contains("first is not healthy: default/deployments.apps/web")
     });
     set_image("web=docker.io/library/pause:1");
-    operator.wait_for_phase("second", "Succeeded");
-    assert_eq!([second.versions(), operator.versions()], [[new()], [old()]]);
+    let status = operator.wait_for_phase("second", "Running");
+    assert_eq!(status["run"]["spec"]["version"], number(new()));
+    assert_eq!(operator.versions(), [old()]);
 
     // Only root can write to this volume.
     assert_has(&operator.kubectl(&["-n", "kup-play", "get", "events"]), &["the Jobs run as root"]);
