@@ -5,11 +5,11 @@ usage() {
     cat <<'USAGE'
 usage: lab COMMAND [--name NAME] …
 
-  up [--control-planes N] [--workers N] [--no-etcdctl] [--programs]
+  up [--control-planes N] [--workers N] [--programs]
      [--furnish TRAIT,…] [--system ubuntu|rhel]
      [--kubernetes DIR] [--from VERSION] [--to VERSION]
                      create the cluster, by default with 1 control plane and
-                     2 workers; --no-etcdctl omits etcdctl on the control planes;
+                     2 workers;
                      --programs makes one without packages, with etcd as a service;
                      --furnish gives it traits of real clusters;
                      --system makes one host with a kernel of its own;
@@ -47,7 +47,7 @@ USAGE
 }
 
 main() {
-    local command=${1:-} name=lab cps=1 ws=2 etcdctl=yes programs=no minors=2 pinned=no pinned_to='' system='' traits=() words=()
+    local command=${1:-} name=lab cps=1 ws=2 programs=no minors=2 pinned=no pinned_to='' system='' traits=() words=()
     local kubernetes=${KUP_LAB_KUBERNETES:-} from=${KUP_LAB_FROM:-} to=${KUP_LAB_TO:-}
     (($#)) && shift
     while (($#)); do
@@ -67,7 +67,6 @@ main() {
             esac
             shift 2
             ;;
-        --no-etcdctl) etcdctl=no; shift ;;
         --programs) programs=yes; shift ;;
         --pinned) pinned=yes; shift ;;
         *) words+=("$@"); break ;;
@@ -100,7 +99,7 @@ main() {
     download) if [[ $pinned == yes ]]; then download_pinned "$minors" "$pinned_to"; else download "$minors"; fi ;;
     versions) choose; printf '%s\n' "${VERSIONS[@]}" ;;
     build) as_root; choose; prepare ;;
-    up) as_root; check_traits "${traits[@]}"; choose; prepare; alone; up "$cps" "$ws" "$etcdctl" "$programs" "${traits[*]}" ;;
+    up) as_root; check_traits "${traits[@]}"; choose; prepare; alone; up "$cps" "$ws" "$programs" "${traits[*]}" ;;
     # It needs no versions, which may have been deleted.
     down) as_root; [[ ! -e $LAB/hosts.list ]] || { alone; down; } ;;
     *)
@@ -197,20 +196,19 @@ up() {
     if [[ -e $LAB/hosts.list && $(lab_hosts) != "$hosts" ]]; then
         die "this lab has other hosts ($(lab_hosts | xargs)); lab down removes them"
     fi
-    if [[ -e $LAB/programs && $(cat "$LAB/programs") != "$4" ]]; then
-        die "this lab was created with$([[ $4 == no ]] || echo out) --programs; lab down removes it"
+    if [[ -e $LAB/programs && $(cat "$LAB/programs") != "$3" ]]; then
+        die "this lab was created with$([[ $3 == no ]] || echo out) --programs; lab down removes it"
     fi
-    if [[ -e $LAB/hosts.list && $(lab_traits | xargs) != "$5" ]]; then
+    if [[ -e $LAB/hosts.list && $(lab_traits | xargs) != "$4" ]]; then
         die "this lab has other traits ($(lab_traits | xargs)); lab down removes it"
     fi
     require_space 3
     mkdir -p "$LAB/hosts"
     claim_index
     echo "$hosts" >"$LAB/hosts.list"
-    echo "$3" >"$LAB/etcdctl"
-    echo "$4" >"$LAB/programs"
+    echo "$3" >"$LAB/programs"
     echo "$SYSTEM" >"$LAB/system"
-    xargs -r -n 1 <<<"$5" >"$LAB/traits"
+    xargs -r -n 1 <<<"$4" >"$LAB/traits"
     # shellcheck disable=SC2153 # set by choose_versions
     printf '%s\n' "$KUBERNETES" "${VERSIONS[0]}" "${VERSIONS[-1]}" >"$LAB/kubernetes"
     if [[ -e $LAB/ready ]]; then

@@ -132,11 +132,6 @@ host_configure() {
     } >"$root/etc/hosts"
     [[ -e $root/etc/ssh/ssh_host_ed25519_key ]] ||
         ssh-keygen -q -t ed25519 -N '' -C "$host" -f "$root/etc/ssh/ssh_host_ed25519_key"
-    if [[ $host == cp* && $(cat "$LAB/etcdctl") == yes ]] && ! has_programs; then
-        install -m 755 "$(lab_base)$ETCDCTL" "$root/usr/bin/etcdctl"
-    else
-        rm -f "$root/usr/bin/etcdctl"
-    fi
     programs_configure "$host" "$root"
     local home
     for home in /root /home/ops /home/opspw /home/nosudo; do

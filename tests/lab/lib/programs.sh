@@ -42,7 +42,7 @@ etcd_configure() {
     install -m 600 "$LAB"/etcd-ssl/*.pem "$root$certificates"
     rm -f "$root$certificates/ca-key.pem"
     install -m 755 "$(etcd_program etcd)" "$root/usr/local/bin/etcd"
-    [[ $(cat "$LAB/etcdctl") == no ]] || install -m 755 "$(etcd_program etcdctl)" "$root/usr/local/bin/etcdctl"
+    install -m 755 "$(etcd_program etcdctl)" "$root/usr/local/bin/etcdctl"
     cat >"$root/etc/etcd.env" <<ENV
 ETCD_DATA_DIR=/var/lib/etcd
 ETCD_ADVERTISE_CLIENT_URLS=https://$address:2379

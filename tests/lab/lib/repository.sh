@@ -67,7 +67,7 @@ pack() {
     has_old_packages "$version" || units=usr/lib
     case $package in
     kubelet) depends='iptables (>= 1.4.21), kubernetes-cni (>= 1.2.0), mount, util-linux' ;;
-    kubeadm) depends='cri-tools (>= 1.30.0)' ;;
+    kubeadm) (($(minor "$version") >= 32)) || depends='cri-tools (>= 1.30.0)' ;;
     esac
     if [[ $package == kubelet ]]; then
         install -D -m 644 "$LAB_HOME/root/kubelet/kubelet.service" "$tree/$units/systemd/system/kubelet.service"

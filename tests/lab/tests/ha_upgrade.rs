@@ -33,7 +33,7 @@ fn check_and_backup_change_no_version() {
     upgrade.args("--tags backup").run();
     let snapshot = lab.list_backups()[0].join("etcd-snapshot.db");
     std::fs::copy(&snapshot, lab.path("shared/snapshot.db")).expect("cannot copy the snapshot");
-    lab.ssh("cp1", "etcdctl snapshot status /srv/shared/snapshot.db");
+    lab.ssh("cp1", "/usr/lib/lab/etcdctl snapshot status /srv/shared/snapshot.db");
     assert_eq!(snapshot.metadata().expect("a file").permissions().mode() & 0o7777, 0o600);
     lab.assert_version(old());
 

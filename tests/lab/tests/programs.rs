@@ -29,7 +29,7 @@ fn etcd_is_upgraded_without_kubernetes() {
 
 #[test]
 fn programs_are_replaced_and_addons_of_others_are_left_alone() {
-    let lab = Lab::with_options(1, 1, "--programs --furnish helm-coredns,no-crictl,no-kube-proxy");
+    let lab = Lab::with_options(1, 1, "--programs --furnish helm-coredns,no-kube-proxy");
     let source = json!({"kube_programs": {"url": lab.programs()}}).to_string();
     let command = |words: &str| lab.kup(words).args("--to").arg(new()).arg("-e").arg(&source);
     let addons = || {

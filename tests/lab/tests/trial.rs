@@ -115,8 +115,7 @@ fn refused_settings_are_found_with_their_fix() {
 fn unreadable_object_and_refused_manifest_are_found() {
     let lab = Lab::new(1, 1);
     lab.apply(DEFINITION);
-    let etcdctl =
-        "cd /etc/kubernetes/pki/etcd; etcdctl --cacert ca.crt --cert server.crt --key server.key";
+    let etcdctl = "cd /etc/kubernetes/pki/etcd; /usr/lib/lab/etcdctl --cacert ca.crt --cert server.crt --key server.key";
     let key = "/registry/lab.example/things/default/broken";
     lab.ssh("cp1", &format!("{etcdctl} put {key} nonsense"));
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# File modes of the CIS benchmark, umask 027, a directory with drop-ins for the kubelet, and no etcdctl.
+# File modes of the CIS benchmark, umask 027, and a directory with drop-ins for the kubelet.
 
 after_init() {
     local host
@@ -7,7 +7,6 @@ after_init() {
         on "$host" <<'HOST'
 find /etc/kubernetes -type f -exec chmod 600 {} +
 chmod 600 /var/lib/kubelet/config.yaml
-rm -f /usr/bin/etcdctl
 echo 'session optional pam_umask.so umask=027' >>/etc/pam.d/common-session
 mkdir -m 700 /var/lib/kubelet/conf.d
 (umask 077; printf '%s\n' 'apiVersion: kubelet.config.k8s.io/v1beta1' 'kind: KubeletConfiguration' 'podPidsLimit: 4096' \

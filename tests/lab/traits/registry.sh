@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The images of later versions are only in a registry on cp1. containerd has it as a mirror, and knows its password.
-# Implies no-crictl, because the lab's crictl cannot pull.
+# It removes the crictl of older versions, because the lab's cannot pull.
 
 # The password is labpass.
 # shellcheck disable=SC2016 # a hash
