@@ -28,11 +28,7 @@ pub fn apt_get(context: &Context) -> Process {
 
 /// Returns an `apt-get` with the given lock timeout and dpkg options.
 pub fn apt_get_with<S: AsRef<str>>(context: &Context, lock_timeout: u64, options: &[S]) -> Process {
-    let mut process = Process::new("apt-get").in_context(context);
-    for (name, value) in ENVIRONMENT {
-        process = process.env(name, value);
-    }
-    process.args(arguments(lock_timeout, options))
+    program(context, "apt-get").args(arguments(lock_timeout, options))
 }
 
 /// Returns the first arguments of `apt-get`, with these options of dpkg.
@@ -47,12 +43,20 @@ pub fn arguments<S: AsRef<str>>(lock_timeout: u64, options: &[S]) -> Vec<String>
 }
 
 /// Environment that prevents questions and yields messages in English.
-pub const ENVIRONMENT: [(&str, &str); 4] = [
+pub const ENVIRONMENT: [(&str, &str); 5] = [
     ("DEBIAN_FRONTEND", "noninteractive"),
     ("DEBIAN_PRIORITY", "critical"),
     ("NEEDRESTART_SUSPEND", "1"),
     ("LC_ALL", "C.UTF-8"),
+    // It overrides the other one.
+    ("LANGUAGE", "C"),
 ];
+
+/// Returns a program of apt or dpkg with that environment.
+pub fn program(context: &Context, name: &str) -> Process {
+    let process = Process::new(name).in_context(context);
+    ENVIRONMENT.into_iter().fold(process, |process, (name, value)| process.env(name, value))
+}
 
 /// Runs a command that needs the dpkg lock, and retries it for `seconds` while another process
 /// holds the lock. (apt waits by itself since 2.0, but not for the package lists.)
@@ -135,9 +139,8 @@ pub fn mark(context: &Context, hold: bool, names: &[String]) -> Result<(), Failu
         return Ok(());
     }
     let verb = if hold { "hold" } else { "unhold" };
-    let output = retry_while_locked(LOCK_TIMEOUT, || {
-        Process::new("apt-mark").in_context(context).arg(verb).args(names)
-    })?;
+    let output =
+        retry_while_locked(LOCK_TIMEOUT, || program(context, "apt-mark").arg(verb).args(names))?;
     if output.success() {
         return Ok(());
     }
@@ -220,7 +223,7 @@ pub fn available_with(
     name: &str,
 ) -> Result<Vec<String>, Failure> {
     let output = must(
-        Process::new("apt-cache").in_context(context).args(options).args(["madison", name]),
+        program(context, "apt-cache").args(options).args(["madison", name]),
         "apt-cache madison failed",
     )?;
     Ok(versions(&output.stdout))

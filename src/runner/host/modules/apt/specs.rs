@@ -173,7 +173,7 @@ fn candidate(
     name: &str,
     release: Option<&str>,
 ) -> Result<Option<String>, Failure> {
-    let policy = Process::new("apt-cache").in_context(context).env("LC_ALL", "C");
+    let policy = dpkg::program(context, "apt-cache");
     let policy = policy.args(release.into_iter().flat_map(|release| ["-t", release]));
     let output = dpkg::must(policy.args(["policy", name]), "apt-cache policy failed")?;
     let version = output.stdout.lines().find_map(|line| line.trim().strip_prefix("Candidate: "));
