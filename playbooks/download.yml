@@ -30,9 +30,8 @@
         - import_tasks: tasks/download-updates.yml
 
         - name: Pull the images
-          image_pull: {images: "{{ kup.node.missing_images }}"}
+          image_pull: {images: "{{ kup.node.missing_images }}", fail: if_certain}
           register: kup_pulled
-          failed_when: kup_pulled.refused | default({}) | length > 0 and not kup_pulled.kubelet_may_pull
 
         - name: Show the images that are left to the kubelet
           debug:
@@ -60,12 +59,12 @@
 
         # Their versions are known only to kubeadm. On a control plane node, it pulls them itself, and fails without them.
         - name: Pull the images of etcd, CoreDNS and pause
-          image_pull: {images: "{{ kup.node.images }}"}
+          image_pull:
+            images: "{{ kup.node.images }}"
+            fail: "{{ 'if_certain' if inventory_hostname in groups.kube_control_plane and not kup_is_ignored else 'never' }}"
+          vars:
+            kup_is_ignored: "{{ kubeadm_ignore_preflight_errors | map('lower') | intersect(['all', 'imagepull']) | length > 0 }}"
           register: kup_pulled
-          failed_when:
-            - kup_pulled.refused | default({}) | length > 0 and not kup_pulled.kubelet_may_pull
-            - inventory_hostname in groups.kube_control_plane
-            - kubeadm_ignore_preflight_errors | map('lower') | intersect(['all', 'imagepull']) | length == 0
           when: kup.node.images | length > 0
 
         # With tags, it is left to trial.yml.

@@ -8,6 +8,10 @@
   become: true
   gather_facts: false
   tasks:
+    - name: Check that no node has come under pressure
+      node_pressure: {hosts: "{{ kup.plan.hosts }}"}
+      when: kup.plan.has_control_plane
+
     - name: Record the objects before the upgrade
       cluster_changes: {state: begun, health: "{{ kup.baseline }}"}
       when: kup.plan.has_control_plane

@@ -29,6 +29,11 @@
   gather_facts: false
   tags: always
   tasks:
+    # Before the baseline and the backup, so that both have the new plugin. A hook gets its chance first.
+    - import_tasks: tasks/network-plugin.yml
+      vars: {moment: before_upgrade}
+      when: kup.hook is none
+
     - import_tasks: tasks/baseline.yml
 
 - import_playbook: backup.yml
@@ -52,6 +57,10 @@
       include_tasks: "{{ kup.hook }}"
       vars: {moment: before_upgrade}
       when: kup.has_work and kup.hook is not none
+
+    - import_tasks: tasks/network-plugin.yml
+      vars: {moment: before_upgrade}
+      when: kup.hook is not none
 
 - import_playbook: upgrade-cp.yml
   tags: upgrade-cp
@@ -91,6 +100,15 @@
     # rollback_on confirms the rollback, but not the loss of data written since the backup.
     rollback_confirm: "{{ not kup.rollback.phases.etcd or rollback_may_restore }}"
     verify_pod: false
+
+- name: Clean up
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tags: verify
+  tasks:
+    - import_tasks: tasks/delete-downloads.yml
+      when: kup.is_upgrading and not (kup.is_rolling_back or kup.decision.failures)
 
 - name: Report the outcome
   hosts: kube_control_plane[0]
@@ -138,3 +156,11 @@
       meta: repeat_playbook
       when: kup.path.steps | default([]) | length > 1 and not ansible_check_mode
       tags: verify
+
+- name: Check the host on which kup-play runs
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tags: verify
+  tasks:
+    - import_tasks: tasks/own-host.yml

@@ -18,6 +18,7 @@ argument_specs:
           - upgrade_path.version
           - upgrade_plan.version
           - precheck.version
+          - network_plugin.version
           - trial.version
           - keep_edits.version
           - kubeadm_preflight.version
@@ -304,6 +305,9 @@ argument_specs:
           - kubectl_drain.ignore
           - rollback_trial.ignore
           - host_reboot.ignore
+          - network_plugin.ignore
+          - node_pressure.ignore
+          - own_host.ignore
         description: "Findings to ignore: an id, or `ID:OBJECT` for one object, such as `budget-blocks-drain:shop/web`. `*` matches any text."
       trial:
         type: bool
@@ -334,7 +338,7 @@ argument_specs:
         type: dict
         elements: dict
         default: {}
-        feeds: [precheck.addons]
+        feeds: [precheck.addons, network_plugin.addons]
         description: >-
           Versions of Kubernetes that releases of add-ons support, in addition to [those that the precheck
           knows](precheck.md#add-ons), such as `{Calico: {releases: {v3.34: 1.36-1.38}}}`.
@@ -352,6 +356,12 @@ argument_specs:
           consecutive:
             type: bool
             description: "Whether it has to be upgraded one minor release at a time. Default: false."
+          network:
+            type: bool
+            description: "Whether it is a network plugin, for which an upgrade [stops](../guides/old-clusters.md#the-network-plugin). Default: false."
+          retired:
+            type: bool
+            description: "Whether its project has ended. Default: false."
       verify_version:
         type: str
         default: "{{ kube_version }}"
@@ -481,20 +491,21 @@ argument_specs:
         type: str
         default: ""
         no_log: true
-        feeds: [upgrade_guard.prometheus_url]
+        feeds: [upgrade_guard.prometheus_url, precheck.prometheus_url]
         description: >-
           Address of Prometheus, as the control plane nodes use it. No node is taken down while `prometheus_query` has a
           result. Empty: alerts are not checked.
       prometheus_query:
         type: str
         default: 'ALERTS{alertstate="firing", severity="critical"}'
-        feeds: [upgrade_guard.prometheus_query]
+        feeds: [upgrade_guard.prometheus_query, precheck.prometheus_query]
         description: Query that must have no result.
       ready_timeout:
         type: seconds
         default: 300
         feeds:
           - api_ready.timeout
+          - network_plugin.timeout
           - kubeadm.ready_timeout
           - node_ready.timeout
           - verify_versions.timeout

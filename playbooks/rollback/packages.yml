@@ -21,9 +21,7 @@
 
         # The kubelet can have deleted them since.
         - name: Pull the images of the static pods
-          image_pull: {images: "{{ kup.node.rollback.images }}"}
-          register: kup_pulled
-          failed_when: kup_pulled.refused | default({}) | length > 0 and not kup_pulled.kubelet_may_pull
+          image_pull: {images: "{{ kup.node.rollback.images }}", fail: if_certain}
           when: kup.node.rollback.images | length > 0
 
         - name: Download the saved versions

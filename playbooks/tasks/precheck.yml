@@ -4,6 +4,8 @@
   precheck:
     final_version: "{{ kup.path.target | default(omit) }}"
     kubelets: "{{ kup.upgrades_kubelets }}"
+    kubelet_steps: "{{ 'every' if rollback_automatically else kubelets }}"
+    stops: "{{ kup.only_asks or not upgrade_confirm }}"
     stepwise: "{{ kup.only_asks }}"
     settle: "{{ 0 if kup.only_asks else precheck_settle }}"
   register: precheck

@@ -30,6 +30,7 @@ mod locks;
 mod lost_hosts;
 mod maintenance;
 mod modules;
+mod network_plugin;
 mod node_tests;
 mod operator;
 mod outages;

@@ -12,6 +12,8 @@
       when: "'kube_control_plane' not in group_names"
 
     - import_tasks: ../../tasks/after-batch.yml
+
+    - import_tasks: ../../tasks/delete-downloads.yml
   rescue:
     - import_tasks: ../../tasks/optional-hook.yml
       vars: {moment: on_failure}

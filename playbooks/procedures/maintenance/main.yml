@@ -70,3 +70,10 @@
   max_fail_percentage: 0
   tasks:
     - import_tasks: batch.yml
+
+- name: Check the host on which kup-play runs
+  hosts: kube_control_plane:kube_node
+  become: true
+  gather_facts: false
+  tasks:
+    - import_tasks: ../../tasks/own-host.yml

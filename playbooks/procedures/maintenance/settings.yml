@@ -24,7 +24,7 @@ argument_specs:
         type: str
         choices: [required, always, never]
         default: required
-        feeds: [host_work.reboot, host_reboot.reboot]
+        feeds: [host_work.reboot, host_reboot.reboot, own_host.reboot]
         description: "Reboot hosts if [updates require it](../guides/maintenance.md#before-a-reboot), always, or never."
       maintenance_reboot_timeout:
         type: seconds

@@ -41,8 +41,7 @@
     - name: Pull the image
       image_pull:
         images: ["{{ etcd_image }}"]
-      register: kup_pulled
-      failed_when: kup_pulled.refused | default({}) | length > 0
+        fail: always
 
     - when: kup_outdated | length > 0
       block:

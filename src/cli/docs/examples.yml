@@ -97,6 +97,9 @@ kube_packages:
 kube_repository:
   arguments: '{version: 1.34.9}'
   neighbours: [apt_hold, rpm_hold, kube_versions]
+kube_repository_migration:
+  arguments: "{version: v1.24}"
+  neighbours: [kube_repository, kube_versions]
 kube_versions:
   arguments: '{minors: [34, 35]}'
   neighbours: [kube_repository, k8s_versions]

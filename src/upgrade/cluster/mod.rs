@@ -1,6 +1,7 @@
 //! The clusters of a run: the connection to their API, their lock, and the actions that any playbook can use on them.
 
 pub(crate) mod activity;
+pub(crate) mod alerts;
 pub(crate) mod cluster_choice;
 mod connection;
 mod context;
@@ -15,6 +16,7 @@ mod lock_cluster;
 mod node_names;
 pub(crate) mod node_test;
 pub(crate) mod object_patterns;
+pub(crate) mod own_machine;
 pub(crate) mod rebooting;
 mod requests;
 mod roles;

@@ -13,7 +13,7 @@ use super::data::Data;
 use super::new_kubelets::NewKubelets;
 use super::reason::{Kind, Limits, Reason};
 use super::workers::{availability_problem, control_plane_among, untested};
-use super::{addons, alerts, kured, workloads};
+use super::{addons, kured, workloads};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
@@ -24,7 +24,7 @@ use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, Node, node};
 use crate::playbook::serial;
-use crate::upgrade::cluster::{self, ClusterContext, Roles, lock, stop};
+use crate::upgrade::cluster::{self, ClusterContext, Roles, alerts, lock, stop};
 use crate::upgrade::precheck::{Ignore, Tolerated};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{Protection, Provider};
@@ -72,7 +72,7 @@ pub(crate) struct UpgradeGuard {
     /// Address of Prometheus, as the first control plane reaches it. Default: alerts are not checked.
     prometheus_url: Option<Text>,
     /// Query that must have no result before a node is taken down. Default: critical alerts that are firing.
-    #[serde(default = "critical_alerts")]
+    #[serde(default = "alerts::critical")]
     prometheus_query: Text,
     /// Maximum time to wait in seconds. Default: 300.
     #[serde(default = "default_timeout")]
@@ -134,10 +134,6 @@ struct Gate<'a> {
     limit: Option<usize>,
     kubelet: Option<Version>,
     before: Option<Health>,
-}
-
-fn critical_alerts() -> Text {
-    Text("ALERTS{alertstate=\"firing\", severity=\"critical\"}".to_owned())
 }
 
 fn default_timeout() -> Number {

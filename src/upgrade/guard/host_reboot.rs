@@ -7,14 +7,15 @@ use crate::actions::reboot::Reboot;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
-use crate::upgrade::cluster::rebooting;
-use crate::upgrade::precheck::host_work::RebootPolicy;
+use crate::upgrade::cluster::{own_machine, rebooting};
+use crate::upgrade::precheck::host_work::{RebootPolicy, own_reboot};
 use crate::upgrade::precheck::{FINDINGS_WIDTH, Ignore, Report, boot};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{Needs, SchemaOf, schema_of};
 use kup_node::node_probe::NodeProbe;
+use kup_node::virtual_address::VirtualAddress;
 
-/// Reboots the host, unless it has booted since `boot_id` was read. Fails instead if its node would certainly not work
+/// Reboots the host, unless it has booted since `boot_id` was read, or kup-play runs on it. Fails instead if its node would certainly not work
 /// afterwards.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -53,10 +54,14 @@ impl Action for HostReboot {
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Rebooted>];
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
-        let rebooted = self.reboot.reboots(self.required.0);
+        let is_due = self.reboot.reboots(self.required.0);
+        let rebooted = is_due && !own_machine::has_boot_id(&self.boot_id.0);
         let outcome = Outcome::changed(rebooted)
             .with_output(&Rebooted { rebooted })
             .proving(HostRebooted { host: context.host.clone(), rebooted });
+        if is_due && !rebooted {
+            return Ok(outcome.with("warnings", vec![own_reboot(context).line()]));
+        }
         if !rebooted || context.check {
             return Ok(outcome);
         }
@@ -79,6 +84,7 @@ impl Action for HostReboot {
             )));
         }
 
+        context.perform(&context.host, VirtualAddress::leave()).await?;
         context.progress("waiting for the reboot");
         reboot.run(context).await.map(|_| outcome)
     }

@@ -1,7 +1,6 @@
 //! Conditions for taking a node out of service.
 
 mod addons;
-mod alerts;
 pub(crate) mod awaiting_nodes;
 mod control_planes;
 mod data;
@@ -11,6 +10,8 @@ mod kured;
 pub(crate) mod maintenance_window;
 mod new_kubelets;
 pub(crate) mod node_protections;
+pub(super) mod own_host;
+pub(super) mod pressure;
 pub(super) mod proxy_rollout;
 mod reason;
 pub(super) mod stop_request;

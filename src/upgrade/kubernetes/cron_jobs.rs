@@ -121,6 +121,21 @@ pub async fn all(api: &Api) -> Result<CronJobs, ApiError> {
     objects.iter().map(read).collect()
 }
 
+/// Returns the pod that each CronJob would create, by `NAMESPACE/NAME`.
+pub async fn templates(api: &Api) -> Result<BTreeMap<String, crate::Pod>, ApiError> {
+    let Some(resource) = Catalog::new(api).find_in("batch", "CronJob").await? else {
+        return Ok(BTreeMap::new());
+    };
+    let objects = api.list(&resource.collection(None)?, &Query::default()).await?;
+
+    let template = |object: &Json| {
+        let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default();
+        let pod = crate::Pod::read(&object["spec"]["jobTemplate"]["spec"]["template"])?;
+        Ok((format!("{}/{}", text("namespace"), text("name")), pod))
+    };
+    objects.iter().map(template).collect()
+}
+
 /// Waits until no minute is about to begin, or has just begun.
 pub async fn await_quiet_time() {
     tokio::time::sleep(until_quiet(Timestamp::now())).await;

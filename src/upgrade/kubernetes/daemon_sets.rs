@@ -37,6 +37,11 @@ struct Spec {
     template: Pod,
 }
 
+/// Returns the pod that each DaemonSet would create.
+pub async fn templates(api: &Api) -> Result<Vec<Pod>, ApiError> {
+    Ok(DaemonSets::read(api).await?.0.into_values().map(|set| set.spec.template).collect())
+}
+
 /// The present relation of a DaemonSet to a node on which it has run.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Fate<'a> {

@@ -144,12 +144,14 @@ pub async fn find(api: &Api) -> Result<Vec<Lock>, ApiError> {
 impl Lock {
     /// Takes or renews the lock. Returns the nodes for which kured holds it instead.
     ///
-    /// A holder that is not a node is a person who has paused kured, whose lock is left as it is.
+    /// A holder that is not a node is a person who has paused kured. Their lock is left as it is, unless it leaves room for kured.
     pub async fn take(&self, api: &Api, nodes: &[Node]) -> Result<Vec<String>, ApiError> {
         loop {
             let Some((version, mut holders)) = self.read(api).await? else { return Ok(Vec::new()) };
-            if holders.iter().any(|holder| holder != HOLDER) {
-                holders.retain(|holder| nodes.iter().any(|node| node.name() == holder));
+            let is_paused =
+                holders.iter().filter(|holder| *holder != HOLDER).count() >= self.concurrency;
+            holders.retain(|holder| nodes.iter().any(|node| node.name() == holder));
+            if is_paused || !holders.is_empty() {
                 return Ok(holders);
             }
             if self.write(api, &version, Some(self.own_value())).await? {
@@ -184,7 +186,8 @@ impl Lock {
         let Some(set) = api.get_opt(&self.path).await? else { return Ok(None) };
         let version = set["metadata"]["resourceVersion"].as_str().unwrap_or_default();
         let value = set["metadata"]["annotations"][&self.annotation].as_str();
-        let holders = value.map(|text| holders(text, Timestamp::now())).unwrap_or_default();
+        let holders =
+            value.map(|text| holders(text, self.concurrency, Timestamp::now())).unwrap_or_default();
         Ok(Some((version.to_owned(), holders)))
     }
 
@@ -205,14 +208,17 @@ impl Lock {
 }
 
 /// Returns the holders whose time has not expired. A value that kured cannot read stops it too, and counts as a holder.
-fn holders(text: &str, now: Timestamp) -> Vec<String> {
-    let Ok(value) = serde_json::from_str::<Value>(text) else { return vec![text.to_owned()] };
+fn holders(text: &str, concurrency: usize, now: Timestamp) -> Vec<String> {
+    let Ok(value) = serde_json::from_str::<Value>(text) else {
+        return vec![text.to_owned(); concurrency];
+    };
     let has_expired = |entry: &Entry| {
         let limit = SignedDuration::from_nanos(entry.time_to_live);
         limit.is_positive() && entry.created.is_some_and(|at| now.duration_since(at) >= limit)
     };
 
-    let entries = value.locks.into_iter().flatten().chain([value.single]);
+    let entries =
+        value.locks.into_iter().flatten().chain((concurrency == 1).then_some(value.single));
     let valid = entries.filter(|entry| !entry.holder.is_empty() && !has_expired(entry));
     valid.map(|entry| entry.holder).collect()
 }
@@ -223,7 +229,10 @@ mod tests {
 
     #[test]
     fn holders_are_read_from_both_forms_of_the_lock() {
-        let holders = |text: &str| holders(text, "2026-01-01T10:00:00Z".parse().expect("a time"));
+        let now = "2026-01-01T10:00:00Z".parse().expect("a time");
+        assert_eq!(holders(r#"{"nodeID":"manual"}"#, 2, now), [""; 0], "kured would not see it");
+
+        let holders = |text: &str| holders(text, 1, now);
         let entry = |seconds: i64| json!({"nodeID": "w1", "created": "2026-01-01T09:59:00Z", "TTL": seconds * 1_000_000_000});
 
         assert_eq!(holders(r#"{"nodeID":"manual"}"#), ["manual"]);

@@ -9,7 +9,7 @@ pub mod components;
 pub mod conditions;
 mod connect;
 pub mod cron_jobs;
-mod daemon_sets;
+pub mod daemon_sets;
 mod data_format;
 pub mod discovery;
 pub mod drain;

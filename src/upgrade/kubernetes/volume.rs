@@ -1,8 +1,10 @@
 //! PersistentVolumes, with the fields that tell where their data are.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 
 use crate::api::unless_hidden;
@@ -35,6 +37,9 @@ struct Spec {
     #[serde(alias = "local")]
     host_path: Option<HostPath>,
     node_affinity: NodeAffinity,
+    /// Among them is the plugin, such as `csi`.
+    #[serde(flatten)]
+    others: BTreeMap<String, IgnoredAny>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -77,6 +82,11 @@ fn is_within(path: &str, directories: &str) -> bool {
 }
 
 impl Volume {
+    /// Returns whether it uses a plugin, such as `glusterfs`.
+    pub fn has_plugin(&self, name: &str) -> bool {
+        self.spec.others.contains_key(name)
+    }
+
     pub fn name(&self) -> &str {
         &self.metadata.name
     }

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use crate::version_changes;
 use kup_host::version::Version;
 
 /// The whole document, because its keys differ between versions, and unknown ones have to be kept. Null if there is none.
@@ -28,6 +29,21 @@ impl ClusterConfiguration {
 
     pub fn version(&self) -> Option<Version> {
         Version::parse(self.0["kubernetesVersion"].as_str()?)
+    }
+
+    /// Returns the `imageRepository` that kubeadm uses in an upgrade to a version.
+    pub fn registry_for(&self, target: Version) -> Option<&str> {
+        let configured = self.0["imageRepository"].as_str()?;
+        let moved = |current| version_changes::registry(configured, current, target);
+        Some(self.version().map_or(configured, moved))
+    }
+
+    /// Makes the changes that kubeadm makes in an upgrade to a version.
+    pub fn upgrade_to(&mut self, target: Version) {
+        if let Some(registry) = self.registry_for(target).map(str::to_owned) {
+            self.0["imageRepository"] = registry.into();
+        }
+        self.0["kubernetesVersion"] = format!("v{target}").into();
     }
 
     /// Returns whether kubeadm manages CoreDNS.

@@ -77,7 +77,8 @@ fn examine(path: &Path) -> Storage {
 fn storage(table: &str, path: &Path, is_container: bool) -> Storage {
     let mounts = table.lines().filter_map(Mount::parse);
     let above = mounts.filter(|mount| path.starts_with(mount.target.replace("\\040", " ")));
-    let Some(Mount { root, target, kind, source }) = above.max_by_key(|mount| mount.target.len())
+    let Some(Mount { root, target, kind, source, .. }) =
+        above.max_by_key(|mount| mount.target.len())
     else {
         return Storage::Unknown(format!("{} does not list its file system", mount_table::PATH));
     };

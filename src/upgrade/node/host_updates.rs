@@ -1,12 +1,15 @@
 //! `host_updates`: updates of the operating system, with any package manager.
 
+use std::path::Path;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::room::{self, Disk, Watched};
 use kup_host::module_utils::args::{Flag, TextList};
 use kup_host::module_utils::packages::{
-    self, Change, KUBERNETES, LOCK_TIMEOUT, PackageManager, PlannedChange, Update,
+    self, Change, Contents, KUBERNETES, LOCK_TIMEOUT, PackageManager, PlannedChange, Update,
 };
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part,
@@ -27,6 +30,8 @@ const NEEDED: [&str; 8] = [
     "conntrack*",
     "iptables*",
 ];
+/// Bytes of an average package.
+const PACKAGE_SIZE: u64 = 5 << 20;
 /// Packages of RPM distributions whose version is that of the kernel.
 const RPM_KERNELS: [&str; 4] = ["kernel", "kernel-core", "kernel-default", "kernel-uek"];
 
@@ -78,6 +83,13 @@ pub struct Updates {
     /// For `listed`: the installed packages that `exclude` matches.
     #[serde(default)]
     pub excluded: Vec<String>,
+    /// For `listed`: the bytes that the updates would download. With dnf and zypper, this is an estimate.
+    #[serde(default)]
+    pub download_size: u64,
+    /// The file system that they would be downloaded to.
+    #[serde(default)]
+    #[schemars(skip)]
+    pub disk: Option<Disk>,
 }
 
 impl HostUpdates {
@@ -100,12 +112,22 @@ impl HostUpdates {
         Ok(names)
     }
 
+    fn left_out(&self) -> Vec<String> {
+        [&KUBERNETES.map(str::to_owned)[..], &self.exclude.0].concat()
+    }
+
+    fn download_size(&self, context: &Context, packages: usize) -> u64 {
+        let manager = packages::of_host(context);
+        let exact = manager.and_then(|manager| manager.download_size(context, &self.left_out()));
+        exact.unwrap_or(packages as u64 * PACKAGE_SIZE)
+    }
+
     fn change(
         &self,
         context: &Context,
         manager: &dyn PackageManager,
     ) -> Result<Option<Change>, Failure> {
-        let excluded = [&KUBERNETES.map(str::to_owned)[..], &self.exclude.0].concat();
+        let excluded = self.left_out();
         if self.state == State::Cleaned {
             return manager
                 .remove_unused(context, &[&excluded[..], &NEEDED.map(str::to_owned)].concat());
@@ -132,6 +154,7 @@ impl Module for HostUpdates {
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Updates>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        let cache = packages::of_host(context).map(Contents::read);
         let change = match packages::of_host(context) {
             _ if self.state == State::Ignored => None,
             Some(manager) => self.change(context, manager)?,
@@ -144,6 +167,7 @@ impl Module for HostUpdates {
         };
 
         let planned = change.as_ref().map_or(&[][..], |change| &change.planned);
+        let is_planned = self.state == State::Listed && change.is_some();
         let updates = Updates {
             available: change.is_some(),
             packages: planned.len(),
@@ -152,9 +176,14 @@ impl Module for HostUpdates {
             reboot_required: packages::is_reboot_required(context)?,
             boot_id: kernels::boot_id().unwrap_or_default(),
             excluded: self.excluded(context)?,
+            download_size: if is_planned { self.download_size(context, planned.len()) } else { 0 },
+            disk: is_planned
+                .then(|| Watched::read(context).disk(Path::new(room::PACKAGES)))
+                .flatten(),
         };
         let outcome = Outcome::changed(updates.available && self.state != State::Listed)
-            .with_output(&updates);
+            .with_output(&updates)
+            .with_proofs(cache.and_then(|cache| cache.downloads()));
 
         let Some(Change { planned, stdout, note }) = change else { return Ok(outcome) };
         let evidence = (self.state == State::Installed)
@@ -204,7 +233,8 @@ mod tests {
         let script = "for word; do case $word in -oDir*) cat \"${word#*=}\" ;; esac; done
             echo 'Inst linux-image-amd64 [6.1.115-1] (6.1.119-1 Debian [amd64])'
             echo 'Inst linux-image-6.1.0-28-amd64 (6.1.119-1 Debian [amd64])'
-            echo 'Inst containerd.io [1.7.24-1] (1:2.1.4-1 Docker [amd64])'";
+            echo 'Inst containerd.io [1.7.24-1] (1:2.1.4-1 Docker [amd64])'
+            case $* in *--print-uris*) echo \"'http://a/a.deb' a.deb 700 MD5Sum:0\" ;; esac";
         let host = FakeHost::new().program("apt-get", script);
         let module = HostUpdates {
             state: State::Listed,
@@ -220,7 +250,7 @@ mod tests {
             [&json!(3), &json!("6.1.0-28-amd64"), &json!("2.1.4-1")]
         );
         assert!(result["stdout"].as_str().is_some_and(|text| text.contains("Package: kubelet\n")));
-        assert!(!outcome.changed && host.log().len() == 1);
+        assert_eq!((outcome.changed, &result["download_size"]), (false, &json!(700)));
     }
 
     #[test]

@@ -14,12 +14,29 @@ use kup_host::module_utils::{
     SchemaOf, schema_of,
 };
 
+/// The advice for an image that cannot be pulled.
+pub const FIX: &str = "check the host's connection to the registry, and its mirror and credentials in the \
+                       container runtime; or load the image manually";
+
 /// Pulls images that are not on the host yet. In check mode nothing is pulled, and the results are empty.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ImagePull {
     /// Image names with a tag, such as `registry.k8s.io/kube-proxy:v1.31.2`.
     images: TextList,
+    /// Occasions on which an image that cannot be pulled fails the task. Default: `never`.
+    #[serde(default)]
+    fail: Fail,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Fail {
+    #[default]
+    Never,
+    /// Unless `kubelet_may_pull` is true.
+    IfCertain,
+    Always,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -34,7 +51,7 @@ pub struct Pulled {
 
 impl ImagePull {
     pub fn call(images: Vec<String>) -> Call<Pulled> {
-        Call::new(&Self { images: TextList(images) })
+        Call::new(&Self { images: TextList(images), fail: Fail::Never })
     }
 }
 
@@ -59,12 +76,19 @@ impl Module for ImagePull {
                 Some(why) => drop(refused.insert(image, why)),
             }
         }
-        let outcome = Outcome::changed(!pulled.is_empty());
-        Ok(outcome.with_output(&Pulled {
-            pulled,
-            refused,
-            kubelet_may_pull: kubelet_may_pull(context),
-        }))
+
+        let result = Pulled { pulled, refused, kubelet_may_pull: kubelet_may_pull(context) };
+        let outcome = Outcome::changed(!result.pulled.is_empty()).with_output(&result);
+        let fails =
+            self.fail == Fail::Always || self.fail == Fail::IfCertain && !result.kubelet_may_pull;
+        if result.refused.is_empty() || !fails {
+            return Ok(outcome);
+        }
+
+        let reasons =
+            result.refused.iter().map(|(image, why)| format!("cannot pull {image}: {why}"));
+        let msg = format!("{}\nhint: {FIX}", reasons.collect::<Vec<_>>().join("\n"));
+        Err(Failure { changed: outcome.changed, result: outcome.result, ..Failure::new(msg) })
     }
 }
 
@@ -73,6 +97,22 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use kup_host::module_utils::testing::FakeHost;
+
+    #[test]
+    fn failure_has_each_image_its_reason_and_the_fix() {
+        let host = FakeHost::new().program("crictl", "echo \"no route to $2\" >&2; exit 1");
+        let run = |fail| {
+            ImagePull { images: TextList(vec!["a:1".into(), "b:2".into()]), fail }
+                .run(&host.context)
+        };
+
+        let expected = format!(
+            "cannot pull a:1: no route to a:1\ncannot pull b:2: no route to b:2\nhint: {FIX}"
+        );
+        assert_eq!(run(Fail::Always).expect_err("a failure").msg, expected);
+        assert_eq!(run(Fail::Never).expect("a result").result["refused"]["a:1"], "no route to a:1");
+    }
 
     #[test]
     fn check_mode_pulls_nothing() {

@@ -4,12 +4,12 @@ use std::fs;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_yaml::Mapping;
 
+use super::cluster_configuration::ClusterConfiguration;
 use super::layout::Root;
 use super::new_kubeadm::Packages;
 use super::static_pod;
-use kup_host::module_utils::args::{HostPath, Text};
+use kup_host::module_utils::args::{self, HostPath, Text};
 use kup_host::module_utils::files::cannot;
 use kup_host::module_utils::process::Process;
 use kup_host::module_utils::programs::Source;
@@ -17,6 +17,7 @@ use kup_host::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Proof, Repeat,
     SchemaOf, schema_of,
 };
+use kup_host::version::Version;
 use kup_host::yaml;
 
 /// Images that workers need too.
@@ -59,7 +60,7 @@ impl Module for KubeImages {
         list = match self.configuration.filter(|text| !text.is_empty()) {
             Some(configuration) => {
                 let path = context.scratch.join("kubeadm.yaml");
-                let configuration = at_version(&configuration, &version)?;
+                let configuration = at_version(&configuration, args::version(&version)?)?;
                 let text = yaml::to_string(&configuration)
                     .map_err(|error| Failure::new(error.to_string()))?;
                 fs::write(&path, text).map_err(|error| cannot("write", &path, &error))?;
@@ -84,19 +85,18 @@ impl Module for KubeImages {
     }
 }
 
-/// Parses the `ClusterConfiguration` in the ConfigMap kubeadm-config, and sets its version, such as `v1.34.9`.
-fn at_version(text: &str, version: &str) -> Result<Mapping, Failure> {
+/// Returns the `ClusterConfiguration` in the ConfigMap kubeadm-config as an upgrade to a version would leave it.
+fn at_version(text: &str, version: Version) -> Result<ClusterConfiguration, Failure> {
     let wrong = |reason: &str| {
         Failure::new(format!("cannot read the ClusterConfiguration in kubeadm-config: {reason}"))
     };
-    let mut configuration: Mapping =
+    let mut configuration: ClusterConfiguration =
         serde_yaml::from_str(text).map_err(|error| wrong(&error.to_string()))?;
-    if !configuration.contains_key("apiVersion") {
-        return Err(wrong("it has no apiVersion"));
-    }
-    configuration.insert("kubernetesVersion".into(), version.into());
+    let fields = configuration.as_object_mut().filter(|fields| fields.contains_key("apiVersion"));
+
     // None changes an image, and kubeadm would refuse those that it no longer knows.
-    configuration.remove("featureGates");
+    fields.ok_or_else(|| wrong("it has no apiVersion"))?.shift_remove("featureGates");
+    configuration.upgrade_to(version);
     Ok(configuration)
 }
 
@@ -106,6 +106,15 @@ mod tests {
 
     use super::*;
     use kup_host::module_utils::testing::FakeHost;
+
+    #[test]
+    fn images_come_from_the_registry_to_which_kubeadm_moves() {
+        let text = "{apiVersion: v1beta3, kubernetesVersion: v1.24.3, imageRepository: k8s.gcr.io}";
+
+        let configuration = at_version(text, Version { major: 1, minor: 25, patch: 3 });
+
+        assert_eq!(configuration.expect("valid")["imageRepository"], "registry.k8s.io");
+    }
 
     #[test]
     fn worker_needs_only_some_of_the_images() {

@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
+use std::path::Path;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::kube_repository::offered_versions;
 use kup_host::module_utils::args::{Number, Text};
+use kup_host::module_utils::packages::Former;
 use kup_host::module_utils::programs::{Settings, Source};
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
@@ -39,6 +41,10 @@ pub struct Offered {
     pub versions: Vec<String>,
     /// Reasons why repositories could not be read, by minor version.
     pub errors: BTreeMap<String, String>,
+    /// The `file` with a former repository, if the host has one, and whether that `is_closed`.
+    #[serde(default)]
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
+    pub former: Option<Former>,
 }
 
 impl KubeVersions {
@@ -73,6 +79,10 @@ impl Module for KubeVersions {
             }
         }
         let versions: Vec<_> = versions.iter().map(ToString::to_string).collect();
-        Ok(Outcome::from_output(&Offered { versions, errors }))
+        Ok(Outcome::from_output(&Offered {
+            versions,
+            errors,
+            former: Former::find(Path::new("/")),
+        }))
     }
 }

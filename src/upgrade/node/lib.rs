@@ -33,6 +33,7 @@ mod kube_images;
 mod kube_packages;
 mod kube_repository;
 mod kube_repository_key;
+mod kube_repository_migration;
 pub mod kube_versions;
 pub mod kubeadm;
 pub mod kubeconfig;
@@ -51,6 +52,7 @@ pub mod precheck_host;
 pub mod profile;
 mod proxy;
 pub mod recovery_host;
+pub mod room;
 mod rpm_hold;
 mod served;
 pub mod settings_host;
@@ -64,6 +66,8 @@ mod tree;
 pub mod trial_host;
 mod unit_log;
 mod upgrade_process;
+pub mod version_changes;
+pub mod virtual_address;
 mod wait;
 
 pub use self::kubelet::flags_file::{FILE as KUBELET_FLAGS_FILE, FlagsFile};
@@ -99,6 +103,7 @@ static MODULES: &[Spec<OnHost>] = &[
     spec::<kube_repository::KubeRepository>(),
     spec::<own_packages::OwnPackages>(),
     spec::<kube_repository_key::KubeRepositoryKey>(),
+    spec::<kube_repository_migration::KubeRepositoryMigration>(),
     spec::<kube_versions::KubeVersions>(),
     spec::<kubeadm::Kubeadm>(),
     spec::<kubeadm::PreflightHost>(),
@@ -113,4 +118,5 @@ static MODULES: &[Spec<OnHost>] = &[
     spec::<static_pods::StaticPods>(),
     spec::<stored_files::StoredFiles>(),
     spec::<trial_host::TrialHost>(),
+    spec::<virtual_address::VirtualAddress>(),
 ];

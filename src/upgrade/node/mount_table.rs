@@ -4,6 +4,8 @@ pub(crate) const PATH: &str = "/proc/self/mountinfo";
 
 /// A line of the table.
 pub(crate) struct Mount<'a> {
+    /// `MAJOR:MINOR`
+    pub device: &'a str,
     /// Directory of the file system that is mounted, which is not its root in a bind mount.
     pub root: &'a str,
     pub target: &'a str,
@@ -14,8 +16,9 @@ pub(crate) struct Mount<'a> {
 impl<'a> Mount<'a> {
     pub(crate) fn parse(line: &'a str) -> Option<Self> {
         let (first, last) = line.split_once(" - ")?;
-        let (mut first, mut last) = (first.split(' ').skip(3), last.split(' '));
+        let (mut first, mut last) = (first.split(' ').skip(2), last.split(' '));
         Some(Self {
+            device: first.next()?,
             root: first.next()?,
             target: first.next()?,
             kind: last.next()?,

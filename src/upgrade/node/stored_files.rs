@@ -13,7 +13,7 @@ use crate::layout;
 use kup_host::module_utils::args::{HostPath, Number, TextList};
 use kup_host::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
-    schema_of,
+    packages, schema_of,
 };
 
 /// Names of these copies, before the time.
@@ -34,6 +34,9 @@ pub(super) struct StoredFiles {
     /// Number of the copies of etcd's data, and of manifests, that are kept. kubeadm makes them during
     /// upgrades and never deletes them. Default: all.
     kubeadm_backups: Option<Number>,
+    /// Packages that a run has downloaded, as in `kup.node.downloads`. Default: none.
+    #[serde(default)]
+    downloads: TextList,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -75,6 +78,13 @@ impl Module for StoredFiles {
                 }
                 files.push(directory.display().to_string());
             }
+        }
+        let downloads = self.downloads.0.iter().map(Path::new);
+        for file in downloads.filter(|file| packages::is_package(file) && file.is_file()) {
+            if deletes {
+                fs::remove_file(file).map_err(failed)?;
+            }
+            files.push(file.display().to_string());
         }
         files.sort();
         files.dedup();

@@ -16,6 +16,9 @@ use super::wait::{self, Limit};
 use kup_host::module_utils::testing::FakeHost;
 use kup_host::module_utils::{Context, processes};
 
+/// The image in the storages of `tests/data/crio`.
+pub(super) const SKOPEO_IMAGE: &str = "registry.k8s.io/etcd:3.5.21-0";
+
 pub(super) struct FakeNode {
     host: FakeHost,
     directory: PathBuf,
@@ -54,6 +57,14 @@ impl FakeNode {
         let partial = path.with_extension("partial");
         fs::write(&partial, text).expect("write the file");
         fs::rename(partial, path).expect("move the file");
+    }
+
+    /// Creates a storage of CRI-O, as skopeo has written it with a driver.
+    pub(super) fn unpack_storage(&self, driver: &str, directory: &str) {
+        let archive =
+            format!("{}/../../../tests/data/crio/{driver}.tar.gz", env!("CARGO_MANIFEST_DIR"));
+        let file = flate2::read::GzDecoder::new(fs::File::open(archive).expect("open the archive"));
+        tar::Archive::new(file).unpack(self.path(directory)).expect("unpack the archive");
     }
 
     /// Returns the text of a file, which is empty if it is missing.

@@ -9,9 +9,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 pub(crate) use self::choice::TargetVersion;
-use self::choice::{Installed, Kubelets, Offered};
+use self::choice::{Installed, Offered};
 use self::parts::{NodeVersions, Parts};
-use super::plan::{self, component_versions, system_pods, usual_roles};
+use super::plan::{self, Kubelets, component_versions, system_pods, usual_roles};
+use super::precheck::{self, FINDINGS_WIDTH, Report};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Effect, Error, Failure, Locking, Milestone,
     Outcome, Part, Repeat, output,
@@ -141,7 +142,8 @@ impl Action for UpgradePath {
         };
         let current = installed.version;
         let Some(target) = target else {
-            let (offered, _) = self.offered(context, current.minor..=current.minor + 1).await?;
+            let (offered, _) =
+                self.offered(context, current.minor..=current.minor + 1, Vec::new()).await?;
             let msg = "kube_version is not set";
             let explanation = format!("{msg}: {}", choice::choices(current, &offered));
             return Err(Failure::new(msg).with(EXPLANATION, explanation).into());
@@ -243,7 +245,10 @@ impl UpgradePath {
                     Vec::new(),
                 )
             }
-            false => self.offered(context, undecided).await?,
+            false => {
+                let later = undecided.clone().filter(|minor| *minor > installed.version.minor);
+                self.offered(context, undecided, later.collect()).await?
+            }
         };
         target.path(installed, &offered).map_err(|missing| match reasons.first() {
             Some(reason) => Error::failed(format!("{missing}: {reason}")),
@@ -260,11 +265,13 @@ impl UpgradePath {
             .ok_or_else(|| Error::failed("cannot find the version of the cluster"))
     }
 
-    /// Asks a control plane node for the versions in its package repositories. Also returns why some could not be read.
+    /// Asks a control plane node for the versions in its package repositories. Also returns why some could not be read. Fails
+    /// if a `needed` one is missing because the host has a former repository.
     async fn offered(
         &self,
         context: &Context,
         minors: std::ops::RangeInclusive<u32>,
+        needed: Vec<u32>,
     ) -> Result<(Offered, Vec<String>), Error> {
         if context.environment.contains_key(fetched::VARIABLE) {
             return Err(Error::failed(
@@ -275,7 +282,27 @@ impl UpgradePath {
 
         context.progress("reading the package repositories");
         let call = KubeVersions::call(minors, self.repository.clone(), self.programs.clone());
-        let found = context.call(&control_planes::choose(context).await?.host, call).await?;
+        let host = control_planes::choose(context).await?.host.clone();
+        let found = context.call(&host, call).await?;
+
+        let versions: Vec<_> =
+            found.versions.iter().filter_map(|text| Version::parse(text)).collect();
+        let is_missing = |minor: &u32| versions.iter().all(|version| version.minor != *minor);
+        if let Some((former, minor)) = found.former.zip(needed.into_iter().find(is_missing)) {
+            let finding = precheck::former_repository(
+                &host,
+                &former,
+                minor,
+                &self.repository.0,
+                &context.repeated_options(),
+            );
+            let report = Report::new(None, String::new(), Vec::new(), vec![finding], &[]);
+            let msg =
+                format!("the package repositories of the control plane have no version 1.{minor}");
+            let explanation = format!("{msg}\n{}", report.stopping(FINDINGS_WIDTH));
+            let failure = Failure::new(msg).with("findings", json!(report.findings));
+            return Err(failure.with(EXPLANATION, explanation).into());
+        }
 
         let mut reasons = Vec::new();
         for (minor, error) in found.errors {
@@ -283,7 +310,7 @@ impl UpgradePath {
             reasons.push(error);
         }
         let mut offered = Offered::new();
-        for version in found.versions.iter().filter_map(|text| Version::parse(text)) {
+        for version in versions {
             offered.entry(version.minor).or_default().push(version);
         }
         Ok((offered, reasons))

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::choice::is_too_old;
+use crate::upgrade::plan::is_too_old;
 use kup_host::version::Version;
 
 /// The versions of the nodes in the inventory.

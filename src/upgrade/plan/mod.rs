@@ -2,6 +2,7 @@
 //! it, and the playbooks follow it.
 
 pub(super) mod action;
+mod kubelets;
 mod observed;
 #[cfg(test)]
 mod properties;
@@ -15,6 +16,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::kubelets::{Kubelets, is_too_old};
 pub(crate) use self::observed::{
     Access, ApiView, Observed, apiservers, cluster_configuration, component_versions,
     configured_emulation, system_pods, usual_roles,

@@ -29,10 +29,10 @@ use crate::kubernetes::drain::policy::BudgetAction;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
 use crate::upgrade::cluster::k8s::kubectl_drain::{NamespacePolicy, policies};
-use crate::upgrade::cluster::{self, ClusterContext, Roles};
+use crate::upgrade::cluster::{self, ClusterContext, Roles, alerts};
 use crate::upgrade::edits;
 use crate::upgrade::edits::edit_plan;
-use crate::upgrade::plan::{self, Request};
+use crate::upgrade::plan::{self, Kubelets, Request};
 use crate::upgrade::precheck;
 use kup_host::module_utils::Call;
 use kup_host::module_utils::Topic;
@@ -42,8 +42,8 @@ use kup_host::module_utils::{Proof, SchemaOf, schema_of};
 use kup_host::version::Version;
 use kup_node::emulation::Step;
 use kup_node::image_pull::{ImagePull, Pulled};
-use kup_node::precheck_host::disk;
 use kup_node::precheck_host::{Facts, PrecheckHost};
+use kup_node::room::Disk;
 
 /// Interval between checks while temporary problems may resolve themselves.
 const PAUSE: Duration = Duration::from_secs(5);
@@ -142,6 +142,18 @@ pub(crate) struct Precheck {
     /// several minor versions leads. Default: true.
     #[serde(default = "yes")]
     kubelets: Flag,
+    /// Minor versions for which the plan shows drains, as `kubelets` of `upgrade_path`. Default: `every`.
+    #[serde(default)]
+    kubelet_steps: Kubelets,
+    /// The upgrade runs the module `network_plugin`, whose stops the plan shows. Default: false.
+    #[serde(default)]
+    stops: Flag,
+    /// Address of Prometheus, as in `upgrade_guard`. Default: alerts are not checked.
+    #[serde(default)]
+    prometheus_url: Text,
+    /// Query that must have no result, as in `upgrade_guard`. Default: critical alerts that are firing.
+    #[serde(default = "alerts::critical")]
+    prometheus_query: Text,
     /// Minimum remaining validity of certificates in days. Default: 30.
     #[serde(default = "default_certificate_days")]
     certificate_days: Number,
@@ -240,7 +252,10 @@ impl Action for Precheck {
             order: &self.drain_order,
             budgets: self.budget_policies.keys().collect(),
         };
-        let reviewed = selections.review(context).await?;
+        let mut reviewed = selections.review(context).await?;
+        reviewed.findings.extend(
+            super::alerts::check(context, &self.prometheus_url.0, &self.prometheus_query.0).await,
+        );
         let (hosts, (cluster, edits)) = join(
             self.hosts(context, &names, self.package(target)),
             self.cluster(context, target, Some((&names, &settings))),
@@ -430,6 +445,9 @@ impl Precheck {
             kubelets: self.kubelets.0 && self.step != Step::Soak,
             step: self.step,
             last: None,
+            kubelet_steps: self.kubelet_steps,
+            stops: self.stops.0,
+            repository: self.repository.0.clone(),
             drain: DrainSettings {
                 force: self.force.0,
                 delete_emptydir_data: self.delete_emptydir_data.0,
@@ -447,7 +465,7 @@ impl Precheck {
             require_images: self.require_images.0,
             options: context.repeated_options(),
             backup_here: self.backup_dir.as_deref().and_then(|directory| {
-                disk(
+                Disk::read(
                     &std::path::absolute(Path::new(directory)).unwrap_or_else(|_| directory.into()),
                 )
             }),

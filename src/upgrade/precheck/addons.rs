@@ -1,14 +1,16 @@
 //! Add-ons whose installed release does not support the target version.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::finding::{Finding, Id, few};
+use super::finding::{Finding, Id};
 use super::input::{Cluster, World};
+use crate::kubernetes::Pod;
 use crate::source::suggest;
 use kup_host::module_utils::args::{Flag, TextList};
 use kup_host::version::Version;
@@ -34,6 +36,10 @@ pub(crate) struct Addon {
     releases: BTreeMap<Release, Range>,
     /// Whether it has to be upgraded one minor release at a time. Default: false.
     consecutive: Option<Flag>,
+    /// Whether it is a network plugin, for which an upgrade stops between two minor versions. Default: false.
+    network: Option<Flag>,
+    /// Whether its project has ended. Default: false.
+    retired: Option<Flag>,
 }
 
 /// Minor release of an add-on, such as `v3.30`. The `v` keeps YAML from reading it as a number.
@@ -49,6 +55,17 @@ struct Release(u32, u32);
 struct Range {
     from: u32,
     to: Option<u32>,
+}
+
+/// The relation of a release to a minor version of Kubernetes.
+enum Support {
+    Given,
+    Unknown,
+    /// This row of the table, its own or a later one, reaches only the minor version `last`.
+    Ended {
+        row: Release,
+        last: u32,
+    },
 }
 
 fn pair(text: &str) -> Option<(u32, u32)> {
@@ -101,29 +118,29 @@ impl Range {
 }
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
-    let Some(current) = Version::parse(&cluster.version) else { return Vec::new() };
-    let target = world.plan.last.unwrap_or(world.target).minor;
-    if target <= current.minor {
+    let minors = world.minors();
+    if minors.is_empty() {
         return Vec::new();
     }
+    let (target, addons) = (*minors.end(), extended(&world.plan.addons));
+
     let mut found = Vec::new();
     let mut unknown = Vec::new();
-    for (name, addon) in extended(&world.plan.addons) {
-        let Some(installed) = addon.installed(cluster) else { continue };
-        let release = Release(installed.major, installed.minor);
-        let older = addon.releases.range(..=release).next_back();
-        let newer = addon.releases.range(release..).next();
-        match (older, newer) {
-            (Some((_, range)), _) if range.reaches(target) => {}
-            (_, Some((_, range))) if !range.reaches(target) => {
-                found.push(addon.outdated(&name, installed, current.minor, target, *range));
-            }
-            _ => unknown.push(format!("{name} {installed}")),
+    for (name, addon) in &addons {
+        let Some(installed) = addon.installed(&cluster.pods) else { continue };
+        match addon.support(installed, target) {
+            Support::Given => {}
+            Support::Unknown => unknown.push(format!("{name} {installed}")),
+            Support::Ended { .. } => found.extend(addon.outdated(name, installed, &minors)),
         }
     }
+    unknown.extend(other_daemons(&addons, cluster));
+
     if !unknown.is_empty() {
-        let evidence =
-            format!("not known whether these releases support v1.{target}: {}", few(unknown));
+        let evidence = format!(
+            "not judged, as it is not known whether they support v1.{target}: {}",
+            unknown.join(", ")
+        );
         found.push(
             Finding::info(Id::AddonUnknown, "cluster", evidence).fix(
                 "read their release notes; precheck_addons tells the precheck what they support",
@@ -131,6 +148,47 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         );
     }
     found
+}
+
+/// Returns the DaemonSets in the network of the hosts, such as network plugins, that the table lacks or whose release it cannot tell.
+fn other_daemons(addons: &Addons, cluster: &Cluster) -> BTreeSet<String> {
+    let daemons =
+        cluster.pods.iter().filter(|pod| pod.is_of_daemon_set() && pod.has_host_network());
+    let by_name: BTreeMap<_, _> = daemons.filter_map(|pod| Some((pod.workload()?, pod))).collect();
+
+    let is_known = |pod: &Pod| addons.values().any(|addon| addon.installed([pod]).is_some());
+    let others = by_name
+        .into_iter()
+        .filter(|(name, pod)| name != "kube-system/kube-proxy" && !is_known(pod));
+    others.map(|(name, _)| name).collect()
+}
+
+/// A network plugin that has to be upgraded before a minor version.
+#[derive(Debug, PartialEq)]
+pub(super) struct Stop {
+    pub addon: String,
+    pub minor: u32,
+    /// Says which release is needed.
+    pub advice: String,
+}
+
+/// Returns the stops for the network plugins in these pods, if the cluster gets these minor versions.
+pub(super) fn stops<'a>(
+    own: &Addons,
+    pods: impl IntoIterator<Item = &'a Pod> + Copy,
+    minors: &RangeInclusive<u32>,
+) -> Vec<Stop> {
+    let plugins =
+        extended(own).into_iter().filter(|(_, addon)| addon.network.is_some_and(|flag| flag.0));
+    let stops = plugins.flat_map(|(name, addon)| {
+        let steps = addon.installed(pods).map(|installed| addon.steps(installed, minors));
+        steps.into_iter().flatten().map(move |(minor, advice)| Stop {
+            addon: name.clone(),
+            minor,
+            advice,
+        })
+    });
+    stops.collect()
 }
 
 /// Returns the reasons why images of the user's add-ons match no pod.
@@ -164,6 +222,8 @@ fn extended(own: &Addons) -> Addons {
             addon.source.clone_from(&own.source);
         }
         addon.consecutive = own.consecutive.or(addon.consecutive);
+        addon.network = own.network.or(addon.network);
+        addon.retired = own.retired.or(addon.retired);
         addon.releases.extend(&own.releases);
     }
     addons
@@ -171,8 +231,9 @@ fn extended(own: &Addons) -> Addons {
 
 impl Addon {
     /// Returns the oldest release that runs in the cluster.
-    fn installed(&self, cluster: &Cluster) -> Option<Version> {
-        let containers = cluster.pods.iter().flat_map(|pod| &pod.spec.containers);
+    fn installed<'a>(&self, pods: impl IntoIterator<Item = &'a Pod>) -> Option<Version> {
+        let running = pods.into_iter().filter(|pod| !pod.is_finished() && !pod.is_ending());
+        let containers = running.flat_map(|pod| &pod.spec.containers);
         let releases = containers.filter_map(|container| {
             let Image { name, tag, .. } = Image::new(&container.image);
             let tag = tag?;
@@ -185,46 +246,70 @@ impl Addon {
         releases.min()
     }
 
+    /// Judges a release by the nearest rows, if it has none of its own.
+    fn support(&self, release: Version, minor: u32) -> Support {
+        let release = Release(release.major, release.minor);
+        match (self.releases.range(..=release).next_back(), self.releases.range(release..).next()) {
+            (Some((_, range)), _) if range.reaches(minor) => Support::Given,
+            (_, Some((row, Range { to: Some(last), .. }))) if *last < minor => {
+                Support::Ended { row: *row, last: *last }
+            }
+            _ => Support::Unknown,
+        }
+    }
+
     fn outdated(
         &self,
         name: &str,
         installed: Version,
-        from: u32,
-        target: u32,
-        range: Range,
-    ) -> Finding {
-        let last = range.to.unwrap_or(range.from);
-        let evidence =
-            format!("{name} {installed} supports Kubernetes up to 1.{last} ({})", self.source);
-        let steps = self.steps(Release(installed.major, installed.minor), range, from, target);
-        Finding::warning(Id::AddonUnsupported, name, evidence).fix(steps.join("; "))
+        minors: &RangeInclusive<u32>,
+    ) -> Option<Finding> {
+        let Support::Ended { row, last } = self.support(installed, *minors.end()) else {
+            return None;
+        };
+        let subject = match row == Release(installed.major, installed.minor) {
+            true => format!("{name} {installed}"),
+            false => format!("{name} {installed} is older than {row}, which"),
+        };
+
+        let source = if self.source.is_empty() { "precheck_addons" } else { &self.source };
+        let evidence = format!("{subject} supports Kubernetes up to 1.{last} ({source})");
+        let steps: Vec<_> =
+            self.steps(installed, minors).into_iter().map(|(_, advice)| advice).collect();
+        Some(Finding::warning(Id::AddonUnsupported, name, evidence).fix(steps.join("; ")))
     }
 
-    /// Returns the upgrades that keep it supported at each minor version of Kubernetes after `from`.
-    fn steps(&self, mut release: Release, mut range: Range, from: u32, target: u32) -> Vec<String> {
+    /// Returns the upgrades that keep it supported, each with the minor version of Kubernetes that needs it.
+    fn steps(&self, mut installed: Version, minors: &RangeInclusive<u32>) -> Vec<(u32, String)> {
         let mut steps = Vec::new();
-        // The table can begin after the installed release, and `range` is then that of a later one.
-        let mut is_known = self.releases.contains_key(&release);
-        for minor in from + 1..=target {
-            if is_known && range.reaches(minor) {
+        for minor in minors.clone() {
+            if !matches!(self.support(installed, minor), Support::Ended { .. }) {
                 continue;
             }
+            let release = Release(installed.major, installed.minor);
             let mut later = self.releases.range(release..);
             let Some((next, of_next)) = later.find(|(_, range)| range.reaches(minor)) else {
-                steps.push(format!(
-                    "no release is known that supports 1.{minor}: look for one at its source, or wait with the upgrade"
-                ));
+                let advice = match self.retired.is_some_and(|flag| flag.0) {
+                    true => format!(
+                        "its project has ended, so no release will support 1.{minor}: move to another add-on"
+                    ),
+                    false => format!(
+                        "no release is known that supports 1.{minor}: look for one at its source, or wait with the upgrade"
+                    ),
+                };
+                steps.push((minor, advice));
                 break;
             };
 
             let way = self.way(release, *next);
             steps.push(match of_next.from < minor {
-                true => format!("upgrade it to {way} before Kubernetes 1.{minor}"),
-                false => {
-                    format!("upgrade it to {way} as soon as the cluster runs 1.{}", of_next.from)
-                }
+                true => (minor, format!("upgrade it to {way} before Kubernetes 1.{minor}")),
+                false => (
+                    minor,
+                    format!("upgrade it to {way} as soon as the cluster runs 1.{}", of_next.from),
+                ),
             });
-            (release, range, is_known) = (*next, *of_next, true);
+            installed = Version { major: next.0, minor: next.1, patch: 0 };
         }
         steps
     }
@@ -252,14 +337,14 @@ mod tests {
         cluster.pods = vec![typed(&pod)];
         let mut world = world(to, &[], &[]);
         world.plan.addons = serde_yaml::from_str(own).expect("add-ons");
-        check(&world, &cluster)
+        world.cluster = Ok(cluster);
+        check(&world, world.cluster.as_ref().expect("a cluster"))
     }
 
     #[test]
     fn built_in_addons_have_images_and_sources() {
         for (name, addon) in &*KNOWN {
             assert!(!addon.images.0.is_empty() && addon.source.starts_with("https://"), "{name}");
-            assert_eq!(addon.releases.is_empty(), name == "kube-vip", "{name}");
         }
     }
 
@@ -300,8 +385,46 @@ mod tests {
             found("registry.k8s.io/ingress-nginx/controller:v1.15.1", "v1.35.6", "1.36.3", "{}");
         assert!(
             ids(&nginx) == [Id::AddonUnsupported]
-                && nginx[0].fix.starts_with("no release is known")
+                && nginx[0].fix.starts_with("its project has ended")
         );
+    }
+
+    #[test]
+    fn old_release_has_its_own_range_or_none() {
+        let evidence = |image| found(image, "v1.32.3", "1.33.4", "{}").remove(0).evidence;
+
+        assert!(
+            evidence("calico/node:v3.26.1")
+                .starts_with("Calico 3.26.1 supports Kubernetes up to 1.28 ")
+        );
+        assert!(
+            evidence("cilium/cilium:v1.15.6")
+                .starts_with("Cilium 1.15.6 supports Kubernetes up to 1.29 ")
+        );
+        assert!(
+            evidence("calico/node:v3.8.2")
+                .starts_with("Calico 3.8.2 is older than v3.15, which supports")
+        );
+    }
+
+    #[test]
+    fn add_ons_without_rows_and_unknown_network_daemons_are_named() {
+        let daemon = |name: &str, image: &str| {
+            let owner = json!({"kind": "DaemonSet", "name": name, "controller": true});
+            typed(&json!({"metadata": {"namespace": "kube-system", "ownerReferences": [owner]},
+                "spec": {"hostNetwork": true, "containers": [{"image": image}]}}))
+        };
+        let pods = [
+            ("kube-proxy", "kube-proxy:v1.20.2"),
+            ("net", "acme/net:v1.0.0"),
+            ("vip", "kube-vip/kube-vip:v0.8.1"),
+        ];
+        let cluster =
+            Cluster { pods: pods.map(|(name, image)| daemon(name, image)).into(), ..cluster() };
+
+        let found = check(&world("1.21.2", &[], &[]), &cluster);
+
+        assert!(found[0].evidence.ends_with(": kube-vip 0.8.1, kube-system/net"), "{found:?}");
     }
 
     #[test]

@@ -13,7 +13,8 @@ use crate::kubernetes::drain::budget;
 use crate::kubernetes::drain::replacement::{self, Deployment};
 use crate::kubernetes::service::Services;
 use crate::kubernetes::{
-    Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, emulation, node, pod, volume,
+    Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, cron_jobs, emulation, node, pod,
+    volume,
 };
 use crate::upgrade::plan::cluster_configuration;
 use kup_host::version::Version;
@@ -45,8 +46,11 @@ pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, Api
     let metrics = api.text(&ApiPath::fixed("/metrics"), &Query::default()).await;
     let mut cluster = workloads(api).await?;
     let (all, mut unread) = (Query::default(), Unread(std::mem::take(&mut cluster.unread)));
+    let served = served(api).await;
     match metrics {
-        Ok(page) => cluster.requested = removed_apis::requested(&page),
+        Ok(page) => {
+            cluster.requested = removed_apis::replaceable(removed_apis::requested(&page), &served)
+        }
         Err(error) => unread.note("metrics of the API server", &error.to_string()),
     }
     cluster.emulated = emulation::of_apiservers(api).await?;
@@ -63,8 +67,11 @@ pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, Api
         }
     }
     let current = Version::parse(&cluster.version).map_or(0, |version| version.minor);
+    if super::version_changes::changes_nodes(current, target_minor) {
+        cluster.cron_jobs = unread.or_none("CronJob", cron_jobs::templates(api).await);
+    }
     let removals = apis::removed_between(current, target_minor);
-    cluster.written = written(api, removals, &mut unread).await;
+    cluster.written = written(api, &served, removals, &mut unread).await;
     cluster.unread = unread.0;
     Ok(cluster)
 }
@@ -172,10 +179,10 @@ async fn read_webhooks(api: &Api, unread: &mut Unread) -> Vec<Webhook> {
 /// version that remains, if the server has one.
 async fn written(
     api: &Api,
+    served: &BTreeSet<String>,
     removals: impl Iterator<Item = &'static Removal>,
     unread: &mut Unread,
 ) -> Vec<Written> {
-    let served = served(api).await;
     let mut by_plural: BTreeMap<&str, Vec<_>> = BTreeMap::new();
     for removal in removals {
         by_plural.entry(removal.plural).or_default().push(removal);

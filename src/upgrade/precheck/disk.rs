@@ -5,19 +5,38 @@ use std::io;
 use std::path::Path;
 
 use super::finding::{Finding, Id};
+use super::images;
 use super::input::World;
+use kup_host::version::Version;
 use kup_node::layout::KUBEADM_BACKUPS;
 use kup_node::layout::MANIFESTS;
-use kup_node::precheck_host::{Disk, Facts};
+use kup_node::precheck_host::Facts;
+use kup_node::room::{self, Disk};
 
-const VAR: &str = "/var";
-/// Space for packages and the images of the target version.
-const PACKAGES: u64 = 1 << 30;
+/// The packages of a version, with the copies that are unpacked from them.
+const PACKAGES: u64 = 500 << 20;
+/// The images of a version, each as it is downloaded and unpacked.
+const IMAGES_OF_CONTROL_PLANE: u64 = 800 << 20;
+const IMAGES_OF_WORKER: u64 = 250 << 20;
+/// etcd, CoreDNS and pause, of which only the target's kubeadm knows whether a control plane node has them.
+const OTHER_IMAGES: u64 = 300 << 20;
+const FIX: &str =
+    "free up space: run apt-get clean or dnf clean packages, and remove unused images";
+
+/// Bytes that the upgrade writes below a path, and their purpose.
+struct Need<'a> {
+    disk: &'a Disk,
+    bytes: u64,
+    purpose: &'static str,
+}
 
 pub(super) fn check(world: &World) -> Vec<Finding> {
     let mut found = Vec::new();
     for (host, facts) in world.facts() {
-        found.extend(check_space(host, facts));
+        found.extend(check_space(
+            host,
+            [downloads(world, host, facts), copies_of_etcd(facts)].into_iter().flatten(),
+        ));
         found.extend(separate_tmp(host, facts));
         found.extend(read_only(host, facts));
     }
@@ -65,62 +84,96 @@ fn controller(world: &World) -> Option<Finding> {
     })
 }
 
-/// Returns the space needed at a path and its purpose: kubeadm copies etcd's data directory, a
-/// snapshot needs twice the size of the database, and etcd itself needs room to grow.
-fn required_space(disk: &Disk, etcd: &Disk, database: u64) -> (u64, &'static str) {
-    match disk.path.as_str() {
-        MANIFESTS => (0, ""),
-        VAR => (PACKAGES, "packages and images"),
-        _ if disk.used > 0 => (database, "etcd"),
-        KUBEADM_BACKUPS if etcd.used > 0 => {
-            (etcd.used.max(2 * database), "kubeadm's copy of the etcd data")
-        }
-        KUBEADM_BACKUPS => (0, ""),
-        _ => (2 * database, "the etcd snapshot"),
-    }
+/// Returns the space for packages and images. Those of each minor version stay for a rollback.
+fn downloads<'a>(world: &World, host: &str, facts: &'a Facts) -> Vec<Need<'a>> {
+    let versions = world.minors().count().max(1) as u64;
+    let kubelet = facts.packages.as_ref().and_then(|packages| packages.installed.get("kubelet"));
+    let versions =
+        versions - u64::from(kubelet.and_then(|text| Version::parse(text)) == Some(world.target));
+
+    let (all, others) = match world.plan.is_control_plane(host) {
+        true => (IMAGES_OF_CONTROL_PLANE, OTHER_IMAGES),
+        false => (IMAGES_OF_WORKER, 0),
+    };
+    let has_images = facts.images.is_some() && images::missing(world, host, facts).is_empty();
+    let work = world.plan.host_work.get(world.plan.names.host(host));
+    let needs = [
+        (
+            room::PACKAGES,
+            versions.min(1) * PACKAGES + versions.saturating_sub(1) * PACKAGES / 5,
+            "packages",
+        ),
+        (room::PACKAGES, work.map_or(0, |work| work.download_size), "the updates"),
+        (&facts.image_directory, versions * if has_images { others } else { all }, "images"),
+    ];
+
+    let disk = |path: &str| facts.disks.iter().find(|disk| disk.path == path);
+    needs
+        .into_iter()
+        .filter_map(|(path, bytes, purpose)| Some(Need { disk: disk(path)?, bytes, purpose }))
+        .collect()
 }
 
-fn check_space(host: &str, facts: &Facts) -> Vec<Finding> {
-    let etcd = facts.disks.iter().find(|disk| disk.used > 0).cloned().unwrap_or_default();
+/// kubeadm copies etcd's data directory, a snapshot needs twice the size of the database, and etcd itself needs room to grow.
+fn copies_of_etcd(facts: &Facts) -> Vec<Need<'_>> {
+    let Some(etcd) = facts.disks.iter().find(|disk| disk.used > 0) else { return Vec::new() };
     let members = facts.etcd.iter().flat_map(|etcd| &etcd.members);
-    let database = match etcd.used {
-        0 => 0,
-        used => {
-            members.map(|member| member.database).max().filter(|size| *size > 0).unwrap_or(used)
-        }
-    };
-    let mut by_device: BTreeMap<u64, Vec<(&Disk, u64, &str)>> = BTreeMap::new();
-    for disk in &facts.disks {
-        let (bytes, what) = required_space(disk, &etcd, database);
-        if bytes > 0 {
-            by_device.entry(disk.device).or_default().push((disk, bytes, what));
-        }
+    let database =
+        members.map(|member| member.database).max().filter(|size| *size > 0).unwrap_or(etcd.used);
+
+    let needs = facts.disks.iter().filter_map(|disk| {
+        let (bytes, purpose) = match disk.path.as_str() {
+            _ if disk.used > 0 => (database, "etcd"),
+            KUBEADM_BACKUPS => (etcd.used.max(2 * database), "kubeadm's copy of the etcd data"),
+            path if [MANIFESTS, room::PACKAGES, &facts.image_directory].contains(&path) => {
+                return None;
+            }
+            _ => (2 * database, "the etcd snapshot"),
+        };
+        Some(Need { disk, bytes, purpose })
+    });
+    needs.collect()
+}
+
+/// Checks the space for the updates of a maintenance.
+pub(super) fn for_updates(host: &str, disk: &Disk, bytes: u64) -> Vec<Finding> {
+    check_space(host, [Need { disk, bytes, purpose: "the updates" }])
+}
+
+fn check_space<'a>(host: &str, needs: impl IntoIterator<Item = Need<'a>>) -> Vec<Finding> {
+    let mut by_device: BTreeMap<u64, Vec<Need>> = BTreeMap::new();
+    for need in needs.into_iter().filter(|need| need.bytes > 0) {
+        by_device.entry(need.disk.device).or_default().push(need);
     }
+
     let findings = by_device.into_values().filter_map(|needs| {
-        let free = needs.iter().map(|(disk, ..)| disk.free).min()?;
-        let wanted: u64 = needs.iter().map(|(_, bytes, _)| bytes).sum();
-        if free >= wanted {
-            return None;
-        }
-        let paths: Vec<_> = needs
-            .iter()
-            .map(|(disk, bytes, what)| {
-                format!("{} MB in {} for {what}", bytes.div_ceil(1 << 20), disk.path)
-            })
-            .collect();
+        let (disk, wanted) = (needs.first()?.disk, needs.iter().map(|need| need.bytes).sum::<u64>());
+        let parts = needs.iter().map(|Need { disk, bytes, purpose }| {
+            format!("{} MB in {} for {purpose}", bytes.div_ceil(1 << 20), disk.path)
+        });
         let evidence = format!(
-            "{} MB are free on the file system, but {} MB are needed: {}",
-            free >> 20,
+            "{}, but {} MB are needed: {}",
+            disk.describe(),
             wanted.div_ceil(1 << 20),
-            paths.join(", ")
+            parts.collect::<Vec<_>>().join(", ")
         );
-        let path = &needs.first()?.0.path;
-        Some(Finding::error(Id::DiskSpace, format!("{host}:{path}"), evidence).fix(format!(
-            "free up space: remove old copies in {KUBEADM_BACKUPS}, run apt-get clean or crictl rmi --prune; or \
-             set host_backup_dir to another directory"
-        )))
+        let fix = match needs.iter().any(|need| need.purpose.contains("etcd")) {
+            true => format!("{FIX} and old copies in {KUBEADM_BACKUPS}; or set host_backup_dir to another directory"),
+            false => FIX.to_owned(),
+        };
+        let object = format!("{host}:{}", object_path(&needs));
+        (disk.room() < wanted).then(|| Finding::error(Id::DiskSpace, object, evidence).fix(fix))
     });
     findings.collect()
+}
+
+/// Returns the path by which `--ignore` knows a file system: kubeadm's directory or that of the backups, and otherwise `/var`.
+fn object_path<'a>(needs: &[Need<'a>]) -> &'a str {
+    let of_copies = needs.iter().find(|need| need.purpose.contains("etcd") && need.disk.used == 0);
+    match of_copies.or(needs.first()).map_or("", |need| &need.disk.path) {
+        room::PACKAGES => "/var",
+        path => path,
+    }
 }
 
 /// Checks that kubeadm can rename manifests into its temporary directory, which works only within
@@ -142,10 +195,16 @@ mod tests {
     use super::*;
     use crate::upgrade::precheck::testing::{ids, world_with};
     use kup_node::etcd_status::{Etcd, Member};
-    use kup_node::precheck_host::Manifest;
+    use kup_node::precheck_host::{Manifest, Packages};
 
     fn disk(path: &str, device: u64, free_mb: u64, used_mb: u64) -> Disk {
-        Disk { path: path.to_owned(), device, free: free_mb << 20, used: used_mb << 20 }
+        Disk {
+            path: path.to_owned(),
+            device,
+            free: free_mb << 20,
+            used: used_mb << 20,
+            ..Disk::default()
+        }
     }
 
     fn found(database_mb: u64, disks: Vec<Disk>) -> Vec<Finding> {
@@ -162,18 +221,18 @@ mod tests {
             disk(KUBEADM_BACKUPS, tmp_device, free, 0),
             disk(MANIFESTS, 1, free, 0),
             disk("/backup", 1, free, 0),
-            disk(VAR, 1, free, 0),
+            disk(room::PACKAGES, 1, free, 0),
             disk("/data/etcd", 1, free, 600),
         ]
     }
 
     #[test]
     fn needs_on_same_file_system_are_added_up() {
-        // 1000 for kubeadm, 1000 for the snapshot, 500 for etcd, 1024 for packages.
-        assert_eq!(found(500, all(3600, 1)), []);
-        let found = found(500, all(3400, 1));
+        // 1000 for kubeadm, 1000 for the snapshot, 500 for etcd, 500 for packages.
+        assert_eq!(found(500, all(3100, 1)), []);
+        let found = found(500, all(2900, 1));
         assert_eq!(ids(&found), [Id::DiskSpace]);
-        assert!(found[0].evidence.contains("3524 MB are needed"), "{}", found[0].evidence);
+        assert!(found[0].evidence.contains("3000 MB are needed"), "{}", found[0].evidence);
     }
 
     #[test]
@@ -192,16 +251,37 @@ mod tests {
         assert_eq!(check(&world), []);
     }
 
-    #[test]
-    fn worker_needs_space_only_for_packages() {
+    /// Returns the findings about a worker with 6,000 MB free, of which its kubelet reserves some.
+    fn of_worker(target: &str, reserved_mb: u64, kubelet: &str) -> Vec<Finding> {
+        let images = "/var/lib/containerd";
+        let disk = |path| Disk { reserved: reserved_mb << 20, ..disk(path, 1, 6000, 0) };
+        let installed = [("kubelet".to_owned(), kubelet.to_owned())].into();
         let facts = Facts {
-            disks: vec![
-                disk(KUBEADM_BACKUPS, 1, 1500, 0),
-                disk("/backup", 1, 1500, 0),
-                disk(VAR, 1, 1500, 0),
-            ],
+            disks: [KUBEADM_BACKUPS, "/backup", room::PACKAGES, images].map(disk).into(),
+            image_directory: images.to_owned(),
+            packages: Some(Packages { installed, ..Packages::default() }),
             ..Facts::default()
         };
-        assert_eq!(check(&world_with("1.21.2", vec![("w1", facts)])), []);
+        let mut world = world_with(target, vec![("w1", facts)]);
+        world.plan.control_planes.clear();
+        check(&world)
+    }
+
+    #[test]
+    fn only_the_room_above_the_threshold_counts() {
+        let found = of_worker("1.21.2", 5850, "1.20.2-00");
+
+        assert_eq!(
+            found[0].line(),
+            "error disk-space w1:/var: 6000 MB are free on the file system, and the kubelet evicts pods below 5850 MB; that leaves \
+             150 MB, but 750 MB are needed: 500 MB in /var/cache for packages, 250 MB in /var/lib/containerd for images"
+        );
+        assert_eq!(of_worker("1.21.2", 5200, "1.20.2-00"), []);
+    }
+
+    #[test]
+    fn each_version_that_a_host_lacks_needs_room() {
+        assert_eq!(ids(&of_worker("1.23.6", 5200, "1.20.2-00")), [Id::DiskSpace]);
+        assert_eq!(of_worker("1.21.2", 5850, "1.21.2-00"), []);
     }
 }

@@ -23,14 +23,23 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
 
     let mut found = Vec::new();
     for (host, facts) in world.facts() {
-        if let Some(error) = facts.etcd.as_ref().and_then(|etcd| etcd.error.as_ref()) {
+        if let Some(Etcd { error: Some(error), lacks_client, .. }) = &facts.etcd {
+            let reason = error.split("\nhint: ").next().unwrap_or(error);
+            let fix = match lacks_client {
+                true => "install the package cri-tools, or etcdctl".to_owned(),
+                false => replacement(
+                    world,
+                    host,
+                    "read the log of its pod in /var/log/pods; if its data are lost or corrupt",
+                ),
+            };
             found.push(
                 Finding::error(
                     Id::EtcdUnreachable,
                     host,
-                    format!("cannot query the etcd member: {error}"),
+                    format!("cannot query the etcd member: {reason}"),
                 )
-                .fix(replacement(world, host, "read the container's log (crictl ps -a, crictl logs); if its data are lost or corrupt")),
+                .fix(fix),
             );
         }
     }
@@ -491,5 +500,20 @@ mod tests {
         let etcd = Etcd { error: Some("refused".to_owned()), ..Etcd::default() };
         let facts = Facts { etcd: Some(etcd), ..Facts::default() };
         assert_eq!(ids(&check(&world_with("1.21.2", vec![("a", facts)]))), [Id::EtcdUnreachable]);
+    }
+
+    #[test]
+    fn member_that_was_not_asked_is_not_replaced() {
+        let fix = |lacks_client| {
+            let etcd =
+                Some(Etcd { error: Some("no answer".to_owned()), lacks_client, ..Etcd::default() });
+            let facts = kup_node::precheck_host::Facts { etcd, ..Default::default() };
+            check(&crate::upgrade::precheck::testing::world_with("1.33.4", vec![("cp1", facts)]))
+                .remove(0)
+                .fix
+        };
+
+        assert_eq!(fix(true), "install the package cri-tools, or etcdctl");
+        assert!(fix(false).contains("etcd replace-member cp1"));
     }
 }

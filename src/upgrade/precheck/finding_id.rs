@@ -51,7 +51,7 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: a newer version of kup-play.
     TargetUnknown,
-    /// Targets with a defect that a later patch version fixes: kubeadm 1.35.0 fails if `kubeadm-flags.env` has no flags; the
+    /// Targets with a defect that a later patch version fixes: kubeadm 1.24.0 taints all control plane nodes; kubeadm 1.35.0 fails if `kubeadm-flags.env` has no flags; the
     /// kubelet of 1.36.0 to 1.36.2 leaks memory; kubeadm 1.37.0 to 1.37.2 restore etcd's data to a wrong directory after a
     /// failure.
     /// Severity: warning.
@@ -103,7 +103,7 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: uncordon, unless it is intended.
     NodeCordoned,
-    /// DiskPressure, MemoryPressure, PIDPressure, NetworkUnavailable.
+    /// DiskPressure, MemoryPressure, PIDPressure, NetworkUnavailable. A node that comes under pressure during the downloads stops the run.
     /// Severity: warning.
     /// Fix: free resources.
     NodePressure,
@@ -239,8 +239,8 @@ pub(crate) enum Id {
     /// Fix: `kup-play reconfigure`; files of the kubelet by hand.
     SettingRemoved,
     /// CRI-O of another minor version than the target, Docker without cri-dockerd from 1.24 on, containerd before 1.6
-    /// from 1.26 on, and before 2.0 from 1.38 on.
-    /// Severity: error; warning for CRI-O, and from 1.38 on, as it is only announced.
+    /// from 1.26 on, and before 2.0 from 1.36 on.
+    /// Severity: error; warning for CRI-O, and from 1.36 on.
     /// Fix: migrate the container runtime; `containerd_version` upgrades containerd.
     RuntimeUnsupported,
     /// Checks whether containerd supports the step to `containerd_version`: to the next minor version, or from one
@@ -272,19 +272,24 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: `--vault-password-file` or `--ask-vault-pass`.
     BackupPasswordMissing,
+    /// A reboot of [the host on which kup-play runs](../guides/maintenance.md#the-host-on-which-kup-play-runs). It is left to you, and the run
+    /// fails at its end while it is due.
+    /// Severity: warning.
+    /// Fix: run kup-play on another machine.
+    OwnHostReboot,
     /// [Before a reboot](../guides/maintenance.md#before-a-reboot): swap that a boot would switch on, for a kubelet that refuses it.
     /// Severity: error; warning if it does not exist, or a script may switch it off.
     /// Fix: the command in the finding.
     BootSwap,
-    /// Before a reboot: a kubelet or a container runtime that a boot would not start.
-    /// Severity: error; warning if a script may start it.
-    /// Fix: enable its unit.
+    /// Before a reboot: a kubelet or a container runtime that a boot would not start, or a stopped firewalld that it would.
+    /// Severity: error; warning for firewalld, or if a script may start it.
+    /// Fix: the command in the finding.
     BootUnit,
     /// Before a reboot: `br_netfilter`, forwarding and the sysctls of `protectKernelDefaults`, if no file sets them.
     /// Severity: warning.
     /// Fix: the command in the finding.
     BootKernelSetting,
-    /// Before a reboot: a mount with the data of etcd, kubelet or containerd that a boot would lose, or an entry of fstab without a device.
+    /// Before a reboot: a mount with the data of etcd, the kubelet, the runtime or local volumes that a boot would lose, or an entry of fstab without a device.
     /// Severity: error; warning if a script may mount it.
     /// Fix: the command in the finding.
     BootMount,
@@ -296,11 +301,32 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: boot with cgroup v2.
     CgroupV1,
-    /// [add-ons](precheck.md#add-ons) whose installed release does not support the target.
+    /// From 1.21 to 1.22: a kubelet without `cgroupDriver`, to which kubeadm would give another driver than the runtime has.
+    /// Severity: error.
+    /// Fix: set `cgroupDriver: cgroupfs` with `kup-play reconfigure`.
+    CgroupDriverChanges,
+    /// To 1.24: workloads and CronJobs that need the label `node-role.kubernetes.io/master`, which kubeadm removes.
+    /// Severity: error; info about the label itself.
+    /// Fix: select `node-role.kubernetes.io/control-plane`.
+    NodeLabelRemoved,
+    /// To 1.24: workloads and CronJobs that need a control plane node, and tolerate only its old taint.
+    /// Severity: error; warning for a DaemonSet, whose pods stay until they end.
+    /// Fix: tolerate `node-role.kubernetes.io/control-plane` too.
+    NodeTaintAdded,
+    /// PersistentVolumes in use whose plugin the target lacks, such as `glusterfs` from 1.26 on, or `rbd` and `cephfs` from 1.31 on.
+    /// Severity: error.
+    /// Fix: move the data to a CSI driver.
+    VolumePluginRemoved,
+    /// With `prometheus_url`: alerts that would keep the gate closed.
+    /// Severity: warning.
+    /// Fix: resolve them, or leave them out of `prometheus_query`.
+    AlertFiring,
+    /// [Add-ons](precheck.md#add-ons) whose installed release does not support the target. A network plugin
+    /// [stops the run](../guides/old-clusters.md#the-network-plugin) between two versions.
     /// Severity: warning.
     /// Fix: a later release, if there is one.
     AddonUnsupported,
-    /// Add-ons of which this is not known.
+    /// Add-ons of which this is not known, and other DaemonSets in the network of the hosts.
     /// Severity: info.
     /// Fix: their release notes.
     AddonUnknown,
@@ -389,8 +415,8 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: sign them again.
     CertificateNotRenewable,
-    /// /etc/kubernetes/tmp, etcd's directory and the backup directory against the size of etcd's database; /var
-    /// against 1 GiB; `backup_root` on this machine against the snapshot.
+    /// The [room above the kubelet's thresholds](precheck.md#disk-space) against the packages, images, updates and copies of etcd
+    /// that a host gets; `backup_root` on this machine against the snapshot.
     /// Severity: error.
     /// Fix: free space.
     DiskSpace,
@@ -443,7 +469,8 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: let it end; the upgrade waits two minutes for it.
     PackageManagerBusy,
-    /// Checks whether any version of the target's minor is offered.
+    /// Checks whether any version of the target's minor is offered, and recognises the
+    /// [former repositories](../guides/old-clusters.md#the-former-package-repositories).
     /// Severity: error.
     /// Fix: add its repository.
     TargetRepositoryMissing,
@@ -471,6 +498,14 @@ pub(crate) enum Id {
     /// Severity: error; warning if the kubelet [may have other means](precheck.md#images).
     /// Fix: the route to the registry, its mirror or credentials; `crictl pull` shows when it works.
     ImageNotPullable,
+    /// Images without a registry in their name, which [CRI-O 1.34](../guides/cri-o.md#short-image-names) refuses on a host that searches several.
+    /// Severity: warning.
+    /// Fix: whole names, or one registry.
+    ImageNameShort,
+    /// A host without crictl that needs it: to pull images with another runtime than containerd, or to test the mirrors of a new containerd.
+    /// Severity: warning.
+    /// Fix: install the package `cri-tools`.
+    CrictlMissing,
     /// The [key of the repository](precheck.md#the-key-of-the-repository): missing, expired, or expiring within a
     /// month.
     /// Severity: error if apt refuses the repository, otherwise warning.

@@ -7,10 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use super::action::containerd_version;
 use super::finding::{Finding, Id, few};
-use super::{boot, runtime};
+use super::{boot, disk, runtime};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
+use crate::upgrade::cluster::own_machine;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::{SchemaOf, glob, schema_of};
 use kup_host::version::Version;
@@ -60,6 +61,23 @@ impl RebootPolicy {
     }
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Reboot {
+    Certain,
+    IfRequired,
+    LeftToUser,
+}
+
+impl Reboot {
+    fn describe(self) -> &'static str {
+        match self {
+            Self::Certain => "reboot",
+            Self::IfRequired => "reboot if required",
+            Self::LeftToUser => "no reboot, because kup-play runs there",
+        }
+    }
+}
+
 /// The work on a host's operating system.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -76,6 +94,10 @@ pub(crate) struct HostWork {
     pub excluded: BTreeMap<String, Vec<String>>,
     /// Whether containerd gets another version.
     pub changes_containerd: bool,
+    /// Bytes that the updates download.
+    pub download_size: u64,
+    /// ID of the host's boot, if kup-play runs on this host and therefore leaves a reboot to you.
+    pub own_boot_id: Option<String>,
     /// Findings, as `precheck` returns them.
     #[schemars(with = "Vec<serde_json::Value>")]
     pub findings: Vec<Finding>,
@@ -156,22 +178,49 @@ impl PlanHostWork {
             work.excluded.insert(pattern.clone(), names.cloned().collect());
         }
 
-        let has_tasks = !self.tasks.0.is_empty();
-        let reboots = self.reboot.reboots(updates.reboot_required || updates.kernel.is_some());
-        let may_reboot = self.reboot.reboots(updates.available || has_tasks || chosen.is_some());
-        if reboots || may_reboot {
-            work.findings.extend(boot::check(context, updates.kernel.is_some()).await?);
+        work.download_size = updates.download_size;
+        if let Some(disk) = updates.disk.as_ref().filter(|_| !self.upgrade.0) {
+            work.findings.extend(disk::for_updates(host, disk, updates.download_size));
         }
 
-        work.is_needed = updates.available || reboots || has_tasks && !self.upgrade.0;
+        let has_tasks = !self.tasks.0.is_empty();
+        let may_change = updates.available || has_tasks || chosen.is_some();
+        let reboot = self.plan_reboot(context, &updates, may_change, &mut work).await?;
+
+        work.is_needed =
+            updates.available || reboot == Some(Reboot::Certain) || has_tasks && !self.upgrade.0;
         let steps = [
             updates.available.then(|| packages(updates.packages, &contents)),
             has_tasks.then(|| format!("run {}", self.tasks.0)),
-            (reboots || may_reboot)
-                .then(|| if reboots { "reboot" } else { "reboot if required" }.to_owned()),
+            reboot.map(|reboot| reboot.describe().to_owned()),
         ];
         work.summary = steps.into_iter().flatten().collect::<Vec<_>>().join(", ");
         Ok(work)
+    }
+
+    /// Decides about the reboot of a host, and adds the findings about it. `may_change` if the drain can make one necessary.
+    async fn plan_reboot(
+        &self,
+        context: &Context,
+        updates: &Updates,
+        may_change: bool,
+        work: &mut HostWork,
+    ) -> Result<Option<Reboot>, Error> {
+        let is_certain = self.reboot.reboots(updates.reboot_required || updates.kernel.is_some());
+        if !is_certain && !self.reboot.reboots(may_change) {
+            return Ok(None);
+        }
+
+        let obstacles = boot::check(context, updates.kernel.is_some()).await?;
+        if !own_machine::has_boot_id(&updates.boot_id) {
+            work.findings.extend(obstacles);
+            return Ok(Some(if is_certain { Reboot::Certain } else { Reboot::IfRequired }));
+        }
+
+        work.own_boot_id = Some(updates.boot_id.clone());
+        work.findings.extend(obstacles.into_iter().map(|finding| finding.error_if(false)));
+        work.findings.extend(is_certain.then(|| own_reboot(context)));
+        Ok(Some(Reboot::LeftToUser))
     }
 
     async fn updates(&self, context: &Context, work: &mut HostWork) -> Result<Updates, Error> {
@@ -193,6 +242,18 @@ impl PlanHostWork {
             updates => updates,
         }
     }
+}
+
+/// Returns the finding for a reboot of the task's host, on which this program runs.
+pub(crate) fn own_reboot(context: &Context) -> Finding {
+    let host = &context.host;
+    let evidence =
+        "the host needs a reboot, but kup-play runs on it, and does not reboot its own machine";
+    Finding::warning(Id::OwnHostReboot, host, evidence).fix(format!(
+        "drain, reboot and uncordon the node yourself, or run this on another machine:\n\
+         kup-play maintenance --limit {host}{}",
+        context.repeated_options()
+    ))
 }
 
 fn packages(count: usize, contents: &[String]) -> String {

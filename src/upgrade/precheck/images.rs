@@ -1,15 +1,13 @@
 //! Images of the target version that are missing on the hosts or cannot be pulled.
 
 use super::finding::{Finding, Id, Severity, few};
-use super::input::{Cluster, PROXY, World, text};
-use kup_host::version::Version;
+use super::input::{Cluster, PROXY, World};
+use kup_node::image_pull;
 use kup_node::precheck_host::Facts;
 
 /// Images that kubeadm needs on a control plane node, even in a cluster without kube-proxy.
 const CONTROL_PLANE: [&str; 4] =
     ["kube-apiserver", "kube-controller-manager", "kube-scheduler", PROXY];
-const OLD_REGISTRY: &str = "k8s.gcr.io";
-const NEW_REGISTRY: &str = "registry.k8s.io";
 
 pub(super) fn check(world: &World) -> Vec<Finding> {
     let mut found = Vec::new();
@@ -26,6 +24,10 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
             continue;
         }
         let evidence = format!("not yet on the host: {}", few(&missing));
+        found.extend(facts.lacks_crictl.then(|| {
+            let evidence = "without crictl, kube-proxy and CoreDNS cannot be pulled before the upgrade needs them";
+            Finding::warning(Id::CrictlMissing, host, evidence).fix("install the package cri-tools")
+        }));
         let finding = Finding::info(Id::ImageMissing, host, evidence).fix(format!(
             "they are pulled during the upgrade; to pull them in advance, use --pull \
              (precheck_pull_images) or run kubeadm config images pull --kubernetes-version v{} on \
@@ -44,15 +46,11 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
 /// Kubernetes itself are known here; those of etcd, CoreDNS and pause are known only to kubeadm of
 /// the target version.
 pub(crate) fn missing(world: &World, host: &str, facts: &Facts) -> Vec<String> {
-    let repository = match &world.cluster {
-        Ok(cluster) => text(&cluster.configuration, "/imageRepository"),
-        Err(_) => "",
-    };
-    let (false, Some(images)) = (repository.is_empty(), &facts.images) else {
+    let cluster = world.cluster.as_ref().ok();
+    let repository = cluster.and_then(|cluster| cluster.configuration.registry_for(world.target));
+    let (Some(repository), Some(images)) = (repository, &facts.images) else {
         return Vec::new();
     };
-    let moved = repository == OLD_REGISTRY && uses_new_registry(world.target);
-    let repository = if moved { NEW_REGISTRY } else { repository };
     let names = match world.plan.is_control_plane(host) {
         true => CONTROL_PLANE.as_slice(),
         false if world.cluster.as_ref().is_ok_and(Cluster::runs_proxy) => &[PROXY],
@@ -62,24 +60,11 @@ pub(crate) fn missing(world: &World, host: &str, facts: &Facts) -> Vec<String> {
     wanted.filter(|image| !images.contains(image)).collect()
 }
 
-/// Returns whether kubeadm of this version replaces the old default registry with the new one.
-fn uses_new_registry(version: Version) -> bool {
-    let first_patch = match version.minor {
-        ..22 => return false,
-        22 => 17,
-        23 => 15,
-        24 => 9,
-        25.. => 0,
-    };
-    version.patch >= first_patch
-}
-
 fn pull_failed(host: &str, image: &str, why: &str) -> Finding {
     Finding::error(Id::ImageNotPullable, host, format!("{image} cannot be pulled: {why}")).fix(
         format!(
-            "run `crictl pull {image}` on the host until it succeeds: check the connection to the \
-             registry, and its mirror and credentials in the container runtime; or load the image \
-             manually"
+            "{}; `crictl pull {image}` (package cri-tools) shows when it works",
+            image_pull::FIX
         ),
     )
 }
@@ -92,6 +77,8 @@ mod tests {
 
     use super::*;
     use crate::upgrade::precheck::testing::{ids, world_with};
+
+    const OLD_REGISTRY: &str = "k8s.gcr.io";
 
     fn found(images: Option<&[&str]>, require: bool) -> Vec<Finding> {
         let images = images.map(|all| all.iter().map(|image| (*image).to_owned()).collect());
@@ -110,13 +97,6 @@ mod tests {
         assert!(!found_[0].evidence.contains("kube-proxy"));
         assert!(found(Some(&[]), true)[0].stops());
         assert_eq!(found(None, true), [], "the images of the host are unknown");
-    }
-
-    #[test]
-    fn default_registry_has_changed_with_patch_versions() {
-        let registry = |target: &str| uses_new_registry(Version::parse(target).expect("a version"));
-        assert!(!registry("1.21.14") && !registry("1.22.16") && registry("1.22.17"));
-        assert!(!registry("1.24.8") && registry("1.24.9") && registry("1.25.0"));
     }
 
     #[test]

@@ -21,11 +21,12 @@ use crate::kubernetes::service::Services;
 use crate::kubernetes::volume::Volume;
 use crate::kubernetes::{Node, Pod};
 use crate::upgrade::cluster::{NodeNames, Roles};
-use crate::upgrade::plan::{self, Access, ApiView, Observed, Request};
+use crate::upgrade::plan::{self, Access, ApiView, Kubelets, Observed, Request};
 use kup_host::version::Version;
 use kup_node::cluster_configuration::ClusterConfiguration;
 use kup_node::emulation::Step;
-use kup_node::precheck_host::{Disk, Facts};
+use kup_node::precheck_host::Facts;
+use kup_node::room::Disk;
 
 pub(super) const PROXY: &str = "kube-proxy";
 
@@ -63,6 +64,12 @@ pub(crate) struct Plan {
     pub step: Step,
     /// Last version of an upgrade over several minor versions.
     pub last: Option<Version>,
+    /// The minor versions for which nodes are drained.
+    pub kubelet_steps: Kubelets,
+    /// The upgrade stops before a later minor version that the network plugin does not support.
+    pub stops: bool,
+    /// The value of `kube_repository`.
+    pub repository: String,
     pub drain: DrainSettings,
     /// The upgrade takes one minor version at a time by itself.
     pub stepwise: bool,
@@ -153,6 +160,8 @@ pub(crate) struct Cluster {
     /// Deployments by namespace and name.
     pub deployments: BTreeMap<(String, String), Deployment>,
     pub jobs: Vec<Job>,
+    /// The pods that CronJobs would create, if the upgrade changes the labels or taints of nodes.
+    pub cron_jobs: BTreeMap<String, Pod>,
     /// Obstacles for a replacement that only a dry run shows, by workload.
     pub obstacles: BTreeMap<String, Obstacle>,
     pub services: Services,
@@ -264,6 +273,18 @@ impl World {
             (name.clone(), versions.map_or(Access::Unreachable, Access::from))
         });
         Observed::new(&api, &inventory, access.collect())
+    }
+
+    /// Returns the last version of the upgrade.
+    pub(super) fn last(&self) -> Version {
+        self.plan.last.unwrap_or(self.target)
+    }
+
+    /// Returns the minor versions that the cluster gets, one after another; none for a patch version.
+    pub(super) fn minors(&self) -> std::ops::RangeInclusive<u32> {
+        let current =
+            self.cluster.as_ref().ok().and_then(|cluster| Version::parse(&cluster.version));
+        current.map_or(self.target.minor, |current| current.minor + 1)..=self.last().minor
     }
 
     /// Returns the upgrade that is checked.

@@ -3,6 +3,7 @@
 
 pub(super) mod action;
 mod addons;
+mod alerts;
 pub(crate) mod boot;
 mod certificates;
 mod collect;
@@ -17,12 +18,14 @@ mod emulation;
 mod etcd;
 mod finding;
 mod finding_id;
+mod former_repository;
 pub(crate) mod host_work;
 mod ignore;
 mod images;
 mod input;
 mod kubeadm;
 mod load_balancer;
+pub(super) mod network_plugin;
 mod nodes;
 mod packages;
 mod question;
@@ -31,12 +34,14 @@ mod removed_apis;
 mod removed_settings;
 mod report;
 mod roles;
+mod route;
 mod runtime;
 mod split;
 mod system;
 #[cfg(test)]
 mod testing;
 mod trial;
+mod version_changes;
 mod versions;
 
 pub(crate) use addons::{Addons, unmatched as unmatched_addons};
@@ -46,6 +51,7 @@ pub(crate) use drains::room::sort as sort_by_room;
 pub(crate) use edits::check as edit_findings;
 pub(crate) use etcd::slow_writes;
 pub(crate) use finding::{Finding, Found, Id, few};
+pub(crate) use former_repository::finding as former_repository;
 pub(crate) use ignore::{Ignore, Tolerated};
 pub(crate) use images::missing as missing_images;
 pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
@@ -61,7 +67,13 @@ pub(crate) use trial::{Examination, examine, read_all, refused};
 /// Runs the checks whose result depends on the version, for the last one of an upgrade in steps. `has_packages` if the hosts
 /// were asked for its packages.
 pub(crate) fn check_last_version(world: &World, has_packages: bool) -> Vec<Finding> {
-    let checks = [runtime::check, removed_apis::check, removed_settings::check, addons::check];
+    let checks = [
+        runtime::check,
+        removed_apis::check,
+        removed_settings::check,
+        version_changes::check,
+        addons::check,
+    ];
     let clusters = world.cluster.iter();
     let found = clusters
         .flat_map(|cluster| checks.into_iter().flat_map(move |check| check(world, cluster)));
@@ -84,6 +96,7 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
                 drains::check,
                 removed_apis::check,
                 removed_settings::check,
+                version_changes::check,
                 addons::check,
             ];
             let found = checks.into_iter().flat_map(|check| check(world, cluster));

@@ -6,7 +6,9 @@ use jiff::Timestamp;
 use super::finding::{Finding, Id, few};
 use super::input::{Plan, World};
 use kup_host::module_utils::dpkg::{LOCK_TIMEOUT, is_about_key};
-use kup_host::module_utils::packages::{self, Expiry, KUBERNETES as NAMES, Manual, PackageManager};
+use kup_host::module_utils::packages::{
+    self, Expiry, Former, KUBERNETES as NAMES, Manual, PackageManager,
+};
 use kup_host::version::Version;
 use kup_node::precheck_host::Packages;
 
@@ -155,6 +157,17 @@ fn is_about_network(message: &str) -> bool {
     signs.iter().any(|sign| message.contains(sign))
 }
 
+/// Returns whether a host with a former repository can download the target's minor version. It can have kept the lists of a closed
+/// one, whose packages all had the revision 0.
+fn has_minor(packages: &Packages, former: &Former, target: Version) -> bool {
+    let is_gone =
+        |version: &str| former.is_closed && (version.ends_with("-00") || version.ends_with("-0"));
+    let mut offered =
+        packages.offered.get("kubeadm").into_iter().flatten().filter(|version| !is_gone(version));
+    offered
+        .any(|version| Version::parse(version).is_some_and(|version| version.minor == target.minor))
+}
+
 /// Checks that the target version can be installed; returns the most general problem only.
 fn target_of(host: &str, packages: &Packages, target: Version, plan: &Plan) -> Option<Finding> {
     let manual = manual(packages);
@@ -166,6 +179,17 @@ fn target_of(host: &str, packages: &Packages, target: Version, plan: &Plan) -> O
         let installed = packages.installed.get(name).and_then(|version| Version::parse(version));
         installed == Some(target) || offered(name).contains(&target)
     };
+    if let Some(former) =
+        packages.former.as_ref().filter(|former| !has_minor(packages, former, target))
+    {
+        return Some(super::former_repository(
+            host,
+            former,
+            target.minor,
+            &plan.repository,
+            &plan.options,
+        ));
+    }
     if let Some(why) = packages.refused.as_deref().filter(|why| is_about_key(why)) {
         let fix = format!("download the key again:\n{}", key_command(host, plan));
         return Some(Finding::error(Id::RepositoryKey, host, why).fix(fix));
@@ -259,6 +283,22 @@ mod tests {
     fn missing_repository_differs_from_missing_patch_version() {
         assert_eq!(found(&packages(&["1.20.2-00"])), [Id::TargetRepositoryMissing]);
         assert_eq!(found(&packages(&["1.21.1-00"])), [Id::PackageVersionMissing]);
+    }
+
+    #[test]
+    fn former_repository_is_reported_unless_the_version_can_be_downloaded() {
+        let found = |offered: &str, is_closed| {
+            found(&Packages {
+                former: Some(Former { is_closed, ..Former::default() }),
+                ..packages(&[offered])
+            })
+        };
+
+        assert_eq!(
+            [found("1.21.2-00", true), found("1.20.2-00", false)],
+            [[Id::TargetRepositoryMissing]; 2]
+        );
+        assert_eq!([found("1.21.2-00", false), found("1.21.2-1.1", true)], [[], []]);
     }
 
     #[test]

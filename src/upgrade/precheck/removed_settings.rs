@@ -12,11 +12,10 @@ use super::releases::{self, WITHOUT_KUBEADM_V1BETA3};
 use kup_host::version::Version;
 use kup_node::edits::{ETCD, STATIC_PODS};
 use kup_node::etcd_flags::{self, Successor};
+use kup_node::version_changes::{self, Change};
 
-/// File of the kubelet's flags that kubeadm writes, and the only flag that it removes from it in the
-/// same upgrade in which the kubelet drops the flag.
+/// File of the kubelet's flags that kubeadm writes.
 const KUBEADM_FLAGS: &str = "kubeadm-flags.env";
-const REMOVED_BY_KUBEADM: &str = "pod-infra-container-image";
 /// Flags in manifests of earlier versions of kubeadm, which it does not write again.
 const WRITTEN_BY_KUBEADM: [&str; 4] =
     ["insecure-port", "port", etcd_flags::OF_KUBEADM[0], etcd_flags::OF_KUBEADM[1]];
@@ -67,7 +66,9 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
                         !extra.contains(option)
                             && (is_kept(name) || !WRITTEN_BY_KUBEADM.contains(&name))
                     }
-                    None => !(file.ends_with(KUBEADM_FLAGS) && name == REMOVED_BY_KUBEADM),
+                    None => {
+                        !(file.ends_with(KUBEADM_FLAGS) && is_removed_by_kubeadm(upgrade, name))
+                    }
                 }
             });
             let (staying, leaving): (Vec<_>, Vec<_>) =
@@ -95,6 +96,11 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         }
     }
     found
+}
+
+fn is_removed_by_kubeadm(upgrade: Upgrade, name: &str) -> bool {
+    let mut changes = version_changes::between(upgrade.from, upgrade.to);
+    changes.any(|(_, change)| matches!(change, Change::RemovesFlag(flag) if flag == name))
 }
 
 /// Finds a `ClusterConfiguration` that the target's kubeadm cannot read. Every upgrade by kubeadm 1.31 or later
@@ -478,5 +484,22 @@ mod tests {
         let found = check(&world_with("1.25.1", vec![("cp1", facts)]), &cluster);
         let plugin = "admission plugin PodSecurityPolicy (removed in 1.25)";
         assert_eq!(evidence(&found), [(false, plugin)]);
+    }
+
+    #[test]
+    fn flag_that_kubeadm_removes_on_the_way_is_accepted() {
+        let is_accepted = |file: &str| {
+            let options = [(file.to_owned(), vec!["--container-runtime=remote".to_owned()])].into();
+            let facts = kup_node::precheck_host::Facts { options, ..Default::default() };
+            let world =
+                crate::upgrade::precheck::testing::world_with("1.27.1", vec![("w1", facts)]);
+            check(&world, &Cluster { version: "v1.25.3".to_owned(), ..Cluster::default() })
+                .is_empty()
+        };
+
+        assert!(
+            is_accepted("/var/lib/kubelet/kubeadm-flags.env")
+                && !is_accepted("/etc/default/kubelet")
+        );
     }
 }

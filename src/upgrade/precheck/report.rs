@@ -10,6 +10,7 @@ use super::drains::steps::{self, Step};
 use super::finding::{Finding, Id, Severity, few};
 use super::ignore::Ignore;
 use super::input::World;
+use super::route::{self, Leg};
 use super::{host_work, packages};
 use crate::kubernetes::drain::replacement::Obstacle;
 use crate::terminal::lines_and_commands;
@@ -44,6 +45,10 @@ pub(crate) struct Report {
     #[serde(default)]
     #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
     pub steps: Vec<Step>,
+    /// The minor versions if there are several, each with its `version`, whether it `drains` the nodes, its `minutes`, and the `stops` before it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
+    pub route: Vec<Leg>,
     /// True if the steps are those of a later version: for this one, no node is drained.
     #[serde(default)]
     pub is_later: bool,
@@ -80,8 +85,10 @@ impl Report {
             .map(|(name, _)| name.clone())
             .collect();
         let report = Self::new(version, world.target.to_string(), hosts, findings, ignore);
+        let steps = steps::from_world(world);
         Self {
-            steps: steps::from_world(world),
+            route: route::from_world(world, &steps, ignore),
+            steps,
             is_later: !world.plan.kubelets,
             emulated: world
                 .cluster
@@ -119,6 +126,7 @@ impl Report {
             hosts,
             findings: Vec::new(),
             steps: Vec::new(),
+            route: Vec::new(),
             is_later: false,
             partial: false,
             emulated: None,
@@ -163,6 +171,9 @@ impl Report {
             self.findings.iter_mut().flat_map(|finding| [&mut finding.evidence, &mut finding.fix])
         {
             *text = text.replace(&self.target, &minor);
+        }
+        if let Some(leg) = self.route.last_mut() {
+            leg.version.clone_from(&minor);
         }
         self.target = minor;
     }
@@ -237,7 +248,11 @@ impl Report {
             Some(emulated) => Some((format!(", which emulates {emulated}"), "--finish")),
             None => self.is_later.then(|| (String::new(), "the last version")),
         };
-        [steps::lines(from, &self.target, &self.steps, later), self.notes()].concat()
+        let mut lines = steps::lines(from, &self.target, &self.steps, later);
+        if let Some(heading) = route::heading(from, &self.route) {
+            lines[0] = heading;
+        }
+        [lines, self.notes()].concat()
     }
 
     /// Returns the sentences after the steps: about Services, and those of [`Self::remarks`].
@@ -245,7 +260,7 @@ impl Report {
         [self.forecast.lines(), self.remarks()].concat()
     }
 
-    /// Returns the sentences about hosts, conditions, ports, add-ons, later parts, and a rollback that will not be possible.
+    /// Returns the sentences about versions, hosts, conditions, ports, add-ons, later parts, and a rollback that will not be possible.
     pub(crate) fn remarks(&self) -> Vec<String> {
         let addons = self
             .findings
@@ -255,6 +270,7 @@ impl Report {
         let left =
             (!self.left.is_empty()).then(|| format!("Left for a later part: {}.", few(&self.left)));
         let given = self.updates.iter().chain(&self.conditions).cloned();
+        let given = route::lines(&self.route).into_iter().chain(given);
         given.chain(self.host_ports()).chain(addons).chain(left).chain(self.no_rollback()).collect()
     }
 

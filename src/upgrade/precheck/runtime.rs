@@ -1,19 +1,25 @@
 //! Container runtimes and control groups that the target version does not support.
 
-use super::finding::{Finding, Id};
+use std::collections::BTreeSet;
+
+use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World};
 use super::releases::containerd::{
     IGNORES_DIRECTORIES, NEEDS_CRI_V1, NEEDS_RUNTIME_CONFIG, REFUSE_MIRRORS, WITH_CRI_V1,
-    WITH_RUNTIME_CONFIG, is_supported_step,
+    WITH_RUNTIME_CONFIG, WITHOUT_VERSION_1, is_supported_step,
 };
 use crate::kubernetes::Node;
 use kup_host::version::Version;
 use kup_node::containerd_change::Usage;
+use kup_node::image::Image;
+use kup_node::precheck_host::ShortNames;
 
 /// First minor version without dockershim.
 const WITHOUT_DOCKERSHIM: u32 = 24;
 /// First minor version whose kubelet refuses cgroup v1 by default.
 const WITHOUT_CGROUP_V1: u32 = 35;
+/// First minor version of CRI-O that refuses a short name which several registries could have.
+const WITHOUT_SHORT_NAMES: u32 = 34;
 /// Annotation in which kubeadm stores the socket of the runtime.
 const SOCKET: &str = "kubeadm.alpha.kubernetes.io/cri-socket";
 
@@ -22,6 +28,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     found.extend(world.facts().filter_map(|(host, facts)| {
         removed_settings(host, &facts.runtime_deprecations, world.plan.containerd?)
     }));
+    found.extend(short_names(world, cluster));
     if world.target.minor >= WITHOUT_CGROUP_V1 {
         let refused = world.facts().filter(|(_, facts)| facts.cgroup_v1 && facts.fail_cgroup_v1);
         found.extend(refused.map(|(host, _)| {
@@ -70,8 +77,42 @@ fn crio(node: &str, installed: &str, target: Version) -> Option<Finding> {
         let evidence =
             format!("the node runs CRI-O {installed}; v{target} is supported by CRI-O 1.{minor}");
         Finding::warning(Id::RuntimeUnsupported, node, evidence)
-            .fix("upgrade CRI-O with the kubelet: name a file with these tasks in node_tasks")
+            .fix("upgrade CRI-O with the kubelet: docs/guides/cri-o.md has a file for node_tasks")
     })
+}
+
+/// Reports the images that a later CRI-O would not pull on a host.
+fn short_names(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let has_older_crio = |host: &str| {
+        let mut own = cluster.nodes.iter().filter(|node| node.name() == host);
+        let version = own.find_map(|node| Version::parse(node.runtime().strip_prefix("cri-o://")?));
+        version.is_some_and(|version| version.minor < WITHOUT_SHORT_NAMES)
+    };
+    let hosts = world
+        .facts()
+        .filter(|(host, _)| world.target.minor >= WITHOUT_SHORT_NAMES && has_older_crio(host));
+
+    let findings = hosts.filter_map(|(host, facts)| {
+        let ShortNames { registries, aliases } = facts.short_names.as_ref().filter(|own| own.registries.len() > 1)?;
+        let containers = cluster.pods.iter().flat_map(|pod| pod.spec.containers.iter().chain(&pod.spec.init_containers));
+        let names = containers.map(|container| Image::new(&container.image).name);
+        let names: BTreeSet<_> = names.filter(|name| is_short(name) && !aliases.contains(*name)).collect();
+
+        let evidence = format!(
+            "CRI-O 1.{WITHOUT_SHORT_NAMES} does not pull images without a registry while the host searches {}: {}",
+            few(registries),
+            few(&names)
+        );
+        let fix = "write their whole names, such as docker.io/library/nginx, or leave one registry in \
+                   unqualified-search-registries of /etc/containers/registries.conf and registries.conf.d";
+        (!names.is_empty()).then(|| Finding::warning(Id::ImageNameShort, host, evidence).fix(fix))
+    });
+    findings.collect()
+}
+
+fn is_short(name: &str) -> bool {
+    name.split_once('/')
+        .is_none_or(|(first, _)| !first.contains(['.', ':']) && first != "localhost")
 }
 
 fn containerd(node: &str, installed: Version, world: &World) -> Vec<Finding> {
@@ -89,6 +130,11 @@ fn containerd(node: &str, installed: Version, world: &World) -> Vec<Finding> {
     } else if target.minor >= NEEDS_RUNTIME_CONFIG && version < WITH_RUNTIME_CONFIG {
         let evidence =
             needs(WITH_RUNTIME_CONFIG) + ", as announced for v1.38: its kubelet may not start";
+        found.push(Finding::warning(Id::RuntimeUnsupported, node, evidence).fix(fix));
+    } else if target.minor >= WITHOUT_VERSION_1 && version.major < 2 {
+        let evidence = format!(
+            "the node runs containerd {installed}; its project supports v{target} only with version 2"
+        );
         found.push(Finding::warning(Id::RuntimeUnsupported, node, evidence).fix(fix));
     }
     found
@@ -139,6 +185,16 @@ pub(super) fn change(
         );
     }
 
+    if usage.has_untested_mirrors && new != old {
+        let evidence = format!(
+            "without crictl, nothing tests whether containerd {new} still uses the host's mirrors"
+        );
+        found.push(
+            Finding::warning(Id::CrictlMissing, host, evidence)
+                .fix("install the package cri-tools"),
+        );
+    }
+
     let defect = match new {
         _ if !is_exact || new == old => None,
         _ if usage.has_inline_mirrors && REFUSE_MIRRORS.contains(&new) => {
@@ -181,8 +237,9 @@ fn removed_settings(host: &str, deprecations: &[String], new: Version) -> Option
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upgrade::precheck::testing::{cluster, ids, node, world, world_with};
+    use crate::upgrade::precheck::testing::{cluster, ids, node, typed, world, world_with};
     use kup_node::precheck_host::Facts;
+    use serde_json::json;
 
     #[test]
     fn docker_is_accepted_without_annotation_when_kubelet_has_no_dockershim() {
@@ -210,7 +267,8 @@ mod tests {
         assert_eq!(found("containerd://1.5.9", "", "1.25.1"), []);
         assert_eq!(found("containerd://1.5.9", "", "1.26.1"), [Id::RuntimeUnsupported]);
         assert_eq!(found("containerd://1.6.20~ds1", "", "1.26.1"), []);
-        assert_eq!(found("containerd://1.7.28", "", "1.37.3"), []);
+        assert_eq!(found("containerd://1.7.28", "", "1.35.6"), []);
+        assert_eq!(found("containerd://1.7.28", "", "1.36.3"), [Id::RuntimeUnsupported]);
         assert_eq!(found("containerd://1.7.28", "", "1.38.0"), [Id::RuntimeUnsupported]);
         assert_eq!(found("containerd://2.0.5", "", "1.38.0"), []);
 
@@ -238,6 +296,33 @@ mod tests {
         let found = check(&world, &cluster());
         assert!(ids(&found) == [Id::SettingRemoved] && !found[0].stops());
         assert!(found[0].evidence.contains("Use `options.Root` instead."));
+    }
+
+    #[test]
+    fn short_names_are_reported_only_where_crio_would_refuse_them() {
+        let found = |target: &str, registries: &[&str]| {
+            let registries = registries.iter().map(|name| (*name).to_owned()).collect();
+            let short_names =
+                Some(ShortNames { registries, aliases: ["alpine".to_owned()].into() });
+            let world = world_with(target, vec![("w1", Facts { short_names, ..Facts::default() })]);
+            let mut cluster = Cluster { nodes: vec![node("w1", "v1.33.4")], ..cluster() };
+            cluster.nodes[0].status.node_info.container_runtime_version = "cri-o://1.33.2".into();
+            let images = [
+                "longhornio/engine:v1",
+                "nginx",
+                "alpine:3",
+                "quay.io/a/b",
+                "localhost/c",
+                "cache:5000/d",
+            ];
+            let containers = images.map(|image| json!({"image": image}));
+            cluster.pods = vec![typed(&json!({"spec": {"containers": containers}}))];
+            super::short_names(&world, &cluster)
+        };
+
+        let several = found("1.34.3", &["docker.io", "quay.io"]);
+        assert!(several[0].evidence.ends_with(": longhornio/engine, nginx"), "{several:?}");
+        assert_eq!([found("1.34.3", &["docker.io"]), found("1.33.9", &["a", "b"])], [[], []]);
     }
 
     #[test]

@@ -32,8 +32,8 @@ const GENERATION: &str = "deprecated.daemonset.template.generation";
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClusterChanges {
-    /// Action: `begun` and `ended` record the objects, `undone` rolls them back, `relabelled` restores the labels and
-    /// annotations that kubeadm has removed from Nodes, `forgotten` deletes the records, and `listed` returns the recorded
+    /// Action: `begun` and `ended` record the objects, `undone` rolls them back, `relabelled` restores the labels,
+    /// annotations and taints of Nodes that kubeadm has changed, `forgotten` deletes the records, and `listed` returns the recorded
     /// `health`.
     state: Step,
     /// Target of the upgrade for `begun` and `ended`; otherwise the version from before it, or its minor version.
@@ -179,7 +179,7 @@ impl ClusterChanges {
     }
 }
 
-/// Gives the Nodes the labels and annotations that they need with a version.
+/// Gives the Nodes the labels, annotations and taints that they need with a version.
 async fn relabel(context: &Context, version: Version) -> Result<Outcome, Error> {
     let mut marks = Recorded::read(context, version).await?.unwrap_or_default().beginning.nodes;
     let api = cluster::api(context).await?;
@@ -197,9 +197,11 @@ async fn relabel(context: &Context, version: Version) -> Result<Outcome, Error> 
 
     let mut restored = Vec::new();
     for node in node::all(&api).await? {
-        let Some(patch) = marks.patch(&node, version) else { continue };
+        if marks.patch(&node, version).is_none() {
+            continue;
+        }
         if !context.check {
-            api.merge(&node::path(node.name())?, &patch).await?;
+            node::update(&api, node.name(), |node| marks.patch(node, version)).await?;
         }
         restored.push(format!("_cluster/nodes/{}", node.name()));
     }

@@ -80,6 +80,7 @@ fn from_proof(call: &Call<'_>, proof: Proof) -> Option<Json> {
         Proof::Confirmed(setting) => Change::Confirmed(setting),
         Proof::NodeName(node) => Change::NodeName { host, node },
         Proof::Images(images) => Change::Images { host, images },
+        Proof::Downloads(files) => Change::Downloads { host, files },
         Proof::Lost(workloads) if workloads.is_empty() => return None,
         Proof::Lost(workloads) => Change::Lost(workloads),
     };

@@ -9,6 +9,7 @@ mod supervisor;
 mod variable;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -56,6 +57,9 @@ struct RunState {
     missing_images: BTreeMap<String, Vec<String>>,
     #[serde(skip)]
     images: BTreeMap<String, Vec<String>>,
+    /// Packages that the run has downloaded, by host.
+    #[serde(skip)]
+    downloads: BTreeMap<String, BTreeSet<PathBuf>>,
     /// Names of the nodes, by host.
     #[serde(skip)]
     node_names: BTreeMap<String, String>,
@@ -120,6 +124,7 @@ enum Change {
     Plan(Plan),
     Checked { findings: Vec<String>, missing_images: BTreeMap<String, Vec<String>> },
     Images { host: String, images: Vec<String> },
+    Downloads { host: String, files: BTreeSet<PathBuf> },
     HostWork { host: String, work: HostWork },
     NodeName { host: String, node: String },
     Rebooted { host: String, rebooted: bool },
@@ -160,6 +165,7 @@ impl RunState {
             findings: Vec::new(),
             missing_images: BTreeMap::new(),
             images: BTreeMap::new(),
+            downloads: BTreeMap::new(),
             node_names: BTreeMap::new(),
             rebooted: BTreeMap::new(),
             host_work: HostsWork::new(),
@@ -217,6 +223,9 @@ impl RunState {
                 self.missing_images = missing_images;
             }
             Change::Images { host, images } => self.images.extend([(host, images)]),
+            Change::Downloads { host, files } => {
+                self.downloads.entry(host).or_default().extend(files)
+            }
             Change::HostWork { host, work } => self.host_work.extend([(host, work)]),
             Change::NodeName { host, node } => self.node_names.extend([(host, node)]),
             Change::Rebooted { host, rebooted } => self.rebooted.extend([(host, rebooted)]),

@@ -1,7 +1,7 @@
 //! The part of the state for one host, and the parameters of `tasks/node.yml`.
 
 use std::cell::Cell;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use schemars::JsonSchema;
@@ -16,6 +16,7 @@ use crate::upgrade::rollback::HostPlan;
 use crate::vars::TaskScope;
 use kup_host::boolean;
 use kup_host::module_utils::Situation;
+use kup_host::module_utils::packages::KUBERNETES;
 
 const UPGRADE: &str = "upgrade";
 const ROLLBACK: &str = "rollback";
@@ -50,6 +51,8 @@ pub(super) struct NodeState {
     images: Vec<String>,
     /// The image of `pause` among them.
     pause_image: Option<String>,
+    /// Packages that the run has downloaded to it, without those that a rollback would install.
+    downloads: Vec<String>,
     /// Whether it has failed in an upgrade with `rollback_automatically`.
     has_failed: bool,
     /// The file of the setting `node_tasks`; none if that is empty.
@@ -101,6 +104,20 @@ impl Parameters {
             tasks_file: evaluate(scope, tasks_file)?.as_str().map(str::to_owned),
         })
     }
+}
+
+/// A rollback passes through each minor version before the last, and installs its packages of Kubernetes.
+fn downloads(state: &RunState, host: &str) -> Vec<String> {
+    let is_last = state.path.as_ref().is_none_or(|path| path.steps.len() < 2);
+    let is_kubernetes = |file: &&PathBuf| {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        KUBERNETES.iter().any(|package| name.starts_with(package))
+    };
+    let files = state.downloads.get(host).into_iter().flatten();
+    files
+        .filter(|file| is_last || !is_kubernetes(file))
+        .map(|file| file.display().to_string())
+        .collect()
 }
 
 impl NodeState {
@@ -156,6 +173,7 @@ impl NodeState {
             missing_images: state.missing_images.get(host).cloned().unwrap_or_default(),
             pause_image: images.iter().find(|image| image.contains("/pause:")).cloned(),
             images,
+            downloads: downloads(state, host),
             has_failed: state.decision.failures.iter().any(|failure| failure.host == host),
             tasks_file: parameters.tasks_file,
             is_repair,

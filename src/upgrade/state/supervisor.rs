@@ -26,7 +26,7 @@ use kup_host::module_utils::{Proof, Protection, args};
 
 const IS_ROLLBACK: &str = "{{ kup.rollback is not none }}";
 /// Arguments that come from the state, as the settings feed others: module, argument and template.
-const FED_BY_STATE: [(&str, &str, &str); 14] = [
+const FED_BY_STATE: [(&str, &str, &str); 15] = [
     ("api_ready", "was_ready", "{{ kup.has_api }}"),
     ("k8s_health", "damage", "{{ 'fails' if kup.demands_repairs else 'recorded' }}"),
     ("upgrade_guard", "record_damage", "{{ kup.baseline is not none }}"),
@@ -44,6 +44,7 @@ const FED_BY_STATE: [(&str, &str, &str); 14] = [
     ("verify_versions", "rollback", IS_ROLLBACK),
     ("rollback_decision", "began", "{{ kup.backup_began }}"),
     ("rollback_decision", "earlier", "{{ kup.decision }}"),
+    ("node_pressure", "health_before", "{{ kup.baseline or {} }}"),
     ("upgrade_guard", "health_before", "{{ kup.baseline or {} }}"),
 ];
 

@@ -179,7 +179,13 @@ pub(crate) async fn measure_in_service(
 ) -> Result<BTreeMap<String, (Verdicts, Measurement)>, ApiError> {
     let mut all = measure_all(testers, extent).await?;
     if api.get_opt(&PROXY).await.is_ok_and(|proxy| proxy.is_none()) {
-        all.values_mut().for_each(|(verdicts, _)| excuse_services(verdicts));
+        for check in [Check::ApiService, Check::Lookup] {
+            if !all.values().any(|(verdicts, _)| verdicts.works(&check)) {
+                for (verdicts, _) in all.values_mut() {
+                    excuse(verdicts, check.clone());
+                }
+            }
+        }
     }
     Ok(all)
 }
@@ -209,13 +215,12 @@ async fn report(api: &Api, testers: Vec<Tester>) -> Result<Outcome, Error> {
     }
 }
 
-/// Discards failed connections to Services. A replacement of kube-proxy can balance only those of the pod's own processes.
-fn excuse_services(verdicts: &mut Verdicts) {
-    for check in [Check::ApiService, Check::Lookup] {
-        if let Some(Verdict::Fails(reason)) = verdicts.0.get(&check) {
-            let reason = format!("without kube-proxy, the test may not reach Services ({reason})");
-            verdicts.set(check, Verdict::NotChecked(reason));
-        }
+/// Discards a check of Services that works on no node. A replacement of kube-proxy may balance only the connections of the pod's own
+/// processes.
+fn excuse(verdicts: &mut Verdicts, check: Check) {
+    if let Some(Verdict::Fails(reason)) = verdicts.0.get(&check) {
+        let reason = format!("without kube-proxy, the test may not reach Services ({reason})");
+        verdicts.set(check, Verdict::NotChecked(reason));
     }
 }
 

@@ -100,6 +100,9 @@ pub enum Milestone {
     /// The host's API server was not ready for this time while its control plane was replaced.
     ApiOutage {
         seconds: f64,
+        /// Seconds without an API at the cluster's endpoint meanwhile, if that is another address.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        endpoint: Option<f64>,
     },
     /// The host's API server does not answer after a failure.
     ApiDown,

@@ -78,6 +78,8 @@ pub enum Proof {
     NodeName(String),
     /// Images that the next version uses on the host.
     Images(Vec<String>),
+    /// Files that the task has added to the cache of the host's package manager.
+    Downloads(BTreeSet<std::path::PathBuf>),
     /// Workloads and Services (`NAMESPACE/NAME`) whose pods do not come back.
     Lost(BTreeSet<String>),
     /// A part of the run's state, such as a plan. The types of these parts convert into it.

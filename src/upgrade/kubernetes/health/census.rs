@@ -27,6 +27,8 @@ pub(super) struct Census {
     services: BTreeSet<Fingerprint>,
     /// Nodes, grouped by their DaemonSets.
     nodes: Vec<(Assignment, BTreeSet<String>)>,
+    /// Nodes whose kubelet was evicting pods.
+    pub under_pressure: BTreeSet<String>,
 }
 
 impl Census {
@@ -39,7 +41,9 @@ impl Census {
 
         let sets = unless_hidden(DaemonSets::read(api).await)?;
         let mut nodes: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        let mut under_pressure = BTreeSet::new();
         for node in unless_hidden(node::all(api).await)? {
+            under_pressure.extend(node.pressure().map(|_| node.name().to_owned()));
             nodes.entry(sets.assignment(&node)).or_default().insert(node.metadata.name);
         }
         nodes.remove(&Assignment::new());
@@ -52,6 +56,7 @@ impl Census {
                 .map(|name| Fingerprint::new(name))
                 .collect(),
             nodes: nodes.into_iter().collect(),
+            under_pressure,
         })
     }
 

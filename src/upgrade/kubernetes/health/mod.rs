@@ -145,6 +145,11 @@ impl Health {
         Ok(Self { unstable, census, ..Self::from_objects(&objects, Timestamp::now()) })
     }
 
+    /// Returns the nodes whose kubelets were evicting pods, if this is a baseline that tells.
+    pub fn nodes_under_pressure(&self) -> Option<&BTreeSet<String>> {
+        self.census.as_ref().map(|census| &census.under_pressure)
+    }
+
     /// Reads the health, including what has disappeared since an earlier time.
     pub async fn read_since(api: &Api, before: &Self) -> Result<Self, ApiError> {
         let mut health = Self::read(api).await?;

@@ -3,14 +3,12 @@
 use futures::{StreamExt, stream};
 use serde_json::{Value as Json, json};
 
-use super::{NODES, Node, Taint, all, get};
+use super::{NODES, Node, Taint, all, update};
 use crate::{Api, ApiError, Query};
 
 /// Taint of the nodes that wait for their upgrade, and a label by which they are found: evicted pods prefer the others,
 /// where they can stay.
 pub const AWAITS_UPGRADE: &str = "kup-play.dev/awaits-upgrade";
-/// Number of attempts to change the taints of a node that others change too.
-const TRIES: usize = 5;
 /// Number of nodes that are changed at the same time.
 const CONCURRENT: usize = 16;
 
@@ -50,20 +48,10 @@ pub async fn set_all_await_upgrade(
 
 /// Marks a node that waits for its upgrade, or removes the mark; returns true if that changes the node.
 pub async fn set_awaits_upgrade(api: &Api, name: &str, awaits: bool) -> Result<bool, ApiError> {
-    let path = NODES.object(name)?;
-    let mut tries = 0;
-    loop {
-        let node = get(api, name).await?;
-        let Some(patch) = awaits_upgrade_patch(&node, awaits) else { return Ok(false) };
-        match api.merge(&path, &patch).await {
-            Err(ApiError::Status { code: 409, .. }) if tries < TRIES => tries += 1,
-            result => return result.map(|_| true),
-        }
-    }
+    update(api, name, |node| awaits_upgrade_patch(node, awaits)).await
 }
 
-/// Returns the patch that marks the node, or removes the mark. Taints are replaced as a whole, so that the patch names
-/// the version of the node that it belongs to.
+/// Returns the patch that marks the node, or removes the mark.
 fn awaits_upgrade_patch(node: &Node, awaits: bool) -> Option<Json> {
     let has_taint = node.spec.taints.iter().any(|taint| taint.key == AWAITS_UPGRADE);
     let has_label = node.label(AWAITS_UPGRADE).is_some();
@@ -74,12 +62,10 @@ fn awaits_upgrade_patch(node: &Node, awaits: bool) -> Option<Json> {
     let mut taints = node.spec.taints.clone();
     taints.retain(|taint| taint.key != AWAITS_UPGRADE);
     if awaits {
-        let key = AWAITS_UPGRADE.to_owned();
-        taints.push(Taint { key, effect: "PreferNoSchedule".to_owned(), ..Taint::default() });
+        taints.push(Taint::new(AWAITS_UPGRADE, "PreferNoSchedule"));
     }
     Some(json!({
         "metadata": {
-            "resourceVersion": node.metadata.resource_version,
             "labels": {AWAITS_UPGRADE: awaits.then_some("")},
         },
         "spec": {"taints": taints},
@@ -96,17 +82,14 @@ mod tests {
             "timeAdded": "2026-01-01T10:00:00Z", "ofLaterVersion": 1});
         let mark = json!({"key": AWAITS_UPGRADE, "effect": "PreferNoSchedule"});
         let node = |taints: &[&Json], labels: Json| {
-            let metadata = json!({"resourceVersion": "7", "labels": labels});
+            let metadata = json!({"labels": labels});
             Node::read(&json!({"metadata": metadata, "spec": {"taints": taints}})).expect("a node")
         };
         let marked = node(&[&other, &mark], json!({AWAITS_UPGRADE: ""}));
         let patch =
             awaits_upgrade_patch(&node(&[&other], json!({"a": "b"})), true).expect("a change");
         assert_eq!(patch["spec"]["taints"], json!([other, mark]));
-        assert_eq!(
-            patch["metadata"],
-            json!({"resourceVersion": "7", "labels": {AWAITS_UPGRADE: ""}})
-        );
+        assert_eq!(patch["metadata"], json!({"labels": {AWAITS_UPGRADE: ""}}));
         assert_eq!(awaits_upgrade_patch(&marked, true), None);
         let patch = awaits_upgrade_patch(&marked, false).expect("a change");
         assert_eq!(

@@ -25,6 +25,9 @@ use kup_host::version::Version;
 /// Annotation from which kubeadm takes the address of a node's container runtime before 1.34.
 pub const RUNTIME_ANNOTATION: &str = "kubeadm.alpha.kubernetes.io/cri-socket";
 
+/// Number of attempts to change the taints of a node that others change too.
+const TRIES: usize = 5;
+
 static NODES: CollectionPath = CollectionPath::fixed("/api/v1/nodes");
 
 /// A node without its images and the managers of its fields, which take most of its memory.
@@ -115,6 +118,31 @@ pub struct Info {
     pub boot_id: String,
 }
 
+impl Taint {
+    pub fn new(key: &str, effect: &str) -> Self {
+        Self { key: key.to_owned(), effect: effect.to_owned(), ..Self::default() }
+    }
+}
+
+/// Applies the merge patch that a function returns for a node, and returns whether there was one. Taints are replaced as a whole,
+/// so the patch holds only for the version of the node that the function has seen.
+pub async fn update(
+    api: &Api,
+    name: &str,
+    patch: impl Fn(&Node) -> Option<Json>,
+) -> Result<bool, ApiError> {
+    let mut tries = 0;
+    loop {
+        let node = get(api, name).await?;
+        let Some(mut patch) = patch(&node) else { return Ok(false) };
+        patch["metadata"]["resourceVersion"] = node.metadata.resource_version.into();
+        match api.merge(&path(name)?, &patch).await {
+            Err(ApiError::Status { code: 409, .. }) if tries < TRIES => tries += 1,
+            result => return result.map(|_| true),
+        }
+    }
+}
+
 /// Lists all nodes.
 pub async fn all(api: &Api) -> Result<Vec<Node>, ApiError> {
     api.list_as(&NODES, &Query::default()).await
@@ -178,6 +206,13 @@ impl Node {
     /// Returns whether a condition is true.
     pub fn has_condition(&self, kind: &str) -> bool {
         self.condition(kind).is_some_and(|condition| condition.status == "True")
+    }
+
+    /// Returns the condition for which its kubelet evicts pods, if there is one.
+    pub fn pressure(&self) -> Option<&'static str> {
+        ["DiskPressure", "MemoryPressure", "PIDPressure"]
+            .into_iter()
+            .find(|kind| self.has_condition(kind))
     }
 
     pub fn is_ready(&self) -> bool {

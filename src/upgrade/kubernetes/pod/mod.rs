@@ -368,6 +368,10 @@ impl Pod {
         self.spec.containers.iter().any(|container| container.readiness_probe.is_some())
     }
 
+    pub fn has_host_network(&self) -> bool {
+        self.spec.host_network
+    }
+
     pub fn has_host_port(&self) -> bool {
         self.spec.host_network || self.host_ports().next().is_some()
     }

@@ -1,10 +1,13 @@
 //! `boot_host`: compares the running host with what a boot would give.
 
 mod fstab;
+mod gpt;
 mod kernel;
 mod kernel_settings;
 mod mounts;
+mod selinux;
 mod swap;
+mod swap_services;
 mod units;
 
 use std::fs;
@@ -14,15 +17,23 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::etcd::LocalMember;
-use super::kubelet;
 use super::layout::{self, Root};
+use super::{images, kubelet};
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, glob,
     kernels,
 };
 
+const UNITS: &str = "/etc/systemd/system";
 /// Directories of a node that are often on a disk of their own.
-const DATA: [&str; 3] = ["/var/lib/kubelet", "/var/lib/containerd", layout::CONFIGURATION];
+const DATA: [&str; 6] = [
+    "/var/lib/kubelet",
+    layout::CONFIGURATION,
+    "/var/lib/longhorn",
+    "/var/lib/rook",
+    "/var/openebs",
+    "/opt/local-path-provisioner",
+];
 /// Files with commands that can run at boot.
 const SCRIPTS: [&str; 10] = [
     "/etc/rc.local",
@@ -84,7 +95,8 @@ impl Module for BootHost {
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         let host = Host::new(Root::HOST);
         let etcd = LocalMember::from_manifest(Root::HOST).map(|member| member.data_dir);
-        let data: Vec<_> = DATA.iter().map(PathBuf::from).chain(etcd).collect();
+        let data = DATA.iter().map(PathBuf::from).chain([images::directory(context)]).chain(etcd);
+        let data: Vec<_> = data.filter(|directory| directory.exists()).collect();
         let protects_defaults = kubelet::configuration()["protectKernelDefaults"] == true;
         let boot = Path::new(kernels::BOOT);
 
@@ -92,6 +104,8 @@ impl Module for BootHost {
             if kubelet::fail_swap_on() { swap::check(&host) } else { Vec::new() },
             units::check(context, &host, &kubelet::runtime::endpoint_or_default()),
             kernel_settings::check(&host, protects_defaults),
+            Vec::from_iter(units::stopped_firewall(context)),
+            Vec::from_iter(selinux::check(&host)),
             mounts::check(&host, &data),
             Vec::from_iter(kernel::without_initramfs(boot, kernels::boot_time())),
             Vec::from_iter(self.gets_kernel.then(|| kernel::without_room(boot)).flatten()),
@@ -127,7 +141,18 @@ impl<'a> Host<'a> {
     /// Returns whether a command that can run at boot has this text. Its effect is then not known.
     fn has_script_with(&self, text: &str) -> bool {
         let mut scripts = SCRIPTS.iter().flat_map(|pattern| self.files(pattern));
-        scripts.any(|script| code(&read(&script)).any(|line| line.contains(text)))
+        let has_text = |line: &str| line.contains(text) && !line.starts_with("ExecStop");
+        scripts.any(|script| code(&read(&script)).any(has_text))
+    }
+
+    fn is_masked(&self, unit: &str) -> bool {
+        let target = fs::read_link(self.root.path(UNITS).join(unit));
+        target.is_ok_and(|target| target == Path::new("/dev/null"))
+    }
+
+    /// Returns whether the kernel has one of these arguments.
+    fn has_argument(&self, arguments: &[&str]) -> bool {
+        self.read("/proc/cmdline").split_whitespace().any(|word| arguments.contains(&word))
     }
 
     /// Returns whether the host is a container, whose manager mounts its file systems.

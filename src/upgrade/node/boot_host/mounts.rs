@@ -9,6 +9,9 @@ use crate::mount_table::{self, Mount};
 /// Mount points that the initramfs or systemd finds without an entry.
 const DISCOVERED: [&str; 4] = ["/", "/var", "/etc", "/usr"];
 
+/// Part of the paths at which the kubelet mounts local volumes.
+const LOCAL_VOLUMES: &str = "/volumes/kubernetes.io~local-volume/";
+
 /// `data` has the directories that the node needs.
 pub(super) fn check(host: &Host, data: &[PathBuf]) -> Vec<Obstacle> {
     if host.is_container() {
@@ -25,8 +28,15 @@ pub(super) fn check(host: &Host, data: &[PathBuf]) -> Vec<Obstacle> {
         .iter()
         .filter(|entry| !is_mounted(entry))
         .filter_map(|entry| missing_device(host, entry));
-    let has_data =
-        |mount: &&Mount| data.iter().any(|directory| directory.starts_with(mount.target));
+    let is_volume = |mount: &Mount| mount.target.contains(LOCAL_VOLUMES);
+    let has_volume = |disk: &Mount| {
+        disk.root == "/"
+            && !is_volume(disk)
+            && mounts.iter().any(|mount| is_volume(mount) && mount.device == disk.device)
+    };
+    let has_data = |mount: &&Mount| {
+        data.iter().any(|directory| directory.starts_with(mount.target)) || has_volume(mount)
+    };
     let unlisted = mounts.iter().filter(has_data).filter(|mount| !returns(host, &entries, mount));
     missing.chain(unlisted.map(|mount| mount.obstacle(host))).collect()
 }
@@ -60,7 +70,7 @@ fn returns(host: &Host, entries: &[Entry], mount: &Mount) -> bool {
 
 impl Mount<'_> {
     fn obstacle(&self, host: &Host) -> Obstacle {
-        let Self { root, target, kind, source } = self;
+        let Self { root, target, kind, source, .. } = self;
         let entry = match *root {
             "/" if source.starts_with("/dev/") => {
                 format!("UUID=$(findmnt -no UUID {target}) {target} {kind} defaults")
@@ -103,6 +113,21 @@ mod tests {
         assert!(!with(&[("/etc/rc.local", "mount /dev/sdb1 /var/lib/etcd")])[0].0);
         assert_eq!(with(&[(FSTAB, "UUID=1 / ext4\nLABEL=etcd /var/lib/etcd/ xfs defaults")]), []);
         assert_eq!(with(&[(unit, "[Mount]\nWhere=/var/lib/etcd")]), []);
+    }
+
+    #[test]
+    fn disk_below_a_local_volume_needs_an_entry() {
+        let table = format!(
+            "{TABLE}\n5 1 8:33 /db /var/lib/kubelet/pods/1{LOCAL_VOLUMES}db rw - ext4 /dev/sdc1 rw"
+        );
+
+        let found =
+            with(&[("/proc/self/mountinfo", &table), (FSTAB, "/dev/sdb1 /var/lib/etcd xfs")]);
+
+        assert!(
+            found.len() == 1 && found[0].1.starts_with("/dev/sdc1 is mounted on /mnt"),
+            "{found:?}"
+        );
     }
 
     #[test]

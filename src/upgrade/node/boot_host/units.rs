@@ -1,4 +1,4 @@
-//! The kubelet and the container runtime, if a boot would not start them.
+//! The kubelet and the container runtime, if a boot would not start them, and a firewall that it would start.
 
 use super::{Host, Obstacle, Subject};
 use kup_host::module_utils::{Context, commands};
@@ -20,6 +20,21 @@ pub(super) fn check(context: &Context, host: &Host, endpoint: &str) -> Vec<Obsta
         command: format!("systemctl unmask {unit} && systemctl enable {unit}"),
     });
     obstacles.collect()
+}
+
+pub(super) fn stopped_firewall(context: &Context) -> Option<Obstacle> {
+    let words = ["show", "--property=UnitFileState,ActiveState", "firewalld"];
+    let output = commands::run(context, "systemctl", words).ok()?.stdout;
+    let has = |property: &str| output.lines().any(|line| line == property);
+
+    (has("UnitFileState=enabled") && has("ActiveState=inactive")).then(|| Obstacle {
+        subject: Subject::Unit,
+        is_certain: false,
+        evidence:
+            "firewalld is stopped, but a boot starts it, and it may block the cluster's ports"
+                .to_owned(),
+        command: "systemctl disable firewalld".to_owned(),
+    })
 }
 
 fn is_left_out(context: &Context, unit: &str) -> bool {
@@ -44,6 +59,16 @@ mod tests {
     use super::super::found;
     use super::*;
     use kup_host::module_utils::testing::FakeHost;
+
+    #[test]
+    fn only_a_stopped_firewall_is_reported() {
+        for (state, is_reported) in [("inactive", true), ("active", false)] {
+            let script = format!("echo UnitFileState=enabled; echo ActiveState={state}");
+            let fake = FakeHost::new().program("systemctl", &script);
+
+            assert_eq!(stopped_firewall(&fake.context).is_some(), is_reported);
+        }
+    }
 
     #[test]
     fn disabled_unit_is_an_obstacle_unless_another_starts_it() {

@@ -223,7 +223,12 @@ impl<'a> Renderer<'a> {
     }
 
     /// Returns the part of the configuration that an add-on depends on, as flags.
-    fn addon_flags(&self, section: &str, version: Version, cluster: &Json) -> Vec<String> {
+    fn addon_flags(
+        &self,
+        section: &str,
+        version: Version,
+        cluster: &ClusterConfiguration,
+    ) -> Vec<String> {
         let text = |pointer: &str| cluster.pointer(pointer)?.as_str().map(str::to_owned);
         let (address, port) = self.node.endpoint.clone().unzip();
         let own = match section {
@@ -237,8 +242,8 @@ impl<'a> Renderer<'a> {
                 ("control-plane-endpoint", text("/controlPlaneEndpoint")),
             ],
         };
-        let repository =
-            text(&format!("/{section}/imageRepository")).or_else(|| text("/imageRepository"));
+        let repository = text(&format!("/{section}/imageRepository"))
+            .or_else(|| cluster.registry_for(version).map(str::to_owned));
         let all =
             [("kubernetes-version", Some(format!("v{version}"))), ("image-repository", repository)];
         all.into_iter()
@@ -327,7 +332,7 @@ impl<'a> Renderer<'a> {
                 "cannot read the ClusterConfiguration in kubeadm-config: it has no apiVersion",
             ));
         }
-        cluster["kubernetesVersion"] = json!(format!("v{version}"));
+        cluster.upgrade_to(version);
         // Without an address, kubeadm would look for one in /proc.
         let (address, port) = self.node.endpoint.clone().unwrap_or(("192.0.2.1".to_owned(), 6443));
         let mut init = json!({

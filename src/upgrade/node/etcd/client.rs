@@ -1,4 +1,4 @@
-//! Runs etcdctl, either the host's own or the one in etcd's static pod.
+//! Runs etcdctl: the host's own, or that of etcd's image.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,11 +8,15 @@ use serde_json::Value as Json;
 
 use super::member::LocalMember;
 use super::tool::parse_version;
+use crate::images::{self, crio::Storage};
 use crate::kubelet;
+use crate::layout::{self, ETCD, Root};
+use crate::static_pod::Manifest;
 use kup_host::module_utils::files::cannot;
 use kup_host::module_utils::process::{Output, Process};
-use kup_host::module_utils::{Context, Failure};
+use kup_host::module_utils::{Context, Failure, commands, processes};
 
+const ETCDCTL: &str = "etcdctl";
 /// Time limit of a request, in case the container runtime hangs.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Commands that go through the whole database, and their time limit.
@@ -31,7 +35,8 @@ pub(crate) struct Client {
 
 /// Location of the programs.
 enum Location {
-    Host,
+    /// A program of the host, or a file in an image.
+    Host(PathBuf),
     /// A container in containerd, by its ID.
     Ctr(String),
     /// A container in another runtime, by its ID.
@@ -42,7 +47,10 @@ impl Client {
     pub(crate) fn find(context: &Context, member: &LocalMember) -> Result<Self, Failure> {
         // The host's etcdctl may be too old for JSON output; the one in the pod always matches
         // etcd.
-        let place = if has_etcdctl(context) { Location::Host } else { container(context, member)? };
+        let place = match has_etcdctl(context) {
+            true => Location::Host(ETCDCTL.into()),
+            false => of_image(context, Root::HOST, member)?,
+        };
         Ok(Self {
             place,
             flags: member.flags()?,
@@ -53,7 +61,7 @@ impl Client {
 
     /// Returns the etcdctl in the static pod, which always has the version of etcd.
     pub(crate) fn in_pod(context: &Context, member: &LocalMember) -> Result<Self, Failure> {
-        let (place, flags) = (container(context, member)?, member.flags()?);
+        let (place, flags) = (of_image(context, Root::HOST, member)?, member.flags()?);
         Ok(Self {
             place,
             flags,
@@ -64,15 +72,15 @@ impl Client {
 
     /// Returns the directory shared with the static pod, if snapshots pass through it.
     pub(crate) fn shared_dir(&self) -> Option<&Path> {
-        (!matches!(self.place, Location::Host)).then_some(self.shared.as_path())
+        (!matches!(self.place, Location::Host(_))).then_some(self.shared.as_path())
     }
 
     fn exec(&self, context: &Context, words: &[&str]) -> Result<Output, Failure> {
         let process = match (&self.place, words) {
-            (Location::Host, [program, words @ ..]) => {
+            (Location::Host(program), [_, words @ ..]) => {
                 Process::new(program).env("ETCDCTL_API", "3").args(words)
             }
-            (Location::Host, []) => return Err(Failure::new("no command given")),
+            (Location::Host(_), []) => return Err(Failure::new("no command given")),
             (Location::Ctr(id), words) => {
                 let name = format!("kup-play-{}", std::process::id());
                 Process::new("ctr")
@@ -168,9 +176,41 @@ fn has_etcdctl(context: &Context) -> bool {
     version.is_some_and(|version| (version.major, version.minor) >= (3, 4))
 }
 
+/// Finds the etcdctl of etcd's image: in its container, or else as a file.
+fn of_image(context: &Context, root: Root, member: &LocalMember) -> Result<Location, Failure> {
+    let file = || Storage::find(root).program(&member.image, ETCDCTL).or_else(|| of_process(root));
+    container(context, member).or_else(|| file().map(Location::Host)).ok_or_else(|| {
+        Failure::new(match can_list_containers(context) {
+            true => {
+                "cannot find etcdctl: it is not installed on this host, and neither ctr nor crictl \
+                     lists a running etcd container\n\
+                     hint: run this task on a control plane with a local etcd member"
+            }
+            false => {
+                "cannot find etcdctl: it is not installed on this host, and etcd's image cannot be \
+                      read without crictl\n\
+                      hint: install the package cri-tools"
+            }
+        })
+    })
+}
+
+/// Returns whether the host has a program that asks its runtime.
+pub(super) fn can_list_containers(context: &Context) -> bool {
+    images::has_ctr(context) || commands::find(context, "crictl").is_some()
+}
+
+/// Returns the etcdctl among the files that the running etcd sees.
+fn of_process(root: Root) -> Option<PathBuf> {
+    let manifest =
+        Manifest::parse(ETCD, &fs::read_to_string(root.path(layout::ETCD_MANIFEST)).ok()?);
+    let process = processes::by_command(&manifest.command())?;
+    images::find_program(&[format!("/proc/{process}/root").into()], ETCDCTL)
+}
+
 /// Finds the container of etcd's static pod through containerd, or through crictl for other
 /// runtimes.
-fn container(context: &Context, member: &LocalMember) -> Result<Location, Failure> {
+fn container(context: &Context, member: &LocalMember) -> Option<Location> {
     let ask = |program: &str, words: &[&str]| -> Vec<String> {
         let asked = Process::new(program).in_context(context).args(words);
         let output = asked.timeout(TIMEOUT).run();
@@ -183,21 +223,43 @@ fn container(context: &Context, member: &LocalMember) -> Result<Location, Failur
     let labels = [("container.name", "etcd"), ("pod.namespace", "kube-system"), ("pod.name", &pod)];
     let filter =
         labels.map(|(key, value)| format!("labels.\"io.kubernetes.{key}\"=={value}")).join(",");
-    let named = ask("ctr", &["-n", "k8s.io", "containers", "list", "-q", &filter]);
+    let list = || ask("ctr", &["-n", "k8s.io", "containers", "list", "-q", &filter]);
+    let named = if images::has_ctr(context) { list() } else { Vec::new() };
     if !named.is_empty() {
         let running = ask("ctr", &["-n", "k8s.io", "tasks", "list", "-q"]);
         if let Some(id) = named.into_iter().find(|id| running.contains(id)) {
-            return Ok(Location::Ctr(id));
+            return Some(Location::Ctr(id));
         }
     }
     let [a, b, c] = labels.map(|(key, value)| format!("--label=io.kubernetes.{key}={value}"));
     let listed = ask("crictl", &["ps", "-q", &a, &b, &c, "--state", "Running"]);
-    match listed.into_iter().find(|id| !id.is_empty() && !id.contains(char::is_whitespace)) {
-        Some(id) => Ok(Location::Crictl(id)),
-        None => Err(Failure::new(
-            "cannot find etcdctl: it is not installed on this host, and neither ctr nor crictl \
-             lists a running etcd container\n\
-             hint: run this task on a control plane with a local etcd member",
-        )),
+    let running = listed.into_iter().find(|id| !id.is_empty() && !id.contains(char::is_whitespace));
+    running.map(Location::Crictl)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{FakeNode, SKOPEO_IMAGE};
+
+    #[test]
+    fn host_with_only_crio_runs_the_etcdctl_of_the_image() {
+        let node = FakeNode::new();
+        let member = LocalMember { image: SKOPEO_IMAGE.to_owned(), ..LocalMember::default() };
+        let find = || of_image(node.context(), node.root(), &member);
+        assert!(
+            find().is_err_and(|failure| failure.msg.ends_with("install the package cri-tools"))
+        );
+
+        node.unpack_storage("overlay", "/var/lib/containers/storage");
+        let (shared, mounted) = Default::default();
+        let client =
+            Client { place: find().expect("a program"), flags: Vec::new(), shared, mounted };
+
+        assert_eq!(
+            client.run(node.context(), &["version"]).expect("its output").stdout.trim(),
+            "layer 2"
+        );
+        assert_eq!(client.shared_dir(), None);
     }
 }

@@ -23,6 +23,8 @@ pub struct Etcd {
     pub external: bool,
     /// Reason why etcd did not respond.
     pub error: Option<String>,
+    /// Set if it was not asked, because the host has no program for that.
+    pub lacks_client: bool,
     /// ID of the cluster in hexadecimal. A restore creates a new one.
     pub id: String,
     pub members: Vec<Member>,
@@ -69,10 +71,11 @@ pub(crate) fn status(context: &Context, root: Root) -> Option<Etcd> {
     }
     let member = LocalMember::find(context, root, None, None);
     let quota = member.quota.filter(|quota| *quota > 0).unwrap_or(QUOTA);
-    let asked = Client::find(context, &member).and_then(|client| ask(context, &member, &client));
-    Some(match asked {
+    let client = Client::find(context, &member);
+    let lacks_client = client.is_err() && !super::client::can_list_containers(context);
+    Some(match client.and_then(|client| ask(context, &member, &client)) {
         Ok(etcd) => Etcd { quota, disk_latencies: metrics::latencies(root), ..etcd },
-        Err(failure) => Etcd { quota, error: Some(failure.msg), ..Etcd::default() },
+        Err(failure) => Etcd { quota, lacks_client, error: Some(failure.msg), ..Etcd::default() },
     })
 }
 

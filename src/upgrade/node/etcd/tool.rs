@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::image::Image;
-use crate::images::{crio, snapshotter};
+use crate::images::crio::Storage;
+use crate::images::{has_ctr, snapshotter};
+use crate::layout::Root;
 use kup_host::module_utils::process::{Output, Process};
 use kup_host::module_utils::{Context, Failure, commands};
 use kup_host::version::Version;
@@ -218,7 +220,8 @@ fn candidates(context: &Context, image: &str, etcd: Option<Version>) -> Vec<Prog
         }));
     }
     let on_host = names.into_iter().filter(|name| commands::find(context, name).is_some());
-    let of_crio = names.into_iter().filter_map(|name| crio::program(image, name));
+    let storage = Storage::find(Root::HOST);
+    let of_crio = names.into_iter().filter_map(|name| storage.program(image, name));
     all.extend(of_crio.chain(on_host.map(PathBuf::from)).map(Program::Host));
     all
 }
@@ -230,7 +233,7 @@ pub(crate) fn has_candidates(context: &Context, image: &str) -> bool {
 
 /// Returns the images of etcd that containerd has: the given one, and those of its minor version.
 fn images(context: &Context, image: &str, etcd: Option<Version>) -> Vec<String> {
-    if image.is_empty() || commands::find(context, "ctr").is_none() {
+    if image.is_empty() || !has_ctr(context) {
         return Vec::new();
     }
     let listed = ctr().args(["images", "list", "-q"]).in_context(context).timeout(TIMEOUT).run();

@@ -22,6 +22,7 @@ use crate::etcd::{Client, Contents, LocalMember};
 use crate::image::Image;
 use crate::layout::Root;
 use crate::profile::Profile;
+use crate::room::Watched;
 use kup_host::module_utils::args::{Flag, Number};
 use kup_host::module_utils::files::cannot;
 use kup_host::module_utils::{
@@ -185,9 +186,9 @@ impl EtcdSnapshot {
     fn save(&self, context: &Context) -> Result<Outcome, Failure> {
         let client = Client::find(context, &self.member(context))?;
         let database = client.database_size(context)?;
-        require_space(&self.folder, database)?;
+        require_space(&self.folder, database, reserved(context, &self.folder))?;
         if let Some(shared) = client.shared_dir() {
-            require_space(shared, database)?;
+            require_space(shared, database, reserved(context, shared))?;
         }
         if context.check {
             return Ok(Outcome::changed(true).with_output(&Preview { database_size: database }));
@@ -268,15 +269,26 @@ fn describe_snapshot(path: &Path) -> Result<Snapshot, Failure> {
     Ok(Snapshot { path: path.display().to_string(), sha256, hash, revision, total_keys, size })
 }
 
-/// Checks that a directory has space for a snapshot.
-fn require_space(dir: &Path, database: u64) -> Result<(), Failure> {
+/// Returns the bytes below which the kubelet would begin to evict pods; 0 if it has begun.
+fn reserved(context: &Context, dir: &Path) -> u64 {
+    let disk = Watched::read(context).disk(dir);
+    disk.filter(|disk| disk.reserved < disk.free).map_or(0, |disk| disk.reserved)
+}
+
+/// Checks that a directory has space for a snapshot, which leaves `reserved` bytes free.
+fn require_space(dir: &Path, database: u64, reserved: u64) -> Result<(), Failure> {
     let (free, existing) = free_space(dir)?;
-    if free >= database * HEADROOM {
+    if free >= (database * HEADROOM).max(reserved + database) {
         return Ok(());
     }
+
+    let evicts = match reserved >> 20 {
+        0 => String::new(),
+        megabytes => format!(", and the kubelet evicts pods below {megabytes} MB"),
+    };
     Err(Failure::new(format!(
         "not enough space in {}: {} MB free, but a database of {} MB requires {HEADROOM} times \
-         its size\n\
+         its size{evicts}\n\
          hint: free some space, or set another directory in `folder`",
         existing.display(),
         free >> 20,
@@ -310,7 +322,7 @@ mod tests {
     fn failure_reports_free_and_required_space() {
         let dir = tempfile::tempdir().expect("create temporary directory");
         let failure =
-            require_space(&dir.path().join("new"), u64::MAX / 4).expect_err("must not fit");
+            require_space(&dir.path().join("new"), u64::MAX / 4, 0).expect_err("must not fit");
         assert!(failure.msg.contains("MB free") && failure.result.contains_key("database_size"));
     }
 }

@@ -304,7 +304,7 @@ pub(super) fn cluster_text(members: &Json) -> Result<String, Failure> {
 /// Checks that the restored data fit next to the present ones.
 pub(super) fn check_space(data_dir: &Path, snapshot: &Path) -> Result<(), Failure> {
     let size = fs::metadata(snapshot).map_err(|error| cannot("read", snapshot, &error))?.len();
-    require_space(&Places::new(data_dir, "").staging, size)
+    require_space(&Places::new(data_dir, "").staging, size, 0)
 }
 
 #[cfg(test)]

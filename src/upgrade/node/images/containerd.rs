@@ -33,13 +33,21 @@ pub struct Usage {
     pub has_inline_mirrors: bool,
     /// Whether `config_path` has several directories.
     pub has_several_directories: bool,
+    /// Whether it has mirrors, and the host lacks the crictl that would test them.
+    #[serde(default)]
+    pub has_untested_mirrors: bool,
 }
 
 impl Usage {
     pub(crate) fn read(context: &Context) -> Self {
         // A dump also has the defaults, which change with the version.
         let own = Containerd(fs::read_to_string(CONFIGURATION).unwrap_or_default());
-        Self { version: version(context), deprecations: deprecations(context), ..own.usage() }
+        Self {
+            version: version(context),
+            deprecations: deprecations(context),
+            has_untested_mirrors: own.has_mirrors() && commands::find(context, "crictl").is_none(),
+            ..own.usage()
+        }
     }
 }
 
@@ -82,6 +90,11 @@ impl Containerd {
     fn values<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
         let pairs = self.0.lines().filter_map(|line| line.trim().split_once(" = "));
         pairs.filter(move |(own, _)| *own == key).map(|(_, value)| value.trim_matches(['"', '\'']))
+    }
+
+    /// Returns the directory of its data. The key comes before those of all sections.
+    pub(super) fn root(&self) -> Option<&str> {
+        self.values("root").next().filter(|path| path.starts_with('/'))
     }
 
     /// Returns the image of its sandboxes. Version 2 has another key.

@@ -1,22 +1,38 @@
-//! Images in the storage of CRI-O.
+//! The images and the settings of CRI-O, from its files.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use toml::{Table, Value};
 
 use super::find_program;
+use crate::layout::Root;
+use kup_host::module_utils::glob;
 
-/// Directory in which CRI-O stores images.
-const STORAGE: &str = "/var/lib/containers/storage";
-const IMAGES: &str = "overlay-images/images.json";
+const DIRECTORY: &str = "/var/lib/containers/storage";
+const DRIVERS: [&str; 2] = ["overlay", "vfs"];
+/// Files with settings. Later ones win.
+const OF_CRIO: [&str; 2] = ["/etc/crio/crio.conf", "/etc/crio/crio.conf.d/*"];
+const OF_STORAGE: [&str; 2] =
+    ["/usr/share/containers/storage.conf", "/etc/containers/storage.conf"];
+const OF_REGISTRIES: [&str; 2] =
+    ["/etc/containers/registries.conf", "/etc/containers/registries.conf.d/*.conf"];
 
-#[derive(Deserialize)]
+/// The directory in which CRI-O stores images.
+pub(crate) struct Storage {
+    pub directory: PathBuf,
+    driver: &'static str,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
 struct Image {
-    #[serde(default)]
     names: Vec<String>,
-    layer: String,
+    /// The last one.
+    layer: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -25,61 +41,134 @@ struct Layer {
     parent: Option<String>,
 }
 
-/// Returns the path of a program in an image.
-pub(crate) fn program(image: &str, name: &str) -> Option<PathBuf> {
-    find_program(&layers(image).ok()?, name)
-}
+impl Storage {
+    pub(crate) fn find(root: Root) -> Self {
+        let own = setting(&documents(root, &OF_CRIO), &["crio", "root"]);
+        let set = own.or_else(|| setting(&documents(root, &OF_STORAGE), &["storage", "graphroot"]));
+        let path = set.as_ref().and_then(Value::as_str).filter(|path| path.starts_with('/'));
 
-/// Returns the directories with the layers of an image, the last one first.
-pub(crate) fn layers(image: &str) -> io::Result<Vec<PathBuf>> {
-    layers_in(Path::new(STORAGE), image)
-}
-
-/// Returns the names of all images.
-pub(super) fn names() -> Option<Vec<String>> {
-    let images: Vec<Image> = read(&Path::new(STORAGE).join(IMAGES)).ok()?;
-    Some(images.into_iter().flat_map(|image| image.names).collect())
-}
-
-fn read<T: DeserializeOwned>(path: &Path) -> io::Result<Vec<T>> {
-    Ok(serde_json::from_slice(&fs::read(path)?)?)
-}
-
-fn layers_in(storage: &Path, image: &str) -> io::Result<Vec<PathBuf>> {
-    let images: Vec<Image> = read(&storage.join(IMAGES))?;
-    let layers: Vec<Layer> = read(&storage.join("overlay-layers/layers.json"))?;
-    let image = images.into_iter().find(|one| one.names.iter().any(|name| name == image));
-    let mut next = image.map(|image| image.layer);
-    let mut directories = Vec::new();
-    while let Some(id) = next {
-        directories.push(storage.join("overlay").join(&id).join("diff"));
-        next = layers.iter().find(|layer| layer.id == id).and_then(|layer| layer.parent.clone());
+        let directory = root.path(path.unwrap_or(DIRECTORY));
+        let has_images =
+            |driver: &&str| directory.join(format!("{driver}-images/images.json")).exists();
+        Self { driver: DRIVERS.into_iter().find(has_images).unwrap_or(DRIVERS[0]), directory }
     }
-    Ok(directories)
+
+    /// Returns the path of a program in an image.
+    pub(crate) fn program(&self, image: &str, name: &str) -> Option<PathBuf> {
+        find_program(&self.layers(image).ok()?, name)
+    }
+
+    /// Returns the directories with the layers of an image, the last one first.
+    pub(crate) fn layers(&self, image: &str) -> io::Result<Vec<PathBuf>> {
+        let (images, layers) = (self.list::<Image>("images")?, self.list::<Layer>("layers")?);
+        let image = images.into_iter().find(|one| one.names.iter().any(|name| name == image));
+
+        let parent = |id: &String| layers.iter().find(|layer| layer.id == *id)?.parent.clone();
+        let ids = std::iter::successors(image.and_then(|image| image.layer), parent);
+        let files = |id: String| match self.driver {
+            "vfs" => self.directory.join("vfs/dir").join(id),
+            driver => self.directory.join(driver).join(id).join("diff"),
+        };
+        Ok(ids.take(layers.len()).map(files).collect())
+    }
+
+    /// Returns the names of all images.
+    pub(super) fn names(&self) -> Option<Vec<String>> {
+        Some(self.list::<Image>("images").ok()?.into_iter().flat_map(|image| image.names).collect())
+    }
+
+    fn list<T: DeserializeOwned>(&self, kind: &str) -> io::Result<Vec<T>> {
+        let file = self.directory.join(format!("{}-{kind}/{kind}.json", self.driver));
+        Ok(serde_json::from_slice(&fs::read(file)?)?)
+    }
+}
+
+/// The settings that decide about an image whose name has no registry.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ShortNames {
+    /// The registries that are searched.
+    pub registries: Vec<String>,
+    /// Short names that stand for a whole one.
+    pub aliases: BTreeSet<String>,
+}
+
+impl ShortNames {
+    /// Returns `None` if CRI-O is told to try one registry after another.
+    pub(crate) fn read(root: Root) -> Option<Self> {
+        let mode = setting(&documents(root, &OF_CRIO), &["crio", "image", "short_name_mode"]);
+        if mode.as_ref().and_then(Value::as_str) == Some("disabled") {
+            return None;
+        }
+
+        let documents = documents(root, &OF_REGISTRIES);
+        let registries = setting(&documents, &["unqualified-search-registries"]);
+        let aliases = documents.iter().filter_map(|document| document.get("aliases")?.as_table());
+        Some(Self {
+            registries: registries.and_then(|list| list.try_into().ok()).unwrap_or_default(),
+            aliases: aliases.flat_map(Table::keys).cloned().collect(),
+        })
+    }
+}
+
+fn documents(root: Root, patterns: &[&str]) -> Vec<Value> {
+    let read = |file: &Path| Some(Value::Table(fs::read_to_string(file).ok()?.parse().ok()?));
+    let of_pattern = |pattern: &&str| {
+        let files: BTreeSet<_> = glob::files_matching(&root.path(pattern)).into_iter().collect();
+        files.into_iter().filter_map(|file| read(&file))
+    };
+    patterns.iter().flat_map(of_pattern).collect()
+}
+
+/// Returns the last value below these keys.
+fn setting(documents: &[Value], keys: &[&str]) -> Option<Value> {
+    let mut documents = documents.iter().rev();
+    documents
+        .find_map(|document| keys.iter().try_fold(document, |value, key| value.get(key)))
+        .cloned()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::{FakeNode, SKOPEO_IMAGE};
 
     #[test]
-    fn layers_of_an_image_are_found_in_the_storage() {
-        let storage = tempfile::tempdir().expect("create temporary directory");
-        let write = |path: &str, text: &str| {
-            let path = storage.path().join(path);
-            fs::create_dir_all(path.parent().expect("a parent")).expect("create");
-            fs::write(path, text).expect("write file");
-        };
-        let name = "registry.k8s.io/etcd:3.6.8-0";
-        write(
-            "overlay-images/images.json",
-            &format!(r#"[{{"id": "1"}}, {{"id": "2", "names": ["{name}"], "layer": "b"}}]"#)
-                .replace(r#"{"id": "1"}"#, r#"{"id": "1", "layer": "c"}"#),
+    fn programs_are_found_in_the_storages_that_skopeo_has_written() {
+        for (driver, file, text) in [
+            ("overlay", "/etc/containers/storage.conf", "[storage]\ngraphroot = '/data'"),
+            ("vfs", "/etc/crio/crio.conf.d/20-own.conf", "[crio]\nroot = \"/data\""),
+        ] {
+            let node = FakeNode::new();
+            node.unpack_storage(driver, "/data");
+            node.write(file, text);
+
+            let storage = Storage::find(node.root());
+
+            let program = |name| fs::read_to_string(storage.program(SKOPEO_IMAGE, name)?).ok();
+            assert_eq!(storage.names(), Some(vec![SKOPEO_IMAGE.to_owned()]));
+            assert!(program("etcdctl").is_some_and(|text| text.contains("layer 2")), "{driver}");
+            assert!(program("etcd").is_some_and(|text| text.contains("layer 1")), "{driver}");
+            assert_eq!((program("etcdutl"), storage.program("other", "etcd")), (None, None));
+        }
+    }
+
+    #[test]
+    fn drop_ins_replace_the_search_registries_and_add_aliases() {
+        let node = FakeNode::new();
+        node.write(
+            OF_REGISTRIES[0],
+            "unqualified-search-registries = ['a']\n[aliases]\n'x/y' = 'a/x/y'",
         );
-        write("overlay-layers/layers.json", r#"[{"id": "a"}, {"id": "b", "parent": "a"}]"#);
-        let found = layers_in(storage.path(), name).expect("layers");
-        let expected = ["overlay/b/diff", "overlay/a/diff"].map(|path| storage.path().join(path));
-        assert_eq!(found, expected);
-        assert!(layers_in(storage.path(), "other").expect("none").is_empty());
+        node.write(
+            "/etc/containers/registries.conf.d/crio.conf",
+            "unqualified-search-registries = [\n'b', 'c']",
+        );
+
+        let expected =
+            ShortNames { registries: vec!["b".into(), "c".into()], aliases: ["x/y".into()].into() };
+        assert_eq!(ShortNames::read(node.root()), Some(expected));
+
+        node.write(OF_CRIO[0], "[crio.image]\nshort_name_mode = 'disabled'");
+        assert_eq!(ShortNames::read(node.root()), None);
     }
 }

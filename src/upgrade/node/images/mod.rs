@@ -12,9 +12,12 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use self::containerd::Containerd;
+use self::crio::Storage;
 use self::reference::Reference;
+use crate::kubelet::runtime;
+use crate::layout::Root;
 use kup_host::module_utils::process::{Output, Process};
-use kup_host::module_utils::{Context, processes};
+use kup_host::module_utils::{Context, commands, processes};
 
 /// Time limit of a request to the runtime.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -25,10 +28,35 @@ const DIRECTORIES: [&str; 4] = ["usr/local/bin", "usr/bin", "bin", ""];
 
 /// Returns the names of all images, or `None` if no runtime responds.
 pub(crate) fn all(context: &Context) -> Option<Vec<String>> {
-    let listed = ask(context, "ctr", &["-n", "k8s.io", "images", "list", "-q"]);
-    let names = listed.filter(|names| !names.trim().is_empty());
+    let listed =
+        has_ctr(context).then(|| ask(context, "ctr", &["-n", "k8s.io", "images", "list", "-q"]));
+    let names = listed.flatten().filter(|names| !names.trim().is_empty());
     let names = names.map(|names| names.lines().map(|name| name.trim().to_owned()).collect());
-    names.or_else(|| from_crictl(context))
+    names.or_else(|| from_crictl(context)).or_else(|| Storage::find(Root::HOST).names())
+}
+
+pub(crate) fn is_crio() -> bool {
+    runtime::endpoint().is_some_and(|address| address.contains("crio"))
+}
+
+/// Returns whether ctr reaches the kubelet's runtime. A host with CRI-O can have it too, as a part of Docker.
+pub(crate) fn has_ctr(context: &Context) -> bool {
+    !is_crio() && commands::find(context, "ctr").is_some()
+}
+
+/// Returns the directory in which the kubelet's runtime stores images.
+pub(crate) fn directory(context: &Context) -> PathBuf {
+    if is_crio() {
+        return Storage::find(Root::HOST).directory;
+    }
+    if runtime::endpoint().is_some_and(|address| address.contains("docker")) {
+        return "/var/lib/docker".into();
+    }
+    Containerd::read(context)
+        .as_ref()
+        .and_then(Containerd::root)
+        .unwrap_or("/var/lib/containerd")
+        .into()
 }
 
 /// Returns the same without the ten seconds for which ctr waits for a containerd that does not run.
@@ -58,7 +86,7 @@ fn parse_crictl(text: &str) -> Option<Vec<String>> {
 
 /// Returns an image of `pause` that the host has: that of the runtime's sandboxes, if it is known.
 pub(crate) fn pause(context: &Context) -> Option<String> {
-    let present = all_at_once(context).or_else(crio::names)?;
+    let present = all_at_once(context).or_else(|| Storage::find(Root::HOST).names())?;
     let containerd = Containerd::read(context);
     let sandbox = containerd.as_ref().and_then(Containerd::sandbox_image);
     let sandbox = sandbox.map(|image| Reference::new(image).to_string());

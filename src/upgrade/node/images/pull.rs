@@ -41,8 +41,8 @@ pub(crate) fn pull_one(context: &Context, image: &str) -> Result<Option<String>,
     if is_there() {
         return Ok(None);
     }
-    let refused = match commands::find(context, "ctr") {
-        Some(_) => {
+    let refused = match super::has_ctr(context) {
+        true => {
             let containerd = Containerd::read(context);
             let hosts = containerd.as_ref().and_then(Containerd::hosts_directory);
             let options = hosts.map(|path| format!("--hosts-dir={path}")).into_iter();
@@ -51,7 +51,7 @@ pub(crate) fn pull_one(context: &Context, image: &str) -> Result<Option<String>,
             let words: Vec<_> = options.chain([image.to_owned()]).collect();
             pull(context, &["ctr", "-n", "k8s.io", "images", "pull"], &words)?
         }
-        None => Some("neither crictl nor ctr is installed".to_owned()),
+        false => Some("crictl is not installed; its package is cri-tools".to_owned()),
     };
     let Some(options) = refused.as_ref().and_then(|_| kubeadm_options(image)) else {
         return Ok(refused);

@@ -1,12 +1,19 @@
 //! `kubeadm upgrade plan`: prints a table up to 1.24, then JSON in two different forms.
 
+use std::fs;
+
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value as Json;
 
 use super::Kubeadm;
 use super::results::{Checks, Planned, Printed};
+use crate::cluster_configuration::ClusterConfiguration;
+use crate::kubectl::Kubectl;
+use crate::version_changes;
+use kup_host::module_utils::files::{cannot, write_private};
 use kup_host::module_utils::{Context, Failure, Outcome};
+use kup_host::version::Version;
 
 impl Kubeadm {
     pub(crate) fn plan(&self, context: &Context) -> Result<Outcome, Failure> {
@@ -17,6 +24,7 @@ impl Kubeadm {
             words.push(format!("v{}", self.target()?));
         }
         words.extend(self.common_flags(program)?);
+        words.extend(read_only_flag(context, &self.kubeconfig, program)?);
         if program.minor >= 25 {
             words.push("-o=json".to_owned());
         }
@@ -28,6 +36,27 @@ impl Kubeadm {
             .with_output(&Checks::from(&output))
             .with_output(&Printed { stdout: &output.stdout }))
     }
+}
+
+/// Returns the flag that keeps a plan from changing the cluster. A kubeadm that moves the registry stores the new one in
+/// kubeadm-config as soon as it reads that ConfigMap, unless it gets a copy as a file.
+pub(super) fn read_only_flag(
+    context: &Context,
+    kubeconfig: &str,
+    kubeadm: Version,
+) -> Result<Option<String>, Failure> {
+    if !version_changes::moves_registry(kubeadm) {
+        return Ok(None);
+    }
+    let field = format!("--output=jsonpath={{.data.{}}}", ClusterConfiguration::KIND);
+    let text = Kubectl::new(context, kubeconfig)
+        .must(&["get", "configmap/kubeadm-config", &field], None)?;
+
+    let path = context.scratch.join("plan.yaml");
+    fs::create_dir_all(&context.scratch)
+        .map_err(|error| cannot("create", &context.scratch, &error))?;
+    write_private(&path, &mut text.as_bytes())?;
+    Ok(Some(format!("--config={}", path.display())))
 }
 
 /// Components and their available versions.

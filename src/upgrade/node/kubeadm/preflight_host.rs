@@ -6,8 +6,8 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::kubeconfig;
 use super::state::{self, ControlPlane};
+use super::{kubeconfig, plan};
 use crate::edits::addons::PHASES_SINCE;
 use crate::edits::{coredns, render};
 use crate::kubelet;
@@ -73,6 +73,7 @@ impl Module for PreflightHost {
             return Ok(Outcome::from_output(&Checked::default()));
         };
         let kubeadm = self.packages.kubeadm(context)?;
+        words.extend(plan::read_only_flag(context, layout::ADMIN_CONF, self.version)?);
 
         let mut ignored = self.ignored.clone();
         preflight::ignore(&mut ignored, &OF_HEALTH);

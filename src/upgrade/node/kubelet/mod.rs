@@ -1,5 +1,6 @@
 //! The kubelet of this host: its settings, its version, and its restart.
 
+pub(crate) mod eviction;
 pub(crate) mod flags_file;
 pub(crate) mod options;
 pub(crate) mod runtime;
@@ -46,6 +47,14 @@ pub(crate) fn fail_cgroup_v1() -> bool {
     configuration().get("failCgroupV1").and_then(Json::as_bool).unwrap_or(true)
 }
 
+/// Returns whether the kubelet has its driver of control groups only by default.
+pub(crate) fn lacks_cgroup_driver() -> bool {
+    let configuration = configuration();
+    configuration.is_object()
+        && configuration.get("cgroupDriver").is_none()
+        && flags::last_value(&arguments(), "cgroup-driver").is_none()
+}
+
 /// Returns the arguments of the running kubelet.
 pub(crate) fn arguments() -> Vec<String> {
     let mut found = processes::all().filter(|(_, words)| processes::is_program(words, "kubelet"));
@@ -75,11 +84,14 @@ fn certified_name() -> Option<String> {
     certificate.common_name.strip_prefix("system:node:").map(str::to_owned)
 }
 
+/// Returns the directory of the kubelet's data.
+pub(crate) fn directory() -> PathBuf {
+    flags::last_value(&arguments(), "root-dir").unwrap_or("/var/lib/kubelet").into()
+}
+
 /// Returns the UIDs of the kubelet's pods. Static pods have a hash instead.
 pub(crate) fn pods() -> BTreeSet<String> {
-    let arguments = arguments();
-    let root = flags::last_value(&arguments, "root-dir").unwrap_or("/var/lib/kubelet");
-    let entries = fs::read_dir(Path::new(root).join("pods")).into_iter().flatten().flatten();
+    let entries = fs::read_dir(directory().join("pods")).into_iter().flatten().flatten();
     entries
         .filter_map(|entry| entry.file_name().into_string().ok())
         .filter(|name| name.contains('-'))

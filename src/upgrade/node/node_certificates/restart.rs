@@ -1,20 +1,22 @@
 //! Restarts everything on a control plane node that has started before its certificates were written.
 
-use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use super::list;
 use crate::layout::{API_SERVER, ETCD, Root};
-use crate::static_pod::{Component, component, outage};
+use crate::static_pod::{Component, component, endpoint, outage};
 use crate::{served, signal};
-use kup_host::module_utils::{Failure, Outcome, processes};
+use kup_host::module_utils::{Failure, Outcome};
 
 pub(super) fn run(limit: Duration) -> Result<Outcome, Failure> {
     let times = list::of_kubeadm().into_iter().map(|entry| component::modified(entry.path));
     let Some(since) = times.max() else { return Ok(Outcome::default()) };
     let components = Component::all(Root::HOST);
+    if components.iter().any(|component| component.process_before(since).is_some()) {
+        endpoint::leave();
+    }
     let (restarted, outage) = outage::measure_outage(|| {
         // etcd is the last, so that the API server fails no request.
         let old = components.iter().rev().filter_map(|it| it.process_before(since));
@@ -23,8 +25,7 @@ pub(super) fn run(limit: Duration) -> Result<Outcome, Failure> {
         Ok::<_, Failure>(changed)
     });
     let changed = restarted?;
-    let is_old = |process: &u32| processes::started(*process).is_some_and(|at| at < since);
-    containers_with_admin_conf().filter(is_old).for_each(signal::terminate);
+    endpoint::restart_readers_before(since);
     let mut proven = Vec::new();
     for (address, file) in components.iter().flat_map(ports) {
         served::wait(address, &file)?;
@@ -45,24 +46,4 @@ fn ports(Component { name, manifest }: &Component) -> Vec<(SocketAddr, PathBuf)>
         _ => Vec::new(),
     };
     all.into_iter().filter_map(|(address, flag)| address.zip(manifest.host_path(flag))).collect()
-}
-
-/// Returns the first processes of the containers that mount `admin.conf` or `super-admin.conf`, as kube-vip does.
-fn containers_with_admin_conf() -> impl Iterator<Item = u32> {
-    let read = |process: u32, file: &str| {
-        fs::read_to_string(format!("/proc/{process}/{file}")).unwrap_or_default()
-    };
-    processes::all().map(|(process, _)| process).filter(move |process| {
-        let is_first = read(*process, "status")
-            .lines()
-            .any(|it| it.starts_with("NSpid:") && it.ends_with("\t1"));
-        let mounts =
-            if is_first && *process != 1 { read(*process, "mountinfo") } else { String::new() };
-        let mut sources = mounts.lines().filter_map(|line| line.split(' ').nth(3));
-        sources.any(|it| {
-            ["/kubernetes/admin.conf", "/kubernetes/super-admin.conf"]
-                .iter()
-                .any(|end| it.contains(end))
-        })
-    })
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::network::{Answers, Targets};
 use super::images;
+use super::room::{Disk, Watched};
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, kernels,
 };
@@ -31,6 +32,7 @@ enum Question {
     Kernel,
     Network(Targets),
     Errors,
+    Pressure,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -53,7 +55,17 @@ pub struct Errors {
     pub lines: Vec<String>,
 }
 
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Pressure {
+    /// A file system that is below the kubelet's threshold.
+    pub full: Option<Disk>,
+}
+
 impl NodeProbe {
+    pub fn pressure() -> Call<Pressure> {
+        Call::new(&Self { question: Question::Pressure })
+    }
+
     pub fn pause_image() -> Call<PauseImage> {
         Call::new(&Self { question: Question::PauseImage })
     }
@@ -87,6 +99,9 @@ impl Module for NodeProbe {
                 Outcome::from_output(&Kernel { boot_id: kernels::boot_id()?, forwards })
             }
             Question::Network(targets) => Outcome::from_output(&network::probe(&targets)?),
+            Question::Pressure => {
+                Outcome::from_output(&Pressure { full: Watched::read(context).into_full() })
+            }
             Question::Errors => {
                 Outcome::from_output(&Errors { lines: crate::unit_log::node_errors() })
             }

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::etcd::Etcd;
+use crate::images::crio::ShortNames;
 use crate::pki::Certificate;
+use crate::room::Disk;
 
 /// The state of a host. Lists that could not be read are empty, with the reasons in `unread`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -32,6 +34,14 @@ pub struct Facts {
     pub kubelet_server: Option<String>,
     pub certificates: Vec<Certificate>,
     pub disks: Vec<Disk>,
+    /// Path of the one among them that has the runtime's images.
+    pub image_directory: String,
+    /// Set if the kubelet has its driver of control groups only by default.
+    pub lacks_cgroup_driver: bool,
+    /// Set on a host that needs crictl to pull images, and does not have it.
+    pub lacks_crictl: bool,
+    /// The registries in which CRI-O looks for images with short names, unless it takes the first that has one.
+    pub short_names: Option<ShortNames>,
     /// Programs and directories of the upgrade that are on a read-only file system.
     pub read_only: Vec<String>,
     /// Address of the container runtime.
@@ -52,18 +62,6 @@ pub struct Facts {
     /// Set if the kubelet may be able to pull them nevertheless.
     pub kubelet_may_pull: bool,
     pub unread: Vec<String>,
-}
-
-/// The file system of an existing or future path.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Disk {
-    pub path: String,
-    /// Device number, equal for paths on the same file system.
-    pub device: u64,
-    pub free: u64,
-    /// Size of the directory's contents in bytes; only for etcd's data, otherwise 0.
-    pub used: u64,
 }
 
 /// A file that the kubelet reads as the manifest of a static pod.
@@ -102,6 +100,8 @@ pub struct Packages {
     pub lock_holder: Option<String>,
     /// Version of cri-tools, if it is held.
     pub held_tools: Option<String>,
+    /// A repository from before pkgs.k8s.io, unless the host has the target's packages already.
+    pub former: Option<kup_host::module_utils::packages::Former>,
     /// Keys of the repositories that have expired, or do so within a month.
     pub keys: Vec<kup_host::module_utils::packages::Expiry>,
 }

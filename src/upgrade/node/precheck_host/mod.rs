@@ -16,6 +16,7 @@ use super::etcd::LocalMember;
 use super::kubelet::{self, options};
 use super::pki;
 use crate::layout::{self, Root};
+use crate::room::{self, Disk, Watched};
 use crate::{etcd, images};
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::programs::{Settings, Source};
@@ -25,13 +26,11 @@ use kup_host::module_utils::{
 
 pub use super::kubelet::options::feature_gate_option;
 pub use super::pki::Certificate;
-pub use facts::{Disk, Facts, Manifest, Packages};
-pub use system::disk;
+pub use crate::images::crio::ShortNames;
+pub use facts::{Facts, Manifest, Packages};
 
 /// Default data directory of etcd.
 const ETCD_DATA: &str = "/var/lib/etcd";
-/// File system with packages and images.
-const VAR: &str = "/var";
 
 /// Collects the state of a host for the precheck.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -71,6 +70,7 @@ impl Module for PrecheckHost {
         let versions = super::host_state::versions(&self.backup_folder, context)
             .inspect_err(|failure| unread.push(format!("versions: {}", failure.msg)));
 
+        let watched = Watched::read(context);
         let facts = Facts {
             versions: versions.ok(),
             clock,
@@ -82,7 +82,11 @@ impl Module for PrecheckHost {
             options: options::all(Path::new("/")),
             kubelet_server: system::kubelet_server(),
             certificates: pki::certificates(Path::new("/")),
-            disks: self.disks(context),
+            disks: self.disks(context, &watched),
+            image_directory: watched.images.display().to_string(),
+            lacks_cgroup_driver: kubelet::lacks_cgroup_driver(),
+            lacks_crictl: !images::has_ctr(context) && commands::find(context, "crictl").is_none(),
+            short_names: images::is_crio().then(|| ShortNames::read(Root::HOST)).flatten(),
             read_only: self.read_only(context),
             runtime_endpoint: Some(kubelet::runtime::endpoint_or_default()),
             manifests: system::manifests(),
@@ -125,7 +129,7 @@ impl PrecheckHost {
             .collect()
     }
 
-    fn disks(&self, context: &Context) -> Vec<Disk> {
+    fn disks(&self, context: &Context, watched: &Watched) -> Vec<Disk> {
         let member = LocalMember::from_manifest(Root::HOST)
             .or_else(|| LocalMember::external(context, Root::HOST));
         let etcd = member.map(|member| member.data_dir).filter(|dir| dir.is_absolute());
@@ -135,11 +139,12 @@ impl PrecheckHost {
             Path::new(layout::KUBEADM_BACKUPS),
             Path::new(layout::MANIFESTS),
             &self.backup_folder,
-            Path::new(VAR),
+            Path::new(room::PACKAGES),
+            &watched.images,
         ];
-        let mut disks: Vec<_> = paths.into_iter().filter_map(system::disk).collect();
+        let mut disks: Vec<_> = paths.into_iter().filter_map(|path| watched.disk(path)).collect();
         if etcd.exists()
-            && let Some(disk) = system::disk(etcd)
+            && let Some(disk) = watched.disk(etcd)
         {
             disks.push(Disk { used: system::dir_size(etcd), ..disk });
         }

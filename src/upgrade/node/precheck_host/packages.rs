@@ -6,7 +6,8 @@ use super::facts::Packages;
 use crate::{host_state, kube_repository};
 use kup_host::module_utils::glob::matches;
 use kup_host::module_utils::packages::{
-    self, Available, KUBERNETES, KeyQuery, Keyring, LOCK_TIMEOUT, PackageManager, Request, State,
+    self, Available, Former, KUBERNETES, KeyQuery, Keyring, LOCK_TIMEOUT, PackageManager, Request,
+    State,
 };
 use kup_host::module_utils::{Context, Failure};
 use kup_host::version::Version;
@@ -76,6 +77,8 @@ fn query(
         ..Packages::default()
     };
     packages.unfitting = unfitting(&packages, version);
+    packages.former =
+        Former::find(Path::new("/")).filter(|_| !is_on_host(manager, &packages, version));
     if packages.offered.values().all(Vec::is_empty)
         && let Some(reason) = manager.unusable_repository(context)
     {
@@ -97,6 +100,16 @@ fn query(
     }
     packages.refused = refusal_reason(context, manager, &packages, version);
     Ok(packages)
+}
+
+/// Returns whether the target's packages are installed or downloaded.
+fn is_on_host(manager: &dyn PackageManager, packages: &Packages, version: &str) -> bool {
+    let fits = |found: &&String| matches(version, found);
+    KUBERNETES.into_iter().all(|name| {
+        let mut offered = packages.offered.get(name).into_iter().flatten().filter(fits);
+        packages.installed.get(name).filter(fits).is_some()
+            || offered.any(|found| manager.cached(name, found).is_some())
+    })
 }
 
 /// Returns the packages without a version that matches the target.

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::Value as Json;
 
-use super::facts::{Disk, Manifest};
+use super::facts::Manifest;
 use crate::kubeconfig::Kubeconfig;
 use crate::{kubelet, layout};
 
@@ -26,18 +26,6 @@ fn swaps(text: &str) -> Vec<String> {
 /// Returns the server in the kubelet's kubeconfig.
 pub(super) fn kubelet_server() -> Option<String> {
     Kubeconfig::server(Path::new(layout::KUBELET_CONF))
-}
-
-/// Returns the file system that contains the path, or would contain it if it existed.
-pub fn disk(path: &Path) -> Option<Disk> {
-    let existing = path.ancestors().find(|path| path.exists())?;
-    let stat = rustix::fs::statvfs(existing).ok()?;
-    Some(Disk {
-        path: path.display().to_string(),
-        device: fs::metadata(existing).ok()?.dev(),
-        free: stat.f_bavail * stat.f_frsize,
-        used: 0,
-    })
 }
 
 /// Returns whether a path is on a file system that is mounted read-only, or would be.
@@ -116,11 +104,8 @@ mod tests {
     }
 
     #[test]
-    fn disk_of_a_missing_directory_is_that_of_its_parent() {
+    fn size_of_a_directory_has_its_files() {
         let dir = tempfile::tempdir().expect("create temporary directory");
-        let here = disk(dir.path()).expect("disk");
-        let there = disk(&dir.path().join("a/b")).expect("disk");
-        assert_eq!(here.device, there.device);
         fs::write(dir.path().join("file"), vec![1; 5000]).expect("write file");
         assert!(dir_size(dir.path()) >= 5000);
     }

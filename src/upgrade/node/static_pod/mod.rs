@@ -11,6 +11,8 @@
 
 pub(crate) mod component;
 pub(crate) mod downgrade;
+pub(crate) mod endpoint;
+mod kube_vip;
 pub(crate) mod logs;
 mod manifest;
 pub(crate) mod outage;

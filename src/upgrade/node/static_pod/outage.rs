@@ -26,8 +26,8 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::Manifest;
 use super::readiness::{self, Probe};
+use super::{Manifest, endpoint};
 use crate::kubeconfig::Kubeconfig;
 use crate::layout::{self, API_SERVER, ETCD, Root};
 use crate::wait::{self, Limit};
@@ -47,23 +47,38 @@ pub(super) const TIME_TO_START: Duration = Duration::from_secs(120);
 
 /// Runs an upgrade, with shorter outages if `shorten` is set. Also returns how long the API server was away.
 pub(crate) fn follow<T>(shorten: bool, upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+    let upgrade = || {
+        let result = upgrade();
+        endpoint::restart_readers();
+        result
+    };
     if shorten { Host::new().follow(upgrade, Duration::ZERO) } else { measure_outage(upgrade) }
 }
 
 /// Runs a function, and also returns how long the API server was away.
 pub(crate) fn measure_outage<T>(work: impl FnOnce() -> T) -> (T, Option<Milestone>) {
     let manifest = fs::read_to_string(layout::manifest(API_SERVER));
-    measure(manifest.ok().as_deref().and_then(probe), work)
+    measure(manifest.ok().as_deref().and_then(probe), endpoint::probe(Root::HOST), work)
 }
 
-fn measure<T>(probe: Option<Probe>, work: impl FnOnce() -> T) -> (T, Option<Milestone>) {
+fn measure<T>(
+    own: Option<Probe>,
+    endpoint: Option<Probe>,
+    work: impl FnOnce() -> T,
+) -> (T, Option<Milestone>) {
     thread::scope(|scope| {
-        let (is_working, end) = mpsc::channel();
-        let is_ready = probe.as_ref().is_some_and(Probe::is_ready);
-        let outage = scope.spawn(move || probe.map(|probe| probe.measure_outage(is_ready, &end)));
+        let watches = [own, endpoint].map(|probe| {
+            let (is_working, end) = mpsc::channel();
+            let is_ready = probe.as_ref().is_some_and(Probe::is_ready);
+            (is_working, scope.spawn(move || probe?.measure_outage(is_ready, &end)))
+        });
         let result = work();
-        drop(is_working);
-        (result, outage.join().ok().flatten().and_then(milestone))
+
+        let [own, endpoint] = watches.map(|(is_working, watch)| {
+            drop(is_working);
+            watch.join().ok().flatten()
+        });
+        (result, milestone(own.unwrap_or_default(), endpoint))
     })
 }
 
@@ -108,11 +123,16 @@ pub(crate) fn restart_control_plane<T>(
 pub(crate) fn await_api_server(time: Duration) -> Option<Milestone> {
     let probe = probe(&fs::read_to_string(layout::manifest(API_SERVER)).ok()?)?;
     let earliest = Instant::now() + time;
-    milestone(readiness::wait(|| probe.is_ready(), earliest, earliest + TIME_TO_START))
+    milestone(readiness::wait(|| probe.is_ready(), earliest, earliest + TIME_TO_START), None)
 }
 
-fn milestone(outage: Duration) -> Option<Milestone> {
-    (!outage.is_zero()).then_some(Milestone::ApiOutage { seconds: outage.as_secs_f64() })
+fn milestone(own: Duration, endpoint: Option<Duration>) -> Option<Milestone> {
+    (!own.is_zero() || endpoint.is_some_and(|outage| !outage.is_zero())).then(|| {
+        Milestone::ApiOutage {
+            seconds: own.as_secs_f64(),
+            endpoint: endpoint.as_ref().map(Duration::as_secs_f64),
+        }
+    })
 }
 
 /// The host whose pods are replaced, with the times that its kubelet needs.
@@ -129,6 +149,7 @@ struct Host<'a> {
     /// Whether the kubelet may be restarted without an API.
     is_rollback: bool,
     restart_kubelet: Box<dyn Fn() + Sync>,
+    leave_endpoint: fn(),
 }
 
 impl Host<'_> {
@@ -140,6 +161,7 @@ impl Host<'_> {
             delays_pods: kubelet::delays_pods(),
             is_rollback: false,
             restart_kubelet: Box::new(kubelet::restart),
+            leave_endpoint: endpoint::leave,
         }
     }
 
@@ -151,7 +173,8 @@ impl Host<'_> {
         let etcd = etcd.filter(|_| !api_server.as_ref().is_some_and(Pod::has_other_etcd));
         let before = fs::read_to_string(self.api_server()).ok();
 
-        measure(before.as_deref().and_then(probe), || {
+        measure(before.as_deref().and_then(probe), endpoint::probe(self.root), || {
+            (self.leave_endpoint)();
             thread::scope(|scope| {
                 let (upgrade_is_running, end) = mpsc::channel();
                 let watch = scope.spawn(move || {
@@ -447,6 +470,7 @@ mod tests {
             delays_pods: false,
             is_rollback: false,
             restart_kubelet: Box::new(|| ()),
+            leave_endpoint: || (),
         }
     }
 

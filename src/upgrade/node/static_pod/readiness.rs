@@ -44,16 +44,26 @@ impl Probe {
         http::fetch(&self.request, &Context::default()).status == Some(200)
     }
 
+    /// Returns the probe for the API at another URL.
+    pub(super) fn at(self, server: &str) -> Self {
+        let url = format!("{}/readyz", server.trim_end_matches('/'));
+        Self { request: Request { url, ..self.request }, ..self }
+    }
+
     /// Returns whether any API server is ready at a URL. A load balancer may first try one that has just ended.
     pub(super) fn finds_server_at(self, server: &str) -> bool {
-        let url = format!("{}/readyz", server.trim_end_matches('/'));
-        let other = Self { request: Request { url, ..self.request }, ..self };
+        let other = self.at(server);
         let began = Instant::now();
         (0..3).take_while(|_| began.elapsed() < 2 * TIMEOUT).any(|_| other.is_ready())
     }
 
-    /// Returns for how long the API server is not ready, until the channel closes. An outage counts when it has ended.
-    pub(super) fn measure_outage(&self, mut was_ready: bool, end: &Receiver<()>) -> Duration {
+    /// Returns for how long the API server is not ready, until the channel closes; `None` if it never is. An outage counts when
+    /// it has ended.
+    pub(super) fn measure_outage(
+        &self,
+        mut was_ready: bool,
+        end: &Receiver<()>,
+    ) -> Option<Duration> {
         let (mut total, mut since) = (Duration::ZERO, None);
         while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
             let asked = Instant::now();
@@ -64,7 +74,7 @@ impl Probe {
                 since.get_or_insert(asked);
             }
         }
-        total
+        was_ready.then_some(total)
     }
 }
 

@@ -7,10 +7,11 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use super::isolation::FILES;
-use crate::images::{self, crio, pull, snapshotter};
-use crate::kubelet::runtime;
+use crate::images::crio::Storage;
+use crate::images::{self, pull, snapshotter};
+use crate::layout::Root;
 use kup_host::module_utils::process::{Output, Process};
-use kup_host::module_utils::{Context, Failure, commands};
+use kup_host::module_utils::{Context, Failure};
 
 /// Time limit of a request to the runtime.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -45,24 +46,18 @@ pub(super) fn program(
         Failure::new(format!("cannot read {name} from the image {image}: {error}"))
     };
     fs::create_dir_all(&directory).and_then(|()| File::create(&program)).map_err(&failed)?;
-    let is_found = if has_containerd(context) {
+    let is_found = if images::has_ctr(context) {
         let _snapshot = SNAPSHOT.lock().unwrap_or_else(PoisonError::into_inner);
         let view = View::mount(context, image)?;
         bind(std::slice::from_ref(&view.directory), name, &program)
     } else {
-        crio::layers(image).and_then(|layers| bind(&layers, name, &program))
+        Storage::find(Root::HOST).layers(image).and_then(|layers| bind(&layers, name, &program))
     };
     if is_found.map_err(&failed)? {
         return Ok(Some(program));
     }
     fs::remove_file(&program).map_err(failed)?;
     Ok(None)
-}
-
-/// A host with CRI-O can have ctr too, as a part of Docker.
-fn has_containerd(context: &Context) -> bool {
-    let is_crio = runtime::endpoint().is_some_and(|address| address.contains("crio"));
-    !is_crio && commands::find(context, "ctr").is_some()
 }
 
 /// Makes the program visible at `path`, from the first of the directories that has it.

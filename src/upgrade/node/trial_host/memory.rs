@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::kubelet::eviction::{Signal, Thresholds};
 use crate::wait::{self, Limit};
 use kup_host::module_utils::{Failure, processes};
 
@@ -46,11 +47,13 @@ pub(super) fn limit(database: u64) -> Result<u64, String> {
     let servers = ["etcd", "kube-apiserver"].into_iter().flat_map(processes::by_program);
     let running =
         servers.filter_map(|process| kilobytes(&format!("/proc/{process}/status"), "RssAnon:"));
-    limit_for(database, running.sum::<u64>() << 10, available << 10)
+    let total = kilobytes("/proc/meminfo", "MemTotal:").unwrap_or_default();
+    let reserved = Thresholds::read().reserved(Signal::Memory, total << 10);
+    limit_for(database, running.sum::<u64>() << 10, (available << 10).saturating_sub(reserved))
 }
 
-/// Without caches, the copies of the servers need less than those that are running. A quarter of the available memory
-/// remains for these.
+/// Without caches, the copies of the servers need less than those that are running. A quarter of the memory that is
+/// available above the kubelet's threshold remains for these.
 fn limit_for(database: u64, running: u64, available: u64) -> Result<u64, String> {
     let (needed, spare) = (PROGRAMS + COPIES * database, available / 4 * 3);
     match spare < needed {

@@ -38,7 +38,8 @@ fn describe(image: &str) -> Option<(String, &'static str)> {
         let evidence = "kured can drain and reboot nodes; the run waits for its lock, and holds it from the \
                         first change of a node to its end";
         let fix = "to pause kured for longer, such as in a soak or after a failure, give its DaemonSet the \
-                   annotation weave.works/kured-node-lock='{\"nodeID\":\"manual\"}'";
+                   annotation weave.works/kured-node-lock='{\"nodeID\":\"manual\"}'; with --concurrency N, its value is \
+                   {\"locks\":[…]} with N such entries";
         return Some((evidence.to_owned(), fix));
     }
 

@@ -130,6 +130,11 @@ impl Step {
     }
 }
 
+/// Returns the expected time for one version, with or without its drains.
+pub(crate) fn minutes(steps: &[Step], drains: bool) -> usize {
+    steps.iter().filter(|step| drains || step.is_control_plane).map(|step| step.minutes).sum()
+}
+
 /// Formats the steps, one line each, after a line with the versions and the expected time. If the nodes are drained
 /// later, `later` has a remark about the control plane, and the occasion.
 pub(crate) fn lines(
@@ -139,16 +144,14 @@ pub(crate) fn lines(
     later: Option<(String, &str)>,
 ) -> Vec<String> {
     let nodes: usize = steps.iter().map(|step| step.nodes.len()).sum();
-    let minutes: usize = steps.iter().map(|step| step.minutes).sum();
     let some =
         |count: usize, word: &str| format!("{count} {word}{}", if count == 1 { "" } else { "s" });
     let mut lines = vec![match (nodes, later) {
         (0, _) => format!("from {from} to v{target}: no node is drained"),
         (_, Some((remark, occasion))) => {
-            let planes = steps.iter().filter(|step| step.is_control_plane).count();
             format!(
                 "from {from} to v{target}: only the control plane{remark}, about {}; with {occasion}, {} {} drained:",
-                some(planes * MINUTES_PER_CONTROL_PLANE, "minute"),
+                some(minutes(steps, false), "minute"),
                 some(nodes, "node"),
                 if nodes == 1 { "is" } else { "are" },
             )
@@ -156,7 +159,7 @@ pub(crate) fn lines(
         _ => format!(
             "from {from} to v{target}: {}, about {}",
             some(nodes, "node"),
-            some(minutes, "minute")
+            some(minutes(steps, true), "minute")
         ),
     }];
     lines.extend(steps.iter().enumerate().map(|(index, step)| {

@@ -9,6 +9,9 @@ use kup_host::version::Version;
 pub(crate) const NEEDS_CRI_V1: u32 = 26;
 pub(crate) const WITH_CRI_V1: Version = Version { major: 1, minor: 6, patch: 0 };
 
+/// First minor version of Kubernetes for which containerd lists no version 1.
+pub(crate) const WITHOUT_VERSION_1: u32 = 36;
+
 /// First minor version of Kubernetes that is announced to need the call `RuntimeConfig`, and the first containerd
 /// that has it. Whether 1.38.0 refuses other runtimes is not confirmed.
 /// Source: <https://github.com/kubernetes/enhancements/issues/4033>

@@ -16,6 +16,17 @@ pub(crate) const KNOWN_TO: u32 = 38;
 /// First minor version whose kubeadm cannot read `kubeadm.k8s.io/v1beta3`.
 pub(crate) const WITHOUT_KUBEADM_V1BETA3: u32 = 37;
 
+/// Volume plugins, each with the first minor version without it. No migration to a CSI driver replaces them.
+pub(crate) const REMOVED_PLUGINS: [(&str, u32); 7] = [
+    ("scaleIO", 22),
+    ("flocker", 25),
+    ("quobyte", 25),
+    ("storageos", 25),
+    ("glusterfs", 26),
+    ("cephfs", 31),
+    ("rbd", 31),
+];
+
 /// A defect that a later patch version fixes.
 pub(crate) struct Defect {
     /// Last patch version with the defect; all of the same minor version before have it too.
@@ -25,6 +36,11 @@ pub(crate) struct Defect {
 }
 
 pub(crate) const DEFECTS: &[Defect] = &[
+    Defect {
+        last: Version { major: 1, minor: 24, patch: 0 },
+        harm: "kubeadm taints all control plane nodes, also those that run workloads",
+        source: "https://github.com/kubernetes/kubernetes/blob/master/CHANGELOG/CHANGELOG-1.24.md",
+    },
     Defect {
         last: Version { major: 1, minor: 35, patch: 0 },
         harm: "kubeadm fails in its last phase on a node whose kubeadm-flags.env has no flags",

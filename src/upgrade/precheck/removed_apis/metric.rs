@@ -1,6 +1,8 @@
 //! Requests for removed API versions, counted by the API server's metric
 //! `apiserver_requested_deprecated_apis`.
 
+use std::collections::BTreeSet;
+
 use crate::upgrade::precheck::finding::{Finding, Id};
 use crate::upgrade::precheck::releases::apis;
 
@@ -22,6 +24,20 @@ impl Requested {
     pub(crate) fn is(&self, plural: &str, api_version: &str) -> bool {
         self.resource == format!("{plural} in {api_version}")
     }
+}
+
+/// Leaves out the versions whose replacement is not `served` yet: the garbage collector and this program request them too.
+pub(crate) fn replaceable(
+    mut requested: Vec<Requested>,
+    served: &BTreeSet<String>,
+) -> Vec<Requested> {
+    let is_replaceable = |one: &Requested| {
+        let mut known = apis::removed_between(0, u32::MAX)
+            .filter(|removal| one.is(removal.plural, removal.api_version));
+        known.all(|removal| removal.instead.is_some_and(|version| served.contains(version)))
+    };
+    requested.retain(is_replaceable);
+    requested
 }
 
 /// Parses the samples of the metric.
@@ -81,13 +97,22 @@ apiserver_requested_deprecated_apis{group="networking.k8s.io",removed_release="1
 apiserver_requested_deprecated_apis{group="policy",removed_release="1.25",resource="poddisruptionbudgets",subresource="",version="v1beta1"} 1
 apiserver_requested_deprecated_apis{group="example.io",removed_release="1.25",resource="things",subresource="",version="v1beta1"} 3
 apiserver_requested_deprecated_apis{group="batch",removed_release="1.25",resource="cronjobs",subresource="",version="v1beta1"} 0
+apiserver_requested_deprecated_apis{group="policy",removed_release="1.25",resource="podsecuritypolicies",subresource="",version="v1beta1"} 1
 apiserver_request_total{code="200"} 7
 "#;
 
     #[test]
     fn requested_version_is_reported_when_target_removes_it() {
-        let requested = requested(METRICS);
-        assert_eq!(requested.len(), 3, "a sample of 0 does not count");
+        assert_eq!(
+            replaceable(requested(METRICS), &BTreeSet::new()).len(),
+            1,
+            "nothing can replace the known ones"
+        );
+        let requested = replaceable(
+            requested(METRICS),
+            &["networking.k8s.io/v1", "policy/v1"].map(str::to_owned).into(),
+        );
+        assert_eq!(requested.len(), 3, "neither a sample of 0 nor the garbage collector counts");
         assert_eq!(check(20, 21, &requested), []);
         assert_eq!(ids(&check(20, 22, &requested)), [Id::RemovedApiRequested]);
         assert_eq!(check(20, 25, &requested).len(), 3);

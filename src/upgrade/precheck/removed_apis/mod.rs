@@ -19,7 +19,7 @@ use kup_host::version::Version;
 pub(crate) use files::{find_manifests, list_files};
 pub(super) use helm::{Release, SELECTOR as HELM_SELECTOR, release};
 pub(crate) use manifests::{Outdated, Unread, check as check_manifest, removed_version_in};
-pub(super) use metric::{Requested, requested};
+pub(super) use metric::{Requested, replaceable, requested};
 pub(super) use objects::{Written, used_versions};
 pub(crate) use references::find as find_references;
 

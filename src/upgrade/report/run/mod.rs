@@ -172,6 +172,9 @@ pub(crate) struct RunReport {
     /// Seconds for which the API server of a control plane was away, by host.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub api_outages: BTreeMap<String, f64>,
+    /// Seconds without an API at the cluster's endpoint, if that is not the address of a server.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub endpoint_outage: Option<f64>,
     /// `None` if the run has not watched them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub services: Option<Services>,

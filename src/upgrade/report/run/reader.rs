@@ -139,8 +139,11 @@ impl Reader {
                 for milestone in milestones.iter().flatten() {
                     self.nodes.milestone(&key.host, milestone);
                     self.rollback.milestone(&key.host, milestone);
-                    if let Milestone::ApiOutage { seconds } = milestone {
+                    if let Milestone::ApiOutage { seconds, endpoint } = milestone {
                         *self.report.api_outages.entry(key.host.clone()).or_default() += seconds;
+                        if let Some(seconds) = endpoint {
+                            *self.report.endpoint_outage.get_or_insert_default() += seconds;
+                        }
                     }
                     self.milestone(&key.host, milestone);
                 }

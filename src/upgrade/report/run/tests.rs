@@ -203,6 +203,15 @@ fn summary_has_the_longest_outage_of_an_api_server() {
     records.extend([outage(30, "cp2", 14.0), outage(40, "cp1", 5.0)]);
     assert_eq!(line(&records).as_deref(), Some("2 servers, each unavailable for 17 s at most"));
     assert_eq!(line(&upgrade()), None);
+
+    for (seconds, text) in
+        [(0.0, "; the endpoint kept answering"), (3.0, "; the endpoint for 3 s in all")]
+    {
+        let mut record = outage(50, "cp2", 1.0);
+        record["milestones"][0]["endpoint"] = json!(seconds);
+        records.push(record);
+        assert!(line(&records).is_some_and(|line| line.ends_with(text)), "{text}");
+    }
 }
 
 #[test]

@@ -193,10 +193,17 @@ impl RunReport {
                 .reduce(|sum, next| sum + next)?;
             return Some(format!("unavailable for {} at most", duration(unwatched.max(1.0))));
         };
-        Some(match self.api_outages.len() {
+        let servers = match self.api_outages.len() {
             1 => format!("unavailable for {}", duration(longest)),
             servers => {
                 format!("{servers} servers, each unavailable for {} at most", duration(longest))
+            }
+        };
+        Some(match self.endpoint_outage {
+            None => servers,
+            Some(0.0) => format!("{servers}; the endpoint kept answering"),
+            Some(seconds) => {
+                format!("{servers}; the endpoint for {} in all", duration(seconds.max(1.0)))
             }
         })
     }

@@ -26,7 +26,7 @@ use kup_node::image_pull::Pulled;
 use kup_node::join_host::Bundle;
 use kup_node::kubeadm::Checked;
 use kup_node::layout::ADMIN_CONF;
-use kup_node::node_probe::{Answers, Errors, Kernel, PauseImage, Targets};
+use kup_node::node_probe::{Answers, Errors, Kernel, PauseImage, Pressure, Targets};
 use kup_node::precheck_host::{Facts, Manifest};
 use kup_node::recovery_host::{Description, Packed};
 use kup_node::trial_host::Started;
@@ -143,7 +143,7 @@ impl Script {
                 host.reconfigured.take_if(|component| *component == "kubelet");
                 json!({})
             }
-            ("node_probe", _) => self.probe(name, &arguments["question"]),
+            ("node_probe", _) => self.probe(name, &host.system, &arguments["question"]),
             ("host_updates", Some(state)) => {
                 host.system.update(state, self.objects.is_cordoned(name))
             }
@@ -256,12 +256,13 @@ impl Script {
         })
     }
 
-    fn probe(&self, name: &str, question: &Json) -> Json {
+    fn probe(&self, name: &str, system: &System, question: &Json) -> Json {
         let is_cut = (self.has_no_network)(name, &self.hosts);
         let result = || if is_cut { Err("no answer".to_owned()) } else { Ok(()) };
         match question.as_str() {
             Some("pause_image") => json!(PauseImage { image: Some("pause:3.10".to_owned()) }),
             Some("kernel") => json!(Kernel { boot_id: "scripted".to_owned(), forwards: true }),
+            Some("pressure") => json!(Pressure { full: system.full_disk.clone() }),
             Some("errors") => json!(Errors { lines: vec!["kubelet: a scripted error".to_owned()] }),
             _ => {
                 let targets: Targets =

@@ -5,6 +5,7 @@ use serde_json::{Value as Json, json};
 use kup_node::boot_host::Obstacle;
 use kup_node::containerd_change::Usage;
 use kup_node::host_updates::Updates;
+use kup_node::room::Disk;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct System {
@@ -12,6 +13,8 @@ pub(crate) struct System {
     pub(crate) updates: Option<Updates>,
     /// Reasons why the node would not work after a reboot.
     pub(crate) obstacles: Vec<Obstacle>,
+    /// A file system that is below the threshold of its kubelet.
+    pub(crate) full_disk: Option<Disk>,
     /// The states of `host_updates` that have changed it.
     pub(crate) steps: Vec<String>,
 }

@@ -1,11 +1,41 @@
 //! Finds downloaded packages in the caches of package managers.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::{Package, PackageManager};
-use crate::module_utils::Failure;
 use crate::module_utils::process::Output;
+use crate::module_utils::{Failure, Proof};
+
+/// The packages in a cache before a task, which tell its downloads from those that a person has put there.
+pub struct Contents {
+    directories: Vec<&'static str>,
+    files: BTreeSet<PathBuf>,
+}
+
+impl Contents {
+    pub fn read(manager: &dyn PackageManager) -> Self {
+        let directories = manager.caches();
+        Self { files: packages_in(&directories), directories }
+    }
+
+    /// Returns the packages that have been added since then, if there are any.
+    pub fn downloads(&self) -> Option<Proof> {
+        let added = &packages_in(&self.directories) - &self.files;
+        (!added.is_empty()).then_some(Proof::Downloads(added))
+    }
+}
+
+/// Returns whether a file has the name of a package.
+pub fn is_package(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "deb" || extension == "rpm")
+}
+
+fn packages_in(directories: &[&str]) -> BTreeSet<PathBuf> {
+    let files = directories.iter().flat_map(|directory| files_below(Path::new(directory)));
+    files.filter(|file| is_package(file)).collect()
+}
 
 /// Returns the file of a downloaded package.
 pub(super) fn file(manager: &dyn PackageManager, package: &Package) -> Result<PathBuf, Failure> {
@@ -35,26 +65,43 @@ pub(super) fn unpacked(
 
 /// Returns the file below one of these directories whose name begins and ends like this.
 pub(super) fn find(directories: &[&str], start: &str, end: &str) -> Option<PathBuf> {
-    let is_package = |name: &str| name.starts_with(start) && name.ends_with(end);
-    directories.iter().find_map(|directory| find_below(Path::new(directory), &is_package))
+    let mut files = directories.iter().flat_map(|directory| files_below(Path::new(directory)));
+    files.find(|file| {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        name.starts_with(start) && name.ends_with(end)
+    })
 }
 
-fn find_below(directory: &Path, is_package: &dyn Fn(&str) -> bool) -> Option<PathBuf> {
-    let entries = fs::read_dir(directory).ok()?.flatten();
-    entries.into_iter().find_map(|entry| {
-        let (path, name) = (entry.path(), entry.file_name());
-        match entry.file_type().ok()? {
-            // Incomplete downloads.
-            kind if kind.is_dir() && name == "partial" => None,
-            kind if kind.is_dir() => find_below(&path, is_package),
-            _ => is_package(name.to_str()?).then_some(path),
-        }
-    })
+fn files_below(directory: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let files = entries.flat_map(|entry| match entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+        // Incomplete downloads.
+        true if entry.file_name() == "partial" => Vec::new(),
+        true => files_below(&entry.path()),
+        false => vec![entry.path()],
+    });
+    files.collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_new_packages_count_as_downloads() {
+        let root = tempfile::tempdir().expect("create temporary directory");
+        let directories = vec![&*root.path().display().to_string().leak()];
+        let write = |name: &str| fs::write(root.path().join(name), "").expect("write file");
+        write("copied-by-hand.deb");
+        let before = Contents { files: packages_in(&directories), directories };
+        assert!(before.downloads().is_none());
+
+        write("kubelet.deb");
+        write("lock");
+
+        let expected = BTreeSet::from([root.path().join("kubelet.deb")]);
+        assert!(matches!(before.downloads(), Some(Proof::Downloads(files)) if files == expected));
+    }
 
     #[test]
     fn downloaded_package_is_found_below_the_cache() {

@@ -253,8 +253,11 @@ impl PackageManager for Dnf {
     }
 
     fn cached(&self, name: &str, version: &str) -> Option<PathBuf> {
-        let directories = ["/var/cache/dnf", "/var/cache/libdnf5"];
-        cache::find(&directories, &format!("{name}-{version}."), ".rpm")
+        cache::find(&self.caches(), &format!("{name}-{version}."), ".rpm")
+    }
+
+    fn caches(&self) -> Vec<&'static str> {
+        vec!["/var/cache/dnf", "/var/cache/libdnf5"]
     }
 
     /// A lock or an exclude holds a package. Then no version is visible, or only the locked one.

@@ -12,6 +12,7 @@ mod apt;
 mod cache;
 mod dnf;
 pub mod fetched;
+mod former;
 mod keys;
 mod programs;
 mod reboot;
@@ -31,7 +32,9 @@ use super::os_release::{distributions, os_release};
 use super::programs::kubelet_of_unit;
 use super::{Context, Failure, commands};
 pub use apt::Apt;
+pub use cache::{Contents, is_package};
 pub use dnf::Dnf;
+pub use former::Former;
 pub use keys::{Expiry, Keyring};
 pub use reboot::is_reboot_required;
 pub use request::{Request, State};
@@ -93,6 +96,11 @@ pub trait PackageManager: Sync {
     /// Returns the file of a version that was downloaded or kept, which can be installed without a repository.
     fn cached(&self, name: &str, version: &str) -> Option<PathBuf>;
 
+    /// Returns the directories below which it stores downloaded packages.
+    fn caches(&self) -> Vec<&'static str> {
+        Some(self.manual().cache).into_iter().filter(|path| path.starts_with('/')).collect()
+    }
+
     /// Returns those packages that an update of the whole host skips. Everything, if there is no such update.
     fn held(&self, context: &Context, names: &[String]) -> Result<Vec<String>, Failure>;
 
@@ -130,6 +138,11 @@ pub trait PackageManager: Sync {
     /// or if this manager has no such update.
     fn update(&self, _: &Context, _: &Update) -> Result<Option<Change>, Failure> {
         Ok(None)
+    }
+
+    /// Returns the bytes that these updates would still download, if it can tell.
+    fn download_size(&self, _: &Context, _excluded: &[String]) -> Option<u64> {
+        None
     }
 
     /// Removes the packages that were installed for others and that nothing needs any more, except those that match a pattern.
@@ -202,6 +215,11 @@ pub trait PackageManager: Sync {
     /// Returns the host's keys for the repositories of Kubernetes, with those that the repositories offer.
     fn keyrings(&self, _: &Context, _: KeyQuery) -> Result<Vec<Keyring>, Failure> {
         Ok(Vec::new())
+    }
+
+    /// Returns the key of the repository at an address, if the package manager does not download it by itself.
+    fn repository_key(&self, _: &Context, _address: &str) -> Result<Option<Vec<u8>>, Failure> {
+        Ok(None)
     }
 
     /// Replaces the content of one of these keyrings.

@@ -4,7 +4,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::{Available, Change, Installed, Order, Package, PackageManager, PlannedChange};
+use super::{
+    Available, Change, Contents, Installed, Order, Package, PackageManager, PlannedChange,
+};
 use crate::module_utils::{Context, Failure, Milestone, Outcome, glob};
 
 /// Packages, and the state that they are to have.
@@ -55,6 +57,7 @@ impl Request<'_> {
             }
             State::Held | State::Unheld => Vec::new(),
         };
+        let cache = Contents::read(manager);
         let change = self.change(context, manager, &packages, &held)?;
         let versions: Installed =
             packages.into_iter().map(|package| (package.name, package.version)).collect();
@@ -67,7 +70,7 @@ impl Request<'_> {
             }
             _ => (before.clone(), held),
         };
-        let mut outcome = Outcome::changed(change.is_some());
+        let mut outcome = Outcome::changed(change.is_some()).with_proofs(cache.downloads());
         if !context.check {
             outcome = outcome.with_milestones(Milestone::packages(&before, &after));
         }

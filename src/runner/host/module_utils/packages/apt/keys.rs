@@ -93,6 +93,18 @@ pub(super) fn store(context: &Context, keyring: &Keyring, file: &[u8]) -> Result
     })
 }
 
+/// Returns the key that a repository offers, as a keyring with the extension `gpg` has it.
+pub(super) fn of_repository(context: &Context, address: &str) -> Result<Vec<u8>, Failure> {
+    let url = format!("{}/Release.key", address.trim_end_matches('/'));
+    let keys = download(context, &url).and_then(|file| openpgp::read(&file));
+    keys.map(|keys| openpgp::write(&keys, false)).ok_or_else(|| {
+        Failure::new(format!(
+            "cannot download a key from {}\nhint: check the address, and the host's proxy and firewall",
+            crate::credentials::without_user(&url)
+        ))
+    })
+}
+
 fn download(context: &Context, url: &str) -> Option<Vec<u8>> {
     if let Some(path) = url.strip_prefix("file:") {
         return fs::read(path).ok();

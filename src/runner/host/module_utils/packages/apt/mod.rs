@@ -136,6 +136,10 @@ impl PackageManager for Apt {
         updates::update(context, update)
     }
 
+    fn download_size(&self, context: &Context, excluded: &[String]) -> Option<u64> {
+        updates::download_size(context, excluded)
+    }
+
     fn remove_unused(&self, context: &Context, kept: &[String]) -> Result<Option<Change>, Failure> {
         updates::remove_unused(context, kept)
     }
@@ -190,6 +194,10 @@ impl PackageManager for Apt {
             .iter()
             .filter_map(|keyring| keyring.read(context, query))
             .collect())
+    }
+
+    fn repository_key(&self, context: &Context, address: &str) -> Result<Option<Vec<u8>>, Failure> {
+        keys::of_repository(context, address).map(Some)
     }
 
     fn store_keys(&self, context: &Context, keyring: &Keyring, file: &[u8]) -> Result<(), Failure> {

@@ -3,21 +3,38 @@
 use std::fs;
 use std::io::Write;
 
+use tempfile::NamedTempFile;
+
 use crate::module_utils::packages::{Change, Update};
 use crate::module_utils::{Context, Failure, dpkg};
 
 const PREFERENCES: &str = "/etc/apt/preferences";
 
 pub(super) fn update(context: &Context, update: &Update) -> Result<Option<Change>, Failure> {
-    let cannot_write = |error| Failure::new(format!("cannot write apt's preferences: {error}"));
-    let own = fs::read_to_string(PREFERENCES).unwrap_or_default();
-    let mut file = tempfile::NamedTempFile::new().map_err(cannot_write)?;
-    file.write_all(preferences(update.excluded, &own).as_bytes()).map_err(cannot_write)?;
-
-    let option = format!("-oDir::Etc::Preferences={}", file.path().display());
-    let mut words = vec![option, "upgrade".to_owned(), "--with-new-pkgs".to_owned()];
+    let (_file, mut words) = upgrade(update.excluded)?;
     words.extend(update.only_downloads.then(|| "--download-only".to_owned()));
     run(context, "cannot update the packages", &words)
+}
+
+pub(super) fn download_size(context: &Context, excluded: &[String]) -> Option<u64> {
+    let (_file, words) = upgrade(excluded).ok()?;
+    let output = dpkg::apt_get(context).arg("--print-uris").args(words).run().ok()?;
+
+    // Each line has the address in quotation marks, the file, its size and a checksum.
+    let files = output.stdout.lines().filter(|line| line.starts_with('\''));
+    let sizes = files.filter_map(|line| line.split(' ').nth(2)?.parse::<u64>().ok());
+    output.success().then(|| sizes.sum())
+}
+
+/// Returns the arguments of an upgrade without these packages, and the file that they refer to.
+fn upgrade(excluded: &[String]) -> Result<(NamedTempFile, Vec<String>), Failure> {
+    let cannot_write = |error| Failure::new(format!("cannot write apt's preferences: {error}"));
+    let own = fs::read_to_string(PREFERENCES).unwrap_or_default();
+    let mut file = NamedTempFile::new().map_err(cannot_write)?;
+    file.write_all(preferences(excluded, &own).as_bytes()).map_err(cannot_write)?;
+
+    let option = format!("-oDir::Etc::Preferences={}", file.path().display());
+    Ok((file, vec![option, "upgrade".to_owned(), "--with-new-pkgs".to_owned()]))
 }
 
 pub(super) fn remove_unused(context: &Context, kept: &[String]) -> Result<Option<Change>, Failure> {

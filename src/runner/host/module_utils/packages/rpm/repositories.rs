@@ -13,7 +13,7 @@ pub(crate) struct Section(String);
 
 impl Section {
     /// Splits a file. The first section has what precedes the first title.
-    pub(super) fn all(text: &str) -> Vec<Self> {
+    pub(crate) fn all(text: &str) -> Vec<Self> {
         let mut sections = vec![Self(String::new())];
         for line in text.split_inclusive('\n') {
             match sections.last_mut() {
@@ -22,6 +22,10 @@ impl Section {
             }
         }
         sections
+    }
+
+    pub(crate) fn into_text(self) -> String {
+        self.0
     }
 
     fn id(&self) -> Option<&str> {

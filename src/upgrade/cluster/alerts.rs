@@ -5,9 +5,15 @@ use serde_json::{Map, Value as Json, json};
 use crate::actions::{Context, Error};
 use crate::upgrade::cluster::control_planes;
 use kup_host::agent::protocol::Request;
+use kup_host::module_utils::args::Text;
 
 /// Number of alerts that are named.
 const NAMED: usize = 5;
+
+/// Returns the default query.
+pub(crate) fn critical() -> Text {
+    Text("ALERTS{alertstate=\"firing\", severity=\"critical\"}".to_owned())
+}
 
 /// Returns the reasons why nothing may be taken down: the results of a query, or the error if Prometheus does
 /// not answer. The first control plane asks, because Prometheus often runs in the cluster.

@@ -1,0 +1,123 @@
+//! Moves the addresses that kube-vip holds away from a node whose API server is about to stop.
+//!
+//! kube-vip renews its Lease through the API server of its own node. Without that server it cannot hand the Lease over, and the
+//! address is dead until the Lease expires. Told to terminate while the server runs, it releases the Lease at once.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::net::{ToSocketAddrs, UdpSocket};
+use std::time::Duration;
+
+use crate::kubectl::Kubectl;
+use crate::wait::{self, Limit};
+use crate::{kubelet, layout, signal};
+use kup_host::module_utils::{Context, processes};
+
+const PROGRAM: &str = "kube-vip";
+/// The kubelet restarts it at once, so it can win the election again. After the second time, the kubelet waits ten seconds.
+const ATTEMPTS: usize = 2;
+/// Time for another node to take the address.
+const HANDOVER: Limit = Limit::new(Duration::from_secs(20), Duration::from_millis(100));
+/// Prints the node, the readiness and the images of each pod.
+const COLUMNS: &str = "--output=custom-columns=:.spec.nodeName,:.status.containerStatuses[*].ready,:.spec.containers[*].image";
+
+/// Lets another node take over, if this one runs kube-vip, and there is another. `is_served` tells whether the cluster's endpoint
+/// answers.
+pub(super) fn step_down(is_served: &dyn Fn() -> bool) {
+    let Some((_, settings)) = instance() else { return };
+    let scratch = tempfile::tempdir();
+    let Ok(scratch) = scratch.as_ref().map(|directory| directory.path().to_owned()) else { return };
+    let context = Context { scratch, ..Context::default() };
+
+    let pods = Kubectl::new(&context, layout::ADMIN_CONF)
+        .run(&["get", "pods", "--no-headers", COLUMNS], None);
+    if pods.is_ok_and(|pods| has_peer(&pods.stdout, &kubelet::node_name(None))) {
+        let address = settings.get("address").or(settings.get("vip_address"));
+        let process = || instance().map(|(process, _)| process);
+        hand_over(&process, &|| address.is_some_and(|address| is_local(address)), is_served);
+    }
+}
+
+/// Returns the process of a kube-vip that takes part in an election, with its variables. With BGP, all nodes have the address.
+fn instance() -> Option<(u32, BTreeMap<String, String>)> {
+    processes::by_program(PROGRAM).into_iter().find_map(|process| {
+        let text = fs::read_to_string(format!("/proc/{process}/environ")).ok()?;
+        let variables = text.split('\0').filter_map(|variable| variable.split_once('='));
+        let settings: BTreeMap<_, _> =
+            variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+
+        let is_on = |name: &str| settings.get(name).is_some_and(|value| value == "true");
+        (is_on("vip_arp") || is_on("vip_leaderelection")).then_some((process, settings))
+    })
+}
+
+/// Returns whether another node has a ready pod of kube-vip.
+fn has_peer(pods: &str, own: &str) -> bool {
+    pods.lines().any(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [node, "true", image] => {
+            node != own && image.contains(PROGRAM) && !image.contains("cloud-provider")
+        }
+        _ => false,
+    })
+}
+
+fn is_local(address: &str) -> bool {
+    let mut resolved = (address, 0).to_socket_addrs().into_iter().flatten();
+    resolved.any(|address| UdpSocket::bind(address).is_ok())
+}
+
+/// Also terminates an instance without the cluster's address, because it can hold those of Services.
+fn hand_over(
+    process: &dyn Fn() -> Option<u32>,
+    has_address: &dyn Fn() -> bool,
+    is_served: &dyn Fn() -> bool,
+) {
+    for _ in 0..ATTEMPTS {
+        let Some(process) = process() else { return };
+        signal::terminate(process);
+
+        if !wait::until(HANDOVER, is_served) || !has_address() {
+            return;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::{Cell, RefCell};
+    use std::process::Command;
+    use std::thread;
+
+    use super::*;
+
+    /// Returns how often an instance is terminated that wins this many elections.
+    fn terminations(wins: usize) -> usize {
+        let (started, ends) = (Cell::new(0), RefCell::new(Vec::new()));
+        let process = || {
+            let mut child = Command::new("sleep").arg("600").spawn().expect("a process");
+            let id = child.id();
+            started.set(started.get() + 1);
+            ends.borrow_mut().push(thread::spawn(move || child.wait().expect("a status")));
+            Some(id)
+        };
+
+        hand_over(&process, &|| started.get() <= wins, &|| true);
+
+        let ends = ends.into_inner().into_iter().map(|end| end.join().expect("its end"));
+        ends.filter(|status| !status.success()).count()
+    }
+
+    #[test]
+    fn instance_that_wins_again_is_terminated_only_once_more() {
+        assert_eq!([0, 1, 9].map(terminations), [1, 2, 2]);
+    }
+
+    #[test]
+    fn address_moves_only_to_a_ready_instance_on_another_node() {
+        let pods = "cp1 true ghcr.io/kube-vip/kube-vip:v1.0.0\ncp2 false ghcr.io/kube-vip/kube-vip:v1.0.0\n\
+            w1 true ghcr.io/kube-vip/kube-vip-cloud-provider:v0.0.12\n";
+
+        assert!(!has_peer(pods, "cp1") && has_peer(pods, "cp2"));
+        assert!(is_local("127.0.0.1") && !is_local("192.0.2.1"));
+    }
+}
