@@ -4,9 +4,11 @@
 control_planes() { lab_hosts | grep '^cp'; }
 workers() { lab_hosts | grep '^w' || true; }
 
-# Clusters with several control planes have haproxy on the bridge as their endpoint.
+has_moving_address() { has_trait keepalived || has_trait kube-vip; }
+
+# Other clusters with several control planes have haproxy on the bridge as their endpoint.
 endpoint() {
-    if has_trait keepalived; then
+    if has_moving_address; then
         printf '%s:6443' "$(moving_address)"
     elif (($(control_planes | wc -l) > 1)); then
         printf '%s:6443' "$(lab_gateway)"
@@ -16,7 +18,7 @@ endpoint() {
 }
 
 proxy_start() {
-    (($(control_planes | wc -l) > 1)) && ! has_trait keepalived || return 0
+    (($(control_planes | wc -l) > 1)) && ! has_moving_address || return 0
     proxy_running && return
     ensure_packages haproxy
     {

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 
-use crate::harness::{Lab, assert_has, assert_unchanged, recap};
+use crate::harness::{Findings, Lab, assert_has, assert_unchanged, recap};
 use crate::support::test::Test;
-use crate::support::versions::{new, old, package};
+use crate::support::versions::{minor, new, old, package};
 
 /// Prints the state and the version of the package kubectl, after any damage to its files.
 const INSTALLED: &str = "dpkg -V kubectl; dpkg-query -Wf '${db:Status-Abbrev}${Version}' kubectl";
@@ -203,4 +203,69 @@ fn reboot_continues_the_play() {
 
     assert_eq!(recap(&output)["w1"]["ok"], 4);
     assert_ne!(boot(), before);
+}
+
+#[test]
+fn download_is_refused_near_the_threshold_of_the_kubelet() {
+    let lab = Lab::new(1, 1);
+    let settings = "/var/lib/kubelet/config.yaml";
+    // The kubelet does not restart, so it evicts nothing while other tests fill the disk.
+    let reserve = |level: &str| {
+        lab.ssh(
+            "w1",
+            &format!("sed -i \"s/nodefs.available: .*/nodefs.available: {level}/\" {settings}"),
+        )
+    };
+    let precheck = lab.kup("precheck --to").arg(new());
+
+    reserve("$(($(df -m --output=avail /var/lib/kubelet | tail -1) + 20000))Mi");
+    let found = Findings::from_run(&precheck.code(2));
+    assert_eq!(found.with_id("disk-space"), [("error", "w1:/var")]);
+    assert_has(&found.text("disk-space", "w1:/var"), &["the kubelet evicts pods below"]);
+
+    reserve("1%");
+    assert_eq!(Findings::from_run(&precheck).with_id("disk-space"), []);
+    lab.release();
+}
+
+#[test]
+fn apt_in_german_is_waited_for() {
+    let lab = Lab::new(1, 1);
+    lab.ssh(
+        "w1",
+        "systemd-run apt-get -o 'APT::Update::Pre-Invoke::=touch /run/locked; sleep 15' update",
+    );
+    lab.wait_until("apt's lock", |lab| lab.succeeds("w1", "rm /run/locked"));
+
+    let task = "{host_updates: {state: downloaded}, environment: {LANGUAGE: 'de_DE:de'}}";
+    lab.play(
+        &Lab::user().playbook(&format!("- {{hosts: w1, gather_facts: false, tasks: [{task}]}}")),
+    )
+    .run();
+    lab.release();
+}
+
+#[test]
+fn fix_for_the_former_repository_works_when_pasted() {
+    let lab = Lab::new(1, 1);
+    let list = "/etc/apt/sources.list.d/kubernetes.list";
+    let address =
+        lab.ssh("w1", &format!("cut -d' ' -f3 {list}")).trim().replace(minor(old()), minor(new()));
+    lab.on_all_hosts(&format!(
+        "echo 'deb https://apt.kubernetes.io/ kubernetes-xenial main' >{list}; rm -r /etc/apt/keyrings /var/lib/apt/lists/*_*"
+    ));
+    let precheck = lab.kup("precheck --to").arg(minor(new()));
+    assert_has(&precheck.code(2).run(), &["target-repository-missing", "closed in 2024"]);
+
+    let refused = precheck.arg(format!("-ekube_repository={address}")).code(2).run().to_string();
+    let fix =
+        refused.lines().find_map(|line| line.trim().strip_prefix("kup-play ")).expect("a command");
+    let wrong = fix.replace(&format!("version={}", minor(new())), "version=v1.99");
+    assert_has(&Lab::user().args(&wrong).code(2).run(), &["it has no kubeadm 1.99"]);
+    assert!(lab.succeeds("w1", &format!("grep -q xenial {list}")));
+    Lab::user().args(fix).run();
+
+    precheck.run();
+    assert!(!Lab::user().args(fix).run().contains("CHANGED"));
+    lab.ssh("w1", &format!("apt-get download kubeadm={}", package(new())));
 }

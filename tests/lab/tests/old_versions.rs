@@ -1,79 +1,88 @@
-//! The oldest version that kup-play supports: 1.20, upgraded to 1.21.
+//! A cluster that is far behind: from 1.22 to 1.25 in one run, across the moves of the label, the taints and the registry.
 
-use std::io::Write;
+use crate::harness::{Findings, Lab, assert_has, assert_unchanged, report};
+use crate::support::versions::{all, minor, new, old};
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use flate2::Compression;
-use flate2::write::GzEncoder;
-use serde_json::json;
+const MASTER: &str = "node-role.kubernetes.io/master";
+const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 
-use crate::harness::{Findings, Lab, assert_has, assert_unchanged};
-use crate::support::versions::{new, old};
+/// Returns a DaemonSet for the nodes with a label.
+fn agent(label: &str) -> String {
+    format!(
+        "
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {{name: agent}}
+spec:
+  selector: {{matchLabels: {{app: agent}}}}
+  template:
+    metadata: {{labels: {{app: agent}}}}
+    spec:
+      nodeSelector: {{{label}: ''}}
+      tolerations: [{{operator: Exists}}]
+      terminationGracePeriodSeconds: 1
+      containers: [{{name: main, image: 'docker.io/library/app:1', command: [sleep, '100000']}}]
+"
+    )
+}
 
-/// An Ingress of an API version that 1.22 removes.
-const OLD_INGRESS: &str = "
-apiVersion: networking.k8s.io/v1beta1
-kind: Ingress
-metadata: {name: old, namespace: default}
-spec: {backend: {serviceName: app, servicePort: 80}}
-";
+fn configuration(lab: &Lab) -> String {
+    lab.kubectl(&["-n", "kube-system", "get", "configmap/kubeadm-config", "-o", "jsonpath={.data}"])
+}
 
-/// Returns a Helm release with that Ingress: a Secret with base64 of gzip of JSON.
-fn old_release() -> String {
-    let release = json!({"name": "shop", "manifest": OLD_INGRESS}).to_string();
-    let mut packed = GzEncoder::new(Vec::new(), Compression::default());
-    packed.write_all(release.as_bytes()).expect("cannot compress");
-    let packed = STANDARD.encode(packed.finish().expect("cannot compress"));
-
-    let labels = json!({"owner": "helm", "status": "deployed", "name": "shop", "version": "1"});
-    let secret = json!({
-        "apiVersion": "v1", "kind": "Secret", "type": "helm.sh/release.v1", "stringData": {"release": packed},
-        "metadata": {"name": "sh.helm.release.v1.shop.v1", "labels": labels},
-    });
-    secret.to_string()
+fn taints(lab: &Lab) -> Vec<String> {
+    let keys = lab.kubectl(&["get", "node/cp1", "-o", "jsonpath={.spec.taints[*].key}"]);
+    let mut keys: Vec<_> = keys.split_whitespace().map(str::to_owned).collect();
+    keys.sort();
+    keys
 }
 
 #[test]
-fn precheck_finds_removed_apis_and_old_etcd() {
+fn one_run_crosses_three_versions_and_the_last_is_rolled_back() {
     let lab = Lab::new(1, 1);
-    lab.apply(OLD_INGRESS);
-    lab.apply(&old_release());
-
-    let found = Findings::from_run(&lab.kup("precheck --to 1.22.1").code(2));
-
-    let ingress = "Ingress in networking.k8s.io/v1beta1";
-    assert_eq!(found.with_id("removed-api-object"), [("warning", ingress)]);
-    assert_eq!(found.with_id("removed-api-helm"), [("error", "default/shop")]);
-    let requested = found.with_id("removed-api-requested");
-    assert!(
-        requested.iter().any(|(_, api)| api.contains("networking.k8s.io/v1beta1")),
-        "{found:#?}"
-    );
-
-    // Its etcd is too old for an upgrade to 3.6.
-    let found = Findings::from_run(&lab.kup("precheck --to 1.34.1").code(2));
-    assert_eq!(found.with_id("etcd-version-gate"), [("error", "cp1")]);
-    lab.kubectl(&["delete", "ingress/old"]);
-    lab.release();
-}
-
-#[test]
-fn upgrade_and_rollback_work() {
-    let lab = Lab::new(1, 1);
-    lab.apply(&include_str!("../app.yaml").replace("policy/v1", "policy/v1beta1"));
+    let (user, previous) = (Lab::user(), &all()[2]);
+    let upgrade = lab.play(&user.args("upgrade --yes --to").arg(minor(new())));
+    lab.apply(include_str!("../app.yaml"));
+    lab.apply(&agent(MASTER));
     lab.wait_for_rollout("default", "deployment/app");
-    let upgrade = lab.upgrade(&Lab::user());
+    lab.wait_for_rollout("default", "daemonset/agent");
 
-    upgrade.run();
+    let found = Findings::from_run(&lab.kup("precheck --to").arg(minor(new())).code(2));
+    assert_eq!(
+        found.with_id("node-label-removed"),
+        [("error", "default/agent"), ("info", "cluster")]
+    );
+    assert_eq!(found.with_id("removed-api-requested"), []);
+    assert_has(&upgrade.code(2).run(), &["node-label-removed"]);
+    lab.assert_version(old());
+
+    lab.apply(&agent(CONTROL_PLANE));
+    lab.wait_for_rollout("default", "daemonset/agent");
+    assert_has(&upgrade.run(), &["3 minor versions, about 12 minutes in all"]);
+
     lab.assert_version(new());
+    lab.wait_for_rollout("default", "daemonset/agent");
+    assert_has(&configuration(&lab), &["imageRepository: registry.k8s.io"]);
+    assert_eq!(taints(&lab), [CONTROL_PLANE]);
+    let report = report(&user);
+    let nodes = report["nodes"].as_array().expect("nodes").iter();
+    let drains: Vec<_> = nodes.map(|node| node["cordoned"].as_array().map(Vec::len)).collect();
+    assert_eq!(drains, [Some(3); 2], "{report}");
     assert_unchanged(&upgrade.arg("-v").run(), &lab.hosts());
 
-    lab.ssh("cp1", "echo 'kind: UpgradeConfiguration' >/root/newer.yaml");
-    let plan =
-        format!("run cp1 -m kubeadm -a 'command=plan version={} config=/root/newer.yaml'", new());
-    assert_has(&lab.kup(&plan).code(2).run(), &["requires kubeadm 1.31"]);
+    // A rollback installs the packages of the versions on the way.
+    for cached in lab.on_all_hosts("ls /var/cache/apt/archives") {
+        assert!(cached.contains("kubelet_1.24.") && !cached.contains("_1.25."), "{cached}");
+    }
 
-    lab.kup("rollback --yes").run();
-    lab.assert_version(old());
+    lab.play(&user.args("rollback --yes")).run();
+    assert_eq!(lab.versions(), [previous.as_str(); 2]);
+    assert_eq!(taints(&lab), [CONTROL_PLANE, MASTER]);
+    let before = configuration(&lab);
+    assert_has(&before, &["imageRepository: k8s.gcr.io"]);
+
+    // The next kubeadm would move the registry.
+    lab.kup("trial --to").arg(new()).run();
+    lab.play(&user.args("upgrade --yes --tags precheck,backup,download --to").arg(new())).run();
+    assert_eq!(configuration(&lab), before);
 }
