@@ -31,12 +31,6 @@
 
         - name: Pull the images
           image_pull: {images: "{{ kup.node.missing_images }}", fail: if_certain}
-          register: kup_pulled
-
-        - name: Show the images that are left to the kubelet
-          debug:
-            msg: "warning: the kubelet has to pull {{ kup_pulled.refused | dict2items | map(attribute='key') | join(', ') }} itself"
-          when: kup_pulled.refused | default({}) | length > 0
 
         - name: Read kubeadm's configuration
           k8s_info:
@@ -64,7 +58,6 @@
             fail: "{{ 'if_certain' if inventory_hostname in groups.kube_control_plane and not kup_is_ignored else 'never' }}"
           vars:
             kup_is_ignored: "{{ kubeadm_ignore_preflight_errors | map('lower') | intersect(['all', 'imagepull']) | length > 0 }}"
-          register: kup_pulled
           when: kup.node.images | length > 0
 
         # With tags, it is left to trial.yml.

@@ -10,7 +10,7 @@
   tasks:
     - name: Check that no node has come under pressure
       node_pressure: {hosts: "{{ kup.plan.hosts }}"}
-      when: kup.plan.has_control_plane
+      when: kup.has_work
 
     - name: Record the objects before the upgrade
       cluster_changes: {state: begun, health: "{{ kup.baseline }}"}

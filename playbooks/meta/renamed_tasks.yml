@@ -286,3 +286,5 @@ Check that the original cluster is not deleted:
   - Compare the cluster on these hosts with that of the backup
 Wait until the same works in the new cluster:
   - Read what works in the old cluster
+Read kubeadm's configuration:
+  - Show the images that are left to the kubelet

@@ -75,7 +75,7 @@ impl Action for NodePressure {
             format!("{node} has come under pressure during this run: {reason}")
         });
         Err(Error::failed(format!(
-            "cannot upgrade the control plane while kubelets evict pods\n{}\n\
+            "cannot begin the upgrade while kubelets evict pods\n{}\n\
              hint: free up space or memory there, and resume; a kubelet reports pressure for five more minutes. To continue \
              nevertheless, add {}:NODE to precheck_ignore",
             lines.collect::<Vec<_>>().join("\n"),

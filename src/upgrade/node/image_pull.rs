@@ -34,7 +34,7 @@ pub struct ImagePull {
 enum Fail {
     #[default]
     Never,
-    /// Unless `kubelet_may_pull` is true.
+    /// Unless `kubelet_may_pull` is true; the task warns then.
     IfCertain,
     Always,
 }
@@ -45,7 +45,7 @@ pub struct Pulled {
     pub pulled: Vec<String>,
     /// Images that could not be pulled, each with the reason.
     pub refused: BTreeMap<String, String>,
-    /// Whether the kubelet can have mirrors or credentials that this module lacks: without crictl, or with credentials of its own.
+    /// Whether the kubelet can have mirrors or credentials that this module lacks: its own, or without crictl those of the runtime.
     pub kubelet_may_pull: bool,
 }
 
@@ -81,13 +81,20 @@ impl Module for ImagePull {
         let outcome = Outcome::changed(!result.pulled.is_empty()).with_output(&result);
         let fails =
             self.fail == Fail::Always || self.fail == Fail::IfCertain && !result.kubelet_may_pull;
-        if result.refused.is_empty() || !fails {
-            return Ok(outcome);
-        }
 
         let reasons =
             result.refused.iter().map(|(image, why)| format!("cannot pull {image}: {why}"));
-        let msg = format!("{}\nhint: {FIX}", reasons.collect::<Vec<_>>().join("\n"));
+        let reasons = reasons.collect::<Vec<_>>().join("\n");
+        if reasons.is_empty() || self.fail == Fail::Never {
+            return Ok(outcome);
+        }
+        if !fails {
+            return Ok(outcome.with(
+                "warnings",
+                vec![format!("{reasons}\nThe kubelet has to pull them itself.")],
+            ));
+        }
+        let msg = format!("{reasons}\nhint: {FIX}");
         Err(Failure { changed: outcome.changed, result: outcome.result, ..Failure::new(msg) })
     }
 }

@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
-use std::path::Path;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::kube_repository::offered_versions;
 use kup_host::module_utils::args::{Number, Text};
-use kup_host::module_utils::packages::Former;
+use kup_host::module_utils::packages::{self, Former};
 use kup_host::module_utils::programs::{Settings, Source};
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, SchemaOf,
@@ -79,10 +78,9 @@ impl Module for KubeVersions {
             }
         }
         let versions: Vec<_> = versions.iter().map(ToString::to_string).collect();
-        Ok(Outcome::from_output(&Offered {
-            versions,
-            errors,
-            former: Former::find(Path::new("/")),
-        }))
+        let manager =
+            packages::owner_of_kubelet(context).filter(|manager| manager.has_repositories());
+        let former = manager.and_then(|manager| Former::in_use(context, manager));
+        Ok(Outcome::from_output(&Offered { versions, errors, former }))
     }
 }

@@ -15,6 +15,8 @@ use kup_node::room::{self, Disk};
 
 /// The packages of a version, with the copies that are unpacked from them.
 const PACKAGES: u64 = 500 << 20;
+/// The packages of a version on the way, which stay in the cache.
+const KEPT_PACKAGES: u64 = 100 << 20;
 /// The images of a version, each as it is downloaded and unpacked.
 const IMAGES_OF_CONTROL_PLANE: u64 = 800 << 20;
 const IMAGES_OF_WORKER: u64 = 250 << 20;
@@ -27,7 +29,30 @@ const FIX: &str =
 struct Need<'a> {
     disk: &'a Disk,
     bytes: u64,
-    purpose: &'static str,
+    purpose: Purpose,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Purpose {
+    KubeadmCopy,
+    Snapshot,
+    Packages,
+    Updates,
+    Images,
+    Etcd,
+}
+
+impl Purpose {
+    fn describe(self) -> &'static str {
+        match self {
+            Self::KubeadmCopy => "kubeadm's copy of the etcd data",
+            Self::Snapshot => "the etcd snapshot",
+            Self::Packages => "packages",
+            Self::Updates => "the updates",
+            Self::Images => "images",
+            Self::Etcd => "etcd",
+        }
+    }
 }
 
 pub(super) fn check(world: &World) -> Vec<Finding> {
@@ -100,11 +125,11 @@ fn downloads<'a>(world: &World, host: &str, facts: &'a Facts) -> Vec<Need<'a>> {
     let needs = [
         (
             room::PACKAGES,
-            versions.min(1) * PACKAGES + versions.saturating_sub(1) * PACKAGES / 5,
-            "packages",
+            versions.checked_sub(1).map_or(0, |earlier| PACKAGES + earlier * KEPT_PACKAGES),
+            Purpose::Packages,
         ),
-        (room::PACKAGES, work.map_or(0, |work| work.download_size), "the updates"),
-        (&facts.image_directory, versions * if has_images { others } else { all }, "images"),
+        (room::PACKAGES, work.map_or(0, |work| work.download_size), Purpose::Updates),
+        (&facts.image_directory, versions * if has_images { others } else { all }, Purpose::Images),
     ];
 
     let disk = |path: &str| facts.disks.iter().find(|disk| disk.path == path);
@@ -123,12 +148,12 @@ fn copies_of_etcd(facts: &Facts) -> Vec<Need<'_>> {
 
     let needs = facts.disks.iter().filter_map(|disk| {
         let (bytes, purpose) = match disk.path.as_str() {
-            _ if disk.used > 0 => (database, "etcd"),
-            KUBEADM_BACKUPS => (etcd.used.max(2 * database), "kubeadm's copy of the etcd data"),
+            _ if disk.used > 0 => (database, Purpose::Etcd),
+            KUBEADM_BACKUPS => (etcd.used.max(2 * database), Purpose::KubeadmCopy),
             path if [MANIFESTS, room::PACKAGES, &facts.image_directory].contains(&path) => {
                 return None;
             }
-            _ => (2 * database, "the etcd snapshot"),
+            _ => (2 * database, Purpose::Snapshot),
         };
         Some(Need { disk, bytes, purpose })
     });
@@ -137,7 +162,7 @@ fn copies_of_etcd(facts: &Facts) -> Vec<Need<'_>> {
 
 /// Checks the space for the updates of a maintenance.
 pub(super) fn for_updates(host: &str, disk: &Disk, bytes: u64) -> Vec<Finding> {
-    check_space(host, [Need { disk, bytes, purpose: "the updates" }])
+    check_space(host, [Need { disk, bytes, purpose: Purpose::Updates }])
 }
 
 fn check_space<'a>(host: &str, needs: impl IntoIterator<Item = Need<'a>>) -> Vec<Finding> {
@@ -149,7 +174,7 @@ fn check_space<'a>(host: &str, needs: impl IntoIterator<Item = Need<'a>>) -> Vec
     let findings = by_device.into_values().filter_map(|needs| {
         let (disk, wanted) = (needs.first()?.disk, needs.iter().map(|need| need.bytes).sum::<u64>());
         let parts = needs.iter().map(|Need { disk, bytes, purpose }| {
-            format!("{} MB in {} for {purpose}", bytes.div_ceil(1 << 20), disk.path)
+            format!("{} MB in {} for {}", bytes.div_ceil(1 << 20), disk.path, purpose.describe())
         });
         let evidence = format!(
             "{}, but {} MB are needed: {}",
@@ -157,23 +182,17 @@ fn check_space<'a>(host: &str, needs: impl IntoIterator<Item = Need<'a>>) -> Vec
             wanted.div_ceil(1 << 20),
             parts.collect::<Vec<_>>().join(", ")
         );
-        let fix = match needs.iter().any(|need| need.purpose.contains("etcd")) {
-            true => format!("{FIX} and old copies in {KUBEADM_BACKUPS}; or set host_backup_dir to another directory"),
-            false => FIX.to_owned(),
+
+        let copy = needs.iter().find(|need| matches!(need.purpose, Purpose::KubeadmCopy | Purpose::Snapshot));
+        let (path, fix) = match copy {
+            Some(copy) => (&*copy.disk.path, format!("{FIX} and old copies in {KUBEADM_BACKUPS}; or set host_backup_dir to another directory")),
+            // The name by which settings ignore it.
+            None if disk.path == room::PACKAGES => ("/var", FIX.to_owned()),
+            None => (&*disk.path, FIX.to_owned()),
         };
-        let object = format!("{host}:{}", object_path(&needs));
-        (disk.room() < wanted).then(|| Finding::error(Id::DiskSpace, object, evidence).fix(fix))
+        (disk.room() < wanted).then(|| Finding::error(Id::DiskSpace, format!("{host}:{path}"), evidence).fix(fix))
     });
     findings.collect()
-}
-
-/// Returns the path by which `--ignore` knows a file system: kubeadm's directory or that of the backups, and otherwise `/var`.
-fn object_path<'a>(needs: &[Need<'a>]) -> &'a str {
-    let of_copies = needs.iter().find(|need| need.purpose.contains("etcd") && need.disk.used == 0);
-    match of_copies.or(needs.first()).map_or("", |need| &need.disk.path) {
-        room::PACKAGES => "/var",
-        path => path,
-    }
 }
 
 /// Checks that kubeadm can rename manifests into its temporary directory, which works only within

@@ -157,15 +157,13 @@ fn is_about_network(message: &str) -> bool {
     signs.iter().any(|sign| message.contains(sign))
 }
 
-/// Returns whether a host with a former repository can download the target's minor version. It can have kept the lists of a closed
-/// one, whose packages all had the revision 0.
+/// Returns whether a former repository has the target's minor version. A host can have kept the lists of a closed one.
 fn has_minor(packages: &Packages, former: &Former, target: Version) -> bool {
-    let is_gone =
-        |version: &str| former.is_closed && (version.ends_with("-00") || version.ends_with("-0"));
-    let mut offered =
-        packages.offered.get("kubeadm").into_iter().flatten().filter(|version| !is_gone(version));
-    offered
-        .any(|version| Version::parse(version).is_some_and(|version| version.minor == target.minor))
+    let offered = packages.offered.get("kubeadm").into_iter().flatten();
+    !former.is_closed
+        && offered
+            .filter_map(|version| Version::parse(version))
+            .any(|version| version.minor == target.minor)
 }
 
 /// Checks that the target version can be installed; returns the most general problem only.
@@ -298,7 +296,7 @@ mod tests {
             [found("1.21.2-00", true), found("1.20.2-00", false)],
             [[Id::TargetRepositoryMissing]; 2]
         );
-        assert_eq!([found("1.21.2-00", false), found("1.21.2-1.1", true)], [[], []]);
+        assert_eq!(found("1.21.2-00", false), []);
     }
 
     #[test]

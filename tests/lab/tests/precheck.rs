@@ -98,18 +98,12 @@ fn images_are_pulled_when_asked() {
         let found = Findings::from_run(&precheck(&lab).args(options));
         assert_eq!(found.with_id("image-missing"), [("info", "w1")]);
     }
-    let found = Findings::from_run(&precheck(&lab).arg("--pull"));
-    assert_eq!(found.with_id("image-not-pullable"), [("warning", "w1")]);
-
-    // Only crictl pulls as the kubelet does.
-    lab.ssh("w1", "apt-get install -y cri-tools");
     let found = Findings::from_run(&precheck(&lab).arg("--pull").code(2));
     assert_eq!(found.with_id("image-not-pullable"), [("error", "w1")]);
     assert_eq!(found.with_id("image-missing"), []);
 
     rename("localhost/aside:1", proxy.trim());
     precheck(&lab).arg("--pull").run();
-    lab.ssh("w1", "dpkg --purge cri-tools");
     lab.release();
 }
 

@@ -143,13 +143,22 @@ impl Containerd {
             names.any(|name| Path::new(directory).join(name).exists())
         });
 
-        let process = processes::outside_of_containers("containerd").next();
-        let environment = process.and_then(|id| fs::read(format!("/proc/{id}/environ")).ok());
-        let has_no_proxy = environment.is_some_and(|variables| {
-            !String::from_utf8_lossy(&variables).to_lowercase().contains("_proxy=")
-        });
-        has_no_proxy && !has_section && !has_hosts
+        runs_without_proxy() && !has_section && !has_hosts
     }
+
+    /// Returns whether it runs, and has no settings for registries that ctr would lack.
+    pub(super) fn is_like_ctr(&self) -> bool {
+        let has_own_settings = self.0.lines().any(|line| line.contains(".registry.configs."));
+        runs_without_proxy() && !has_own_settings && !self.has_inline_mirrors() && !self.has_login()
+    }
+}
+
+fn runs_without_proxy() -> bool {
+    let process = processes::outside_of_containers("containerd").next();
+    let environment = process.and_then(|id| fs::read(format!("/proc/{id}/environ")).ok());
+    environment.is_some_and(|variables| {
+        !String::from_utf8_lossy(&variables).to_lowercase().contains("_proxy=")
+    })
 }
 
 #[cfg(test)]

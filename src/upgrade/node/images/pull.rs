@@ -1,5 +1,6 @@
 //! Pulls images with the programs that the host has.
 
+use std::env;
 use std::path::Path;
 use std::time::Duration;
 
@@ -18,7 +19,20 @@ const CREDENTIALS: [&str; 3] =
 
 /// Returns whether the kubelet may be able to pull an image that `pull_one` cannot.
 pub(crate) fn kubelet_may_pull(context: &Context) -> bool {
-    commands::find(context, "crictl").is_none() || kubelet_has_credentials()
+    let pulls_as_runtime =
+        commands::find(context, "crictl").is_some() || ctr_pulls_as_runtime(context);
+    !pulls_as_runtime || kubelet_has_credentials()
+}
+
+/// ctr gets the directory with containerd's mirrors, but neither the rest of its configuration nor its proxy.
+fn ctr_pulls_as_runtime(context: &Context) -> bool {
+    let mut variables = env::vars_os()
+        .filter_map(|(name, _)| name.into_string().ok())
+        .chain(context.environment.keys().cloned());
+    let has_proxy = variables.any(|name| name.to_lowercase().ends_with("_proxy"));
+    !has_proxy
+        && super::has_ctr(context)
+        && Containerd::read(context).is_some_and(|containerd| containerd.is_like_ctr())
 }
 
 /// Returns whether the kubelet has credentials for registries, or a provider of them.

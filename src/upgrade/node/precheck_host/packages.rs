@@ -77,8 +77,8 @@ fn query(
         ..Packages::default()
     };
     packages.unfitting = unfitting(&packages, version);
-    packages.former =
-        Former::find(Path::new("/")).filter(|_| !is_on_host(manager, &packages, version));
+    packages.former = Former::in_use(context, manager)
+        .filter(|_| manager.has_repositories() && !is_on_host(manager, &packages, version));
     if packages.offered.values().all(Vec::is_empty)
         && let Some(reason) = manager.unusable_repository(context)
     {

@@ -5,8 +5,10 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::PackageManager;
 use super::rpm::repositories::Section;
 use super::sources::{Source, files_in};
+use crate::module_utils::Context;
 
 /// The suite of apt, and the directories of rpm for each architecture.
 const MARKS: [&str; 2] = ["kubernetes-xenial", "/kubernetes-el7-"];
@@ -26,8 +28,18 @@ impl Former {
     /// First minor version that has a repository on pkgs.k8s.io.
     pub const REPLACED_SINCE: u32 = 24;
 
+    /// Finds it on this host, unless the host also has a new repository. All packages of the former ones have the revision 0.
+    pub fn in_use(context: &Context, manager: &dyn PackageManager) -> Option<Self> {
+        let former = Self::find(Path::new("/"))?;
+        let offered = manager.available(context, &["kubeadm".to_owned()]).unwrap_or_default();
+        let mut versions = offered.values().flatten();
+        versions
+            .all(|version| version.ends_with("-00") || version.ends_with("-0"))
+            .then_some(former)
+    }
+
     /// Finds the first such file below `root`.
-    pub fn find(root: &Path) -> Option<Self> {
+    fn find(root: &Path) -> Option<Self> {
         Self::sources(root).iter().find_map(|source| {
             let entry = entries(source).into_iter().find(|entry| is_former(entry))?;
             let is_closed = CLOSED.iter().any(|host| entry.contains(&format!("//{host}")));
