@@ -18,6 +18,8 @@ mod soak;
 mod start;
 mod stored;
 #[cfg(test)]
+mod testing;
+#[cfg(test)]
 mod tests;
 mod validation;
 mod variables;
