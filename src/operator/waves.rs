@@ -11,8 +11,7 @@ use super::{Operator, stored, validation};
 use crate::kubernetes::health::Health;
 use crate::kubernetes::{ApiError, node};
 use crate::upgrade::path::TargetVersion;
-use crate::upgrade::precheck::few;
-use crate::upgrade::waves::{self, Baseline, Earlier, Versions};
+use crate::upgrade::waves::{self, Baseline, Earlier, Obstacle, Versions};
 use kup_host::version::Version;
 
 /// Time after a change in which the earlier waves are expected to change too: `kubectl apply` and others send
@@ -84,7 +83,9 @@ pub(super) async fn check(
             return Err(waits(format!("{name} {reason}")));
         }
         if !seen.problems.is_empty() {
-            return Err(waits(format!("{name} is not healthy: {}", few(&seen.problems))));
+            return Err(waits(
+                Obstacle::Unhealthy { cluster: name, problems: seen.problems }.to_string(),
+            ));
         }
 
         let mut status = other.status.clone().unwrap_or_default();
@@ -96,7 +97,8 @@ pub(super) async fn check(
         });
     }
 
-    let version = waves::choose(target, own.versions, &earlier).map_err(waits)?;
+    let version = waves::choose(target, own.versions, &earlier)
+        .map_err(|obstacle| waits(obstacle.to_string()))?;
     let delay = upgrade
         .spec
         .wave_delay

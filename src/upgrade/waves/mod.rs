@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::path::TargetVersion;
 use super::plan::{component_versions, system_pods};
+use super::precheck::few;
 use crate::kubernetes::health::{Health, Unhealthy};
 use crate::kubernetes::{Api, ApiError, Node};
 use kup_host::version::Version;
@@ -71,28 +72,43 @@ pub(crate) struct Earlier {
     pub since: Timestamp,
 }
 
+/// The reason why a wave cannot start, with the name of a cluster.
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
+pub(crate) enum Obstacle {
+    #[error("{cluster} runs {runs}, not 1.{minor}")]
+    LacksMinor { cluster: String, runs: Version, minor: u32 },
+    #[error("{cluster} runs {runs}, not {version}")]
+    LacksVersion { cluster: String, runs: Version, version: Version },
+    #[error("{cluster} is not healthy: {}", few(problems))]
+    Unhealthy { cluster: String, problems: Vec<String> },
+    #[error("cannot check {cluster}: {reason}")]
+    Unknown { cluster: String, reason: String },
+}
+
 /// Returns the version that a cluster installs, or `None` if it can choose any that its target allows. The error tells which
 /// earlier cluster it has to wait for.
 pub(crate) fn choose(
     target: TargetVersion,
     own: Versions,
     earlier: &[Earlier],
-) -> Result<Option<Version>, String> {
+) -> Result<Option<Version>, Obstacle> {
     let Some(last) = earlier.iter().min_by_key(|cluster| cluster.version) else { return Ok(None) };
-    let lacks = |wanted: String| Err(format!("{} runs {}, not {wanted}", last.name, last.version));
+    let (cluster, runs) = (last.name.clone(), last.version);
 
     let minor = own.minor_of(target);
     let version = match target {
         TargetVersion::Exact(version) => version,
         _ if last.version.minor > minor => return Ok(None),
-        _ if last.version.minor < minor => return lacks(format!("1.{minor}")),
+        _ if last.version.minor < minor => {
+            return Err(Obstacle::LacksMinor { cluster, runs, minor });
+        }
         _ if own.newest.minor != minor => last.version,
         // An upgrade that has begun is completed with its version.
         _ if own.oldest.minor < minor => own.newest,
         _ => own.newest.max(last.version),
     };
     if version > last.version && version > own.oldest {
-        lacks(version.to_string())
+        Err(Obstacle::LacksVersion { cluster, runs, version })
     } else {
         Ok(Some(version))
     }

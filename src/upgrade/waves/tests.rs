@@ -21,7 +21,8 @@ fn chosen(target: &str, own: &str, before: &[&str]) -> Result<Option<String>, St
         target,
         Versions { oldest: own, control_plane: own, newest: own },
         &earlier(&before),
-    )?;
+    )
+    .map_err(|obstacle| obstacle.to_string())?;
     Ok(chosen.map(|version| version.to_string()))
 }
 

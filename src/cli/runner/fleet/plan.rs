@@ -8,7 +8,7 @@ use crate::cli::error::{CommandError, CommandResult};
 use crate::report::duration;
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::waves::position::Position;
-use crate::upgrade::waves::{self, Earlier, Versions};
+use crate::upgrade::waves::{self, Earlier, Obstacle, Versions};
 use kup_host::version::Version;
 
 pub(super) struct Plan {
@@ -24,7 +24,7 @@ pub(super) struct Member {
     /// `None` if it cannot be known in advance.
     pub version: Option<Version>,
     /// Reason why it will not start, unless something changes meanwhile.
-    obstacle: Option<String>,
+    obstacle: Option<Obstacle>,
 }
 
 impl Member {

@@ -5,6 +5,7 @@ use std::path::Path;
 use anyhow::Result;
 use serde_json::{Value as Json, json};
 
+use super::table::table;
 use super::{Cluster, answer, clusters, in_parallel};
 use crate::cli::error::{CommandError, CommandResult};
 use crate::upgrade::precheck::Report;
@@ -24,38 +25,27 @@ pub(crate) fn precheck(directory: &Path, as_json: bool) -> CommandResult {
         };
         println!("{:#}", clusters.iter().zip(&reports).map(entry).collect::<Json>());
     } else {
-        print!("{}", table(&clusters, &reports));
+        print!("{}", results(&clusters, &reports));
     }
     if failed { Err(CommandError::FINDINGS) } else { Ok(()) }
 }
 
-fn table(clusters: &[Cluster], reports: &[Result<Report>]) -> String {
-    let width =
-        clusters.iter().map(|cluster| cluster.name.chars().count()).max().unwrap_or(0).max(7);
-    let mut text = format!(
-        "{:width$}  {:10} {:10} {:>5} {:>6} {:>8}  first error\n",
-        "cluster", "from", "to", "hosts", "errors", "warnings"
-    );
-    for (cluster, report) in clusters.iter().zip(reports) {
-        let line = match report {
-            Ok(report) => {
-                let first = report.findings.iter().find(|finding| finding.stops());
-                let first = first.map(|finding| format!("{}: {}", finding.id, finding.object));
-                format!(
-                    "{:width$}  {:10} v{:9} {:>5} {:>6} {:>8}  {}",
-                    cluster.name,
-                    report.version.as_deref().unwrap_or("unknown"),
-                    report.target,
-                    report.hosts.len(),
-                    report.errors,
-                    report.warnings,
-                    first.unwrap_or_default()
-                )
-            }
-            Err(error) => format!("{:width$}  {error}", cluster.name),
-        };
-        text += line.trim_end();
-        text.push('\n');
-    }
-    text
+fn results(clusters: &[Cluster], reports: &[Result<Report>]) -> String {
+    let rows = clusters.iter().zip(reports).map(|(cluster, report)| {
+        let cells = report.as_ref().map_or_else(|error| vec![error.to_string()], cells);
+        [vec![cluster.name.clone()], cells].concat()
+    });
+    table(&["cluster", "from", "to", "hosts", "errors", "warnings", "first error"], rows)
+}
+
+fn cells(report: &Report) -> Vec<String> {
+    let first = report.findings.iter().find(|finding| finding.stops());
+    vec![
+        report.version.clone().unwrap_or_else(|| "unknown".to_owned()),
+        format!("v{}", report.target),
+        report.hosts.len().to_string(),
+        report.errors.to_string(),
+        report.warnings.to_string(),
+        first.map(|finding| format!("{}: {}", finding.id, finding.object)).unwrap_or_default(),
+    ]
 }

@@ -23,9 +23,8 @@ use crate::exit_code;
 use crate::report::duration;
 use crate::terminal::is_yes;
 use crate::upgrade::path::TargetVersion;
-use crate::upgrade::precheck::few;
 use crate::upgrade::waves::position::State;
-use crate::upgrade::waves::{self, Baseline, Earlier, Versions};
+use crate::upgrade::waves::{self, Baseline, Earlier, Obstacle, Versions};
 use kup_host::version::Version;
 
 /// Interval at which the position of each upgrade is printed.
@@ -124,8 +123,16 @@ impl<'a> Fleet<'a> {
             }
             let starts = match starts {
                 Ok(starts) => starts,
-                Err(reason) => {
-                    eprintln!("ERROR! cannot start wave {}: {reason}", self.plan.wave_name(index));
+                Err(obstacle) => {
+                    eprintln!(
+                        "ERROR! cannot start wave {}: {obstacle}",
+                        self.plan.wave_name(index)
+                    );
+                    if let Obstacle::Unhealthy { .. } = obstacle {
+                        eprintln!(
+                            "hint: repair it, or list the objects in its health_ignore, and run the command again"
+                        );
+                    }
                     return Ok(exit_code::FAILED);
                 }
             };
@@ -142,7 +149,7 @@ impl<'a> Fleet<'a> {
     }
 
     /// Waits until a wave can start. Returns its clusters with their versions, or the reason why it cannot.
-    fn await_earlier(&self, index: usize) -> Result<Vec<(&'a Member, Option<Version>)>, String> {
+    fn await_earlier(&self, index: usize) -> Result<Vec<(&'a Member, Option<Version>)>, Obstacle> {
         let wave: Vec<_> =
             self.plan.waves[index].iter().filter(|member| !member.is_ahead()).collect();
         let waiting: Vec<_> =
@@ -152,7 +159,7 @@ impl<'a> Fleet<'a> {
         }
 
         let before: Vec<_> = self.plan.waves[..index].iter().flatten().collect();
-        let choose = |earlier: &[Earlier]| -> Result<Vec<_>, String> {
+        let choose = |earlier: &[Earlier]| -> Result<Vec<_>, Obstacle> {
             wave.iter().map(|member| Ok((*member, self.choose(member, earlier)?))).collect()
         };
         let delay = SignedDuration::from_secs(
@@ -176,7 +183,7 @@ impl<'a> Fleet<'a> {
     }
 
     /// Applies the rule of waves to what the earlier ones run now.
-    fn choose(&self, member: &Member, earlier: &[Earlier]) -> Result<Option<Version>, String> {
+    fn choose(&self, member: &Member, earlier: &[Earlier]) -> Result<Option<Version>, Obstacle> {
         if !self.plan.has_waves || member.is_current(self.request) {
             return Ok(member.version);
         }
@@ -188,7 +195,7 @@ impl<'a> Fleet<'a> {
         waves::choose(target.unwrap_or(TargetVersion::Exact(own.newest)), own, earlier)
     }
 
-    fn read_healthy(&self, members: &[&Member]) -> Result<Vec<Earlier>, String> {
+    fn read_healthy(&self, members: &[&Member]) -> Result<Vec<Earlier>, Obstacle> {
         in_parallel(members, |member| {
             let mut state = self.read(member)?;
             for _ in 1..LOOKS {
@@ -199,22 +206,25 @@ impl<'a> Fleet<'a> {
             }
             let name = member.cluster.name.clone();
             if !state.problems.is_empty() {
-                return Err(format!(
-                    "{name} is not healthy: {}\nhint: repair it, or list the objects in its health_ignore, and run the command again",
-                    few(&state.problems)
-                ));
+                return Err(Obstacle::Unhealthy { cluster: name, problems: state.problems });
             }
 
             // This run has not changed a current cluster, but has replaced the record of its upgrade.
             let recorded = member.position.state.as_ref().ok().and_then(|state| state.since);
-            let since = recorded.filter(|_| member.is_current(self.request)).or(self.ended.get(&name).map(|ended| ended.at));
-            Ok(Earlier { name, version: self.request.reached(state.versions), since: since.unwrap_or_else(Timestamp::now) })
+            let since = recorded
+                .filter(|_| member.is_current(self.request))
+                .or(self.ended.get(&name).map(|ended| ended.at));
+            Ok(Earlier {
+                name,
+                version: self.request.reached(state.versions),
+                since: since.unwrap_or_else(Timestamp::now),
+            })
         })
         .into_iter()
         .collect()
     }
 
-    fn read(&self, member: &Member) -> Result<State, String> {
+    fn read(&self, member: &Member) -> Result<State, Obstacle> {
         // If the cluster had the version before this run, that version can be the cause of what did not work then.
         let before =
             member.position.state.as_ref().ok().filter(|_| !member.is_current(self.request));
@@ -223,7 +233,7 @@ impl<'a> Fleet<'a> {
             position::read(&member.cluster, Some(&baseline)).map_err(|error| error.to_string());
         position
             .and_then(|position| position.state)
-            .map_err(|reason| format!("cannot check {}: {reason}", member.cluster.name))
+            .map_err(|reason| Obstacle::Unknown { cluster: member.cluster.name.clone(), reason })
     }
 
     /// Upgrades some clusters at the same time, and prints what happens to each. Returns the highest exit code.
