@@ -39,6 +39,7 @@ struct Spec {
     node_affinity: NodeAffinity,
     /// Among them is the plugin, such as `csi`.
     #[serde(flatten)]
+    #[expect(clippy::zero_sized_map_values, reason = "only a map can be flattened")]
     others: BTreeMap<String, IgnoredAny>,
 }
 

@@ -49,7 +49,7 @@ pub(crate) async fn collect(api: &Api, target_minor: u32) -> Result<Cluster, Api
     let served = served(api).await;
     match metrics {
         Ok(page) => {
-            cluster.requested = removed_apis::replaceable(removed_apis::requested(&page), &served)
+            cluster.requested = removed_apis::replaceable(removed_apis::requested(&page), &served);
         }
         Err(error) => unread.note("metrics of the API server", &error.to_string()),
     }

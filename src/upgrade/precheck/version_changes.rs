@@ -27,7 +27,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
             Change::SetsCgroupDriver => found.extend(cgroup_driver(world, minor)),
             Change::RemovesLabel(key) => found.extend(removed_label(cluster, minor, key)),
             Change::AddsTaint { key, next_to } => {
-                found.extend(added_taint(cluster, minor, key, next_to))
+                found.extend(added_taint(cluster, minor, key, next_to));
             }
             _ => {}
         }

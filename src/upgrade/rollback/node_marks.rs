@@ -67,7 +67,7 @@ impl NodeMarks {
                     patch["metadata"]["annotations"][key] = json!(recorded[key]);
                 }
                 Change::AddsTaint { key, .. } if effect(key) == Some("") => {
-                    taints.retain(|taint| taint.key != key)
+                    taints.retain(|taint| taint.key != key);
                 }
                 Change::RemovesTaint(key) if is_missing => {
                     taints.extend(

@@ -224,7 +224,7 @@ impl RunState {
             }
             Change::Images { host, images } => self.images.extend([(host, images)]),
             Change::Downloads { host, files } => {
-                self.downloads.entry(host).or_default().extend(files)
+                self.downloads.entry(host).or_default().extend(files);
             }
             Change::HostWork { host, work } => self.host_work.extend([(host, work)]),
             Change::NodeName { host, node } => self.node_names.extend([(host, node)]),

@@ -49,7 +49,7 @@ furnish() {
 # Succeeds if the static pods in the API have all flags and paths of their manifests.
 has_current_pods() {
     on "$1" <<'HOST'
-pods=$(kubectl --request-timeout=5s -n kube-system get pods -l tier=control-plane --field-selector "spec.nodeName=$(hostname)" -o yaml)
+pods=$(kubectl --request-timeout=5s -n kube-system get pods --field-selector "spec.nodeName=$(hostname)" -o yaml)
 grep -hoE -e '--[a-z-]+=.*' -e '(path|memory): .*' /etc/kubernetes/manifests/*.yaml | while read -r line; do
     grep -qF -e "$line" <<<"$pods"
 done

@@ -216,7 +216,7 @@ fn download_is_refused_near_the_threshold_of_the_kubelet() {
             &format!("sed -i \"s/nodefs.available: .*/nodefs.available: {level}/\" {settings}"),
         )
     };
-    let precheck = lab.kup("precheck --to").arg(new());
+    let precheck = lab.kup(&format!("precheck --to {}", new()));
 
     reserve("$(($(df -m --output=avail /var/lib/kubelet | tail -1) + 20000))Mi");
     let found = Findings::from_run(&precheck.code(2));
@@ -254,7 +254,7 @@ fn fix_for_the_former_repository_works_when_pasted() {
     lab.on_all_hosts(&format!(
         "echo 'deb https://apt.kubernetes.io/ kubernetes-xenial main' >{list}; rm -r /etc/apt/keyrings /var/lib/apt/lists/*_*"
     ));
-    let precheck = lab.kup("precheck --to").arg(minor(new()));
+    let precheck = lab.kup(&format!("precheck --to {}", minor(new())));
     assert_has(&precheck.code(2).run(), &["target-repository-missing", "closed in 2024"]);
 
     let refused = precheck.arg(format!("-ekube_repository={address}")).code(2).run().to_string();

@@ -47,7 +47,7 @@ fn one_run_crosses_three_versions_and_the_last_is_rolled_back() {
     lab.wait_for_rollout("default", "deployment/app");
     lab.wait_for_rollout("default", "daemonset/agent");
 
-    let found = Findings::from_run(&lab.kup("precheck --to").arg(minor(new())).code(2));
+    let found = Findings::from_run(&lab.kup(&format!("precheck --to {}", minor(new()))).code(2));
     assert_eq!(
         found.with_id("node-label-removed"),
         [("error", "default/agent"), ("info", "cluster")]
@@ -82,7 +82,7 @@ fn one_run_crosses_three_versions_and_the_last_is_rolled_back() {
     assert_has(&before, &["imageRepository: k8s.gcr.io"]);
 
     // The next kubeadm would move the registry.
-    lab.kup("trial --to").arg(new()).run();
+    lab.kup(&format!("trial --to {}", new())).run();
     lab.play(&user.args("upgrade --yes --tags precheck,backup,download --to").arg(new())).run();
     assert_eq!(configuration(&lab), before);
 }

@@ -26,9 +26,16 @@ spec:
         - {name: shared, mountPath: /shared}
         - {name: kubeconfig, mountPath: /etc/kubernetes/admin.conf}
   volumes:
-    - {name: program, hostPath: {path: /opt/kube-vip}}
-    - {name: shared, hostPath: {path: /srv/shared}}
-    - {name: kubeconfig, hostPath: {path: /etc/kubernetes/admin.conf, type: File}}
+    - name: program
+      hostPath:
+        path: /opt/kube-vip
+    - name: shared
+      hostPath:
+        path: /srv/shared
+    - name: kubeconfig
+      hostPath:
+        path: /etc/kubernetes/admin.conf
+        type: File
 POD
 HOST
     done

@@ -107,7 +107,7 @@ fn is_on_host(manager: &dyn PackageManager, packages: &Packages, version: &str) 
     let fits = |found: &&String| matches(version, found);
     KUBERNETES.into_iter().all(|name| {
         let mut offered = packages.offered.get(name).into_iter().flatten().filter(fits);
-        packages.installed.get(name).filter(fits).is_some()
+        packages.installed.get(name).as_ref().is_some_and(fits)
             || offered.any(|found| manager.cached(name, found).is_some())
     })
 }
