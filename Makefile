@@ -91,8 +91,7 @@ lint: check
 check: export RUSTDOCFLAGS = -D warnings
 check:
 	$(CARGO) fmt --check
-	$(CARGO) clippy --workspace --all-targets --locked -- -D warnings
-	$(CARGO) clippy --workspace --test api --test lab --locked -- -D warnings
+	$(CARGO) clippy --workspace --all-targets --test api --test lab --locked -- -D warnings
 	$(CARGO) doc --workspace --no-deps --document-private-items --locked
 	tests/lint
 	tests/scenarios --check
