@@ -92,7 +92,7 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
     Procedure::new(
         "maintenance",
         "maintenance",
-        "Updates the operating system of each node and reboots it if necessary, one after the other",
+        "Updates the operating system of each node while it is drained, and reboots it if necessary",
     )
     .with_countdown("maintenance_confirm").with_drains(),
     Procedure::new("stop", "stop request", "Asks the run that is changing a cluster to stop before its next batch")

@@ -46,7 +46,7 @@ enum Command {
     },
     /// Take a snapshot, defragment one member after the other, and end the alarm NOSPACE
     Defragment(RepairOptions),
-    /// Give a control plane node a new member, or join one that was installed anew
+    /// Give a control plane node a new member, or join one that was reinstalled
     ReplaceMember {
         /// Name of the control plane node in the inventory
         #[arg(value_name = "HOST")]

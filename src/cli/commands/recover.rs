@@ -27,7 +27,7 @@ const QUESTION: Question = Question {
     next: None,
 };
 
-/// Brings a cluster back from a backup, on hosts that were installed anew or have survived.
+/// Brings a cluster back from a backup, on hosts that were reinstalled or have survived.
 ///
 /// Shows the plan, asks once, installs the recorded versions, and restores the files and etcd. Newer data of a member that
 /// has survived are preferred to those of the backup.

@@ -1,5 +1,7 @@
 //! Documentation of modules and settings, from their declarations.
 
+#[cfg(test)]
+mod command_docs;
 pub(crate) mod examples;
 pub(crate) mod module_docs;
 #[cfg(test)]

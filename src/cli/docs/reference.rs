@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use indexmap::IndexMap;
 
 use super::module_docs::{self, ModuleDoc};
-use super::{module_lists, setting_docs};
+use super::{command_docs, module_lists, setting_docs};
 use crate::settings::{Config, Kind, unused};
 use crate::upgrade::MODULES;
 use crate::upgrade::declarations;
@@ -24,6 +24,11 @@ fn update_generated(page: &str, text: &str) {
         let (written, _) = old.split_once(GENERATED).expect("a generated part");
         format!("{written}{GENERATED}\n{text}")
     });
+}
+
+#[test]
+fn commands_page_matches_the_definitions() {
+    update_generated("reference/commands.md", &command_docs::page());
 }
 
 #[test]

@@ -67,7 +67,7 @@ fn deb_runs_the_commands_of_the_readme() {
     let commands = blocks.flat_map(str::lines).filter_map(|line| line.strip_prefix("kup-play "));
     let mut versions = Vec::new();
     for command in commands.filter_map(|line| line.split(" #").next()) {
-        let run = user.args(&command.replace("1.36", number(new())));
+        let run = user.args(&command.replace("1.33", number(new())));
         match command.split(' ').next() {
             Some("upgrade" | "rollback") => {
                 run.arg("--yes").run();
