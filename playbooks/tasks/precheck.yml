@@ -5,7 +5,7 @@
     final_version: "{{ kup.path.target | default(omit) }}"
     kubelets: "{{ kup.upgrades_kubelets }}"
     kubelet_steps: "{{ 'every' if rollback_automatically else kubelets }}"
-    stops: "{{ kup.only_asks or not upgrade_confirm }}"
+    stops: true
     stepwise: "{{ kup.only_asks }}"
     settle: "{{ 0 if kup.only_asks else precheck_settle }}"
   register: precheck

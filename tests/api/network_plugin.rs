@@ -65,3 +65,15 @@ fn hook_upgrades_the_plugin_in_the_place_of_the_stop() {
 
     assert_eq!(hosts.kubelets(), vec![last; 3]);
 }
+
+#[test]
+fn run_without_a_prompt_only_warns() {
+    let (_cluster, hosts, user) = start();
+    let last = after_next();
+
+    let output = user.args("upgrade --yes --to").arg(&last).run();
+
+    output.assert_message("addon-unsupported");
+    assert!(!output.contains("the run stops until"), "{output}");
+    assert_eq!(hosts.kubelets(), vec![last; 3]);
+}

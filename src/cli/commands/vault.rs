@@ -55,6 +55,7 @@ struct EncryptOptions {
     /// Output file; '-' writes to stdout
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
+    /// Files to read [default: stdin]
     files: Vec<PathBuf>,
 }
 
@@ -65,6 +66,7 @@ struct DecryptOptions {
     /// Output file; '-' writes to stdout
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
+    /// Files to read [default: stdin]
     files: Vec<PathBuf>,
 }
 
@@ -72,6 +74,7 @@ struct DecryptOptions {
 struct ViewOptions {
     #[command(flatten)]
     vault: VaultOptions,
+    /// Paths of the files
     #[arg(required = true)]
     files: Vec<PathBuf>,
 }
@@ -83,6 +86,7 @@ struct EditOptions {
     /// Vault ID to encrypt with; required if there are several
     #[arg(long, value_name = "ID")]
     encrypt_vault_id: Option<String>,
+    /// Paths of the files
     #[arg(required = true)]
     files: Vec<PathBuf>,
 }
@@ -100,6 +104,7 @@ struct RekeyOptions {
     /// Read the new password from this file, or from the output of this program
     #[arg(long, value_name = "FILE", conflicts_with = "new_vault_id")]
     new_vault_password_file: Option<PathBuf>,
+    /// Paths of the files
     #[arg(required = true)]
     files: Vec<PathBuf>,
 }

@@ -12,7 +12,7 @@ const HEADER: &str = "| Option | Description |\n|---|---|\n";
 /// An option or a positional argument, as Markdown.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Row {
-    /// Its shortest unambiguous name, such as `--inventory`.
+    /// Its long name, such as `--inventory`.
     name: String,
     syntax: String,
     description: String,
@@ -24,12 +24,7 @@ pub(crate) fn page() -> String {
     program.build();
     let commands = with_subcommands(&program, "kup-play");
 
-    let mut counts = IndexMap::<Row, usize>::new();
-    for row in commands.iter().flat_map(|(_, command)| rows(command)) {
-        *counts.entry(row).or_default() += 1;
-    }
-    let shared: Vec<_> =
-        counts.into_iter().filter(|(_, count)| *count >= SHARED_BY).map(|(row, _)| row).collect();
+    let shared = shared_options(commands.iter().map(|(_, command)| *command));
 
     // The program itself runs playbooks, which most readers look for last.
     let (playbooks, named) = commands.split_first().expect("the program");
@@ -49,6 +44,24 @@ fn with_subcommands<'a>(command: &'a Command, name: &str) -> Vec<(String, &'a Co
             with_subcommands(subcommand, &format!("{name} {}", subcommand.get_name()))
         });
     std::iter::once((name.to_owned(), command)).chain(below).collect()
+}
+
+/// Returns the options that many commands have. A name with several meanings counts only with its most frequent one.
+fn shared_options<'a>(commands: impl Iterator<Item = &'a Command>) -> Vec<Row> {
+    let mut counts = IndexMap::<Row, usize>::new();
+    for row in commands.flat_map(rows).filter(|row| row.name.starts_with('-')) {
+        *counts.entry(row).or_default() += 1;
+    }
+
+    let most_frequent = |name: &str| {
+        let meanings = counts.iter().filter(|(row, _)| row.name == name);
+        meanings.max_by_key(|(_, count)| **count).map(|(row, _)| row)
+    };
+    counts
+        .iter()
+        .filter(|(row, count)| **count >= SHARED_BY && most_frequent(&row.name) == Some(*row))
+        .map(|(row, _)| row.clone())
+        .collect()
 }
 
 fn section(title: &str, command: &Command, shared: &[Row]) -> String {
@@ -75,12 +88,15 @@ fn table(rows: &[Row]) -> String {
     std::iter::once(HEADER.to_owned()).chain(lines).collect()
 }
 
+/// Returns the positional arguments, followed by the options in the order of the help.
 fn rows(command: &Command) -> impl Iterator<Item = Row> {
-    command
+    let mut options: Vec<_> = command
         .get_arguments()
         .filter(|option| !option.is_hide_set())
         .filter(|option| !matches!(option.get_long(), Some("help" | "version")))
-        .map(row)
+        .collect();
+    options.sort_by_key(|option| (!option.is_positional(), option.get_display_order()));
+    options.into_iter().map(row)
 }
 
 fn row(option: &Arg) -> Row {

@@ -148,6 +148,9 @@ pub(crate) struct Precheck {
     /// The upgrade runs the module `network_plugin`, whose stops the plan shows. Default: false.
     #[serde(default)]
     stops: Flag,
+    /// The upgrade has no prompt, and therefore none of these stops. Default: false.
+    #[serde(default)]
+    unattended: Flag,
     /// Address of Prometheus, as in `upgrade_guard`. Default: alerts are not checked.
     #[serde(default)]
     prometheus_url: Text,
@@ -446,7 +449,7 @@ impl Precheck {
             step: self.step,
             last: None,
             kubelet_steps: self.kubelet_steps,
-            stops: self.stops.0,
+            stops: self.stops.0 && !self.unattended.0,
             repository: self.repository.0.clone(),
             drain: DrainSettings {
                 force: self.force.0,

@@ -13,7 +13,7 @@ use crate::actions::{
 use crate::kubernetes::poll::{Check, Poll};
 use crate::kubernetes::{ApiError, Pod, daemon_sets, pod};
 use crate::upgrade::cluster::{self, stop};
-use kup_host::module_utils::args::{Number, TextList};
+use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::version::Version;
 
 const PAUSE: Duration = Duration::from_secs(3);
@@ -34,6 +34,9 @@ pub(crate) struct NetworkPlugin {
     /// Seconds to wait for a rollout. Default: 0.
     #[serde(default)]
     timeout: Number,
+    /// The upgrade has no prompt, and does not stop. Default: false.
+    #[serde(default)]
+    unattended: Flag,
 }
 
 impl Action for NetworkPlugin {
@@ -45,6 +48,10 @@ impl Action for NetworkPlugin {
     const NAMES_CLUSTER: bool = true;
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
+        if self.unattended.0 {
+            return Ok(Outcome::default());
+        }
+
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let api = cluster::api(context).await?;
 

@@ -25,13 +25,17 @@ use kup_host::module_utils::protection::Status;
 use kup_host::module_utils::{Proof, Protection, args};
 
 const IS_ROLLBACK: &str = "{{ kup.rollback is not none }}";
+/// A copy counts as one that prompts if its files name the setting, so only the prompt's own tasks do.
+const IS_UNATTENDED: &str = "{{ not kup.only_asks and upgrade_confirm }}";
 /// Arguments that come from the state, as the settings feed others: module, argument and template.
-const FED_BY_STATE: [(&str, &str, &str); 15] = [
+const FED_BY_STATE: [(&str, &str, &str); 17] = [
     ("api_ready", "was_ready", "{{ kup.has_api }}"),
     ("k8s_health", "damage", "{{ 'fails' if kup.demands_repairs else 'recorded' }}"),
     ("upgrade_guard", "record_damage", "{{ kup.baseline is not none }}"),
     ("drain_plan", "host_work", "{{ {} if kup.rollback else kup.host_work }}"),
     ("precheck", "host_work", "{{ kup.host_work }}"),
+    ("precheck", "unattended", IS_UNATTENDED),
+    ("network_plugin", "unattended", IS_UNATTENDED),
     ("upgrade_guard", "absent", "{{ kup.drains.absent }}"),
     (
         "upgrade_plan",
