@@ -45,9 +45,9 @@ fn run_stops_before_an_unsupported_version_until_the_plugin_is_upgraded() {
     assert_eq!(format!("v{}", hosts.host("cp1").components["kube-apiserver"]), new());
     cluster.assert_restored();
 
-    user.arg("resume").code(99).run_on_terminal(&[]);
+    user.args("resume --yes").code(99).run();
     cluster.patch(Kind::DAEMON_SET, "net", release("v1.1.0"));
-    user.arg("resume").run_on_terminal(&[]);
+    user.args("resume --yes").run();
     assert_eq!(hosts.kubelets(), vec![last; 3]);
 }
 
