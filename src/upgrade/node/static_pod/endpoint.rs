@@ -62,14 +62,14 @@ fn containers_with_admin_conf() -> impl Iterator<Item = u32> {
     processes::all().map(|(process, _)| process).filter(move |process| {
         let is_first = read(*process, "status")
             .lines()
-            .any(|it| it.starts_with("NSpid:") && it.ends_with("\t1"));
+            .any(|line| line.starts_with("NSpid:") && line.ends_with("\t1"));
         let mounts =
             if is_first && *process != 1 { read(*process, "mountinfo") } else { String::new() };
         let mut sources = mounts.lines().filter_map(|line| line.split(' ').nth(3));
-        sources.any(|it| {
+        sources.any(|source| {
             ["/kubernetes/admin.conf", "/kubernetes/super-admin.conf"]
                 .iter()
-                .any(|end| it.contains(end))
+                .any(|end| source.contains(end))
         })
     })
 }
