@@ -5,12 +5,7 @@ use crate::support::test::Test;
 
 #[test]
 fn docs_show_real_output_of_examples() {
-    for page in [
-        "guides/playbooks.md",
-        "guides/which-playbooks.md",
-        "reference/inventory.md",
-        "reference/exit-codes.md",
-    ] {
+    for page in ["guides/playbooks.md", "reference/inventory.md", "reference/exit-codes.md"] {
         pages::update(page, with_real_output);
     }
 }

@@ -1,11 +1,11 @@
 //! Examples that tests take from the guides.
 
 pub(crate) fn own_packages() -> &'static str {
-    first_yaml(include_str!("../../docs/guides/edit-playbooks.md"))
+    first_yaml(EDIT_PLAYBOOKS)
 }
 
 pub(crate) fn own_upgrade() -> &'static str {
-    first_yaml(include_str!("../../docs/guides/own-upgrade.md"))
+    first_yaml(EDIT_PLAYBOOKS.split_once("## An upgrade of your own").expect("the section").1)
 }
 
 pub(crate) fn rollback_of_applications() -> &'static str {
@@ -17,6 +17,7 @@ pub(crate) fn reader_role() -> &'static str {
     first_yaml(include_str!("../../docs/guides/status.md"))
 }
 
+const EDIT_PLAYBOOKS: &str = include_str!("../../docs/guides/edit-playbooks.md");
 pub(crate) const BLUE_GREEN: &str = include_str!("../../docs/guides/blue-green.md");
 pub(crate) const REHEARSAL: &str = include_str!("../../docs/guides/rehearsal.md");
 pub(crate) const OPERATOR: &str = include_str!("../../docs/guides/operator.md");
