@@ -1,14 +1,16 @@
 //! Runs dpkg and apt for the package modules: non-interactively, waiting for the lock.
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use md5::Md5;
 use rustix::process::{Flock, FlockType, fcntl_getlk};
 
 use super::process::{Output, Process};
 use super::tasks::stop_requested;
-use super::{Context, Diff, Failure};
+use super::{Context, Diff, Failure, files};
 use crate::deadline;
 
 /// Default time to wait for the dpkg lock, in seconds.
@@ -133,6 +135,19 @@ fn query(
         .collect())
 }
 
+/// Returns those wanted files of a package that differ from their installed state. `dpkg --verify` would read all of them.
+pub fn modified(context: &Context, name: &str, is_wanted: impl Fn(&Path) -> bool) -> Vec<PathBuf> {
+    let query = Process::new("dpkg-query").args(["--control-show", name, "md5sums"]);
+    let sums = query.in_context(context).run().unwrap_or_default().stdout;
+
+    let differs = |line: &str| {
+        let (sum, file) = line.split_once("  ")?;
+        let file = Some(Path::new("/").join(file)).filter(|file| is_wanted(file))?;
+        (files::digest_of::<Md5>(&file).ok()? != sum).then_some(file)
+    };
+    sums.lines().filter_map(differs).collect()
+}
+
 /// Holds or unholds packages.
 pub fn mark(context: &Context, hold: bool, names: &[String]) -> Result<(), Failure> {
     if names.is_empty() {
@@ -213,26 +228,36 @@ pub fn explain(what: &str, output: &Output) -> Failure {
 
 /// Returns the versions that the repositories offer, newest first.
 pub fn available(context: &Context, name: &str) -> Result<Vec<String>, Failure> {
-    available_with(context, &[], name)
+    Ok(versions(madison(context, &[], &[name.to_owned()])?.lines()))
 }
 
-/// Returns the versions that the repositories offer with these options of apt, newest first.
+/// Returns the versions of several packages that the repositories offer with these options of apt, newest first.
 pub fn available_with(
     context: &Context,
     options: &[String],
-    name: &str,
-) -> Result<Vec<String>, Failure> {
-    let output = must(
-        program(context, "apt-cache").args(options).args(["madison", name]),
-        "apt-cache madison failed",
-    )?;
-    Ok(versions(&output.stdout))
+    names: &[String],
+) -> Result<BTreeMap<String, Vec<String>>, Failure> {
+    let table = if names.is_empty() { String::new() } else { madison(context, options, names)? };
+    Ok(names.iter().map(|name| (name.clone(), versions(rows(&table, name)))).collect())
+}
+
+fn madison(context: &Context, options: &[String], names: &[String]) -> Result<String, Failure> {
+    let madison = program(context, "apt-cache").args(options).arg("madison").args(names);
+    Ok(must(madison, "apt-cache madison failed")?.stdout)
+}
+
+/// Returns the lines about one package. They do not name the host's own architecture.
+fn rows<'a>(table: &'a str, name: &'a str) -> impl Iterator<Item = &'a str> {
+    table.lines().filter(move |line| {
+        let listed = line.split('|').next().map(str::trim);
+        listed == Some(name) || listed == name.split(':').next()
+    })
 }
 
 /// Extracts the second column of `apt-cache madison`.
-fn versions(madison: &str) -> Vec<String> {
+fn versions<'a>(rows: impl Iterator<Item = &'a str>) -> Vec<String> {
     let mut versions: Vec<String> = Vec::new();
-    for version in madison.lines().filter_map(|line| line.split('|').nth(1)) {
+    for version in rows.filter_map(|line| line.split('|').nth(1)) {
         let version = version.trim().to_owned();
         if !versions.contains(&version) {
             versions.push(version);
@@ -294,6 +319,7 @@ pub fn diff(changes: &[PlannedChange]) -> Diff {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::module_utils::testing::FakeHost;
 
     #[test]
     fn failure_names_the_lock_holder_only() {
@@ -364,7 +390,29 @@ mod tests {
     #[test]
     fn versions_have_no_duplicates() {
         let text = " kubeadm | 1.21.2-00 | http://a ./ Packages\n kubeadm | 1.20.2-00 | http://a\n kubeadm | 1.21.2-00 | http://b\n";
-        assert_eq!(versions(text), ["1.21.2-00", "1.20.2-00"]);
+        assert_eq!(versions(text.lines()), ["1.21.2-00", "1.20.2-00"]);
+
+        let table = "   kubeadm | 1.2 | a\n   kubelet | 1.3 | a\nlibc6:i386 | 2.3 | b\n";
+        let found = ["kubeadm", "kubelet:amd64", "libc6:i386", "kube"]
+            .map(|name| versions(rows(table, name)).concat());
+        assert_eq!(found, ["1.2", "1.3", "2.3", ""]);
+    }
+
+    #[test]
+    fn only_wanted_files_with_another_sum_are_modified() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = |name: &str| directory.path().join(name);
+        for (name, text) in [("same", ""), ("edited", "a"), ("binary", "a")] {
+            std::fs::write(path(name), text).expect("a file");
+        }
+        let sums = ["same", "edited", "binary", "missing"].map(|name| {
+            format!("echo 'd41d8cd98f00b204e9800998ecf8427e  .{}'", path(name).display())
+        });
+        let host = FakeHost::new().program("dpkg-query", &sums.join("\n"));
+
+        let found = modified(&host.context, "kubelet", |file| !file.ends_with("binary"));
+
+        assert_eq!(found, [path("edited")]);
     }
 
     #[test]

@@ -113,6 +113,19 @@ pub fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync)
     })
 }
 
+/// Calls two functions in parallel. The commands that they start end with this thread's task.
+pub fn join<A: Send, B>(first: impl FnOnce() -> A + Send, second: impl FnOnce() -> B) -> (A, B) {
+    let task = TASK.get();
+    thread::scope(|scope| {
+        let first = scope.spawn(move || {
+            TASK.set(task);
+            first()
+        });
+        let second = second();
+        (first.join().unwrap_or_else(|panic| resume_unwind(panic)), second)
+    })
+}
+
 /// Returns whether the task of this thread is to stop, for modules that wait or loop.
 pub fn stop_requested() -> bool {
     let groups = groups();

@@ -23,7 +23,7 @@ use crate::static_pod::Manifest;
 use crate::{kubelet, tree};
 use kup_host::module_utils::files::cannot;
 use kup_host::module_utils::process::{Output, Process};
-use kup_host::module_utils::{Context, Failure};
+use kup_host::module_utils::{Context, Failure, programs};
 use kup_host::version::Version;
 use kup_host::yaml;
 
@@ -106,9 +106,8 @@ pub struct Node {
 
 impl<'a> Renderer<'a> {
     pub fn new(context: &'a Context, program: &Path, live: &Texts) -> Result<Self, Failure> {
-        let output = Process::new(program).args(["version", "-o", "short"]).run()?;
-        let kubeadm = Version::parse(output.stdout.trim()).ok_or_else(|| {
-            Failure::new(format!("cannot parse the version of kubeadm: '{}'", output.stdout))
+        let kubeadm = programs::version(context, "kubeadm", program).ok_or_else(|| {
+            Failure::new(format!("cannot read the version of kubeadm from {}", program.display()))
         })?;
         let node = Node::read(context, live);
         Ok(Self { context, program: program.to_owned(), kubeadm, node, help: OnceLock::new() })

@@ -6,29 +6,25 @@ use std::path::{Path, PathBuf};
 
 use kup_host::module_utils::files::{cannot, write_private};
 use kup_host::module_utils::process::Process;
-use kup_host::module_utils::{Context, Failure};
+use kup_host::module_utils::{Context, Failure, dpkg};
 
+const PACKAGES: [&str; 2] = ["kubeadm", "kubelet"];
 const OF_PACKAGES: [&str; 2] = ["/usr/lib/systemd/system", "/lib/systemd/system"];
 const OF_USER: &str = "/etc/systemd/system";
 
 /// Returns the edited files that are in effect.
 pub(super) fn edited(context: &Context) -> Vec<PathBuf> {
-    let verifications: [(&str, &[&str]); 2] =
-        [("dpkg", &["--verify"]), ("rpm", &["--verify", "--nodeps", "--noscripts"])];
-    let outputs = verifications.into_iter().filter_map(|(program, words)| {
-        Process::new(program)
-            .args(words)
-            .args(["kubeadm", "kubelet"])
-            .in_context(context)
-            .run()
-            .ok()
-    });
-    let mut files: Vec<_> = outputs.flat_map(|output| changed_files(&output.stdout)).collect();
+    let is_unit = |file: &Path| copy_of(file).is_some();
+    let mut files: Vec<_> =
+        PACKAGES.iter().flat_map(|name| dpkg::modified(context, name, is_unit)).collect();
+    let rpm = Process::new("rpm").args(["--verify", "--nodeps", "--noscripts"]).args(PACKAGES);
+    files.extend(changed_files(&rpm.in_context(context).run().unwrap_or_default().stdout));
+
     files.retain(|file| copy_of(file).is_some_and(|copy| fs::symlink_metadata(copy).is_err()));
     files
 }
 
-/// Returns the files with another checksum. dpkg reports them as rpm does.
+/// Returns the files for which rpm reports another checksum.
 fn changed_files(report: &str) -> Vec<PathBuf> {
     let changed = report.lines().filter(|line| line.as_bytes().get(2) == Some(&b'5'));
     changed.filter_map(|line| line.split_whitespace().last().map(PathBuf::from)).collect()

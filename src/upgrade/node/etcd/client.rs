@@ -82,7 +82,7 @@ impl Client {
             }
             (Location::Host(_), []) => return Err(Failure::new("no command given")),
             (Location::Ctr(id), words) => {
-                let name = format!("kup-play-{}", std::process::id());
+                let name = format!("kup-play-{:x}", rand::random::<u64>());
                 Process::new("ctr")
                     .args(["-n", "k8s.io", "tasks", "exec", "--exec-id", &name, id])
                     .args(words)

@@ -10,6 +10,7 @@ use super::Alarm;
 use super::bolt;
 use super::{Client, LocalMember, metrics};
 use crate::layout::{self, Root};
+use kup_host::module_utils::tasks::join;
 use kup_host::module_utils::{Context, Failure};
 
 /// etcd's default quota in bytes, unless its manifest sets another one.
@@ -97,11 +98,19 @@ fn external_status(context: &Context, root: Root) -> Option<Etcd> {
 }
 
 fn ask(context: &Context, member: &LocalMember, client: &Client) -> Result<Etcd, Failure> {
-    let members = client.json(context, &["member", "list"])?;
-    // It fails if one member is unhealthy, but still reports all of them.
-    let health = client.json(context, &["endpoint", "health", "--cluster"])?;
-    let status = client.json(context, &["endpoint", "status", "--cluster"])?;
-    let alarms = client.json(context, &["alarm", "list"])?;
+    let json = |words: &[&str]| client.json(context, words);
+    let ((members, alarms), (health, status)) = join(
+        || join(|| json(&["member", "list"]), || json(&["alarm", "list"])),
+        // They fail if one member is unhealthy, but still report all of them.
+        || {
+            join(
+                || json(&["endpoint", "health", "--cluster"]),
+                || json(&["endpoint", "status", "--cluster"]),
+            )
+        },
+    );
+    let (members, health, status, alarms) = (members?, health?, status?, alarms?);
+
     let stale_members = stale_members(&members, &member.database());
     Ok(Etcd { stale_members, ..read(&members, &health, &status, &alarms) })
 }

@@ -9,8 +9,7 @@ use crate::pki::Certificate;
 use crate::{kubelet, static_pod};
 use kup_host::format::Format;
 use kup_host::module_utils::packages::{self, Installed, KUBERNETES};
-use kup_host::module_utils::process::Process;
-use kup_host::module_utils::{Context, Failure};
+use kup_host::module_utils::{Context, Failure, commands, programs};
 use kup_host::version::Version;
 
 /// Current versions of a host.
@@ -163,8 +162,7 @@ fn packages(context: &Context) -> Result<(Installed, Vec<String>), Failure> {
 
 /// Returns the version of kubeadm, or `None` if it is not installed or does not report it.
 fn kubeadm_version(context: &Context) -> Option<Version> {
-    let asked = Process::new("kubeadm").in_context(context).args(["version", "-o", "short"]).run();
-    Version::parse(asked.ok()?.stdout.trim())
+    programs::version(context, "kubeadm", &commands::find(context, "kubeadm")?)
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! The version and the configuration of containerd.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -76,14 +77,36 @@ fn messages(text: &str) -> Vec<String> {
     warnings.into_iter().map(|warning| warning.message).collect()
 }
 
+/// All that the configuration of a running containerd depends on. Imported files take effect only with a restart.
+#[derive(PartialEq)]
+struct Source {
+    program: PathBuf,
+    processes: Vec<u32>,
+    file: Option<Vec<u8>>,
+}
+
 /// The output of `containerd config dump`.
 pub(crate) struct Containerd(String);
 
 impl Containerd {
-    /// Returns None on a host without containerd.
+    /// Returns None on a host without containerd. Many steps ask, so the answer counts until containerd is edited or restarted.
     pub(crate) fn read(context: &Context) -> Option<Self> {
-        let dump = commands::command(context, "containerd").ok()?.args(["config", "dump"]);
-        Some(Self(dump.run().ok()?.stdout))
+        static LAST: Mutex<Option<(Source, String)>> = Mutex::new(None);
+        let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
+        let source = Source {
+            program: commands::find(context, "containerd")?,
+            processes: processes::by_program("containerd"),
+            file: fs::read(CONFIGURATION).ok(),
+        };
+        if let Some((_, dump)) = last.as_ref().filter(|(known, _)| *known == source) {
+            return Some(Self(dump.clone()));
+        }
+
+        let dump =
+            commands::command(context, "containerd").ok()?.args(["config", "dump"]).run().ok()?;
+        *last =
+            (dump.success() && !source.processes.is_empty()).then(|| (source, dump.stdout.clone()));
+        Some(Self(dump.stdout))
     }
 
     /// Returns the values of a key, in any section.

@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 use super::certificate::Parsed;
 use super::{flags, layout, tree};
 use kup_host::module_utils::process::Process;
-use kup_host::module_utils::{Context, Failure, processes};
+use kup_host::module_utils::{Context, Failure, commands, processes, programs};
 use kup_host::version::Version;
 
 /// From this minor version on, a kubelet looks only every 10 to 15 seconds whether a static pod's predecessor has ended.
@@ -104,8 +104,7 @@ pub(crate) fn host_name() -> String {
 
 /// Returns the version of the installed kubelet, which need not be the one that runs.
 pub(crate) fn version(context: &Context) -> Result<Option<Version>, Failure> {
-    let output = Process::new("kubelet").in_context(context).arg("--version").run()?;
-    Ok(output.stdout.split_whitespace().last().and_then(Version::parse))
+    Ok(programs::version(context, "kubelet", &commands::program(context, "kubelet")?))
 }
 
 /// Returns whether a restart lets the kubelet start a replaced static pod earlier.

@@ -22,6 +22,7 @@ use kup_host::module_utils::args::Text;
 use kup_host::module_utils::programs::{Settings, Source};
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat, commands,
+    tasks,
 };
 
 pub use super::kubelet::options::feature_gate_option;
@@ -59,7 +60,16 @@ impl Module for PrecheckHost {
         let version = &self.package_version.0;
         let (programs, folder) = (self.programs.clone(), Some(self.backup_folder.as_path()));
         let context = &Settings::in_context(context, programs, folder, version);
-        let packages = match packages::collect(context, version, repository, &self.backup_folder) {
+        let (packages, (etcd, versions)) = tasks::join(
+            || packages::collect(context, version, repository, &self.backup_folder),
+            || {
+                (
+                    etcd::status(context, Root::HOST),
+                    super::host_state::versions(&self.backup_folder, context),
+                )
+            },
+        );
+        let packages = match packages {
             Some(Ok(packages)) => Some(packages),
             Some(Err(failure)) => {
                 unread.push(format!("packages: {}", failure.msg));
@@ -67,8 +77,8 @@ impl Module for PrecheckHost {
             }
             None => None,
         };
-        let versions = super::host_state::versions(&self.backup_folder, context)
-            .inspect_err(|failure| unread.push(format!("versions: {}", failure.msg)));
+        let versions =
+            versions.inspect_err(|failure| unread.push(format!("versions: {}", failure.msg)));
 
         let watched = Watched::read(context);
         let facts = Facts {
@@ -91,7 +101,7 @@ impl Module for PrecheckHost {
             runtime_endpoint: Some(kubelet::runtime::endpoint_or_default()),
             manifests: system::manifests(),
             packages,
-            etcd: etcd::status(context, Root::HOST),
+            etcd,
             lacks_restore_program: LocalMember::from_manifest(Root::HOST)
                 .is_some_and(|member| !etcd::tool::has_candidates(context, &member.image)),
             images: images::all(context),

@@ -4,6 +4,7 @@
 //! The programs of a version are stored in `DIRECTORY/VERSION/programs`, next to the host's saved state of the version:
 //! those that were downloaded for an upgrade, and those that it replaces.
 
+mod reported;
 mod source;
 #[cfg(test)]
 pub(super) mod testing;
@@ -15,14 +16,13 @@ use std::fs;
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use serde_json::Value as Json;
 use sha2::Sha256;
 
 use super::files::{Writing, cannot, digest_of, write_with};
 use super::mode::Mode;
-use super::process::{Output, Process};
 use super::{Context, Failure, commands};
 use crate::version::Version;
+pub use reported::version;
 pub use source::{Source, architecture};
 pub use unit::kubelet as kubelet_of_unit;
 
@@ -237,21 +237,6 @@ fn forget(directory: &Path, current: Version) {
             let _ = fs::remove_file(stored(directory, version, name));
         }
         let _ = fs::remove_dir(directory.join(version.to_string()).join(DIRECTORY));
-    }
-}
-
-/// Returns the version that a program reports.
-fn version(context: &Context, name: &str, path: &Path) -> Option<Version> {
-    let words: &[&str] = match name {
-        "kubeadm" => &["version", "-o", "short"],
-        "kubelet" => &["--version"],
-        _ => &["version", "--client", "-o", "json"],
-    };
-    let asked = Process::new(path).args(words).in_context(context).run();
-    let output = asked.ok().filter(Output::success)?.stdout;
-    match serde_json::from_str::<Json>(&output) {
-        Ok(json) => json.pointer("/clientVersion/gitVersion")?.as_str().and_then(Version::parse),
-        Err(_) => output.split_whitespace().last().and_then(Version::parse),
     }
 }
 

@@ -5,8 +5,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use sha2::{Digest, Sha256};
+
 use super::sources;
-use crate::module_utils::files::{cannot, write};
+use crate::module_utils::files::{cannot, hex, write};
 use crate::module_utils::openpgp;
 use crate::module_utils::packages::keys::{Keyring, has_expiring, with_later_minors};
 use crate::module_utils::packages::{KeyQuery, PackageManager, Source};
@@ -105,11 +107,24 @@ pub(super) fn of_repository(context: &Context, address: &str) -> Result<Vec<u8>,
     })
 }
 
+/// Returns a file of a repository. One task asks for it only once, also if the server does not answer.
 fn download(context: &Context, url: &str) -> Option<Vec<u8>> {
     if let Some(path) = url.strip_prefix("file:") {
         return fs::read(path).ok();
     }
     fs::create_dir_all(&context.scratch).ok()?;
+
+    let copy = context.scratch.join(format!("key-{}", hex(&Sha256::digest(url))));
+    let file = fs::read(&copy).unwrap_or_else(|_| {
+        let file = request(context, url).unwrap_or_default();
+        // Without the copy, the next call asks again.
+        let _ = fs::write(&copy, &file);
+        file
+    });
+    (!file.is_empty()).then_some(file)
+}
+
+fn request(context: &Context, url: &str) -> Option<Vec<u8>> {
     let directory = tempfile::tempdir_in(&context.scratch).ok()?;
     let (file, settings) =
         (directory.path().join("Release.key"), directory.path().join("apt.conf"));

@@ -60,7 +60,7 @@ impl PackageManager for Apt {
     }
 
     fn available(&self, context: &Context, names: &[String]) -> Result<Available, Failure> {
-        names.iter().map(|name| Ok((name.clone(), dpkg::available(context, name)?))).collect()
+        dpkg::available_with(context, &[], names)
     }
 
     fn cached(&self, name: &str, version: &str) -> Option<PathBuf> {

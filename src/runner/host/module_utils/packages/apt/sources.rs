@@ -137,9 +137,8 @@ pub(super) fn available(
         if !updated.success() {
             return Err(dpkg::explain(&what, &updated));
         }
-        for name in names {
-            let versions = dpkg::available_with(context, &options, name)?;
-            found.entry(name.clone()).or_default().extend(versions);
+        for (name, versions) in dpkg::available_with(context, &options, names)? {
+            found.entry(name).or_default().extend(versions);
         }
         let _ = fs::remove_dir_all(&directory);
         // apt only warns of a server that does not answer.
