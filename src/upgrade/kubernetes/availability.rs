@@ -30,7 +30,7 @@ pub enum Observation {
     Interrupted,
     /// A Service has lost its last ready pod.
     Down { service: String },
-    /// It has one again.
+    /// It has one again, or no longer wants any.
     Up { service: String },
     /// A Service had no ready pod when the watch began.
     AlreadyDown { service: String },
@@ -265,13 +265,14 @@ impl<F: Fn(Observation)> Follower<F> {
             if self.down.remove(&service) || self.never_up.remove(&service) {
                 (self.report)(Observation::Up { service });
             }
-        } else if !self.down.contains(&service) {
-            if health::wants_no_pods(&self.api, &service).await.unwrap_or(false) {
-                self.serving.remove(&service);
-            } else {
-                self.down.insert(service.clone());
-                (self.report)(Observation::Down { service });
+        } else if health::wants_no_pods(&self.api, &service).await.unwrap_or(false) {
+            self.serving.remove(&service);
+            // Its pods can go before it does.
+            if self.down.remove(&service) {
+                (self.report)(Observation::Up { service });
             }
+        } else if self.down.insert(service.clone()) {
+            (self.report)(Observation::Down { service });
         }
     }
 }

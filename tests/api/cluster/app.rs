@@ -31,6 +31,8 @@ pub(crate) struct App {
     node: Option<&'static str>,
     /// Further labels of the pods.
     labels: Json,
+    /// Further fields of their `spec`.
+    spec: Json,
     has_service: bool,
     prefers_w1: bool,
     /// A field of a PodDisruptionBudget, and its value.
@@ -45,6 +47,7 @@ impl App {
             replicas: 1,
             node: None,
             labels: json!({}),
+            spec: json!({}),
             has_service: false,
             prefers_w1: true,
             budget: None,
@@ -67,6 +70,10 @@ impl App {
 
     pub(crate) fn with_labels(self, labels: Json) -> Self {
         Self { labels, ..self }
+    }
+
+    pub(crate) fn with_spec(self, spec: Json) -> Self {
+        Self { spec, ..self }
     }
 
     pub(crate) fn with_service(self) -> Self {
@@ -98,13 +105,16 @@ impl App {
         if let Some(node) = self.node {
             spec["nodeSelector"] = json!({"kubernetes.io/hostname": node});
         }
+        for (field, value) in self.spec.as_object().into_iter().flatten() {
+            spec[field] = value.clone();
+        }
 
         let mut labels = self.labels.clone();
         labels["app"] = json!(self.name);
         json!({"metadata": {"labels": labels}, "spec": spec})
     }
 
-    fn objects(&self) -> Vec<Json> {
+    pub(crate) fn objects(&self) -> Vec<Json> {
         let labels = json!({"app": self.name});
         let selector = json!({"matchLabels": labels});
         let object = |Kind(version, kind): Kind, spec: Json| {

@@ -3,7 +3,7 @@
 use kube::core::{ApiResource, GroupVersionKind};
 
 /// Kinds in the tests that have no namespace.
-const WITHOUT_NAMESPACE: [&str; 11] = [
+const WITHOUT_NAMESPACE: [&str; 12] = [
     "CSINode",
     "ClusterRole",
     "ClusterRoleBinding",
@@ -11,6 +11,7 @@ const WITHOUT_NAMESPACE: [&str; 11] = [
     "Namespace",
     "Node",
     "PersistentVolume",
+    "PriorityClass",
     "ValidatingAdmissionPolicy",
     "ValidatingAdmissionPolicyBinding",
     "ValidatingWebhookConfiguration",

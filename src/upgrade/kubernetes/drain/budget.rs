@@ -33,6 +33,9 @@ pub struct Budget {
     /// True if it has `maxUnavailable` or a percentage, so that it depends on the scale of the pods' controllers.
     #[serde(skip)]
     pub is_relative: bool,
+    /// Reason why Kubernetes cannot evaluate it. Its numbers are outdated then.
+    #[serde(skip)]
+    pub failure: Option<String>,
 }
 
 impl Budget {
@@ -63,6 +66,7 @@ impl Budget {
     /// Returns whether it is about one pod, which it requires.
     pub fn requires_its_only_pod(&self) -> bool {
         self.disruptions_allowed <= 0
+            && self.failure.is_none()
             && self.current_healthy == 1
             && self.desired_healthy == 1
             && self.expected_pods <= 1
@@ -84,6 +88,12 @@ impl Budget {
     }
 
     pub fn describe(&self) -> String {
+        if let Some(reason) = &self.failure {
+            let name = self.full_name();
+            return format!(
+                "PodDisruptionBudget {name} allows no disruption, because Kubernetes cannot evaluate it ({reason})"
+            );
+        }
         format!(
             "PodDisruptionBudget {}/{} allows {} disruptions ({} pods healthy, {} required)",
             self.namespace,
@@ -154,7 +164,10 @@ pub async fn all(api: &Api) -> Result<Vec<Budget>, ApiError> {
 pub fn read(object: &Json) -> Option<Budget> {
     let text = |pointer: &str| object.pointer(pointer).and_then(Json::as_str).map(str::to_owned);
     let number = |pointer: &str| object.pointer(pointer).and_then(Json::as_i64).unwrap_or(0);
+    let mut conditions = object["status"]["conditions"].as_array().into_iter().flatten();
+    let failed = conditions.find(|condition| condition["reason"] == "SyncFailed");
     Some(Budget {
+        failure: failed.and_then(|condition| condition["message"].as_str()).map(str::to_owned),
         namespace: text("/metadata/namespace")?,
         name: text("/metadata/name")?,
         disruptions_allowed: number("/status/disruptionsAllowed"),

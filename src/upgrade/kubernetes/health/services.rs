@@ -140,11 +140,15 @@ fn are_idle(workloads: &[&Json]) -> bool {
     !workloads.is_empty() && workloads.iter().all(|workload| wanted_pods(workload) == 0)
 }
 
-/// Returns whether a Service, given as `NAMESPACE/NAME`, was deleted or scaled to zero.
+/// Returns whether a Service, given as `NAMESPACE/NAME`, was deleted or scaled to zero, or goes with its namespace.
 pub(crate) async fn wants_no_pods(api: &Api, service: &str) -> Result<bool, ApiError> {
     let (namespace, name) = service.split_once('/').unwrap_or_default();
     let path = CollectionPath::new("v1", Some(namespace), "services")?.object(name)?;
     let Some(service) = api.get_opt(&path).await? else { return Ok(true) };
+    let path = CollectionPath::new("v1", None, "namespaces")?.object(namespace)?;
+    if api.get(&path).await.is_ok_and(|namespace| namespace["status"]["phase"] == "Terminating") {
+        return Ok(true);
+    }
 
     let mut workloads = Vec::new();
     for (kind, version, plural) in WORKLOADS {

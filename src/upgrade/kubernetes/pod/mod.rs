@@ -1,5 +1,6 @@
 //! Pods, with the fields that drains and checks use.
 
+mod spread;
 mod volumes;
 
 use jiff::{SignedDuration, Timestamp};
@@ -7,6 +8,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+pub use self::spread::Spread;
 pub use self::volumes::Writable;
 use self::volumes::{Mounts, Volumes};
 use super::node::Taint;
@@ -124,6 +126,8 @@ pub struct Spec {
     pub containers: Vec<Container>,
     pub init_containers: Vec<Container>,
     pub priority: i64,
+    preemption_policy: Option<Box<str>>,
+    topology_spread_constraints: Box<[Spread]>,
     host_network: bool,
     restart_policy: Option<Box<str>>,
     active_deadline_seconds: Option<i64>,
@@ -312,6 +316,12 @@ impl Pod {
             controller: self.metadata.controller()?.uid.clone(),
             created: self.metadata.creation_timestamp?.to_string(),
         })
+    }
+
+    /// Returns whether the scheduler would remove another pod to make room for it.
+    pub fn can_preempt(&self, other: &Self) -> bool {
+        self.spec.preemption_policy.as_deref() != Some("Never")
+            && other.spec.priority < self.spec.priority
     }
 
     pub fn is_of_daemon_set(&self) -> bool {

@@ -174,11 +174,27 @@ impl BlockingBudget<'_> {
         let healthy = budget.current_healthy >= budget.desired_healthy;
         let fix = if let Some(fix) = operator.and_then(|(_, operator)| operator.fix.clone()) {
             fix
+        } else if budget.failure.is_some() {
+            format!(
+                "give it a selector that leaves out the pods of Jobs and of other controllers that cannot be scaled, or a \
+                 number as minAvailable: kubectl -n {} edit pdb {}",
+                budget.namespace, budget.name
+            )
         } else if !healthy {
             format!(
                 "make its pods healthy first; list them with kubectl -n {} get pods",
                 budget.namespace
             )
+        } else if cluster.nodes.len() == 1 {
+            "the cluster has no other node, so these pods are down during the drain; to accept that, add \
+             -e drain_budget_policy=force -e drain_budget_timeout=0"
+                .to_owned()
+        } else if self.lost > 0
+            && self.pods.iter().any(|pod| pod.required_spreads().next().is_some())
+        {
+            "set nodeTaintsPolicy: Honor in the topologySpreadConstraints of its pods, so that a cordoned node does not \
+             count; or change the budget to allow more disruptions"
+                .to_owned()
         } else if self.lost > 0 {
             "uncordon or add a node with enough capacity, or change the budget to allow more disruptions"
                 .to_owned()
@@ -217,7 +233,7 @@ fn unschedulable(drained: &BTreeSet<String>, pods: &[&Pod]) -> Finding {
         few(pods.iter().map(|pod| pod.name()))
     );
     Finding::warning(Id::PodNoPlace, few(drained), evidence).fix(
-        "add or uncordon a node that matches their tolerations and node selectors, or plan for the downtime",
+        "add or uncordon a node that matches their tolerations, node selectors and spread constraints, or plan for the downtime",
     )
 }
 

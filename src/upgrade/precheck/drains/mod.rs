@@ -18,6 +18,7 @@ mod recreation;
 pub(super) mod room;
 mod scheduling;
 pub(super) mod settings;
+mod spread;
 mod standby;
 pub(super) mod stateful;
 pub(super) mod steps;

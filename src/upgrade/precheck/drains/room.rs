@@ -15,22 +15,36 @@ use crate::upgrade::precheck::input::{Cluster, World};
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let room = Room::new(cluster);
     let scheduler = Scheduler::new(cluster);
-    let batches = world.plan.batches.iter().filter_map(|batch| {
+    let mut found = Vec::new();
+    for batch in &world.plan.batches {
         let drained = drained(world, cluster, batch);
-        let places = scheduler.places(&drained);
-        let pending = room.place(&places, &scheduler.evicted(&drained)).pending;
-        let largest = pending.first()?;
-        let evidence = format!(
-            "during the drain, no other node has room for {}: they stay Pending until the node is uncordoned; {} \
-             requests {}",
-            few(pending.iter().map(|pod| pod.name())),
-            largest.name(),
-            few(largest.requests().describe())
-        );
-        let finding = Finding::warning(Id::PodNoRoom, few(&drained), evidence);
-        Some(finding.fix("add a node, lower the requests, or drain fewer nodes at once (worker_serial)"))
-    });
-    batches.collect()
+        let placement = room.place(&scheduler.places(&drained), &scheduler.evicted(&drained));
+        found.extend(no_room(
+            &drained,
+            &placement.pending,
+            "they stay Pending until the node is uncordoned",
+        ));
+        found.extend(no_room(
+            &drained,
+            &placement.preempting,
+            "they preempt pods of a lower priority",
+        ));
+    }
+    found
+}
+
+fn no_room(drained: &BTreeSet<String>, pods: &[&Pod], effect: &str) -> Option<Finding> {
+    let largest = pods.first()?;
+    let evidence = format!(
+        "during the drain, no other node has room for {}: {effect}; {} requests {}",
+        few(pods.iter().map(|pod| pod.name())),
+        largest.name(),
+        few(largest.requests().describe())
+    );
+    let finding = Finding::warning(Id::PodNoRoom, few(drained), evidence);
+    Some(
+        finding.fix("add a node, lower the requests, or drain fewer nodes at once (worker_serial)"),
+    )
 }
 
 /// Sorts nodes for their upgrade. Pods of the first ones move to nodes that are drained later, so these are the nodes with
@@ -68,6 +82,8 @@ pub(super) struct Placement<'a> {
     pub loads: Vec<Load>,
     /// Pods for which no node has room, the largest first.
     pub pending: Vec<&'a Pod>,
+    /// Pods that get room only at the expense of others, in the same order.
+    pub preempting: Vec<&'a Pod>,
 }
 
 /// Requested resources of a node.
@@ -94,7 +110,7 @@ impl<'a> Room<'a> {
         Self { names, capacity, used }
     }
 
-    /// Returns whether the nodes that accept a pod have no room for it, even without other evicted pods.
+    /// Returns whether the nodes that accept a pod have no room for it, even without other evicted pods, and without those that it can preempt.
     pub(super) fn is_lacking(&self, places: &Places<'_, '_>, pod: &Pod) -> bool {
         let (wanted, suitable) = (pod.requests(), places.positions_for(pod));
         let is_full = |node: &usize| {
@@ -102,7 +118,23 @@ impl<'a> Room<'a> {
                 .as_ref()
                 .is_some_and(|size| !size.has_room(&self.used[*node], &wanted))
         };
-        !suitable.is_empty() && suitable.iter().all(is_full)
+        !suitable.is_empty()
+            && suitable.iter().all(is_full)
+            && !suitable.iter().any(|node| self.can_preempt(places, pod, *node, &self.used[*node]))
+    }
+
+    /// Returns whether a node with this use has room for a pod once those of a lower priority are gone.
+    fn can_preempt(&self, places: &Places<'_, '_>, pod: &Pod, node: usize, used: &Amounts) -> bool {
+        let others = places.scheduler.pods_on(self.names[node]).iter();
+        let mut lower =
+            others.filter(|other| pod.can_preempt(other) && !other.is_finished()).peekable();
+        let Some(size) = self.capacity[node].as_ref().filter(|_| lower.peek().is_some()) else {
+            return false;
+        };
+
+        let mut used = used.clone();
+        lower.for_each(|other| used.merge(&other.requests(), i64::saturating_sub));
+        size.has_room(&used, &pod.requests())
     }
 
     fn rank(&self, node: usize, used: &Amounts) -> Option<Rank<'a>> {
@@ -121,7 +153,7 @@ impl<'a> Room<'a> {
         pods.sort_by_key(|(wanted, _)| Reverse((wanted.memory, wanted.cpu)));
         let mut used = self.used.clone();
         let mut filled = vec![false; used.len()];
-        let mut pending = Vec::new();
+        let (mut pending, mut preempting) = (Vec::new(), Vec::new());
         let unknown: Vec<_> =
             (0..used.len()).filter(|node| self.capacity[*node].is_none()).collect();
         let mut ranks: BTreeSet<_> =
@@ -140,11 +172,18 @@ impl<'a> Room<'a> {
                         .as_ref()
                         .is_some_and(|size| size.has_room(&used[node], &wanted))
             });
-            let Some(rank @ Rank { node, .. }) = emptiest else {
+            let can_preempt = |rank: &Rank| {
+                is_suitable(&rank.node)
+                    && self.can_preempt(places, pod, rank.node, &used[rank.node])
+            };
+            let Some(rank @ Rank { node, .. }) =
+                emptiest.or_else(|| ranks.iter().copied().find(can_preempt))
+            else {
                 pending.push(pod);
                 continue;
             };
 
+            preempting.extend(emptiest.is_none().then_some(pod));
             used[node].add(&wanted);
             filled[node] = true;
             ranks.remove(&rank);
@@ -163,7 +202,7 @@ impl<'a> Room<'a> {
         });
         let mut loads: Vec<_> = loads.collect();
         loads.sort_by(|a, b| a.node.cmp(&b.node));
-        Placement { loads, pending }
+        Placement { loads, pending, preempting }
     }
 }
 
@@ -214,6 +253,29 @@ mod tests {
             "w1",
             "three pods are the limit"
         );
+    }
+
+    #[test]
+    fn pods_of_a_lower_priority_make_room() {
+        let found = |spec: Json| {
+            let mut pods = vec![
+                sized("a", "w1", "1", "1Gi"),
+                sized("b", "w1", "1", "1Gi"),
+                sized("spare", "w2", "1500m", "1Gi"),
+            ];
+            for (pod, (field, value)) in [0, 1].into_iter().flat_map(|pod| {
+                spec.as_object().into_iter().flatten().map(move |field| (pod, field))
+            }) {
+                pods[pod]["spec"][field] = value.clone();
+            }
+            let found = check(&world("1.21.2", &[], &["w1"]), &two_workers(pods));
+            found.into_iter().map(|finding| finding.evidence).collect::<String>()
+        };
+
+        assert!(found(json!({"priority": 1})).contains("default/a, default/b: they preempt"));
+        for spec in [json!({}), json!({"priority": 1, "preemptionPolicy": "Never"})] {
+            assert!(found(spec).contains("default/a, default/b: they stay Pending"));
+        }
     }
 
     #[test]

@@ -1,14 +1,16 @@
-//! Scheduling of evicted pods on other nodes, by taints, node selectors, host ports, and the required affinity of pods and volumes.
+//! Scheduling of evicted pods on other nodes, by taints, node selectors, host ports, spread constraints, and the required affinity of pods
+//! and volumes.
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeSet, HashMap};
 use std::rc::Rc;
 
 use serde_json::Value as Json;
 
-use super::owner;
+use super::{owner, spread};
 use crate::kubernetes::drain::filters::{self, Kind, Rules};
 use crate::kubernetes::placement::{self, HOSTNAME, needs_neighbour, terms};
+use crate::kubernetes::pod::Spread;
 use crate::kubernetes::selector;
 use crate::kubernetes::volume::Volume;
 use crate::kubernetes::{Node, Pod};
@@ -22,6 +24,8 @@ pub(super) struct Scheduler<'a> {
     pods: HashMap<&'a str, Vec<&'a Pod>>,
     /// Meaning of the constraints of pods, which all replicas share.
     known: RefCell<HashMap<String, Rc<Suitable>>>,
+    /// Results of [`Self::counted_by`].
+    counted: RefCell<HashMap<String, Rc<[usize]>>>,
 }
 
 /// Nodes that can run a pod, as positions in the list of nodes.
@@ -33,8 +37,10 @@ struct Suitable {
 
 /// Nodes that can run the pods of drained nodes. Their free resources do not count.
 pub(super) struct Places<'a, 's> {
-    scheduler: &'s Scheduler<'a>,
+    pub scheduler: &'s Scheduler<'a>,
     is_drained: Vec<bool>,
+    /// Names of the pods that their spread constraints keep from the other nodes.
+    too_uneven: OnceCell<BTreeSet<String>>,
     known: RefCell<HashMap<String, Rc<[usize]>>>,
 }
 
@@ -44,7 +50,7 @@ impl<'a> Scheduler<'a> {
         for pod in &cluster.pods {
             pods.entry(pod.spec.node_name.as_str()).or_default().push(pod);
         }
-        Self { cluster, pods, known: RefCell::default() }
+        Self { cluster, pods, known: RefCell::default(), counted: RefCell::default() }
     }
 
     pub(super) fn pods_on(&self, node: &str) -> &[&'a Pod] {
@@ -65,7 +71,26 @@ impl<'a> Scheduler<'a> {
 
     pub(super) fn places<'s>(&'s self, drained: &BTreeSet<String>) -> Places<'a, 's> {
         let is_drained = self.cluster.nodes.iter().map(|node| drained.contains(node.name()));
-        Places { scheduler: self, is_drained: is_drained.collect(), known: RefCell::default() }
+        Places {
+            scheduler: self,
+            is_drained: is_drained.collect(),
+            too_uneven: OnceCell::new(),
+            known: RefCell::default(),
+        }
+    }
+
+    /// Returns the number of pods on each node that count for a spread constraint of a pod.
+    pub(super) fn counted_by(&self, pod: &Pod, spread: &Spread) -> Rc<[usize]> {
+        let controller = pod.metadata.controller().map(|owner| &owner.name);
+        let key = serde_json::json!([pod.metadata.namespace, controller, spread]).to_string();
+        let count = |node: &Node| {
+            self.pods_on(node.name()).iter().filter(|other| spread.counts_pod(pod, other)).count()
+        };
+
+        let mut counted = self.counted.borrow_mut();
+        Rc::clone(
+            counted.entry(key).or_insert_with(|| self.cluster.nodes.iter().map(count).collect()),
+        )
     }
 
     /// Returns the other nodes to which a pod can move.
@@ -148,6 +173,28 @@ impl<'a> Places<'a, '_> {
 
     /// Returns the positions of these nodes in the list of nodes, in ascending order.
     pub(super) fn positions_for(&self, pod: &Pod) -> Rc<[usize]> {
+        let pending = || {
+            let drained = self.all_nodes().filter(|(_, is_drained)| *is_drained);
+            let drained = drained.map(|(node, _)| node.name().to_owned()).collect();
+            spread::pending(self, &self.scheduler.evicted(&drained))
+        };
+        let is_too_uneven = pod.required_spreads().next().is_some()
+            && self.too_uneven.get_or_init(pending).contains(&pod.name());
+        if is_too_uneven { Rc::default() } else { self.accepting_positions(pod) }
+    }
+
+    /// Returns all nodes, each with whether it is drained.
+    pub(super) fn all_nodes(&self) -> impl Iterator<Item = (&'a Node, bool)> {
+        self.scheduler.cluster.nodes.iter().zip(self.is_drained.iter().copied())
+    }
+
+    /// Returns the nodes that could run a pod without its spread constraints.
+    pub(super) fn accepting(&self, pod: &Pod) -> impl Iterator<Item = &'a Node> {
+        let (nodes, positions) = (&self.scheduler.cluster.nodes, self.accepting_positions(pod));
+        (0..positions.len()).map(move |index| &nodes[positions[index]])
+    }
+
+    fn accepting_positions(&self, pod: &Pod) -> Rc<[usize]> {
         let constraints = constraints(self.scheduler.cluster, pod);
         if let Some(known) = self.known.borrow().get(&constraints) {
             return Rc::clone(known);
@@ -199,7 +246,7 @@ impl<'a> Places<'a, '_> {
             let others =
                 self.scheduler.pods_on(self.scheduler.cluster.nodes[position].name()).iter();
             for other in others.filter(|other| !other.is_finished() && is_meant(term, pod, other)) {
-                positions.extend(self.positions_for(other).iter());
+                positions.extend(self.accepting_positions(other).iter());
             }
         }
         positions
