@@ -102,6 +102,7 @@
         - name: Export all resources
           k8s_export:
             dest: "{{ backup_dir }}/resources"
+            skip_unconvertible: "{{ kup_snapshot is not skipped }}"
 
         - name: Check that the backup is readable
           backup_check:

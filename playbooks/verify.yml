@@ -24,6 +24,7 @@
             kubelet_version: "{{ kup.rollback.kubelet_version | default(omit) }}"
             any_kubelet: "{{ kup.rollback.unchanged | default([]) }}"
             kubelets: "{{ kup.upgrades_kubelets }}"
+            configuration: "{{ kup.is_upgrading and kup.rollback is none }}"
           register: kup_verified
 
         # Between two steps, the cluster has to be as healthy as before the first.

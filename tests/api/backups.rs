@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::PathBuf;
 
-use crate::cluster::{Call, Cluster};
+use serde_json::json;
+
+use crate::cluster::{Call, Cluster, Kind};
 use crate::support::test::Test;
 
 fn backups(user: &Test) -> Vec<PathBuf> {
@@ -38,6 +40,26 @@ fn each_part_has_the_control_plane_and_ends_with_a_backup() {
     assert!(encrypted.join("after-upgrade/backup.tar.gz.vault").exists());
 
     user.args("backup --limit w1").run().assert_message("cannot recover the cluster");
-    user.args("backup -e backups_keep=1").run();
+    break_conversion(&cluster);
+    let output = user.args("backup -e backups_keep=1").run();
+    output
+        .assert_message("cannot export profiles.example.com, so only a snapshot of etcd has them");
     assert_eq!(backups(&user).len(), 1);
+}
+
+/// Creates an object that needs a conversion, whose webhook has been uninstalled.
+fn break_conversion(cluster: &Cluster) {
+    let stored = Kind("example.com/v1alpha1", "Profile");
+    cluster.define(stored);
+    cluster.apply(&json!({"apiVersion": stored.0, "kind": stored.1, "metadata": {"name": "one"}}));
+
+    let schema = json!({"openAPIV3Schema": {"type": "object"}});
+    let versions = ["v1alpha1", "v1"].map(
+        |name| json!({"name": name, "served": true, "storage": name == "v1", "schema": schema}),
+    );
+    let webhook = json!({"conversionReviewVersions": ["v1"], "clientConfig": {"service": {"namespace": "default", "name": "gone"}}});
+    let spec =
+        json!({"versions": versions, "conversion": {"strategy": "Webhook", "webhook": webhook}});
+    cluster.patch(Kind::DEFINITION, "profiles.example.com", json!({"spec": spec}));
+    cluster.wait_for_discovery(Kind("example.com/v1", "Profile"), true);
 }

@@ -66,6 +66,18 @@ fn traffic_and_cron_jobs_move_only_to_a_complete_cluster() {
     assert_eq!(green.get(CRON_JOB, "invoices")["status"]["lastScheduleTime"], LAST_START);
     assert!(green.get(Kind::DEPLOYMENT, "kube-prometheus-stack/grafana").is_object());
 
+    // As Argo CD does.
+    blue.patch(CRON_JOB, "invoices", json!({"spec": {"suspend": false}}));
+    let transfer =
+        "{from: blue, to: green, src: '', include: '*', exclude: [], unless_named: [], accept: []}";
+    let last_step =
+        format!("- {{bluegreen_cron_jobs: {{transfer: {transfer}, timeout: 1}}, become: true}}");
+    user.tasks("green[0]", &last_step)
+        .code(2)
+        .run()
+        .assert_message("something in blue has resumed them");
+    blue.patch(CRON_JOB, "invoices", json!({"spec": {"suspend": true}}));
+
     command.arg("--back").start().exits_with(0).assert_message("traffic goes to blue");
     assert_eq!([suspended(&blue), suspended(&green)], [json!([false, true]), json!([true, true])]);
     command.start().exits_with(2).assert_message("not confirmed");

@@ -42,7 +42,9 @@ mod progress;
 mod recreation;
 mod repairs;
 mod restore;
+mod reverts;
 mod rollbacks;
+mod scheduling;
 mod services;
 #[path = "../support/mod.rs"]
 mod support;

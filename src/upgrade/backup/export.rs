@@ -22,6 +22,9 @@ pub(crate) struct K8sExport {
     /// Include Secrets. Default: true.
     #[serde(default = "Flag::yes")]
     secrets: Flag,
+    /// Leave out the custom kinds whose conversion webhook fails, with a warning. Default: false, so that the task fails.
+    #[serde(default)]
+    skip_unconvertible: Flag,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -48,10 +51,16 @@ impl Action for K8sExport {
             return Ok(Outcome::changed(true).with_output(&Exported { dest: shown, objects: None }));
         }
         let api = cluster::api(context).await?;
-        let objects = export::export(&api, &dest, self.secrets.0, context.cluster_name()).await?;
+        let options = export::Options {
+            secrets: self.secrets.0,
+            skips_unconvertible: self.skip_unconvertible.0,
+        };
+        let exported = export::export(&api, &dest, options, context.cluster_name()).await?;
+
         let directory = dest.parent().unwrap_or(&dest).display().to_string();
         let backup = Milestone::Backup { directory, sha256: None, revision: None };
-        let outcome = Outcome::changed(true).with_milestones([backup]);
-        Ok(outcome.with_output(&Exported { dest: shown, objects: Some(objects) }))
+        let outcome =
+            Outcome::changed(true).with_milestones([backup]).with_warnings(exported.warnings());
+        Ok(outcome.with_output(&Exported { dest: shown, objects: Some(exported.objects) }))
     }
 }

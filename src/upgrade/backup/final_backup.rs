@@ -78,7 +78,9 @@ impl FinalBackup {
         EtcdSnapshot::move_to(context, &directory.join(SNAPSHOT)).await?;
         // The export comes last, because its description makes the directory a backup.
         let api = cluster::api(context).await?;
-        export::export(&api, &directory.join("resources"), true, context.cluster_name()).await?;
+        // The first backup of the run has warned about such kinds.
+        let options = export::Options { secrets: true, skips_unconvertible: true };
+        export::export(&api, &directory.join("resources"), options, context.cluster_name()).await?;
 
         let backup = directory.to_owned();
         let verified = tokio::task::spawn_blocking(move || check::verify(&backup)).await;

@@ -142,6 +142,11 @@ impl Handover<'_> {
 
     async fn suspend_in(&mut self, other: Other) -> Result<Other, Error> {
         let (from, to) = self.task.groups();
+        // The task that waits for Jobs follows one that has suspended all CronJobs.
+        if self.task.timeout.is_some() && !self.task.back.0 {
+            self.check_standby(&other.jobs)?;
+        }
+
         let (mut staying, mut twice) = (Vec::new(), Vec::new());
         let mut has_suspended = false;
         for (name, job) in other.jobs.iter().filter(|(_, job)| job.state == State::Running) {
@@ -172,11 +177,32 @@ impl Handover<'_> {
         self.lines.extend((!twice.is_empty()).then(|| {
             format!("in both clusters, because they belong to a controller: {}", few(twice))
         }));
-        self.has_changed |= has_suspended;
-        match has_suspended {
-            true => Ok(Other { jobs: cron_jobs::settled(&other.api).await?, api: other.api }),
-            false => Ok(other),
+        if !has_suspended {
+            return Ok(other);
         }
+
+        self.has_changed = true;
+        let jobs = cron_jobs::settled(&other.api).await?;
+        self.check_standby(&jobs)?;
+        Ok(Other { jobs, api: other.api })
+    }
+
+    /// Fails if something has resumed one of the other cluster's CronJobs, which would run twice.
+    fn check_standby(&self, jobs: &CronJobs) -> Result<(), Error> {
+        let is_handed_over =
+            |name: &String| self.own.get(name).is_some_and(|own| self.task.concerns(name, own));
+        let reverted = jobs.iter().filter(|(name, job)| job.is_reverted && is_handed_over(name));
+        let reverted: Vec<_> = reverted.map(|(name, _)| name).collect();
+        if reverted.is_empty() {
+            return Ok(());
+        }
+
+        Err(Error::failed(format!(
+            "cannot hand {} over: something in {} has resumed them again\n\
+             hint: if a controller such as Argo CD manages them, remove the field suspend from their source",
+            few(reverted),
+            self.task.groups().0
+        )))
     }
 
     /// Returns whether no CronJob is left for a later task.

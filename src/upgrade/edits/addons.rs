@@ -53,17 +53,6 @@ pub(crate) const OBJECTS: [(&str, &str, &str); 12] = [
     (RBAC, "clusterrolebindings", "kubeadm:node-proxier"),
 ];
 
-/// Labels and annotations with which other programs mark their objects.
-const MANAGERS: [(&str, &str); 7] = [
-    ("meta.helm.sh/release-name", "Helm"),
-    ("argocd.argoproj.io/tracking-id", "Argo CD"),
-    ("argocd.argoproj.io/instance", "Argo CD"),
-    ("kustomize.toolkit.fluxcd.io/name", "Flux"),
-    ("helm.toolkit.fluxcd.io/name", "Flux"),
-    ("addonmanager.kubernetes.io/mode", "an add-on manager"),
-    ("app.kubernetes.io/managed-by", "another program"),
-];
-
 /// An add-on that kubeadm would install again or take over.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct LeftAlone {
@@ -98,13 +87,7 @@ impl Addon {
     }
 
     fn reason(&self, workload: &Json) -> Option<String> {
-        let metadata = &workload["metadata"];
-        let has = |key: &str| {
-            ["labels", "annotations"].iter().any(|map| metadata[map].get(key).is_some())
-        };
-        let owner = metadata["ownerReferences"][0]["kind"].as_str();
-        let marked = MANAGERS.iter().find(|(key, _)| has(key)).map(|(_, name)| *name);
-        if let Some(manager) = marked.or(owner) {
+        if let Some(manager) = super::managers::find(workload) {
             Some(format!("is managed by {manager}"))
         } else if workload["spec"]["selector"] != json!({"matchLabels": {"k8s-app": self.label}}) {
             Some("has another selector than kubeadm's".to_owned())

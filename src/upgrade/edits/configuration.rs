@@ -50,6 +50,12 @@ impl Maps {
         Ok(Self { cluster, kubelet, configuration })
     }
 
+    /// Returns the ConfigMaps that another program manages, each with the name of that program.
+    pub(crate) fn managed(&self) -> impl Iterator<Item = (&str, &str)> {
+        let maps = [&self.cluster, &self.kubelet].into_iter();
+        maps.filter_map(|map| map["metadata"]["name"].as_str().zip(super::managers::find(map)))
+    }
+
     /// Returns the last changes of the cluster's and of the kubelets' configuration.
     pub(super) fn changes(&self) -> [Change; 2] {
         [&self.cluster, &self.kubelet].map(|map| {

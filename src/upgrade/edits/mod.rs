@@ -4,6 +4,7 @@
 mod addons;
 mod configuration;
 pub(super) mod edit_plan;
+mod managers;
 mod plan;
 
 pub(crate) use addons::{ADDONS, LeftAlone, OBJECTS};

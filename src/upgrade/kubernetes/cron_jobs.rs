@@ -71,6 +71,8 @@ pub(crate) fn copy(original: &Json, existing: Option<&Json>) -> Json {
 #[derive(Clone, Debug)]
 pub struct CronJob {
     pub state: State,
+    /// Whether something else has ended its standby.
+    pub is_reverted: bool,
     /// Whether a controller has created it, which would undo a change.
     pub has_controller: bool,
     /// Whether its policy forbids a Job to start while the previous one runs.
@@ -83,6 +85,29 @@ pub struct CronJob {
 
 /// The CronJobs of a cluster, by `NAMESPACE/cronjobs.batch/NAME`.
 pub type CronJobs = BTreeMap<String, CronJob>;
+
+/// A CronJob, with only its name and the pod of its Jobs.
+#[derive(Deserialize)]
+struct Templated {
+    metadata: Metadata,
+    spec: Schedule,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Schedule {
+    job_template: JobTemplate,
+}
+
+#[derive(Deserialize)]
+struct JobTemplate {
+    spec: JobSpec,
+}
+
+#[derive(Deserialize)]
+struct JobSpec {
+    template: crate::Pod,
+}
 
 #[derive(Deserialize)]
 struct Job {
@@ -126,14 +151,13 @@ pub async fn templates(api: &Api) -> Result<BTreeMap<String, crate::Pod>, ApiErr
     let Some(resource) = Catalog::new(api).find_in("batch", "CronJob").await? else {
         return Ok(BTreeMap::new());
     };
-    let objects = api.list(&resource.collection(None)?, &Query::default()).await?;
+    let objects: Vec<Templated> =
+        api.list_as(&resource.collection(None)?, &Query::default()).await?;
 
-    let template = |object: &Json| {
-        let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default();
-        let pod = crate::Pod::read(&object["spec"]["jobTemplate"]["spec"]["template"])?;
-        Ok((format!("{}/{}", text("namespace"), text("name")), pod))
+    let template = |Templated { metadata, spec }| {
+        (format!("{}/{}", metadata.namespace, metadata.name), spec.job_template.spec.template)
     };
-    objects.iter().map(template).collect()
+    Ok(objects.into_iter().map(template).collect())
 }
 
 /// Waits until no minute is about to begin, or has just begun.
@@ -160,8 +184,10 @@ impl CronJob {
             |job: &&Job| job.metadata.controller().is_some_and(|owner| owner.uid == metadata.uid);
         let recorded =
             object["status"]["lastScheduleTime"].as_str().and_then(|time| time.parse().ok());
+        let state = State::from_object(object);
         Ok(Self {
-            state: State::from_object(object),
+            state,
+            is_reverted: state == State::Running && metadata.labels.get(STANDBY).is_some(),
             has_controller: metadata.controller().is_some(),
             is_exclusive: object["spec"]["concurrencyPolicy"] == "Forbid",
             has_active_jobs: jobs.iter().filter(is_own).any(Job::is_active),

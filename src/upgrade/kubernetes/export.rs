@@ -1,6 +1,7 @@
 //! Export of all objects of a cluster as YAML files, with a description of the cluster.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
@@ -23,18 +24,46 @@ const CONCURRENCY: usize = 8;
 /// Maximum length of a file's name on most file systems, without `.yaml`.
 const LONGEST: usize = 250;
 
+/// Options of an export.
+#[derive(Clone, Copy, Debug)]
+pub struct Options {
+    /// Include Secrets.
+    pub secrets: bool,
+    /// Leave out the kinds whose conversion webhook fails.
+    pub skips_unconvertible: bool,
+}
+
+/// Result of an export.
+#[derive(Debug, Default)]
+pub struct Exported {
+    pub objects: usize,
+    /// The kinds that were left out, each with the reason.
+    pub skipped: BTreeMap<String, ApiError>,
+}
+
+impl Exported {
+    pub fn warnings(&self) -> Vec<String> {
+        let warning = |(kind, error)| {
+            format!(
+                "cannot export {kind}, so only a snapshot of etcd has them: {error}\nhint: repair the webhook of that CRD"
+            )
+        };
+        self.skipped.iter().map(warning).collect()
+    }
+}
+
 /// Writes all objects as `DIR/NAMESPACE/KIND.GROUP/NAME.yaml` (cluster-scoped objects under
-/// `_cluster`) and returns their number. The files are readable only by the current user, because
+/// `_cluster`). The files are readable only by the current user, because
 /// they include Secrets. `DIR/cluster.json` is written last and marks a complete export.
 pub async fn export(
     api: &Api,
     directory: &Path,
-    secrets: bool,
+    options: Options,
     name: String,
-) -> Result<usize, ApiError> {
+) -> Result<Exported, ApiError> {
     let cluster = Cluster { name, ..Cluster::read(api).await? };
     remove_previous(directory, &cluster)?;
-    let objects = objects(api, directory, secrets).await?;
+    let exported = objects(api, directory, options).await?;
     let text = serde_json::to_vec_pretty(&cluster).map_err(|e| ApiError::Other(e.to_string()))?;
     let directory = directory.to_owned();
     blocking(move || {
@@ -45,7 +74,7 @@ pub async fn export(
         [directory.join(CLUSTER), directory].iter().try_for_each(|path| sync_entry(path))
     })
     .await?;
-    Ok(objects)
+    Ok(exported)
 }
 
 /// Removes a previous export of the same cluster: otherwise a restore would recreate objects that have been deleted
@@ -87,13 +116,13 @@ fn remove_previous(directory: &Path, cluster: &Cluster) -> Result<(), ApiError> 
     write_private(&marker, cluster.uid.as_bytes())
 }
 
-async fn objects(api: &Api, directory: &Path, secrets: bool) -> Result<usize, ApiError> {
+async fn objects(api: &Api, directory: &Path, options: Options) -> Result<Exported, ApiError> {
     let resources = discovery::all(api).await?;
     // Events are history, and metrics cannot be applied.
     let wanted = resources.into_iter().filter(|resource| {
         resource.can("list")
             && !(resource.kind == "Event" && ["", "events.k8s.io"].contains(&resource.group()))
-            && (secrets || resource.kind != "Secret")
+            && (options.secrets || resource.kind != "Secret")
             && !resource.api_version.starts_with("metrics.k8s.io/")
     });
     futures::stream::iter(wanted)
@@ -101,11 +130,17 @@ async fn objects(api: &Api, directory: &Path, secrets: bool) -> Result<usize, Ap
             let objects = match api.list(&resource.collection(None)?, &Query::default()).await {
                 Ok(objects) => objects,
                 // The resource is in the discovery document but cannot be listed.
-                Err(ApiError::Status { code: 404 | 405, .. }) => return Ok(0),
+                Err(ApiError::Status { code: 404 | 405, .. }) => Vec::new(),
                 Err(error)
                     if discovery::is_aggregated_api_error(api, &error, resource.group()).await =>
                 {
-                    return Ok(0);
+                    Vec::new()
+                }
+                Err(error) if options.skips_unconvertible && error.is_of_webhook() => {
+                    return Ok(Exported {
+                        objects: 0,
+                        skipped: [(resource.full_name(), error)].into(),
+                    });
                 }
                 // A restore would take a missing kind for one without objects.
                 Err(error) => return Err(error),
@@ -113,12 +148,16 @@ async fn objects(api: &Api, directory: &Path, secrets: bool) -> Result<usize, Ap
             let directory = directory.to_owned();
             blocking(move || {
                 objects.iter().try_for_each(|object| write(&directory, &resource, object))?;
-                Ok(objects.len())
+                Ok(Exported { objects: objects.len(), ..Exported::default() })
             })
             .await
         })
         .buffer_unordered(CONCURRENCY)
-        .try_fold(0, |sum, count| async move { Ok(sum + count) })
+        .try_fold(Exported::default(), |mut all, kind| async move {
+            all.objects += kind.objects;
+            all.skipped.extend(kind.skipped);
+            Ok(all)
+        })
         .await
 }
 

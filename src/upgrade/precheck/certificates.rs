@@ -31,6 +31,7 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
                         all.iter().filter_map(|one| check_validity(one, world, host, file)),
                     );
                     found.extend(all.iter().filter_map(|one| check_renewable(one, host, file)));
+                    found.extend(all.first().and_then(|one| check_identity(one, host, file)));
                 }
                 Err(why) => found.push(
                     Finding::warning(Id::CertificateUnreadable, object(host, file), why)
@@ -51,6 +52,23 @@ fn validities(file: &Certificate) -> Result<Vec<Parsed>, String> {
         return Err(error.clone());
     }
     file.pem.iter().map(|pem| Parsed::from_pem(pem.as_bytes())).collect()
+}
+
+/// kubeadm takes the name of its node from this certificate.
+fn check_identity(one: &Parsed, host: &str, file: &Certificate) -> Option<Finding> {
+    if file.path != layout::KUBELET_CONF || one.common_name.starts_with("system:node:") {
+        return None;
+    }
+
+    let evidence = format!(
+        "it identifies the kubelet as {}, not as a node, so kubeadm may not find its node",
+        one.common_name
+    );
+    let fix = format!(
+        "replace the file with the output of this command on a control plane node, and restart the kubelet: \
+         kubeadm kubeconfig user --org system:nodes --client-name system:node:{host}"
+    );
+    Some(Finding::warning(Id::KubeletIdentity, object(host, file), evidence).fix(fix))
 }
 
 fn check_validity(one: &Parsed, world: &World, host: &str, file: &Certificate) -> Option<Finding> {
@@ -143,6 +161,21 @@ mod tests {
         assert_eq!(at(-10), [Id::CertificateExpiresSoon]);
         assert_eq!(at(1), [Id::CertificateExpired]);
         assert_eq!(at(-800), [Id::CertificateNotYetValid]);
+    }
+
+    #[test]
+    fn kubelet_with_the_certificate_of_another_client_is_reported() {
+        let at = |path: &str| {
+            let file = Certificate { path: path.to_owned(), ..apiserver() };
+            ids(&found("2027-01-01T00:00:00Z", 30, file))
+        };
+        assert_eq!(at(layout::KUBELET_CONF), [Id::KubeletIdentity]);
+        assert_eq!(at(layout::ADMIN_CONF), []);
+
+        let parsed = Parsed::from_pem(APISERVER.as_bytes()).expect("a certificate");
+        let node = Parsed { common_name: "system:node:cp1".to_owned(), ..parsed };
+        let file = Certificate { path: layout::KUBELET_CONF.to_owned(), ..apiserver() };
+        assert_eq!(check_identity(&node, "cp1", &file), None);
     }
 
     #[test]

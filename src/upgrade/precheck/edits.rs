@@ -6,6 +6,7 @@ use std::path::Path;
 use super::finding::{Finding, Id, Severity};
 use crate::upgrade::edits::{Fate, HostPlan, LeftAlone, Plan, is_vital};
 use kup_host::module_utils::glob;
+use kup_node::edits::survey::Difference;
 use kup_node::edits::{Edit, KUBELET, addons, coredns, file, is_file, section, units};
 use kup_node::layout;
 
@@ -62,6 +63,7 @@ pub(crate) fn check(plan: &Result<Plan, String>) -> Vec<Finding> {
         found.extend(user_patches(name, host, plan));
         found.extend(withheld_proxy(name, host));
     }
+    found.extend(plan.maps.managed().map(|(map, manager)| managed(map, manager)));
     found.extend(unknown_coredns(plan));
     found.extend(plan.coredns_refusal.iter().map(|reason| {
         let evidence = format!("the API refuses it as kubeadm {} writes it: {reason}", plan.target);
@@ -72,6 +74,13 @@ pub(crate) fn check(plan: &Result<Plan, String>) -> Vec<Finding> {
     found.extend(missing_directory(plan));
     found.extend(unused_patterns(plan));
     found
+}
+
+fn managed(map: &str, manager: &str) -> Finding {
+    let evidence =
+        format!("{manager} manages this ConfigMap, and may revert what the upgrade writes to it");
+    Finding::warning(Id::ConfigurationManaged, format!("kube-system/{map}"), evidence)
+        .fix("suspend its synchronisation during the upgrade, and copy the new content to its source afterwards")
 }
 
 fn place(edit: &Edit) -> String {
@@ -164,7 +173,20 @@ fn pending(name: &str, host: &HostPlan) -> Vec<Finding> {
         );
         Finding::info(Id::ConfigurationPending, name, evidence)
     });
-    findings.collect()
+    findings
+        .chain(host.pending.iter().find_map(|difference| needs_approval(name, difference)))
+        .collect()
+}
+
+/// Returns the warning for a kubelet that would have no serving certificate after its restart.
+fn needs_approval(host: &str, difference: &Difference) -> Option<Finding> {
+    let is_enabled =
+        difference.edit.name() == "serverTLSBootstrap" && difference.written == Some(true.into());
+    let evidence = "with serverTLSBootstrap, logs, exec and metrics of the node fail until its request for a certificate is approved";
+    is_enabled.then(|| {
+        Finding::warning(Id::ConfigurationPending, host, evidence)
+            .fix("run an approver, or approve the request after the node's upgrade: kubectl get csr, kubectl certificate approve NAME")
+    })
 }
 
 fn unit(host: &str, file: &Path, plan: &Plan) -> Finding {
@@ -291,5 +313,30 @@ fn left_alone(left: &LeftAlone, plan: &Plan) -> Finding {
             "with a ClusterConfiguration before v1beta4, kubeadm skips it only without the ConfigMap kube-system/{name}: delete that if nothing uses \
              it, or else give it another name in the workload"
         )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kup_node::edits::survey::Origin;
+
+    use super::*;
+
+    #[test]
+    fn only_a_new_request_for_a_certificate_needs_approval() {
+        let is_reported = |key: &str, written: bool| {
+            let edit =
+                Edit { component: KUBELET.to_owned(), path: vec![key.to_owned()], value: None };
+            needs_approval(
+                "w1",
+                &Difference { edit, written: Some(written.into()), origin: Origin::Pending },
+            )
+            .is_some()
+        };
+
+        assert!(is_reported("serverTLSBootstrap", true));
+        assert!(
+            !is_reported("serverTLSBootstrap", false) && !is_reported("rotateCertificates", true)
+        );
     }
 }

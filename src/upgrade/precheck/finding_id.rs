@@ -171,7 +171,7 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: limit both workloads to the same nodes, or make the affinity a preference.
     PodLosesNeighbour,
-    /// Pods that no other node accepts while theirs is drained (taints, selectors, cordons).
+    /// Pods that no other node accepts while theirs is drained (taints, selectors, cordons, topology spread constraints).
     /// Severity: warning.
     /// Fix: add or uncordon a node.
     PodNoPlace,
@@ -410,6 +410,10 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: look at the file.
     CertificateUnreadable,
+    /// A `kubelet.conf` with the certificate of another client, such as a copy of `admin.conf`. kubeadm looks for a node of that name.
+    /// Severity: warning.
+    /// Fix: `kubeadm kubeconfig user`.
+    KubeletIdentity,
     /// Certificates that kubeadm renews but that have no extended key usage, as many made with openssl: kubeadm fails
     /// on them in the middle of an upgrade.
     /// Severity: error.
@@ -516,8 +520,12 @@ pub(crate) enum Id {
     /// Fix: `kubeadm init phase upload-config`.
     ConfigurationMissing,
     /// Changes of these ConfigMaps, or of patches, that the upgrade applies.
-    /// Severity: info.
+    /// Severity: info; warning for `serverTLSBootstrap`, whose certificates somebody has to approve.
     ConfigurationPending,
+    /// One of these ConfigMaps belongs to a program that may revert the upgrade's changes, such as Argo CD or Flux.
+    /// Severity: warning.
+    /// Fix: suspend that program, and update its source afterwards.
+    ConfigurationManaged,
     /// [manual edits](../guides/edits.md) in the four manifests; entries of `drop_edits` that match nothing.
     /// Severity: info; warning if they are not kept.
     ManifestEdited,

@@ -15,9 +15,12 @@ use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{CollectionPath, Node, Query, components, is_ready, node};
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
+use crate::upgrade::plan::cluster_configuration;
 use crate::upgrade::rollback::left_out::{is_newer, oldest_served, skew_violation};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::version::Version;
+use kup_node::cluster_configuration::ClusterConfiguration;
 use kup_node::emulation;
 use kup_node::image::Image;
 use kup_node::layout::{COMPONENTS, STATIC_PODS};
@@ -44,6 +47,9 @@ pub(crate) struct VerifyVersions {
     /// Nodes whose kubelet can have any version. Default: none.
     #[serde(default)]
     any_kubelet: TextList,
+    /// Also check the version in the ConfigMap `kubeadm-config`. Default: false.
+    #[serde(default)]
+    configuration: Flag,
     /// Seconds to wait for components, and for nodes that were Ready a moment ago. Default: 300.
     #[serde(default = "super::default_timeout")]
     timeout: Number,
@@ -132,19 +138,18 @@ impl Action for VerifyVersions {
                     .filter(|_| !(self.rollback.0 && node.is_held() || is_newer(node, served)));
                 cordon.or_else(|| node_problem(node, if is_exempt { "" } else { kubelet }, waits))
             }));
-            let problems: Vec<_> =
+            let mut problems: Vec<_> =
                 problems.chain(pods.iter().filter_map(|pod| pod_problem(pod, version))).collect();
+            if self.configuration.0 {
+                problems.extend(reverted(&cluster_configuration(&api).await?, version));
+            }
             if problems.is_empty() || context.check {
                 let warnings = nodes.iter().filter_map(left_cordoned).map(|problem| problem.text);
                 let warnings: Vec<_> = warnings.collect();
                 let evidence = Box::pin(super::versions::evidence(&api)).await;
                 let outcome = Outcome::from_output(&Verified { version, emulates })
                     .with_milestones([evidence]);
-                return Ok(if warnings.is_empty() {
-                    outcome
-                } else {
-                    outcome.with("warnings", warnings)
-                });
+                return Ok(outcome.with_warnings(warnings));
             }
             let texts: Vec<_> = problems.iter().map(|problem| &*problem.text).collect();
             if poll.has_expired() || problems.iter().any(|problem| !problem.may_heal) {
@@ -204,6 +209,16 @@ fn too_new(node: &Node, emulated: &str) -> Option<Problem> {
     let name = node.name();
     let text =
         format!("node {name}: its kubelet {version} is newer than the emulated version {emulated}");
+    Some(Problem { text, may_heal: false })
+}
+
+/// Returns the problem of a configuration with another version: kubeadm would give that to new control plane nodes.
+fn reverted(configuration: &ClusterConfiguration, version: &str) -> Option<Problem> {
+    let configured = configuration.version().filter(|own| Some(*own) != Version::parse(version))?;
+    let text = format!(
+        "the ConfigMap kubeadm-config has the version {configured}, not {version}\n\
+         hint: if a controller such as Argo CD has reverted it, change kubernetesVersion in its source"
+    );
     Some(Problem { text, may_heal: false })
 }
 

@@ -184,6 +184,11 @@ impl Outcome {
         self.milestones.extend(milestones);
         self
     }
+
+    /// Sets the result `warnings`, unless there are none.
+    pub fn with_warnings(self, warnings: Vec<String>) -> Self {
+        if warnings.is_empty() { self } else { self.with("warnings", warnings) }
+    }
 }
 
 impl Failure {

@@ -58,9 +58,18 @@ pub fn remedy(output: &Output, ignored: &[String]) -> Option<Milestone> {
     Milestone::failed_checks(errors.map(|error| error.id), ignored)
 }
 
-/// Parses lines of the form `[ERROR Name]: message`, which all versions since 1.20 print.
+/// Parses lines of the form `[ERROR Name]: message`, which all versions since 1.20 print. A message that ends with a colon
+/// continues in the next line.
 pub fn findings(stderr: &str) -> Vec<Finding> {
-    stderr.lines().filter_map(finding).collect()
+    let next_lines = stderr.lines().skip(1).chain([""]);
+    let complete = |(line, next): (&str, &str)| {
+        let mut found = finding(line)?;
+        if found.message.ends_with(':') && !next.trim().is_empty() && finding(next).is_none() {
+            found.message += &format!(" {}", next.trim());
+        }
+        Some(found)
+    };
+    stderr.lines().zip(next_lines).filter_map(complete).collect()
 }
 
 /// Returns whether version 1 of control groups is the only error.
@@ -111,6 +120,17 @@ fn finding(line: &str) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn message_continues_after_its_colon() {
+        let stderr = "\t[ERROR A]: cannot migrate the following plugins:\n[Plugin \"grpc\" is unsupported]\n\
+            \t[ERROR B]: errors:\n\t[ERROR C]: in use\n[preflight] If you know what you are doing";
+
+        let messages: Vec<_> = findings(stderr).into_iter().map(|found| found.message).collect();
+
+        let first = "cannot migrate the following plugins: [Plugin \"grpc\" is unsupported]";
+        assert_eq!(messages, [first, "errors:", "in use"]);
+    }
 
     #[test]
     fn cgroup_v1_is_recognized_as_the_only_error() {

@@ -76,6 +76,17 @@ pub(super) fn undrained(name: &str, error: DrainError) -> Error {
     failure.with("left", json!(left)).with("evicted", json!(evicted)).into()
 }
 
+/// Returns the error for a node whose cordon something else has removed.
+pub(super) fn uncordoned(name: &str, result: &DrainResult) -> Error {
+    let msg = format!(
+        "cannot drain node {name}: something else has uncordoned it, so pods can return\n\
+         hint: keep controllers such as Argo CD from resetting spec.unschedulable of the Node"
+    );
+    Failure { msg, changed: true, ..Failure::default() }
+        .with("evicted", json!(result.evicted))
+        .into()
+}
+
 /// Returns the error for pods that would not come back.
 fn kept(name: &str, result: &DrainResult, pods: &[Survivor]) -> Error {
     let reasons = pods.iter().map(|Survivor { pod, workload, reason }| {

@@ -355,6 +355,12 @@ impl KubectlDrain {
             }
             Err(error) => return Err(undrained(name, error)),
         };
+        // An autoscaler can delete the node as soon as it is empty.
+        if !self.is_like_ansible
+            && node::find(api, name).await?.is_some_and(|node| !node.is_cordoned())
+        {
+            return Err(drain_outcomes::uncordoned(name, &result));
+        }
         if let Some(worked) = &self.worked {
             node::require_test(api, name, worked).await?;
         }
@@ -372,11 +378,8 @@ impl KubectlDrain {
             format!("cannot tell whether the volumes are detached from node {name}: {reason}")
         });
         let warnings: Vec<_> = attached.chain(unread).chain(doomed).collect();
-        let outcome = Outcome::changed(cordoned || !result.evicted.is_empty());
-        let outcome = match warnings.is_empty() {
-            true => outcome,
-            false => outcome.with("warnings", warnings),
-        };
+        let outcome =
+            Outcome::changed(cordoned || !result.evicted.is_empty()).with_warnings(warnings);
         let is_renamed = name != context.host && names.node(&context.host) == name;
         Ok(outcome
             .with_milestones(is_renamed.then(|| Milestone::NodeName { node: name.to_owned() }))

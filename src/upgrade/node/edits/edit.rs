@@ -16,6 +16,8 @@ use kup_host::module_utils::glob;
 
 /// Maximum length of a value that is shown.
 const SHOWN: usize = 100;
+/// Keys whose values can be secrets.
+const PRIVATE: [&str; 5] = ["data", "env", "exec", "httpHeaders", "staticPodURLHeader"];
 
 /// A value that a component's document has, or lacks.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -196,8 +198,9 @@ impl fmt::Display for Edit {
             (None, Some(volume)) => format!("{name}: {volume}"),
             (None, None) => {
                 let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-                let is_private = |key: &str| matches!(key, "env" | "data" | "staticPodURLHeader");
-                let is_hidden = self.keys().into_iter().any(is_private) || text.contains("\"env\"");
+                let is_private =
+                    |key: &&str| self.keys().contains(key) || text.contains(&format!("\"{key}\""));
+                let is_hidden = PRIVATE.iter().any(is_private);
                 if is_hidden || text.len() > SHOWN { name } else { format!("{name}: {text}") }
             }
         };
@@ -261,7 +264,9 @@ mod tests {
     #[test]
     fn secrets_are_not_shown() {
         let live = pod("command: [kube-apiserver, '--url=https://me:hunter2@example.com'], \
-             env: [{name: TOKEN, value: hunter2}]");
+             env: [{name: TOKEN, value: hunter2}], \
+             livenessProbe: {httpGet: {httpHeaders: [{name: Authorization, value: Bearer hunter2}]}}, \
+             startupProbe: {exec: {command: [curl, -u, 'me:hunter2']}}");
         let found = shown("kube-apiserver", &live, &pod("command: [kube-apiserver]")).join(" ");
         assert!(found.contains("env.TOKEN") && !found.contains("hunter2"), "{found}");
     }
