@@ -7,7 +7,8 @@ use flate2::read::GzDecoder;
 
 use super::test::Test;
 
-/// Commits of the releases whose playbooks are in `tests/data/released-playbooks`.
+/// Commits of releases. The playbooks of the last two are in `tests/data/released-playbooks`.
+pub(crate) const WITH_RUN_STATE: &str = "8c372a10";
 pub(crate) const WITH_SHARED_VARIABLES: &str = "93e528ce";
 pub(crate) const WITHOUT_MARKS: &str = "991a57b5";
 

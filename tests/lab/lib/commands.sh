@@ -88,7 +88,7 @@ main() {
     esac
     [[ $name =~ ^[a-z][a-z0-9-]{0,15}$ ]] || die "invalid name '$name': use lowercase letters, digits and dashes"
     [[ $cps =~ ^[1-9]$ && $ws =~ ^[0-9]$ ]] || die "a lab has 1 to 9 control planes and 0 to 9 workers"
-    [[ $minors =~ ^[2-6]$ ]] || die "--minors is 2 to 6"
+    [[ $minors =~ ^[2-6]$ || $minors == 1 && $pinned_to ]] || die "--minors is 2 to 6, or 1 with --to"
     [[ ! $system || $command != up || $cps$ws$programs == 10no ]] || die "--system needs --workers 0, and makes one host with packages"
     LAB=$LAB_CACHE/labs/$name
     SYSTEM=''

@@ -4,6 +4,8 @@
 
 # The versions of the tests, which conda-forge has too.
 PINNED_VERSIONS=(1.20.3 1.21.2 1.22.4 1.23.6 1.24.3 1.25.3 1.31.4 1.32.3 1.33.4 1.34.3)
+# Two releases of one minor version.
+PINNED_PATCHES=(1.32.2 1.32.3)
 # Target of most tests. The next one needs etcd 3.6, which no package has.
 PINNED_TARGET=1.33.4
 
@@ -32,6 +34,11 @@ download() {
 
 # pinned_versions MINORS TO: prints this number of the tests' versions, up to one of them.
 pinned_versions() {
+    if (($1 == 1)); then
+        [[ $2 == "${PINNED_PATCHES[-1]}" ]] || die "with --minors 1, --to is ${PINNED_PATCHES[-1]}"
+        printf '%s\n' "${PINNED_PATCHES[@]}"
+        return
+    fi
     [[ " ${PINNED_VERSIONS[*]} " == *" $2 "* ]] || die "with --pinned, --to is one of ${PINNED_VERSIONS[*]}"
     local first=1.$(($(minor "$2") - $1 + 1))
     [[ " ${PINNED_VERSIONS[*]}" == *" $first."* ]] || die "the tests have no version $first, from which $2 could be reached"

@@ -31,6 +31,7 @@ mod oldest_version;
 mod outages;
 mod own_playbooks;
 mod parts;
+mod patch;
 mod precheck;
 mod programs;
 mod random_edits;

@@ -2,7 +2,7 @@
 
 use crate::harness::losses::lose_and_recover;
 use crate::harness::{Lab, SERVE, assert_has, deployment, furniture};
-use crate::support::released::{self, WITH_SHARED_VARIABLES, WITHOUT_MARKS};
+use crate::support::released::{self, WITH_RUN_STATE, WITH_SHARED_VARIABLES, WITHOUT_MARKS};
 use crate::support::test::Test;
 use crate::support::versions::{new, old};
 
@@ -15,23 +15,51 @@ fn run_copy(lab: &Lab, user: &Test, words: &str, playbook: &str) {
 #[test]
 fn its_run_is_resumed_and_its_playbooks_work() {
     let program = released::program(WITH_SHARED_VARIABLES);
-    let lab = Lab::new(1, 1);
+    resume_and_use_copy(&Lab::new(1, 1), &program);
+}
+
+#[test]
+fn last_release_is_recovered_resumed_and_its_playbooks_work() {
+    let program = released::program(WITH_RUN_STATE);
+    let lab = back_up_furnished(&program);
+
+    lose_and_recover(&lab);
+    resume_and_use_copy(&lab, &program);
+
+    assert_has_secret(&lab);
+}
+
+/// Returns a cluster with edits and an app, of which a release has made a backup.
+fn back_up_furnished(program: &str) -> Lab {
+    let lab = furniture::furnished(1, "edits");
+    lab.start_service(deployment("app", 2, SERVE));
+    lab.play(&Lab::user().program(program).arg("backup")).run();
+    lab
+}
+
+#[track_caller]
+fn assert_has_secret(lab: &Lab) {
+    assert_has(&lab.kubectl(&["get", "secret", "orders", "-o", "yaml"]), &["word: ZXhhbXBsZQ=="]);
+}
+
+/// Kills an upgrade of a release, and resumes it. Then rolls back, upgrades, verifies and maintains with its playbooks.
+fn resume_and_use_copy(lab: &Lab, program: &str) {
     let user = Lab::user();
     let user = user.current_dir(user.directory());
 
-    let mut run = lab.upgrade(&user.program(&program)).start();
+    let mut run = lab.upgrade(&user.program(program)).start();
     run.wait_until("the worker", || user.begun("Install kubelet and kubectl", "w1") > 0);
     run.kill();
     user.args("resume --yes").run();
     lab.assert_version(new());
 
-    user.program(&program).args("init").run();
-    run_copy(&lab, &user, "rollback --yes", "rollback.yml");
+    user.program(program).args("init").run();
+    run_copy(lab, &user, "rollback --yes", "rollback.yml");
     lab.assert_version(old());
-    run_copy(&lab, &user, &format!("upgrade --yes --to {}", new()), "upgrade.yml");
+    run_copy(lab, &user, &format!("upgrade --yes --to {}", new()), "upgrade.yml");
     lab.assert_version(new());
-    run_copy(&lab, &user, "verify", "verify.yml");
-    run_copy(&lab, &user, "maintenance --yes -e maintenance_packages=false", "maintenance.yml");
+    run_copy(lab, &user, "verify", "verify.yml");
+    run_copy(lab, &user, "maintenance --yes -e maintenance_packages=false", "maintenance.yml");
 }
 
 #[test]
@@ -68,9 +96,7 @@ fn its_upgrade_is_rolled_back() {
 
 #[test]
 fn its_backup_is_restored_twice() {
-    let lab = furniture::furnished(1, "edits");
-    lab.start_service(deployment("app", 2, SERVE));
-    lab.play(&Lab::user().program(released::program(WITH_SHARED_VARIABLES)).arg("backup")).run();
+    let lab = back_up_furnished(&released::program(WITH_SHARED_VARIABLES));
 
     lose_and_recover(&lab);
     lab.kubectl(&["expose", "deployment", "app", "--name", "lost", "--port", "81"]);
@@ -82,7 +108,7 @@ fn its_backup_is_restored_twice() {
     lab.wait_until("the end of those rules", |lab| {
         !lab.service_rules("w1").contains("default/lost")
     });
-    assert_has(&lab.kubectl(&["get", "secret", "orders", "-o", "yaml"]), &["word: ZXhhbXBsZQ=="]);
+    assert_has_secret(&lab);
     lab.upgrade(&Lab::user()).run();
     lab.assert_version(new());
 }
