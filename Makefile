@@ -10,7 +10,7 @@
 # make dist          builds the packages of a release in target/dist: docs/releasing.md
 # make test-dist     also installs them, and uses them on a cluster and on an emulated arm64 host
 # make test-versions KUBERNETES=DIR   runs scenarios with other versions of Kubernetes: tests/lab/README.md
-# make lint          also checks the dependencies (advisories, licences, unused ones), and the schemas in an editor
+# make lint          also checks rustdoc, the dependencies (advisories, licences, unused ones), and the schemas in an editor
 # make bench         compares kup-play with other tools and plain ssh: docs/benchmarks.md
 # make instructions  counts the instructions of fixed work with valgrind: docs/benchmarks.md
 
@@ -80,6 +80,7 @@ demo-recording:
 	@tests/demo/run --record
 
 lint: check
+	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --workspace --no-deps --document-private-items --locked
 	@$(CARGO) deny --version >/dev/null || $(CARGO) install --locked cargo-deny
 	@$(CARGO) machete --version >/dev/null || $(CARGO) install --locked cargo-machete@0.9.1
 	$(CARGO) deny check
@@ -88,11 +89,9 @@ lint: check
 	$(CARGO) build --locked
 	tests/editor/check.mjs target/editor $(TARGET)/debug/kup-play
 
-check: export RUSTDOCFLAGS = -D warnings
 check:
 	$(CARGO) fmt --check
 	$(CARGO) clippy --workspace --all-targets --test api --test lab --locked -- -D warnings
-	$(CARGO) doc --workspace --no-deps --document-private-items --locked
 	tests/lint
 	tests/scenarios --check
 
