@@ -7,22 +7,19 @@ use std::time::Duration;
 use futures::future::join;
 use jiff::Timestamp;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
-use super::drain_plan::Drains;
 use super::drains::settings::DrainSettings;
 use super::drains::{self, batches, pools};
 use super::host_work::HostsWork;
-use super::{
-    Addons, Cluster, FINDINGS_WIDTH, Finding, Host, Id, Ignore, LeftOut, Plan, Report, World,
-};
+use super::hosts::{ask, pull};
+use super::output::{Output, outcome};
+use super::{Addons, Cluster, Finding, Host, Ignore, LeftOut, Plan, Report, World};
 use super::{PoolSetting, conditions, kubeadm};
-use crate::actions::call::{on_hosts, parse_response};
+use crate::actions::call::on_hosts;
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
-    Repeat, output,
+    Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
-use crate::events::EXPLANATION;
 use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::drain::policy::BudgetAction;
@@ -34,15 +31,12 @@ use crate::upgrade::edits;
 use crate::upgrade::edits::edit_plan;
 use crate::upgrade::plan::{self, Kubelets, Request};
 use crate::upgrade::precheck;
-use kup_host::module_utils::Call;
-use kup_host::module_utils::Topic;
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::programs::{SAVED_STATES, Source};
-use kup_host::module_utils::{Proof, SchemaOf, schema_of};
+use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::version::Version;
 use kup_node::emulation::Step;
-use kup_node::image_pull::{ImagePull, Pulled};
-use kup_node::precheck_host::{Facts, PrecheckHost};
+use kup_node::precheck_host::PrecheckHost;
 use kup_node::room::Disk;
 
 /// Interval between checks while temporary problems may resolve themselves.
@@ -329,52 +323,6 @@ impl Action for Precheck {
     }
 }
 
-/// The result of a precheck without errors, in addition to its report.
-#[derive(Debug, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Output {
-    /// The findings, one line each.
-    pub lines: Vec<String>,
-    /// The steps of the upgrade, one line each.
-    pub plan: Vec<String>,
-    /// Images of the target that are not on a host yet, by host.
-    pub missing_images: BTreeMap<String, Vec<String>>,
-    /// The plan that the playbooks follow; none if the API does not answer.
-    pub upgrade: Option<plan::Plan>,
-    /// The workers in their order.
-    pub workers: Vec<String>,
-    /// The sizes of their batches.
-    pub serial: Vec<usize>,
-    /// Workers that the run leaves out, and that are not Ready.
-    #[serde(default)]
-    pub absent: Vec<String>,
-    /// Workloads whose pods will not come back, so that nothing waits for them.
-    #[serde(default)]
-    pub lost: BTreeSet<String>,
-}
-
-/// The findings of a precheck that lets the upgrade begin.
-pub(crate) struct Checked {
-    pub findings: Vec<String>,
-    pub missing_images: BTreeMap<String, Vec<String>>,
-}
-
-impl Output {
-    fn proofs(&self) -> impl Iterator<Item = Proof> {
-        let checked =
-            Checked { findings: self.lines.clone(), missing_images: self.missing_images.clone() };
-        let drains = Drains {
-            nodes: self.upgrade.iter().flat_map(|plan| plan.drained.clone()).collect(),
-            workers: self.workers.clone(),
-            serial: self.serial.clone(),
-            absent: self.absent.clone(),
-            blocked: Vec::new(),
-            lines: self.plan.clone(),
-        };
-        let proofs = [checked.into(), drains.into(), Proof::Lost(self.lost.clone())];
-        proofs.into_iter().chain(self.upgrade.clone().map(Proof::from))
-    }
-}
-
 impl Precheck {
     /// Returns the version of the packages.
     fn package(&self, target: Version) -> String {
@@ -581,82 +529,4 @@ fn names(context: &Context, plan: &Plan) -> Vec<String> {
         plan.names.nodes(&cluster::hosts_in(context, "ansible_play_hosts_all"));
     let all = plan.control_planes.iter().chain(&plan.workers);
     all.filter(|host| of_play.contains(*host)).cloned().collect()
-}
-
-/// Queries a host, and records the controller's clock before and after.
-async fn ask(context: &Context, host: &str, call: Call<Facts>) -> Result<Host, Error> {
-    let remote = context.other_host(host)?;
-    let request = context.request_for(call);
-    // Connect before reading the clock.
-    let agent = remote.pool.agent(&remote.endpoint, remote.become_.as_ref()).await?;
-    let before = now();
-    let reply = agent.call(request, Vec::new()).await?;
-    let after = now();
-
-    let outcome = reply?;
-    context.warn_about(host, &outcome);
-    let facts = parse_response(host, &outcome)?;
-    Ok(Host::Reached { facts: Box::new(facts), between: (before, after) })
-}
-
-/// Pulls missing images of the target version on all hosts with sufficient disk space; returns true
-/// if any was pulled.
-async fn pull(context: &Context, world: &mut World, report: &Report) -> bool {
-    let is_full = |host: &str| {
-        let is_for_host = |object: &str| object.split(':').next() == Some(host);
-        let mut findings = report.findings.iter();
-        findings.any(|finding| finding.id == Id::DiskSpace && is_for_host(&finding.object))
-    };
-    let with_room = world.facts().filter(|(host, _)| !is_full(host));
-    let wanted: Vec<_> = with_room
-        .map(|(host, facts)| (host.to_owned(), precheck::missing_images(world, host, facts)))
-        .filter(|(_, images)| !images.is_empty())
-        .collect();
-    context.progress("pulling missing images");
-    let answers = wanted.into_iter().map(|(host, images)| async move {
-        let answer = context.call(&host, ImagePull::call(images.clone())).await;
-        // If the request to a host fails, none of its images were pulled.
-        let none = |error: Error| {
-            let why = error.message();
-            let refused = images.iter().map(|image| (image.clone(), why.clone())).collect();
-            Pulled { refused, ..Pulled::default() }
-        };
-        (host, answer.unwrap_or_else(none))
-    });
-    let answers = on_hosts(answers.collect()).await;
-    let mut any = false;
-    for (host, Pulled { pulled, refused, .. }) in answers {
-        any |= !pulled.is_empty();
-        if let Some(facts) = world.facts_mut(&host) {
-            facts.images.get_or_insert_default().extend(pulled);
-            facts.refused_images = refused;
-        }
-    }
-    any
-}
-
-/// Returns the current time in seconds since 1970.
-fn now() -> f64 {
-    Timestamp::now().as_duration().as_secs_f64()
-}
-
-/// Builds the outcome; findings that prevent the upgrade fail the task.
-fn outcome(report: &Report, changed: bool, output: &Output) -> Result<Outcome, Error> {
-    let mut result = output::outcome(report)?.result;
-    let milestones = vec![
-        Milestone::Plan(report.milestone()),
-        Milestone::evidence(Topic::Findings, output.lines.clone()),
-    ];
-    if report.errors == 0 {
-        result.extend(output::outcome(output)?.result);
-        let outcome = Outcome { result, changed, milestones, ..Outcome::default() };
-        return Ok(outcome.with("msg", report.counts()).with_proofs(output.proofs()));
-    }
-
-    let explanation =
-        format!("the cluster is not ready for the upgrade\n{}", report.stopping(FINDINGS_WIDTH));
-    let msg = format!("the cluster is not ready for the upgrade: {}", report.counts());
-    Err(Failure { msg, changed, result, milestones: milestones.into() }
-        .with(EXPLANATION, explanation)
-        .into())
 }

@@ -1,0 +1,67 @@
+//! The precheck's requests to hosts: for their facts, and to pull images.
+
+use jiff::Timestamp;
+
+use super::{Host, Id, Report, World, missing_images};
+use crate::actions::call::{on_hosts, parse_response};
+use crate::actions::{Context, Error};
+use kup_host::module_utils::Call;
+use kup_node::image_pull::{ImagePull, Pulled};
+use kup_node::precheck_host::Facts;
+
+/// Queries a host, and records the controller's clock before and after.
+pub(super) async fn ask(context: &Context, host: &str, call: Call<Facts>) -> Result<Host, Error> {
+    let remote = context.other_host(host)?;
+    let request = context.request_for(call);
+    // Connect before reading the clock.
+    let agent = remote.pool.agent(&remote.endpoint, remote.become_.as_ref()).await?;
+    let before = now();
+    let reply = agent.call(request, Vec::new()).await?;
+    let after = now();
+
+    let outcome = reply?;
+    context.warn_about(host, &outcome);
+    let facts = parse_response(host, &outcome)?;
+    Ok(Host::Reached { facts: Box::new(facts), between: (before, after) })
+}
+
+/// Pulls missing images of the target version on all hosts with sufficient disk space; returns true
+/// if any was pulled.
+pub(super) async fn pull(context: &Context, world: &mut World, report: &Report) -> bool {
+    let is_full = |host: &str| {
+        let is_for_host = |object: &str| object.split(':').next() == Some(host);
+        let mut findings = report.findings.iter();
+        findings.any(|finding| finding.id == Id::DiskSpace && is_for_host(&finding.object))
+    };
+    let with_room = world.facts().filter(|(host, _)| !is_full(host));
+    let wanted: Vec<_> = with_room
+        .map(|(host, facts)| (host.to_owned(), missing_images(world, host, facts)))
+        .filter(|(_, images)| !images.is_empty())
+        .collect();
+    context.progress("pulling missing images");
+    let answers = wanted.into_iter().map(|(host, images)| async move {
+        let answer = context.call(&host, ImagePull::call(images.clone())).await;
+        // If the request to a host fails, none of its images were pulled.
+        let none = |error: Error| {
+            let why = error.message();
+            let refused = images.iter().map(|image| (image.clone(), why.clone())).collect();
+            Pulled { refused, ..Pulled::default() }
+        };
+        (host, answer.unwrap_or_else(none))
+    });
+    let answers = on_hosts(answers.collect()).await;
+    let mut any = false;
+    for (host, Pulled { pulled, refused, .. }) in answers {
+        any |= !pulled.is_empty();
+        if let Some(facts) = world.facts_mut(&host) {
+            facts.images.get_or_insert_default().extend(pulled);
+            facts.refused_images = refused;
+        }
+    }
+    any
+}
+
+/// Returns the current time in seconds since 1970.
+fn now() -> f64 {
+    Timestamp::now().as_duration().as_secs_f64()
+}

@@ -1,0 +1,80 @@
+//! The result of the module `precheck`, and what it proves for the run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::drain_plan::Drains;
+use super::{FINDINGS_WIDTH, Report};
+use crate::actions::{Error, Failure, Milestone, Outcome, output};
+use crate::events::EXPLANATION;
+use crate::upgrade::plan;
+use kup_host::module_utils::{Proof, Topic};
+
+/// The result of a precheck without errors, in addition to its report.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Output {
+    /// The findings, one line each.
+    pub lines: Vec<String>,
+    /// The steps of the upgrade, one line each.
+    pub plan: Vec<String>,
+    /// Images of the target that are not on a host yet, by host.
+    pub missing_images: BTreeMap<String, Vec<String>>,
+    /// The plan that the playbooks follow; none if the API does not answer.
+    pub upgrade: Option<plan::Plan>,
+    /// The workers in their order.
+    pub workers: Vec<String>,
+    /// The sizes of their batches.
+    pub serial: Vec<usize>,
+    /// Workers that the run leaves out, and that are not Ready.
+    #[serde(default)]
+    pub absent: Vec<String>,
+    /// Workloads whose pods will not come back, so that nothing waits for them.
+    #[serde(default)]
+    pub lost: BTreeSet<String>,
+}
+
+/// The findings of a precheck that lets the upgrade begin.
+pub(crate) struct Checked {
+    pub findings: Vec<String>,
+    pub missing_images: BTreeMap<String, Vec<String>>,
+}
+
+impl Output {
+    fn proofs(&self) -> impl Iterator<Item = Proof> {
+        let checked =
+            Checked { findings: self.lines.clone(), missing_images: self.missing_images.clone() };
+        let drains = Drains {
+            nodes: self.upgrade.iter().flat_map(|plan| plan.drained.clone()).collect(),
+            workers: self.workers.clone(),
+            serial: self.serial.clone(),
+            absent: self.absent.clone(),
+            blocked: Vec::new(),
+            lines: self.plan.clone(),
+        };
+        let proofs = [checked.into(), drains.into(), Proof::Lost(self.lost.clone())];
+        proofs.into_iter().chain(self.upgrade.clone().map(Proof::from))
+    }
+}
+
+/// Builds the outcome; findings that prevent the upgrade fail the task.
+pub(super) fn outcome(report: &Report, changed: bool, output: &Output) -> Result<Outcome, Error> {
+    let mut result = output::outcome(report)?.result;
+    let milestones = vec![
+        Milestone::Plan(report.milestone()),
+        Milestone::evidence(Topic::Findings, output.lines.clone()),
+    ];
+    if report.errors == 0 {
+        result.extend(output::outcome(output)?.result);
+        let outcome = Outcome { result, changed, milestones, ..Outcome::default() };
+        return Ok(outcome.with("msg", report.counts()).with_proofs(output.proofs()));
+    }
+
+    let explanation =
+        format!("the cluster is not ready for the upgrade\n{}", report.stopping(FINDINGS_WIDTH));
+    let msg = format!("the cluster is not ready for the upgrade: {}", report.counts());
+    Err(Failure { msg, changed, result, milestones: milestones.into() }
+        .with(EXPLANATION, explanation)
+        .into())
+}
