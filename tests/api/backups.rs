@@ -49,12 +49,12 @@ fn each_part_has_the_control_plane_and_ends_with_a_backup() {
 
 /// Creates an object that needs a conversion, whose webhook has been uninstalled.
 fn break_conversion(cluster: &Cluster) {
-    let stored = Kind("example.com/v1alpha1", "Profile");
+    let stored = Kind("example.com/v2alpha1", "Profile");
     cluster.define(stored);
     cluster.apply(&json!({"apiVersion": stored.0, "kind": stored.1, "metadata": {"name": "one"}}));
 
     let schema = json!({"openAPIV3Schema": {"type": "object"}});
-    let versions = ["v1alpha1", "v1"].map(
+    let versions = ["v2alpha1", "v1"].map(
         |name| json!({"name": name, "served": true, "storage": name == "v1", "schema": schema}),
     );
     let webhook = json!({"conversionReviewVersions": ["v1"], "clientConfig": {"service": {"namespace": "default", "name": "gone"}}});

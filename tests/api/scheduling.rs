@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::cluster::{App, Breakpoint, Cluster, Hold, Kind};
+use crate::cluster::{App, Breakpoint, Cluster, Hold, Kind, wait};
 
 /// Returns an app with two pods on each node, which are spread evenly.
 fn spread(taints: &str) -> App {
@@ -81,8 +81,9 @@ fn placeholders_broken_pods_and_a_deleted_namespace_do_not_stop_a_drain() {
         object["metadata"]["namespace"] = json!("ci");
         cluster.apply(&object);
     }
-    cluster.wait_for(Kind::ENDPOINTS, "ci/preview", |endpoints| {
-        endpoints["subsets"][0]["addresses"].is_array()
+    wait::until("the preview's endpoint", || {
+        let mut slices = cluster.list(Kind::ENDPOINT_SLICE).into_iter();
+        slices.any(|slice| slice["endpoints"][0]["conditions"]["ready"] == true)
     });
     let user = cluster.user();
     let drained = Breakpoint::new(&user);

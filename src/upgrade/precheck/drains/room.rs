@@ -257,24 +257,19 @@ mod tests {
 
     #[test]
     fn pods_of_a_lower_priority_make_room() {
-        let found = |spec: Json| {
-            let mut pods = vec![
-                sized("a", "w1", "1", "1Gi"),
-                sized("b", "w1", "1", "1Gi"),
-                sized("spare", "w2", "1500m", "1Gi"),
-            ];
-            for (pod, (field, value)) in [0, 1].into_iter().flat_map(|pod| {
-                spec.as_object().into_iter().flatten().map(move |field| (pod, field))
-            }) {
-                pods[pod]["spec"][field] = value.clone();
+        let found = |priority: i64, policy: &str| {
+            let mut pods = vec![sized("a", "w1", "1", "1Gi"), sized("b", "w1", "1", "1Gi")];
+            for pod in &mut pods {
+                pod["spec"]["priority"] = json!(priority);
+                pod["spec"]["preemptionPolicy"] = json!(policy);
             }
-            let found = check(&world("1.21.2", &[], &["w1"]), &two_workers(pods));
-            found.into_iter().map(|finding| finding.evidence).collect::<String>()
+            pods.push(sized("spare", "w2", "1500m", "1Gi"));
+            check(&world("1.21.2", &[], &["w1"]), &two_workers(pods)).remove(0).evidence
         };
 
-        assert!(found(json!({"priority": 1})).contains("default/a, default/b: they preempt"));
-        for spec in [json!({}), json!({"priority": 1, "preemptionPolicy": "Never"})] {
-            assert!(found(spec).contains("default/a, default/b: they stay Pending"));
+        assert!(found(1, "PreemptLowerPriority").contains("default/a, default/b: they preempt"));
+        for evidence in [found(0, "PreemptLowerPriority"), found(1, "Never")] {
+            assert!(evidence.contains("default/a, default/b: they stay Pending"));
         }
     }
 

@@ -22,10 +22,7 @@ pub(super) fn pending(places: &Places<'_, '_>, evicted: &[&Pod]) -> BTreeSet<Str
             .map(|spread| Domains::new(places, pods[0], spread))
             .collect();
         for pod in pods {
-            let own = places.all_nodes().find(|(node, _)| node.name() == pod.spec.node_name);
-            for (domains, (node, _)) in all.iter_mut().flat_map(|domains| Some(domains).zip(own)) {
-                domains.remove(node);
-            }
+            all.iter_mut().for_each(|domains| domains.remove(&pod.spec.node_name));
 
             let limits: Vec<_> = all.iter().map(Domains::limit).collect();
             let load = |node: &Node| -> Option<usize> {
@@ -36,7 +33,7 @@ pub(super) fn pending(places: &Places<'_, '_>, evicted: &[&Pod]) -> BTreeSet<Str
             };
             let allowed = places.accepting(pod).filter_map(|node| Some((load(node)?, node)));
             match allowed.min_by_key(|(load, _)| *load) {
-                Some((_, node)) => all.iter_mut().for_each(|domains| domains.add(node)),
+                Some((_, node)) => all.iter_mut().for_each(|domains| domains.add(node.name())),
                 None => drop(pending.insert(pod.name())),
             }
         }
@@ -79,21 +76,21 @@ impl<'a> Domains<'a> {
         fewest + self.spread.max_skew + usize::from(!self.counts_itself)
     }
 
-    fn add(&mut self, node: &Node) {
+    fn add(&mut self, node: &str) {
         if let Some(count) = self.own_count(node) {
             *count += 1;
         }
     }
 
-    fn remove(&mut self, node: &Node) {
+    fn remove(&mut self, node: &str) {
         if let Some(count) = self.own_count(node) {
             *count = count.saturating_sub(1);
         }
     }
 
     /// Returns the count that the pod changes on a node.
-    fn own_count(&mut self, node: &Node) -> Option<&mut usize> {
-        self.counts.get_mut(self.nodes.get(node.name()).filter(|_| self.counts_itself)?)
+    fn own_count(&mut self, node: &str) -> Option<&mut usize> {
+        self.counts.get_mut(self.nodes.get(node).filter(|_| self.counts_itself)?)
     }
 }
 
