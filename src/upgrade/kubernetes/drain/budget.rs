@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use crate::api::unless_hidden;
@@ -160,14 +160,22 @@ pub async fn all(api: &Api) -> Result<Vec<Budget>, ApiError> {
     Ok(budgets)
 }
 
+/// A condition in the status of a budget.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Condition {
+    reason: String,
+    message: String,
+}
+
 /// Parses a budget from an API object.
 pub fn read(object: &Json) -> Option<Budget> {
     let text = |pointer: &str| object.pointer(pointer).and_then(Json::as_str).map(str::to_owned);
     let number = |pointer: &str| object.pointer(pointer).and_then(Json::as_i64).unwrap_or(0);
-    let mut conditions = object["status"]["conditions"].as_array().into_iter().flatten();
-    let failed = conditions.find(|condition| condition["reason"] == "SyncFailed");
+    let conditions = Vec::<Condition>::deserialize(&object["status"]["conditions"]);
+    let failed = conditions.into_iter().flatten().find(|one| one.reason == "SyncFailed");
     Some(Budget {
-        failure: failed.and_then(|condition| condition["message"].as_str()).map(str::to_owned),
+        failure: failed.map(|condition| condition.message),
         namespace: text("/metadata/namespace")?,
         name: text("/metadata/name")?,
         disruptions_allowed: number("/status/disruptionsAllowed"),
