@@ -88,7 +88,7 @@
 
         # With an external etcd, this needs etcdctl on the host.
         - name: Check whether this node runs an etcd member
-          etcd_status:
+          etcd_status: {only_member: true}
           register: kup_backup_etcd
 
         - name: Take a snapshot of etcd

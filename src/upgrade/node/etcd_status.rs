@@ -9,15 +9,20 @@ use serde_json::{Map, Value as Json};
 use super::etcd;
 pub use super::etcd::{Alarm, Contents, Credentials, Etcd, LocalMember, Member};
 use super::layout::Root;
+use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Protection,
     Repeat, SchemaOf, schema_of,
 };
 
 /// Queries the etcd member of this host without changing anything.
-#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct EtcdStatus {}
+pub struct EtcdStatus {
+    /// On a host with a static pod of etcd, return only its settings, without a request to it. Default: `false`.
+    #[serde(default)]
+    only_member: Flag,
+}
 
 /// etcd as a host sees it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -46,7 +51,7 @@ impl Status {
 
 impl EtcdStatus {
     pub fn call() -> Call<Status> {
-        Call::new(&Self {})
+        Call::new(&Self::default())
     }
 }
 
@@ -56,10 +61,14 @@ impl Module for EtcdStatus {
     const RESULTS: &'static [SchemaOf] = &[schema_of::<Status>];
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
+        let member = LocalMember::from_manifest(Root::HOST);
+        if self.only_member.0 && member.is_some() {
+            return Ok(Outcome::from_output(&Status { member, ..Status::default() }));
+        }
+
         let service =
             LocalMember::external(context, Root::HOST).filter(|member| member.service.is_some());
         let etcd = etcd::status(context, Root::HOST);
-        let member = LocalMember::from_manifest(Root::HOST);
 
         let is_silent = etcd.as_ref().is_none_or(|etcd| etcd.error.is_some());
         let database = member.as_ref().filter(|_| is_silent).map(LocalMember::database);

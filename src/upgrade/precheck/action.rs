@@ -474,17 +474,18 @@ impl Precheck {
     ) -> (Result<Cluster, String>, Option<Result<edits::Plan, String>>) {
         let read = async {
             let api = cluster::api(context).await?;
-            let mut cluster = precheck::collect(&api, target.minor).await?;
-            let Some((hosts, settings)) = edits.filter(|_| !context.clusters().setup.is_api_only)
-            else {
-                return Ok((cluster, None));
+            let plan = async {
+                let (hosts, settings) = edits.filter(|_| !context.clusters().setup.is_api_only)?;
+                let hosts: Vec<_> = context.known_node_names().hosts(hosts);
+                Some(edit_plan::create(context, &api, &hosts, target, settings.clone(), None).await)
             };
-            let hosts: Vec<_> = context.known_node_names().hosts(hosts);
-            let plan = edit_plan::create(context, &api, &hosts, target, settings.clone(), None);
-            let plan = plan.await.inspect_err(|error| {
+            let (cluster, plan) = join(precheck::collect(&api, target.minor), Box::pin(plan)).await;
+
+            let mut cluster = cluster?;
+            if let Some(Err(error)) = &plan {
                 cluster.unread.push(format!("kubeadm's configuration and add-ons ({error})"));
-            });
-            Ok::<_, Error>((cluster, plan.ok()))
+            }
+            Ok::<_, Error>((cluster, plan.and_then(Result::ok)))
         };
         read.await.map_or_else(
             |error| (Err(error.message()), None),

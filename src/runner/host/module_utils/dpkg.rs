@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use md5::Md5;
 use rustix::process::{Flock, FlockType, fcntl_getlk};
 
+use super::memo::{FileIdentity, Memo};
 use super::process::{Output, Process};
 use super::tasks::stop_requested;
 use super::{Context, Diff, Failure, files};
@@ -15,6 +16,9 @@ use crate::deadline;
 
 /// Default time to wait for the dpkg lock, in seconds.
 pub const LOCK_TIMEOUT: u64 = 120;
+
+/// The state of all packages, which dpkg replaces at each change.
+pub(crate) const DATABASE: &str = "/var/lib/dpkg/status";
 
 /// Message of a full disk.
 const FULL: &str = "No space left on device";
@@ -103,6 +107,16 @@ pub fn lock_holder() -> Option<String> {
 /// Returns the versions of those packages that are installed.
 pub fn installed(context: &Context, names: &[String]) -> Result<BTreeMap<String, String>, Failure> {
     query(context, names, |status| status.ends_with('i'))
+}
+
+/// Returns whether a package has installed this file. dpkg reads the lists of all packages for that, so a yes counts until one
+/// of them changes.
+pub(crate) fn owns(context: &Context, path: &Path) -> bool {
+    static OWNED: Memo<(FileIdentity, PathBuf), Output> = Memo::empty();
+    let key = std::fs::metadata(DATABASE).ok().map(|database| (database.into(), path.to_owned()));
+
+    let search = Process::new("dpkg-query").in_context(context).arg("-S").arg(path);
+    OWNED.get_or_ask(key, || search.run().ok().filter(Output::success)).is_some()
 }
 
 /// Returns those packages that are held. apt-mark would first rebuild its cache after each change.

@@ -20,6 +20,7 @@ pub mod glob;
 pub mod http;
 pub mod k8s;
 pub mod kernels;
+pub mod memo;
 pub mod milestone;
 pub mod mode;
 pub mod module;

@@ -16,7 +16,7 @@ use super::survey::{Question, running_version};
 use super::{Edit, KUBELET, STATIC_PODS, addons, is_file, ports, units};
 use crate::layout::Root;
 use kup_host::module_utils::files::cannot;
-use kup_host::module_utils::{Context, Failure, commands};
+use kup_host::module_utils::{Context, Failure, commands, tasks};
 use kup_host::version::Version;
 
 /// First minor versions whose kubeadm has patches for the kubelet's configuration, and for CoreDNS.
@@ -77,12 +77,17 @@ impl Wanted {
         let kept = match next {
             Some(program) => {
                 let renderer = Renderer::new(context, program, &texts)?;
-                let texts = renderer.files(target, configuration, &all)?;
+                let has_addons =
+                    texts.contains_key(super::API_SERVER) && target.minor >= PRINTS_WITH_CONFIG;
+                let (texts, objects) = tasks::join(
+                    || renderer.files(target, configuration, &all),
+                    || has_addons.then(|| renderer.addons(target, configuration, &all)),
+                );
+
+                let texts = texts?;
                 check_images(&texts, target)?;
-                if texts.contains_key(super::API_SERVER) && target.minor >= PRINTS_WITH_CONFIG {
-                    let mut objects = renderer.addons(target, configuration, &all)?.into_iter();
-                    coredns = objects.find(|object| addons::component(object) == COREDNS);
-                }
+                let mut objects = objects.transpose()?.into_iter().flatten();
+                coredns = objects.find(|object| addons::component(object) == COREDNS);
                 render::documents(&texts)?
             }
             None if own.is_empty() => documents,

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -22,8 +22,9 @@ use crate::proxy::Proxy;
 use crate::static_pod::Manifest;
 use crate::{kubelet, tree};
 use kup_host::module_utils::files::cannot;
+use kup_host::module_utils::memo::Memo;
 use kup_host::module_utils::process::{Output, Process};
-use kup_host::module_utils::{Context, Failure, programs};
+use kup_host::module_utils::{Context, Failure, programs, tasks};
 use kup_host::version::Version;
 use kup_host::yaml;
 
@@ -127,7 +128,10 @@ impl<'a> Renderer<'a> {
 
     /// Returns the CoreDNS of this kubeadm's own version.
     pub(super) fn coredns(&self) -> Option<Version> {
-        coredns::bundled(self.context, &self.program, self.kubeadm)
+        static KNOWN: Memo<Version, Version> = Memo::empty();
+        KNOWN.get_or_ask(Some(self.kubeadm), || {
+            coredns::bundled(self.context, &self.program, self.kubeadm)
+        })
     }
 
     /// Returns the manifests and the kubelet's configuration for a version of Kubernetes.
@@ -145,14 +149,16 @@ impl<'a> Renderer<'a> {
             }
         }
         let mut texts = self.once(&phases, version, configuration, patches, |root| {
-            for phase in &phases {
+            // Each phase writes its own files.
+            let results = tasks::in_parallel(&phases, |phase| {
                 let has_flag = is_v1beta2(&configuration.cluster)
                     && self.node.endpoint.is_some()
                     && *phase != "kubelet-start";
                 let patches =
                     (has_flag && !patches.is_empty()).then_some("--experimental-patches=/patches");
-                self.run(root, phase.split(' ').chain([CONFIG]).chain(patches))?;
-            }
+                self.run(root, phase.split(' ').chain([CONFIG]).chain(patches))
+            });
+            results.into_iter().try_for_each(|result| result.map(drop))?;
             Ok(live(Root::new(root)))
         })?;
         if let Some(text) = texts.get_mut(KUBELET).filter(|_| self.node.has_resolved)
@@ -261,19 +267,13 @@ impl<'a> Renderer<'a> {
         patches: &Patches,
         write: impl FnOnce(&Path) -> Result<Texts, Failure>,
     ) -> Result<Texts, Failure> {
-        static WRITTEN: Mutex<BTreeMap<String, Texts>> = Mutex::new(BTreeMap::new());
-        let written = || WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
+        static WRITTEN: Memo<String, Texts> = Memo::empty();
         let size = fs::metadata(&self.program).map(|it| it.len()).ok();
         let input = self.input(version, configuration, !patches.is_empty())?;
         let authorities: Vec<_> = authorities().collect();
         let host = json!([self.context.environment, self.node.proxy, authorities]);
         let key = json!([self.kubeadm.to_string(), size, words, input, patches, host]).to_string();
-        if let Some(texts) = written().get(&key) {
-            return Ok(texts.clone());
-        }
-        let texts = write(self.root(version, configuration, patches)?.path())?;
-        written().insert(key, texts.clone());
-        Ok(texts)
+        WRITTEN.get_or_try(key, || write(self.root(version, configuration, patches)?.path()))
     }
 
     /// Creates a root with the input of kubeadm.

@@ -19,7 +19,7 @@ use crate::kubelet::runtime;
 use crate::layout::{self, Root};
 use crate::static_pod::Manifest;
 use kup_host::module_utils::args;
-use kup_host::module_utils::{Context, Failure, commands};
+use kup_host::module_utils::{Context, Failure, commands, tasks};
 use kup_host::version::Version;
 
 /// The last change of a ConfigMap with kubeadm's input.
@@ -242,10 +242,14 @@ impl Question {
     fn outputs(
         &self,
         applied: Option<&Configuration>,
-        render: impl Fn(&Configuration, &Patches) -> Result<Documents, Failure>,
+        render: impl Fn(&Configuration, &Patches) -> Result<Documents, Failure> + Sync,
     ) -> Result<Outputs, Failure> {
         let (directory, configuration) = (self.directory()?, &self.configuration);
-        let configured = render(configuration, &Patches::new())?;
+        let (configured, plain) = tasks::join(
+            || render(configuration, &Patches::new()),
+            || render(&configuration.plain(), &Patches::new()),
+        );
+        let configured = configured?;
         let written = match directory.of_user.is_empty() {
             true => configured.clone(),
             false => render(configuration, &directory.of_user)?,
@@ -259,8 +263,7 @@ impl Question {
             Some(applied) => render(applied, &directory.of_user).ok(),
             None => None,
         };
-        let plain = render(&configuration.plain(), &Patches::new())?;
-        Ok(Outputs { plain, configured, written, kept, applied })
+        Ok(Outputs { plain: plain?, configured, written, kept, applied })
     }
 }
 

@@ -3,13 +3,14 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use super::isolation::FILES;
 use crate::images::crio::Storage;
 use crate::images::{self, pull, snapshotter};
 use crate::layout::Root;
+use kup_host::module_utils::memo::Memo;
 use kup_host::module_utils::process::{Output, Process};
 use kup_host::module_utils::{Context, Failure};
 
@@ -18,6 +19,10 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Held while containerd has a snapshot for the trial.
 static SNAPSHOT: Mutex<()> = Mutex::new(());
+
+/// The images at the start of the trial, and the snapshotter of the kubelet's containers.
+static IMAGES: OnceLock<Vec<String>> = OnceLock::new();
+static SNAPSHOTTER: Memo<(), String> = Memo::empty();
 
 /// Waits until containerd has nothing of the trial any more.
 pub(super) fn finish() {
@@ -36,7 +41,7 @@ pub(super) fn program(
     if program.exists() {
         return Ok(Some(program));
     }
-    if !images::all(context).unwrap_or_default().iter().any(|known| known == image) {
+    if !is_present(context, image) {
         let refused = pull::pull_one(context, image)?;
         if let Some(reason) = refused {
             return Err(Failure::new(format!("cannot pull {image}: {reason}")));
@@ -60,6 +65,13 @@ pub(super) fn program(
     Ok(None)
 }
 
+fn is_present(context: &Context, image: &str) -> bool {
+    let list = || images::all(context).unwrap_or_default();
+    let image = image.to_owned();
+    // The trial may have pulled it.
+    IMAGES.get_or_init(list).contains(&image) || list().contains(&image)
+}
+
 /// Makes the program visible at `path`, from the first of the directories that has it.
 fn bind(roots: &[PathBuf], name: &str, path: &Path) -> io::Result<bool> {
     let Some(file) = images::find_program(roots, name) else { return Ok(false) };
@@ -81,7 +93,8 @@ impl<'a> View<'a> {
         let random = Path::new(FILES).join(format!("{name}-{:x}", rand::random::<u64>()));
         fs::create_dir_all(&random)
             .map_err(|error| kup_host::module_utils::files::cannot("create", &random, &error))?;
-        let view = Self { context, directory: random, snapshotter: snapshotter(context) };
+        let snapshotter = SNAPSHOTTER.get_or_ask(Some(()), || snapshotter(context));
+        let view = Self { context, directory: random, snapshotter };
         let directory = view.directory.display().to_string();
         let output = view.run(&["images", "mount"], &[image, &directory])?;
         match output.success() {

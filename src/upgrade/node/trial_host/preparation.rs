@@ -15,7 +15,7 @@ use crate::edits::{self, STATIC_PODS};
 use crate::etcd::{Client, LocalMember};
 use crate::layout::{API_SERVER, ETCD, KUBELET, Root};
 use kup_host::module_utils::files::cannot;
-use kup_host::module_utils::{Context, Failure, commands};
+use kup_host::module_utils::{Context, Failure, commands, tasks};
 use kup_host::version::Version;
 
 /// Files and settings of a trial.
@@ -76,13 +76,11 @@ pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Fail
         ));
     }
     let snapshot = Path::new(FILES).join("snapshot.db");
-    client.map_or(Ok(()), |client| client.save(&context, &snapshot))?;
-    let installed = |name: &str| commands::program(&context, name);
-    let [kubeadm, kubelet] = match &previous {
-        Some(previous) => [installed("kubeadm")?, previous.kubelet(&context, &setup)?],
-        None if setup.is_current => [installed("kubeadm")?, installed("kubelet")?],
-        None => new_files::programs(&context, &setup, ["kubeadm", "kubelet"])?,
-    };
+    let (saved, found) = tasks::join(
+        || client.map_or(Ok(()), |client| client.save(&context, &snapshot)),
+        || programs(&context, &setup, previous.as_ref()),
+    );
+    let [kubeadm, kubelet] = saved.and(found)?;
     let previous_etcd = previous.as_ref().and_then(Previous::etcd);
     let previous_etcd = previous_etcd.map(|text| Component::parse(ETCD, text)).transpose()?;
     let renderer = Renderer::new(&context, &kubeadm, &live)?;
@@ -115,4 +113,18 @@ pub(super) fn prepare(setup: Setup) -> Result<Result<Preparation, Started>, Fail
         previous_etcd,
         memory,
     }))
+}
+
+/// Returns kubeadm and the kubelet of the version that is tried.
+fn programs(
+    context: &Context,
+    setup: &Setup,
+    previous: Option<&Previous>,
+) -> Result<[PathBuf; 2], Failure> {
+    let installed = |name: &str| commands::program(context, name);
+    match previous {
+        Some(previous) => Ok([installed("kubeadm")?, previous.kubelet(context, setup)?]),
+        None if setup.is_current => Ok([installed("kubeadm")?, installed("kubelet")?]),
+        None => new_files::programs(context, setup, ["kubeadm", "kubelet"]),
+    }
 }

@@ -40,26 +40,26 @@ impl Restore<'_> {
 
     fn program(&self, context: &Context, images: [&str; 2]) -> Result<Option<PathBuf>, Failure> {
         let [current, next] = images;
-        let names = ["etcdutl", "etcdctl"];
-        // The service of a host has no image.
-        let of_image = |image: &str| -> Result<Vec<PathBuf>, Failure> {
-            if !image.contains('/') {
-                return Ok(Vec::new());
-            }
-            let found = names.iter().map(|name| images::program(context, image, name));
-            Ok(found.collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect())
-        };
-        let restores = |program: &PathBuf| {
-            let help = Process::new(program).args(["snapshot", "restore", "--help"]);
-            let help = help.env("ETCDCTL_API", "3").in_context(context).run();
-            help.is_ok_and(|output| can_restore(&(output.stdout + &output.stderr)))
-        };
-        let on_host = names.iter().filter_map(|name| commands::find(context, name)).collect();
-        for programs in [of_image(current)?, on_host, of_image(next)?] {
-            if let Some(program) = programs.into_iter().find(|program| restores(program)) {
-                return Ok(Some(program));
+        // Reading an image takes several requests to the runtime, so the search ends at the first match.
+        for image in [Some(current), None, Some(next)] {
+            for name in ["etcdutl", "etcdctl"] {
+                let program = match image {
+                    // The service of a host has no image.
+                    Some(image) if !image.contains('/') => None,
+                    Some(image) => images::program(context, image, name)?,
+                    None => commands::find(context, name),
+                };
+                if program.as_ref().is_some_and(|program| restores(context, program)) {
+                    return Ok(program);
+                }
             }
         }
         Ok(None)
     }
+}
+
+fn restores(context: &Context, program: &Path) -> bool {
+    let help = Process::new(program).args(["snapshot", "restore", "--help"]);
+    let help = help.env("ETCDCTL_API", "3").in_context(context).run();
+    help.is_ok_and(|output| can_restore(&(output.stdout + &output.stderr)))
 }

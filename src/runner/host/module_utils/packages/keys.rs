@@ -44,9 +44,11 @@ pub(super) fn with_later_minors(address: &str) -> Vec<String> {
     std::iter::once(address.to_owned()).chain(later).collect()
 }
 
-/// Returns whether a file has a key that has expired, or does so within a month.
+/// Returns whether a file has a key that has expired or does so within a month, and no extended copy of it.
 pub(super) fn has_expiring(file: &[u8]) -> bool {
-    openpgp::read(file).is_some_and(|keys| keys.iter().any(is_expiring))
+    let keys = openpgp::read(file).unwrap_or_default();
+    keys.iter()
+        .any(|key| keys.iter().filter(|copy| copy.fingerprint == key.fingerprint).all(is_expiring))
 }
 
 fn is_expiring(key: &Key) -> bool {
@@ -145,6 +147,14 @@ mod tests {
         let ends: Vec<_> = read(&file).iter().map(|key| key.expires).collect();
         assert_eq!(ends, [read(EXTENDED)[0].expires]);
         assert_eq!(keyring(&file, read(EXTENDED)).expiry(), None);
+    }
+
+    #[test]
+    fn key_with_an_extended_copy_needs_no_download() {
+        let both = openpgp::write(&[read(EXTENDED), read(EXPIRED)].concat(), false);
+
+        assert!(has_expiring(EXPIRED));
+        assert!(!has_expiring(&both));
     }
 
     #[test]

@@ -1,60 +1,33 @@
 //! The versions that kubeadm, kubelet and kubectl report. Each takes tenths of a second to start, and most steps of an
 //! upgrade ask, so the agent remembers the answers.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Read;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
 
 use serde_json::Value as Json;
 
 use crate::module_utils::Context;
+use crate::module_utils::memo::{FileIdentity, Memo};
 use crate::module_utils::process::{Output, Process};
 use crate::version::Version;
 
-/// Tells one content of a binary from another.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Identity {
-    device: u64,
-    inode: u64,
-    size: u64,
-    changed: (i64, i64),
-}
+/// Returns the identity of a binary; `None` for a script or a link to a launcher, which can start another version while it stays
+/// the same.
+fn identity(name: &str, path: &Path) -> Option<FileIdentity> {
+    let mut file = File::open(path).ok()?;
+    let mut magic = [0; 4];
+    file.read_exact(&mut magic).ok()?;
+    // A file that is open and deleted has no path.
+    let is_launcher = fs::canonicalize(path).is_ok_and(|real| !real.ends_with(name));
 
-impl Identity {
-    /// Returns `None` for a script or a link to a launcher, which can start another version while it stays the same.
-    fn read(name: &str, path: &Path) -> Option<Self> {
-        let mut file = File::open(path).ok()?;
-        let mut magic = [0; 4];
-        file.read_exact(&mut magic).ok()?;
-        // A file that is open and deleted has no path.
-        let is_launcher = fs::canonicalize(path).is_ok_and(|real| !real.ends_with(name));
-
-        let file = file.metadata().ok().filter(|_| magic == *b"\x7fELF" && !is_launcher)?;
-        Some(Self {
-            device: file.dev(),
-            inode: file.ino(),
-            size: file.size(),
-            changed: (file.ctime(), file.ctime_nsec()),
-        })
-    }
+    file.metadata().ok().filter(|_| magic == *b"\x7fELF" && !is_launcher).map(FileIdentity::from)
 }
 
 /// Returns the version that the program `name` at this path reports.
 pub fn version(context: &Context, name: &str, path: &Path) -> Option<Version> {
-    static KNOWN: Mutex<BTreeMap<Identity, Version>> = Mutex::new(BTreeMap::new());
-    let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-
-    let identity = Identity::read(name, path);
-    if let Some(version) = identity.and_then(|identity| known().get(&identity).copied()) {
-        return Some(version);
-    }
-
-    let version = ask(context, name, path)?;
-    known().extend(identity.map(|identity| (identity, version)));
-    Some(version)
+    static KNOWN: Memo<FileIdentity, Version> = Memo::empty();
+    KNOWN.get_or_ask(identity(name, path), || ask(context, name, path))
 }
 
 fn ask(context: &Context, name: &str, path: &Path) -> Option<Version> {
@@ -82,7 +55,7 @@ mod tests {
         let directory = tempfile::tempdir().expect("a directory");
         let [kubelet, next, snap] =
             ["kubelet", "next", "snap"].map(|name| directory.path().join(name));
-        let identity = || Identity::read("kubelet", &kubelet);
+        let identity = || identity("kubelet", &kubelet);
         for path in [&kubelet, &next, &snap] {
             fs::write(path, b"\x7fELF").expect("a file");
         }

@@ -3,6 +3,7 @@
 mod keys;
 mod prepared;
 mod sources;
+mod uncompressed;
 mod updates;
 
 use std::path::{Path, PathBuf};
@@ -12,7 +13,6 @@ use super::{
     Address, Available, Change, Installed, KeyQuery, Keyring, Manual, Order, Package,
     PackageManager, Source, Update, cache, program_paths,
 };
-use crate::module_utils::process::Process;
 use crate::module_utils::{Context, Failure, commands, dpkg};
 
 pub struct Apt;
@@ -45,10 +45,7 @@ impl PackageManager for Apt {
     }
 
     fn owns(&self, context: &Context, program: &Path) -> bool {
-        program_paths(program).iter().any(|path| {
-            let search = Process::new("dpkg-query").in_context(context).arg("-S").arg(path).run();
-            search.is_ok_and(|output| output.success())
-        })
+        program_paths(program).iter().any(|path| dpkg::owns(context, path))
     }
 
     fn installed_names(&self, context: &Context) -> Result<Vec<String>, Failure> {

@@ -7,13 +7,12 @@ use std::fs;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use super::{Apt, archive, simulate, word};
+use super::{Apt, archive, simulate, uncompressed, word};
 use crate::module_utils::files::cannot;
 use crate::module_utils::packages::transaction::Transaction;
 use crate::module_utils::packages::{Change, Order, Package, PackageManager};
-use crate::module_utils::{Context, Failure, commands, dpkg};
+use crate::module_utils::{Context, Failure, dpkg};
 
-const DATABASE: &str = "/var/lib/dpkg/status";
 /// Directory for the package that is being prepared.
 const WORK: &str = "/var/cache/apt/kup-play-prepare";
 /// Extension of prepared packages. They are in apt's cache, which `apt-get clean` empties.
@@ -74,7 +73,7 @@ fn current_file(order: &Order) -> Option<PathBuf> {
     let [package] = order.packages else { return None };
     let modified = |path: &Path| fs::metadata(path).ok()?.modified().ok();
     let file = path(package);
-    (modified(&file)? > modified(Path::new(DATABASE))?).then_some(file)
+    (modified(&file)? > modified(Path::new(dpkg::DATABASE))?).then_some(file)
 }
 
 fn path(package: &Package) -> PathBuf {
@@ -87,14 +86,9 @@ fn decompress(context: &Context, package: &Package) -> Result<(), Failure> {
         .mode(0o700)
         .create(work)
         .map_err(|error| cannot("create", work, &error))?;
-    let (tree, copy) = (work.join("tree"), work.join("copy"));
-    let what = format!("cannot prepare {}", package.name);
-    let dpkg_deb = || commands::command(context, "dpkg-deb");
-    let archive = archive(context, package, work)?;
-    dpkg::must(dpkg_deb()?.arg("--raw-extract").arg(archive).arg(&tree), &what)?;
-    dpkg::must(dpkg_deb()?.args(["-Znone", "--build"]).arg(&tree).arg(&copy), &what)?;
-    // Complete after a power failure, and not written while dpkg waits for the disk.
-    let stored = fs::File::open(&copy).and_then(|file| file.sync_all());
+    let copy = work.join("copy");
+    uncompressed::write(context, &archive(context, package, work)?, &copy)?;
+
     let file = path(package);
-    stored.and_then(|()| fs::rename(&copy, &file)).map_err(|error| cannot("write", &file, &error))
+    fs::rename(&copy, &file).map_err(|error| cannot("write", &file, &error))
 }
