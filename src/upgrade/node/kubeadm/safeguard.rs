@@ -280,6 +280,9 @@ impl<'a> Safeguard<'a> {
             if let Some(lost) = missing(&previous.expected, &files)? {
                 return Err(for_edits(self.undo(&format!("kubeadm has not written {lost}"), None)));
             }
+            if !previous.working.is_empty() {
+                self.context.progress.report("checking the health of the new components");
+            }
             if let Some(reason) = self.failed_component(TIME_TO_WORK) {
                 return Err(self.undo(&reason, None));
             }
@@ -377,6 +380,11 @@ impl<'a> Safeguard<'a> {
         // An etcd of a later minor version has converted the data that it has opened.
         let minor = |files| render::version(files, ETCD).map(|it| (it.major, it.minor));
         let keeps_etcd = before == after && minor(&previous.files) != minor(&live);
+        if keeps_etcd {
+            text += "\nonly etcd keeps its new version, because it may have converted its data";
+        }
+        let begun = keeps_etcd.then_some(Milestone::Begun);
+
         let files = previous.files.iter().filter(|(name, _)| !(keeps_etcd && *name == ETCD));
         let write = |(name, text): (&String, &String)| {
             write_private(&self.host.root.path(&file(name)), &mut text.as_bytes())
@@ -400,8 +408,9 @@ impl<'a> Safeguard<'a> {
                     record::DIRECTORY
                 );
                 let is_down = previous.files.contains_key(API_SERVER);
-                return Failure { changed: true, ..Failure::new(text) }
-                    .with_milestones(is_down.then_some(Milestone::ApiDown));
+                return Failure { changed: true, ..Failure::new(text) }.with_milestones(
+                    begun.into_iter().chain(is_down.then_some(Milestone::ApiDown)),
+                );
             }
             (Ok(()), Some(_)) => {
                 let seconds = seen.unwrap_or(began).elapsed().as_secs();
@@ -417,7 +426,7 @@ impl<'a> Safeguard<'a> {
             (Ok(()), None) => text += "\nthe previous files are restored",
         }
         let _ = self.forget();
-        Failure { changed: true, ..Failure::new(text) }
+        Failure { changed: true, ..Failure::new(text) }.with_milestones(begun)
     }
 }
 
@@ -660,7 +669,10 @@ mod tests {
             node.write_manifest(API_SERVER, "v1.33.4", &["--etcd-prefix=/other"]);
         });
 
-        assert_reports(&finished.expect_err("must fail"), "the previous manifests are restored");
+        let failure = finished.expect_err("must fail");
+        assert_reports(&failure, "the previous manifests are restored");
+        assert_reports(&failure, "only etcd keeps its new version");
+        assert!(failure.milestones.contains(&Milestone::Begun));
         let images =
             [ETCD, API_SERVER].map(|name| render::image(&upgrade.files(), name).expect(name));
         assert_eq!(images, ["etcd:3.6.4-0", "kube-apiserver:v1.32.3"]);

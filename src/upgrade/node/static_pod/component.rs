@@ -38,7 +38,7 @@ impl Component {
 
     /// Returns the process if it has started before this time.
     pub(crate) fn process_before(&self, time: SystemTime) -> Option<u32> {
-        self.process().filter(|process| processes::started(*process).is_some_and(|at| at < time))
+        self.process().filter(|process| is_older(*process, time))
     }
 
     /// Returns whether the process of the manifest runs, and is healthy.
@@ -66,20 +66,39 @@ impl Component {
 
     /// Waits until a process that has started after `since` is healthy. Fails early if its container crash-loops.
     pub(crate) fn wait(&self, since: SystemTime, time: Duration) -> Result<(), Failure> {
-        self.wait_within(since, time.as_secs(), Limit::new(time, PAUSE))
+        self.wait_within(since, time.as_secs(), Limit::new(time, PAUSE), Self::process_since)
     }
 
-    /// Waits like [`Self::wait`], also if the task is stopped, so that a failure is one of the component.
+    /// Waits like [`Self::wait`] for a new image, also if the task is stopped, so that a failure is one of the component.
     pub(crate) fn verify(&self, since: SystemTime, time: Duration) -> Result<(), Failure> {
-        self.wait_within(since, time.as_secs(), Limit::new(time, PAUSE).uninterrupted())
+        let limit = Limit::new(time, PAUSE).uninterrupted();
+        self.wait_within(since, time.as_secs(), limit, Self::process_of_new_image)
     }
 
-    fn wait_within(&self, since: SystemTime, seconds: u64, limit: Limit) -> Result<(), Failure> {
+    fn process_since(&self, time: SystemTime) -> Option<u32> {
+        self.process().filter(|process| !is_older(*process, time))
+    }
+
+    /// An image can have a wrapper that changes the arguments. The program's name is then enough, if a probe can confirm it.
+    fn process_of_new_image(&self, since: SystemTime) -> Option<u32> {
+        self.process_since(since).or_else(|| {
+            self.manifest.probe_url()?;
+            super::running(self.name).into_iter().find(|process| !is_older(*process, since))
+        })
+    }
+
+    fn wait_within(
+        &self,
+        since: SystemTime,
+        seconds: u64,
+        limit: Limit,
+        find: fn(&Self, SystemTime) -> Option<u32>,
+    ) -> Result<(), Failure> {
         let mut health = Health::default();
         let mut restarts = Restarts::default();
 
         let waited = wait::poll(limit, || {
-            let process = self.process().filter(|_| self.process_before(since).is_none());
+            let process = find(self, since);
             let healthy = process.filter(|_| self.is_healthy());
             if health.observe(healthy, Instant::now()) >= STEADY {
                 return Attempt::Final(Ok(()));
@@ -104,6 +123,10 @@ impl Component {
             }
         }
     }
+}
+
+fn is_older(process: u32, time: SystemTime) -> bool {
+    processes::started(process).is_some_and(|at| at < time)
 }
 
 /// Measures for how long one process has been healthy without interruption.
@@ -154,7 +177,42 @@ pub(crate) fn modified(path: impl AsRef<Path>) -> SystemTime {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::process::CommandExt;
+    use std::process::{Command, Stdio};
+
+    use serde_json::{Value as Json, json};
+
     use super::*;
+    use crate::testing::ClosedPort;
+
+    #[test]
+    fn new_image_may_change_the_arguments_of_its_program() {
+        let name = &*format!("wrapped-{}", std::process::id()).leak();
+        let component = |probe: Json| {
+            let container =
+                json!({"name": name, "command": [name, "--new"], "livenessProbe": probe});
+            Component {
+                name,
+                manifest: Manifest::new(name, &json!({"spec": {"containers": [container]}})),
+            }
+        };
+        let port = ClosedPort::new();
+        let probed = component(json!({"httpGet": {"port": port.number()}}));
+        let earlier = SystemTime::UNIX_EPOCH;
+        let later = SystemTime::now() + Duration::from_hours(1);
+
+        let child =
+            Command::new("sh").arg0(name).args(["-c", "read line"]).stdin(Stdio::piped()).spawn();
+        let mut child = child.expect("a process");
+        wait::until(Limit::new(Duration::from_mins(5), PAUSE), || super::super::is_running(name));
+
+        assert_eq!(probed.process_of_new_image(earlier), Some(child.id()));
+        assert_eq!(probed.process_of_new_image(later), None);
+        assert_eq!(component(Json::Null).process_of_new_image(earlier), None);
+        let failure = probed.verify(earlier, Duration::ZERO).expect_err("its probe fails");
+        assert!(failure.msg.contains("is not healthy"), "{}", failure.msg);
+        child.wait().expect("a status");
+    }
 
     #[test]
     fn health_begins_anew_after_a_failure_or_restart() {
