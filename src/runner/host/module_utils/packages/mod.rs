@@ -393,11 +393,10 @@ mod tests {
     #[test]
     fn kubelet_belongs_to_the_package_manager_that_installed_it() {
         let host =
-            FakeHost::new().program("kubelet", "").program("apt-get", "").program("zypper", "");
-        let name = |host: &FakeHost| of_kubelet(&host.context).map(PackageManager::name);
-        let host = host.program("rpm", "exit 1").program("dpkg-query", "");
-        assert_eq!(name(&host), Some("apt"));
-        let host = host.program("rpm", "").program("dpkg-query", "exit 1");
-        assert_ne!(name(&host), Some("apt"));
+            || FakeHost::new().program("kubelet", "").program("apt-get", "").program("zypper", "");
+        let name = |host: FakeHost| of_kubelet(&host.context).map(PackageManager::name);
+
+        assert_eq!(name(host().program("rpm", "exit 1").program("dpkg-query", "")), Some("apt"));
+        assert_ne!(name(host().program("rpm", "").program("dpkg-query", "exit 1")), Some("apt"));
     }
 }
