@@ -31,12 +31,19 @@ pub(crate) fn file<'a>(guide: &'a str, name: &str) -> &'a str {
 
 /// Returns the arguments of the commands in the first example for a shell.
 pub(crate) fn commands<const N: usize>(guide: &str) -> [&str; N] {
-    let lines = blocks(guide, "sh\n").next().expect("an example").lines();
-    lines
-        .filter_map(|line| line.strip_prefix("kup-play "))
+    arguments(blocks(guide, "sh\n").next().expect("an example"))
         .collect::<Vec<_>>()
         .try_into()
         .expect("another number of commands")
+}
+
+/// Returns the arguments of the commands in all examples for a shell.
+pub(crate) fn all_commands(guide: &str) -> impl Iterator<Item = &str> {
+    blocks(guide, "sh\n").flat_map(arguments)
+}
+
+fn arguments(example: &str) -> impl Iterator<Item = &str> {
+    example.lines().filter_map(|line| line.strip_prefix("kup-play "))
 }
 
 fn first_yaml(text: &str) -> &str {

@@ -79,7 +79,7 @@ impl Test {
     /// Runs kup-play as a user without root, who owns the test's files.
     pub(crate) fn unprivileged(&self) -> Self {
         self.program(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/unprivileged"))
-            .env("TEST_BINARY", binary())
+            .env("TEST_BINARY", &self.program)
             .env("TEST_DIRECTORY", self.temporary.path())
     }
 

@@ -5,7 +5,9 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+use crate::harness::furniture::{TRAITS, assert_furnished, furnished};
 use crate::harness::{Lab, recap};
+use crate::support::guides;
 use crate::support::test::Test;
 use crate::support::versions::{new, number, old};
 
@@ -39,43 +41,49 @@ fn free_address() -> SocketAddr {
     TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a free port")
 }
 
-/// Installs `bin/kup-play` with a script, next to the inventory of a cluster.
-fn install(script: &str) -> (Test, Lab) {
+/// Returns a user who has installed `bin/kup-play` with a script.
+fn install(script: &str) -> Test {
     let user = Test::new();
     shell(&user.directory(), script);
     let user = user.program(user.path("bin/kup-play"));
     user.args("--version").stdout_contains(VERSION).run();
-    let lab = Lab::new(1, 1);
-    fs::copy(lab.inventory(), user.path("inventory.yml")).expect("cannot copy the inventory");
-    (user, lab)
+    user
 }
 
 fn upgrade_after(installation: &str) {
-    let (user, lab) = install(installation);
-    user.args("upgrade --yes -i inventory.yml --to").arg(number(new())).run();
+    let user = install(installation);
+    let lab = Lab::new(1, 1);
+    lab.upgrade(&user).run();
     assert_eq!(lab.versions(), [new(), new()]);
 }
 
 #[test]
 fn deb_runs_the_commands_of_the_readme() {
-    let (user, lab) = install(
+    let user = install(
         "mkdir -p root/var/lib/dpkg; ln -s root/usr/bin bin
         dpkg --root=root --force-depends --install $DIST/kup-play_${VERSION}_amd64.deb",
     );
-    let readme = fs::read_to_string(format!("{PROJECT}/README.md")).expect("the README");
-    let blocks = readme.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
-    let commands = blocks.flat_map(str::lines).filter_map(|line| line.strip_prefix("kup-play "));
+    let lab = furnished(1, TRAITS);
+    lab.start_app();
+    let kubeconfig = fs::read(lab.path("kubeconfig")).expect("cannot read the kubeconfig");
+    let user = user
+        .unprivileged()
+        .file("../home/.kube/config", kubeconfig)
+        .file("inventory.yml", lab.inventory_for(&user, "keys").to_string());
+
     let mut versions = Vec::new();
-    for command in commands.filter_map(|line| line.split(" #").next()) {
-        let run = user.args(&command.replace("1.33", number(new())));
-        match command.split(' ').next() {
-            Some("upgrade" | "rollback") => {
-                run.arg("--yes").run();
-                versions.extend(lab.versions());
-            }
-            // Nothing was interrupted.
-            Some("resume") => drop(run.code(1).stderr_contains("no matching run").run()),
-            _ => drop(run.run()),
+    for command in guides::all_commands(include_str!("../../../README.md")) {
+        let asks = command.starts_with("upgrade") || command.starts_with("rollback");
+        let answers: &[_] = if asks { &[("Type yes", "yes\n")] } else { &[] };
+
+        let output = user.args(command).run_on_terminal(answers);
+
+        println!("$ kup-play {command}\n{output}");
+        // Nothing was interrupted.
+        assert_eq!(output.code, Some(command.starts_with("resume").into()), "{command}");
+        if asks {
+            versions.extend(lab.versions());
+            assert_furnished(&lab);
         }
     }
     assert_eq!(versions, [new(), new(), old(), old()]);
