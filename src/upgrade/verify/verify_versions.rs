@@ -18,7 +18,7 @@ use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use crate::upgrade::plan::cluster_configuration;
 use crate::upgrade::rollback::left_out::{is_newer, oldest_served, skew_violation};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Milestone, SchemaOf, schema_of};
 use kup_host::version::Version;
 use kup_node::cluster_configuration::ClusterConfiguration;
 use kup_node::emulation;
@@ -148,7 +148,8 @@ impl Action for VerifyVersions {
                 let warnings: Vec<_> = warnings.collect();
                 let evidence = Box::pin(super::versions::evidence(&api)).await;
                 let outcome = Outcome::from_output(&Verified { version, emulates })
-                    .with_milestones([evidence]);
+                    .with_milestones([evidence])
+                    .with_milestones(emulates.map(|_| Milestone::Emulating));
                 return Ok(outcome.with_warnings(warnings));
             }
             let texts: Vec<_> = problems.iter().map(|problem| &*problem.text).collect();

@@ -39,7 +39,11 @@ fn furnished_cluster_is_upgraded_and_rolled_back() {
     let mut run = soak.start();
     lab.wait_for_kubeadm(&mut run, &user, "cp1");
     run.kill();
-    println!("{}", soak.run());
+    for headline in ["finished its first step", "emulates 1.33"] {
+        let soaking = soak.run();
+        println!("{soaking}");
+        assert_has(&soaking, &[headline, "kup-play upgrade --finish -i "]);
+    }
 
     // The worker has the new kubeadm, and its old files.
     let finish = lab.play(&user.args("upgrade --yes --finish"));

@@ -35,6 +35,8 @@ pub enum Milestone {
     Kubelet {
         version: String,
     },
+    /// The verified control plane emulates an earlier version.
+    Emulating,
     /// The run relies on the backup that an earlier one has made at this time.
     EarlierBackup {
         directory: String,

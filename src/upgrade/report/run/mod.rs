@@ -66,6 +66,9 @@ pub(crate) struct RunReport {
     /// Minor version that the control plane emulates after the first of two steps.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub emulates: Option<String>,
+    /// Whether the verification has found an emulation, which can be the work of an earlier run.
+    #[serde(skip)]
+    is_emulating: bool,
     /// Hosts that still lack the version after a part of an upgrade.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left: Vec<String>,

@@ -317,6 +317,7 @@ impl Reader {
             Milestone::NodeBack { .. } => report.work.touched.extend([host.to_owned()]),
             Milestone::Traffic(traffic) => report.traffic = Some(traffic.clone()),
             Milestone::Original { description } => report.original = Some(description.clone()),
+            Milestone::Emulating => report.is_emulating = true,
             Milestone::Stopped => report.is_stopped = true,
             Milestone::ApiDown => report.api_down = Some(host.to_owned()),
             Milestone::FinalBackup { directory } => report.final_backup = Some(directory.clone()),

@@ -132,6 +132,36 @@ fn next_steps_follow_the_remedy_of_a_failure() {
 }
 
 #[test]
+fn soak_that_an_earlier_run_has_begun_is_not_a_whole_upgrade() {
+    let summary = |current: &str, verified: Json| {
+        let mut records = upgrade();
+        records.truncate(6);
+        records[2]["part"] = json!("upgrade");
+        records[2]["milestones"] = json!([{"milestone": "target", "current": current, "steps": ["1.34.2"], "emulates": "1.33"}]);
+        let mut verification = ended(9, "w1", "Verify", "verify_versions", json!({}));
+        verification["milestones"] = verified;
+        records.extend((current != "1.34.2").then(|| saved(2, current)));
+        records.push(verification);
+        report(&records, State::Finished).summary()
+    };
+    let emulating = || json!([{"milestone": "emulating"}]);
+
+    let after_kill = summary("1.33.1", emulating());
+    for part in ["finished its first step", "upgrade --finish", "# restores 1.33.1"] {
+        assert!(after_kill.contains(part), "{after_kill}");
+    }
+
+    let repeated = summary("1.34.2", emulating());
+    for part in ["already runs 1.34.2, and emulates 1.33", "upgrade --finish"] {
+        assert!(repeated.contains(part), "{repeated}");
+    }
+
+    let after_finish = summary("1.34.2", json!([]));
+    assert!(after_finish.starts_with("Nothing to upgrade: cluster already runs 1.34.2\n"));
+    assert!(!after_finish.contains("--finish"), "{after_finish}");
+}
+
+#[test]
 fn services_are_unknown_after_a_restore_of_etcd() {
     let summary = |result: Json| {
         let watch =

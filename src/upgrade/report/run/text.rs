@@ -391,7 +391,12 @@ impl RunReport {
                 return format!("Nothing to upgrade: the selected nodes already run {version}");
             }
             let name = self.cluster.as_ref().map(|name| format!(" {name}")).unwrap_or_default();
-            return format!("Nothing to upgrade: cluster{name} already runs {version}");
+            return match self.emulation() {
+                Some(emulated) => format!(
+                    "Nothing to upgrade: the control plane of cluster{name} already runs {version}, and emulates {emulated}"
+                ),
+                None => format!("Nothing to upgrade: cluster{name} already runs {version}"),
+            };
         }
         let result = match self.result {
             State::Dead => "was killed",
@@ -441,7 +446,9 @@ impl RunReport {
 impl RunReport {
     /// Returns the version that the control plane emulates after this run.
     pub(super) fn emulation(&self) -> Option<&str> {
-        self.emulates.as_deref().filter(|_| self.result == State::Finished && self.is_upgraded())
+        let is_reached =
+            self.is_upgraded() || self.is_emulating && self.extent().changes_versions();
+        self.emulates.as_deref().filter(|_| self.result == State::Finished && is_reached)
     }
 
     /// Returns whether the run has ended because a node did not work with new settings. A resumed run would end there again.
