@@ -70,7 +70,10 @@ fn measure<T>(
         let watches = [own, endpoint].map(|probe| {
             let (is_working, end) = mpsc::channel();
             let is_ready = probe.as_ref().is_some_and(Probe::is_ready);
-            (is_working, scope.spawn(move || probe?.measure_outage(is_ready, &end)))
+            let watch = move || {
+                probe.and_then(|probe| readiness::measure(|| probe.is_ready(), is_ready, &end))
+            };
+            (is_working, scope.spawn(watch))
         });
         let result = work();
 

@@ -56,26 +56,28 @@ impl Probe {
         let began = Instant::now();
         (0..3).take_while(|_| began.elapsed() < 2 * TIMEOUT).any(|_| other.is_ready())
     }
+}
 
-    /// Returns for how long the API server is not ready, until the channel closes; `None` if it never is. An outage counts when
-    /// it has ended.
-    pub(super) fn measure_outage(
-        &self,
-        mut was_ready: bool,
-        end: &Receiver<()>,
-    ) -> Option<Duration> {
-        let (mut total, mut since) = (Duration::ZERO, None);
-        while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
-            let asked = Instant::now();
-            if self.is_ready() {
-                total += since.take().map_or(Duration::ZERO, |since: Instant| since.elapsed());
-                was_ready = true;
-            } else if was_ready {
-                since.get_or_insert(asked);
-            }
+/// Returns for how long a server is not ready, until the channel closes; `None` if it never is ready.
+pub(super) fn measure(
+    mut is_ready: impl FnMut() -> bool,
+    mut was_ready: bool,
+    end: &Receiver<()>,
+) -> Option<Duration> {
+    let elapsed = |since: Option<Instant>| since.map_or(Duration::ZERO, |since| since.elapsed());
+    let (mut total, mut since) = (Duration::ZERO, None);
+    while end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout) {
+        let asked = Instant::now();
+        if is_ready() {
+            total += elapsed(since.take());
+            was_ready = true;
+        } else if was_ready {
+            since.get_or_insert(asked);
         }
-        was_ready.then_some(total)
     }
+
+    // Work that waits for the server can end before this loop has seen it again.
+    was_ready.then(|| total + elapsed(since))
 }
 
 /// Waits until a server is ready at `earliest` or later, but not beyond `latest`. Returns for how long it was not ready. Does not
@@ -103,6 +105,8 @@ pub(super) fn wait(
 
 #[cfg(test)]
 mod tests {
+    use std::sync::mpsc;
+
     use super::*;
 
     /// Returns the outage, and the number of answers that were not asked for.
@@ -110,6 +114,31 @@ mod tests {
         let (mut answers, now) = (answers.iter(), Instant::now());
         let outage = wait(|| *answers.next().unwrap_or(&true), now + earliest, now + latest);
         (outage, answers.len())
+    }
+
+    /// Returns the outage during work that ends with the last answer.
+    fn measured(was_ready: bool, answers: &[bool]) -> Option<Duration> {
+        let (stop, end) = mpsc::channel();
+        let mut answers = answers.iter();
+        let is_ready = || {
+            if answers.len() == 1 {
+                stop.send(()).expect("a receiver");
+            }
+            *answers.next().expect("an answer")
+        };
+        measure(is_ready, was_ready, &end)
+    }
+
+    #[test]
+    fn outage_that_lasts_until_the_end_of_the_work_is_counted() {
+        assert!(measured(true, &[false, true, false, false]) >= Some(2 * PAUSE));
+        assert!(measured(true, &[false, false]) >= Some(PAUSE));
+    }
+
+    #[test]
+    fn server_has_no_outage_before_it_was_ready() {
+        assert_eq!(measured(false, &[false, true]), Some(Duration::ZERO));
+        assert_eq!(measured(false, &[false]), None);
     }
 
     #[test]
