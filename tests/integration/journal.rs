@@ -251,7 +251,7 @@ fn resume_continues_failed_run_at_failed_host_and_task() {
     test.file("a.ready", "").args("resume").run();
     assert_eq!(sorted_log(&test), ["first-a", "first-b", "last-a", "last-b"]);
     let output = test.args("resume").start().end();
-    assert!(output.contains("no matching run found"), "{output}");
+    assert!(output.contains("has finished; no matching run found"), "{output}");
 }
 
 #[test]

@@ -19,8 +19,10 @@ use crate::upgrade::report::RunReport;
 /// all, if they belong to one cluster. Asks on a terminal.
 pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Summary> {
     let (mut all, mut running, mut replaced) = (Vec::new(), None, None);
+    let mut last_finished = None;
     for run in Store::find()?.runs()? {
         let run = run?;
+        last_finished = (run.state == State::Finished).then(|| run.id.clone());
         journals::warn_if_unidentified(&run);
         match run.state {
             State::Running => running = Some(run.id),
@@ -49,12 +51,15 @@ pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Summary> {
         }
     };
     let Some(latest) = found.pop() else {
-        return Err(match replaced {
-            Some((old, later)) if inventory.is_empty() || has(&old) => anyhow!(
+        return Err(match (replaced, last_finished) {
+            (Some((old, later)), _) if inventory.is_empty() || has(&old) => anyhow!(
                 "nothing to resume: run {later} has since completed what run {} began\nhint: name the run to continue \
                  it nevertheless",
                 old.id
             ),
+            (_, Some(id)) if inventory.is_empty() => {
+                anyhow!("your last run, {id}, has finished; {}", journals::none_with(inventory))
+            }
             _ => journals::none_with(inventory),
         });
     };
