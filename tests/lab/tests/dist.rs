@@ -67,7 +67,9 @@ fn deb_runs_the_commands_of_the_readme() {
     lab.start_app();
     let kubeconfig = fs::read(lab.path("kubeconfig")).expect("cannot read the kubeconfig");
     let user = user
+        .program("/bin/sh")
         .unprivileged()
+        .env("PATH", format!("{}:/usr/bin", user.path("bin").display()))
         .file("../home/.kube/config", kubeconfig)
         .file("inventory.yml", lab.inventory_for(&user, "keys").to_string());
 
@@ -76,7 +78,7 @@ fn deb_runs_the_commands_of_the_readme() {
         let asks = command.starts_with("upgrade") || command.starts_with("rollback");
         let answers: &[_] = if asks { &[("Type yes", "yes\n")] } else { &[] };
 
-        let output = user.args(command).run_on_terminal(answers);
+        let output = user.arg("-c").arg(format!("kup-play {command}")).run_on_terminal(answers);
 
         println!("$ kup-play {command}\n{output}");
         // Nothing was interrupted.
@@ -87,6 +89,7 @@ fn deb_runs_the_commands_of_the_readme() {
         }
     }
     assert_eq!(versions, [new(), new(), old(), old()]);
+    assert!(user.read("run.html").contains("Verified versions"));
 }
 
 #[test]
