@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::layout::API_SERVER;
-use super::static_pod::{self, outage};
+use super::static_pod::{self, downtime};
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Proof, Repeat,
@@ -52,7 +52,7 @@ impl Module for KubeletStatus {
         let outage = self.settle.0.then(|| {
             let age = youngest().and_then(|age| Duration::try_from_secs_f64(age).ok());
             let left = Duration::from_secs(SETTLED).saturating_sub(age.unwrap_or_default());
-            outage::await_api_server(left)
+            downtime::await_api_server(left)
         });
         let seconds = youngest().map(f64::floor);
         let node = super::kubelet::registered_name();

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::list;
 use crate::layout::{API_SERVER, ETCD, Root};
-use crate::static_pod::{Component, component, endpoint, outage};
+use crate::static_pod::{Component, component, downtime, endpoint};
 use crate::{served, signal};
 use kup_host::module_utils::{Failure, Outcome};
 
@@ -17,7 +17,7 @@ pub(super) fn run(limit: Duration) -> Result<Outcome, Failure> {
     if components.iter().any(|component| component.process_before(since).is_some()) {
         endpoint::leave();
     }
-    let (restarted, outage) = outage::measure_outage(|| {
+    let (restarted, outage) = downtime::measure(|| {
         // etcd is the last, so that the API server fails no request.
         let old = components.iter().rev().filter_map(|it| it.process_before(since));
         let changed = old.map(signal::terminate).count() > 0;

@@ -7,10 +7,12 @@
 //! | restart a pod with the same manifest | [`terminate`](super::signal::terminate) with [`Component::process`]; the kubelet starts it again |
 //! | run another image | [`set_image`] |
 //! | replace a manifest, or let kubeadm do that | [`outage`] |
+//! | measure how long the API is away | [`downtime`] |
 //! | wait until a new process is healthy | [`Component::wait`] |
 
 pub(crate) mod component;
 pub(crate) mod downgrade;
+pub(crate) mod downtime;
 pub(crate) mod endpoint;
 mod kube_vip;
 pub(crate) mod logs;

@@ -26,8 +26,8 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::readiness::{self, Probe};
-use super::{Manifest, endpoint};
+use super::readiness::{Probe, TIME_TO_START};
+use super::{Manifest, downtime, endpoint};
 use crate::kubeconfig::Kubeconfig;
 use crate::layout::{self, API_SERVER, ETCD, Root};
 use crate::wait::{self, Limit};
@@ -42,8 +42,6 @@ const RELEASES: usize = 6;
 
 /// Time for a restarted kubelet to start a pod.
 const TIME_TO_RESTART: Duration = Duration::from_secs(10);
-/// Time for a new API server to be ready.
-pub(super) const TIME_TO_START: Duration = Duration::from_secs(120);
 
 /// Runs an upgrade, with shorter outages if `shorten` is set. Also returns how long the API server was away.
 pub(crate) fn follow<T>(shorten: bool, upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) {
@@ -52,37 +50,7 @@ pub(crate) fn follow<T>(shorten: bool, upgrade: impl FnOnce() -> T) -> (T, Optio
         endpoint::restart_readers();
         result
     };
-    if shorten { Host::new().follow(upgrade, Duration::ZERO) } else { measure_outage(upgrade) }
-}
-
-/// Runs a function, and also returns how long the API server was away.
-pub(crate) fn measure_outage<T>(work: impl FnOnce() -> T) -> (T, Option<Milestone>) {
-    let manifest = fs::read_to_string(layout::manifest(API_SERVER));
-    measure(manifest.ok().as_deref().and_then(probe), endpoint::probe(Root::HOST), work)
-}
-
-fn measure<T>(
-    own: Option<Probe>,
-    endpoint: Option<Probe>,
-    work: impl FnOnce() -> T,
-) -> (T, Option<Milestone>) {
-    thread::scope(|scope| {
-        let watches = [own, endpoint].map(|probe| {
-            let (is_working, end) = mpsc::channel();
-            let is_ready = probe.as_ref().is_some_and(Probe::is_ready);
-            let watch = move || {
-                probe.and_then(|probe| readiness::measure(|| probe.is_ready(), is_ready, &end))
-            };
-            (is_working, scope.spawn(watch))
-        });
-        let result = work();
-
-        let [own, endpoint] = watches.map(|(is_working, watch)| {
-            drop(is_working);
-            watch.join().ok().flatten()
-        });
-        (result, milestone(own.unwrap_or_default(), endpoint))
-    })
+    if shorten { Host::new().follow(upgrade, Duration::ZERO) } else { downtime::measure(upgrade) }
 }
 
 /// Restores manifests. With `shorten`, and if that of the API server changes, waits until the server is ready and the kubelet
@@ -92,13 +60,14 @@ pub(crate) fn replace_manifests<T>(
     replace: impl FnOnce() -> T,
 ) -> (T, Option<Milestone>) {
     let host = Host { is_rollback: true, ..Host::new() };
-    let own = fs::read_to_string(host.api_server()).ok().and_then(|text| probe(&text));
+    let own =
+        fs::read_to_string(host.api_server()).ok().and_then(|text| Probe::from_manifest(&text));
     match own {
         Some(probe) if !probe.is_ready() && !connections::is_listening(probe.port) => {
             (host.replace_without_api(replace), None)
         }
         _ if shorten => host.follow(replace, TIME_TO_START),
-        _ => measure_outage(replace),
+        _ => downtime::measure(replace),
     }
 }
 
@@ -119,23 +88,6 @@ pub(crate) fn restart_control_plane<T>(
     }
     restart_kubelet();
     replaced
-}
-
-/// Waits until the API server of this host is ready after a time in which a new kubelet can restart it, or until that takes
-/// too long. Returns how long it was away.
-pub(crate) fn await_api_server(time: Duration) -> Option<Milestone> {
-    let probe = probe(&fs::read_to_string(layout::manifest(API_SERVER)).ok()?)?;
-    let earliest = Instant::now() + time;
-    milestone(readiness::wait(|| probe.is_ready(), earliest, earliest + TIME_TO_START), None)
-}
-
-fn milestone(own: Duration, endpoint: Option<Duration>) -> Option<Milestone> {
-    (!own.is_zero() || endpoint.is_some_and(|outage| !outage.is_zero())).then(|| {
-        Milestone::ApiOutage {
-            seconds: own.as_secs_f64(),
-            endpoint: endpoint.as_ref().map(Duration::as_secs_f64),
-        }
-    })
 }
 
 /// The host whose pods are replaced, with the times that its kubelet needs.
@@ -176,7 +128,8 @@ impl Host<'_> {
         let etcd = etcd.filter(|_| !api_server.as_ref().is_some_and(Pod::has_other_etcd));
         let before = fs::read_to_string(self.api_server()).ok();
 
-        measure(before.as_deref().and_then(probe), endpoint::probe(self.root), || {
+        let own = before.as_deref().and_then(Probe::from_manifest);
+        downtime::measure_with(own, endpoint::probe(self.root), || {
             (self.leave_endpoint)();
             thread::scope(|scope| {
                 let (upgrade_is_running, end) = mpsc::channel();
@@ -242,7 +195,8 @@ impl Host<'_> {
         }
 
         let server = Kubeconfig::server(&self.root.path(layout::KUBELET_CONF));
-        let own = fs::read_to_string(self.api_server()).ok().and_then(|text| probe(&text));
+        let own =
+            fs::read_to_string(self.api_server()).ok().and_then(|text| Probe::from_manifest(&text));
         let is_served =
             own.zip(server).is_some_and(|(probe, server)| probe.finds_server_at(&server));
         if !is_served {
@@ -287,7 +241,7 @@ impl Host<'_> {
     /// Restarts the kubelet when the new API server is ready, unless it is connected to one by then.
     fn reconnect_kubelet(&self, end: &Receiver<()>) {
         let manifest = fs::read_to_string(self.api_server()).unwrap_or_default();
-        let Some(probe) = probe(&manifest) else { return };
+        let Some(probe) = Probe::from_manifest(&manifest) else { return };
         while pause(end) {
             if !probe.is_ready() {
                 continue;
@@ -443,12 +397,6 @@ impl Pod {
         let port = self.manifest.flag("secure-port");
         port.and_then(|port| port.parse().ok()).unwrap_or(6443)
     }
-}
-
-/// Returns the probe for the API server of a manifest.
-fn probe(text: &str) -> Option<Probe> {
-    let manifest = Manifest::parse(API_SERVER, text);
-    manifest.has_container().then(|| Probe::new(|name| manifest.flag(name)))
 }
 
 #[cfg(test)]

@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::time::{Duration, SystemTime};
 
-use super::outage::TIME_TO_START;
 use super::readiness::Probe;
+use super::readiness::TIME_TO_START;
 use super::{Component, Manifest};
 use crate::kubectl::Kubectl;
 use crate::kubelet;
