@@ -121,3 +121,14 @@ pub(super) fn causes(error: &dyn std::error::Error) -> String {
     }
     text
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_failed_checks_of_readyz_are_shown() {
+        let answer = "500: [+]ping ok\n[-]etcd failed: reason withheld\n[+]log ok\n[-]informer-sync failed: reason withheld\n";
+        assert_eq!(failed_checks(answer.to_owned()), "etcd failed, informer-sync failed");
+    }
+}
