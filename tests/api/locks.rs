@@ -51,11 +51,25 @@ fn lock_is_taken_over_from_unresponsive_holder() {
     output.assert_message("had left node w1 cordoned; its scheduling state was restored");
     user.arg("show").run().assert_message("took over the cluster lock from");
 
-    // The holder completes its drain, or notices first that it has lost the lock.
     holder.signal("CONT");
-    let output = holder.end();
-    assert!(matches!(output.code, Some(0 | 4)), "{output}");
+    holder.exits_with(4).assert_message("lost the cluster lock to another run");
     cluster.assert_restored();
+}
+
+#[test]
+fn cordon_stays_when_a_task_fails_just_after_the_lock_was_taken() {
+    let cluster = Cluster::start();
+    let user = cluster.user();
+    let drained = Breakpoint::new(&user);
+    let tasks = format!("- kubectl_drain: {{state: drained}}\n{}- fail:", drained.task());
+    let mut holder = user.tasks("w1", &tasks).start();
+    drained.wait(&mut holder);
+
+    cluster.patch(Kind::LEASE, LOCK, json!({"spec": {"holderIdentity": "colleague@elsewhere"}}));
+    drained.release();
+
+    holder.exits_with(4).assert_message("lost the cluster lock to another run");
+    assert_eq!(cluster.cordoned(), ["w1"], "the node belongs to the other run");
 }
 
 #[test]

@@ -97,6 +97,11 @@ pub trait Extension: Any + Send + Sync {
         pending().boxed()
     }
 
+    /// Finds out now whether another run has taken the lock.
+    fn confirm_lock(&self) -> BoxFuture<'_, ()> {
+        ready(()).boxed()
+    }
+
     /// Returns whether another run has taken the lock from this one, which then cleans nothing up.
     fn has_lost_lock(&self) -> bool {
         false

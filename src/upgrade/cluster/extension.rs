@@ -155,6 +155,10 @@ impl Extension for Clusters {
         self.guard.wait_refused().boxed()
     }
 
+    fn confirm_lock(&self) -> BoxFuture<'_, ()> {
+        self.guard.confirm().boxed()
+    }
+
     fn has_lost_lock(&self) -> bool {
         self.guard.has_lost()
     }

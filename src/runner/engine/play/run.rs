@@ -112,15 +112,25 @@ pub async fn run(prepared: Prepared, events: Events) -> u8 {
     if ended.is_ok() && interrupt.is_requested() {
         ended = Err(Stop::Interrupted);
     }
+    let has_succeeded = ended.is_ok() && run.lost().is_empty();
+    if !has_succeeded {
+        // A task can fail on the changes of another run before a heartbeat has noticed that run.
+        session.extension.confirm_lock().await;
+        if let (Ok(()) | Err(Stop::Interrupted), Some(text)) = (&ended, session.extension.refusal())
+        {
+            ended = Err(Stop::Parse(text));
+        }
+    }
+
     // Cordons stay if the run succeeded (a playbook may cordon a node on purpose), or if another
     // run holds the lock and may be working on the same nodes.
     if session.extension.has_lost_lock() {
         session.undo.abandon();
-    } else if ended.is_ok() && run.lost().is_empty() {
+    } else if has_succeeded {
         session.undo.forget();
     }
     session.undo.run(events).await;
-    session.extension.end(session, ended.is_ok() && run.lost().is_empty()).await;
+    session.extension.end(session, has_succeeded).await;
     let error = match &ended {
         Err(Stop::Error(text) | Stop::Parse(text)) => Some(text.clone()),
         _ => None,

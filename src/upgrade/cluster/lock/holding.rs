@@ -72,6 +72,31 @@ impl LockParts {
         timeout(HEARTBEAT, request).await.ok()?.ok()?
     }
 
+    /// Renews the components that are held. Returns false if another run has taken the lock.
+    pub(super) async fn renew(&self) -> bool {
+        let Self { identity, api, file } = self;
+        // A component that does not respond in time is renewed with the next heartbeat.
+        let in_file = async { timeout(HEARTBEAT, file.as_ref()?.renew(identity)).await.ok()?.ok() };
+        let in_lease = async {
+            timeout(HEARTBEAT, lease::renew(api.as_ref()?, &CLUSTER_LOCK, identity))
+                .await
+                .ok()?
+                .ok()
+        };
+        match tokio::join!(in_file, in_lease) {
+            // A restore of etcd brings back an old Lease; then the lock file decides who holds the
+            // lock.
+            (Some(true), Some(Renewed::Lost)) => {
+                if let Some(api) = api {
+                    let _ = timeout(HEARTBEAT, replace(api, identity)).await;
+                }
+                true
+            }
+            (Some(false), _) | (None, Some(Renewed::Lost)) => false,
+            _ => true,
+        }
+    }
+
     /// Releases the components that are held.
     pub(super) async fn release(&self) -> Result<(), String> {
         let Self { identity, api, file } = self;
@@ -324,7 +349,7 @@ async fn send_heartbeats(
     refused: watch::Sender<Option<Refusal>>,
     activity: Option<Activity>,
 ) {
-    let LockParts { identity, api, file } = &*parts;
+    let LockParts { identity, api, .. } = &*parts;
     loop {
         let announcement = async {
             timeout(HEARTBEAT, activity.as_ref()?.current(identity).announce(api.as_ref()?))
@@ -332,27 +357,7 @@ async fn send_heartbeats(
                 .ok()
         };
         tokio::join!(announcement, tokio::time::sleep(HEARTBEAT));
-        // A component that does not respond in time is renewed with the next heartbeat.
-        let in_file = async { timeout(HEARTBEAT, file.as_ref()?.renew(identity)).await.ok()?.ok() };
-        let in_lease = async {
-            timeout(HEARTBEAT, lease::renew(api.as_ref()?, &CLUSTER_LOCK, identity))
-                .await
-                .ok()?
-                .ok()
-        };
-        let lost = match tokio::join!(in_file, in_lease) {
-            // A restore of etcd brings back an old Lease; then the lock file decides who holds the
-            // lock.
-            (Some(true), Some(Renewed::Lost)) => {
-                if let Some(api) = api {
-                    let _ = timeout(HEARTBEAT, replace(api, identity)).await;
-                }
-                false
-            }
-            (Some(false), _) | (None, Some(Renewed::Lost)) => true,
-            _ => false,
-        };
-        if lost {
+        if !parts.renew().await {
             refused.send_replace(Some(Refusal::LockLost));
             return;
         }

@@ -144,6 +144,14 @@ impl Guard {
         let _ = self.refused.subscribe().wait_for(Option::is_some).await;
     }
 
+    /// Renews the locks without waiting for their heartbeats, and stops the run if one is lost.
+    pub(crate) async fn confirm(&self) {
+        let parts: Vec<_> = self.held().iter().map(HeldLock::parts).collect();
+        if join_all(parts.iter().map(|parts| parts.renew())).await.contains(&false) {
+            self.refused.send_replace(Some(Refusal::LockLost));
+        }
+    }
+
     /// Returns true if this run has lost the lock to another one.
     pub(crate) fn has_lost(&self) -> bool {
         *self.refused.borrow() == Some(Refusal::LockLost)
