@@ -42,6 +42,16 @@ pub(super) fn was_ahead(world: &World, name: &str, version: Version) -> bool {
     world.workers.iter().any(|worker| worker == name) && host.saved.iter().any(is_of_upgrade)
 }
 
+/// Returns the warning about saved kubelets that are newer than the API servers of the same state.
+pub(super) fn saved_ahead(kubelet: Version, version: Version) -> Option<String> {
+    (kubelet.minor > version.minor).then(|| {
+        format!(
+            "warning: kubelets that had {kubelet} before the upgrade keep it, which {version} does not support. Their nodes \
+             are cordoned; if none is left for pods, the workers stay schedulable, and the verification fails"
+        )
+    })
+}
+
 /// Returns the versions that a host without a saved state gets: those of another one, with the same packages if possible.
 pub(super) fn versions_like_others(
     world: &World,
@@ -174,6 +184,20 @@ mod tests {
 
         let back = &plan("2024-05-01T18:00:00Z").expect("a plan").hosts["cp2"];
         assert!(back.joined && back.pods["kube-apiserver"].1 == "v1.20.2", "{back:?}");
+    }
+
+    #[test]
+    fn plan_warns_when_the_saved_kubelets_have_a_later_minor_version() {
+        for (kubelet, warns) in [("1.21.2", true), ("1.20.9", false)] {
+            let mut world = upgraded_world();
+            for record in world.hosts.values_mut().flatten().flat_map(|host| &mut host.saved) {
+                record.host.kubelet = Some(kubelet.to_owned());
+            }
+
+            let notes = Plan::from_world(&world).expect("a plan").notes;
+
+            assert_eq!(notes.concat().contains("1.20.2 does not support"), warns, "{notes:?}");
+        }
     }
 
     #[test]

@@ -178,6 +178,7 @@ impl Plan {
             let (found, notes) = nodes::left_out(world, world.before(version), version);
             problems.extend(found);
             plan.notes.extend(notes);
+            plan.notes.extend(nodes::saved_ahead(kubelet, version));
             plan.ahead = world.names.nodes(nodes::ahead(world, version).map(|(host, _)| host));
         }
         let case = plan.case;

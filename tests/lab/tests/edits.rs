@@ -33,8 +33,14 @@ fn edits_are_kept_when_kubelets_already_have_the_target() {
     assert_has(&lab.system("pod/kube-apiserver-cp1"), &[new(), "--event-ttl=3h"]);
     assert_unchanged(&upgrade.arg("-v").run(), &lab.hosts());
 
-    lab.kup("rollback --yes").run();
+    // No state has the previous kubelets, so the cluster is outside of the skew policy again.
+    let rolled_back = lab.kup("rollback --yes").code(2).run();
+    assert_has(&rolled_back, &["kubelets that had", "node w1: it is schedulable"]);
     assert_has(&lab.system("pod/kube-apiserver-cp1"), &[old(), "--event-ttl=3h"]);
+
+    upgrade.run();
+    lab.assert_version(new());
+    assert!(!lab.kubectl(&["get", "nodes"]).contains("SchedulingDisabled"));
 }
 
 #[test]
