@@ -39,8 +39,8 @@ fn edits_are_kept_when_kubelets_already_have_the_target() {
     assert_has(&lab.system("pod/kube-apiserver-cp1"), &[old(), "--event-ttl=3h"]);
 
     upgrade.run();
-    lab.assert_version(new());
-    assert!(!lab.kubectl(&["get", "nodes"]).contains("SchedulingDisabled"));
+    assert_has(&lab.system("pod/kube-apiserver-cp1"), &[new(), "--event-ttl=3h"]);
+    lab.assert_released();
 }
 
 #[test]
