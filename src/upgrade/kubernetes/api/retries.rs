@@ -152,8 +152,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::kubernetes::path::{ApiPath, CollectionPath, Query};
-    use crate::kubernetes::testing::{api, refusal};
+    use crate::path::{ApiPath, CollectionPath, Query};
+    use crate::testing::{api, refusal};
 
     static PODS: CollectionPath = CollectionPath::fixed("/api/v1/pods");
 
