@@ -8,8 +8,9 @@ use crate::module_utils::{Failure, Milestone};
 
 /// Name of the check of the host's kernel and control groups.
 pub const SYSTEM: &str = "SystemVerification";
-/// Number of times that health checks are repeated.
-const REPETITIONS: u32 = 3;
+/// Number of times that health checks are repeated. kubeadm waits 15 seconds for each Job. After an outage of the API,
+/// controllers need that long to take over, and a kubelet can wait a minute before it watches its pods again.
+const REPETITIONS: u32 = 5;
 
 /// A finding. `id` is its name for `--ignore-preflight-errors`.
 #[derive(Debug, PartialEq, Serialize, JsonSchema)]
@@ -27,19 +28,15 @@ impl Finding {
 }
 
 /// Runs kubeadm. It runs again if the Job of its check was deleted by somebody else, such as the end of an earlier check,
-/// and once more if it was too slow. kubeadm waits 15 seconds for it, which is also how long controllers can need to take
-/// over after they were restarted. Nothing is changed before the checks.
+/// or was too slow. Nothing is changed before the checks.
 pub fn run(process: &Process) -> Result<Output, Failure> {
     let mut output = process.run()?;
-    let mut was_slow = false;
     for _ in 0..REPETITIONS {
         let findings = findings(&output.stderr);
-        let is_slow = only_slow_job(&findings);
-        let is_repeated = only_deleted_job(&findings) || is_slow && !was_slow;
+        let is_repeated = only_deleted_job(&findings) || only_slow_job(&findings);
         if output.success() || !is_repeated {
             break;
         }
-        was_slow |= is_slow;
         output = process.run()?;
     }
     Ok(output)

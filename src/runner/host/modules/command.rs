@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_health_check_of_kubeadm_is_repeated_once() {
+    fn slow_health_check_of_kubeadm_is_repeated() {
         let directory = tempfile::tempdir().unwrap();
         let kubeadm = directory.path().join("kubeadm");
         let script = "echo run >>\"$0.runs\"\n[ \"$(wc -l <\"$0.runs\")\" -gt $1 ] && exit\n\
@@ -367,7 +367,7 @@ mod tests {
             let log = fs::read_to_string(directory.path().join("kubeadm.runs")).unwrap();
             (done, log.lines().count())
         };
-        assert_eq!([runs("0"), runs("1"), runs("9")], [(true, 1), (true, 2), (false, 2)]);
+        assert_eq!([runs("0"), runs("4"), runs("9")], [(true, 1), (true, 5), (false, 6)]);
     }
 
     #[test]
