@@ -72,6 +72,15 @@ install_kernel() {
 CONFIG
 }
 
+# Prints the CPU for this lab's kernel. Each system call switches between two processes, which is faster on one CPU.
+kernel_cpu() {
+    local range cpus=()
+    for range in $(sed -n 's/^Cpus_allowed_list://p' /proc/self/status | tr , ' '); do
+        mapfile -t -O "${#cpus[@]}" cpus < <(seq "${range%-*}" "${range#*-}")
+    done
+    echo "${cpus[$(lab_index) % ${#cpus[@]}]}"
+}
+
 # Boots a host from its disk, which the first start makes of its files. The kernel is a process in the host's own root,
 # because it needs that C library.
 kernel_start() {
@@ -93,7 +102,7 @@ kernel_start() {
     options+=" vec0:transport=tap,ifname=$link,gro=1,mac=02:00:00:00:00:$(host_number "$host")"
     # The kernel cannot open the tap again after its own reboot, so it ends, and the loop starts it anew.
     # shellcheck disable=SC2016 # for the shell within
-    setsid unshare --mount --pid --fork --kill-child sh -ec '
+    setsid taskset --cpu-list "$(kernel_cpu)" unshare --mount --pid --fork --kill-child sh -ec '
         cd "$1"
         touch root/disk.img
         mount --bind disk.img root/disk.img

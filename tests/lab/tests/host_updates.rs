@@ -51,6 +51,8 @@ fn upgrade_updates_the_host_with_one_drain_and_one_reboot() {
     lab.ssh("cp1", text.lines().find(|line| line.trim().starts_with("sed ")).expect("a command"));
 
     let mut run = upgrade.start();
+    // Each wait has ten minutes.
+    run.wait_for("Upgrade the control plane nodes");
     run.wait_for("Upgrade the control plane's kubelets");
     run.wait_until(REBOOT, || user.begun(REBOOT, "cp1") > 0);
     run.wait_until("the shutdown", || !lab.succeeds("cp1", "true"));
