@@ -17,8 +17,9 @@ import urllib.request
 from hosts import free_port
 
 LAB = pathlib.Path(__file__).resolve().parent.parent / "tests/lab/lab"
-# The directory with kube-apiserver. Unless its path is absolute, it is one of the lab's oldest download.
-PROGRAMS = pathlib.Path(os.path.abspath(os.environ["BENCH_KUBERNETES"]) if "BENCH_KUBERNETES" in os.environ else "v1.20.3")
+VERSION = "1.33.4"
+# The directory with kube-apiserver. Unless its path is absolute, it is in the lab's download.
+PROGRAMS = pathlib.Path(os.path.abspath(os.environ["BENCH_KUBERNETES"]) if "BENCH_KUBERNETES" in os.environ else f"v{VERSION}")
 TARGET = f"1.{int(PROGRAMS.name.split('.')[1]) + 1}.0"
 TOKEN = "bench"
 NAMESPACES = 50
@@ -32,7 +33,7 @@ class Cluster:
     """Its files are in `directory`; `kubeconfig` gives access."""
 
     def __init__(self, directory, nodes, pods):
-        download = subprocess.check_output([LAB, "download", "--pinned", "--to", "1.21.2"], text=True)
+        download = subprocess.check_output([LAB, "download", "--pinned", "--to", VERSION], text=True)
         self.download = pathlib.Path(download.strip())
         if not (self.download / PROGRAMS / "kube-apiserver").exists():
             sys.exit(f"no kube-apiserver in {PROGRAMS}")
@@ -196,7 +197,9 @@ class Cluster:
             "nodeInfo": {**info, "kubeletVersion": version, "kubeProxyVersion": version},
             "images": images,
         }
-        self.request("POST", "/api/v1/nodes", {"metadata": {"name": name, "labels": labels}, "status": status})
+        annotations = {"kubeadm.alpha.kubernetes.io/cri-socket": "unix:///run/containerd/containerd.sock"}
+        metadata = {"name": name, "labels": labels, "annotations": annotations}
+        self.request("POST", "/api/v1/nodes", {"metadata": metadata, "status": status})
 
     def budget(self, number):
         """Allows ten disruptions of an app."""
