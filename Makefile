@@ -89,9 +89,11 @@ lint: check
 	$(CARGO) build --locked
 	tests/editor/check.mjs target/editor $(TARGET)/debug/kup-play
 
+# --all-targets leaves out the tests with `test = false`, also if they are named next to it.
 check:
 	$(CARGO) fmt --check
-	$(CARGO) clippy --workspace --all-targets --test api --test lab --locked -- -D warnings
+	$(CARGO) clippy --workspace --all-targets --locked -- -D warnings
+	$(CARGO) clippy --workspace --test api --test lab --locked -- -D warnings
 	tests/lint
 	tests/scenarios --check
 

@@ -154,7 +154,7 @@ fn new_pressure_stops_the_run_before_the_control_plane() {
     downloaded.wait(&mut run);
     set_pressure("w1", "True");
     hosts.change("w2", |host| {
-        host.system.full_disk = Some(Disk { reserved: 1 << 30, ..Disk::default() })
+        host.system.full_disk = Some(Disk { reserved: 1 << 30, ..Disk::default() });
     });
     downloaded.release();
 
