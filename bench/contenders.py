@@ -136,7 +136,7 @@ def command(letter, shape, hosts, directory):
         if shape.cluster:
             # The hosts are all on this machine. Without a package manager, their own work is small.
             environment["PATH"] = environment["HOME"]
-        program = os.environ.get("KUP_PLAY") or binary()
+        program = binary()
         return [program, *playbook(shape)], environment
     if letter in "BC":
         bin_folder = ansible_venv() / "bin"
@@ -165,7 +165,14 @@ def playbook(shape):
     return [*shape.command, *options] if shape.command else [*options, "site.yml"]
 
 
+def version(program):
+    return subprocess.check_output([program, "--version"], text=True).split()[1]
+
+
 def binary():
+    """Returns the program to measure: KUP_PLAY, or else the newest release build."""
+    if named := os.environ.get("KUP_PLAY"):
+        return pathlib.Path(shutil.which(named) or sys.exit(f"KUP_PLAY: {named} is not a program")).resolve()
     target = pathlib.Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target"))
     found = [*target.glob("*/release/kup-play"), *target.glob("release/kup-play")]
     if not found:

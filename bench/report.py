@@ -8,7 +8,7 @@ import platform
 import statistics
 import time
 
-from contenders import NAMES
+from contenders import NAMES, binary, version
 
 DOCS = pathlib.Path(__file__).resolve().parent.parent / "docs"
 RAW, PAGE, PLOT = DOCS / "benchmarks.json", DOCS / "benchmarks.md", DOCS / "benchmarks.svg"
@@ -27,12 +27,12 @@ def load():
     return json.loads(RAW.read_text()) if RAW.exists() else {}
 
 
-def keep(shape, results, machine):
+def keep(shape, results):
     """Adds the measurements of a shape, and updates table and plot."""
     kept = load()
     kept[shape.name] = {
-        "title": shape.title, "without": shape.without, "machine": machine, "results": results,
-        "baseline": shape.baseline,
+        "title": shape.title, "without": shape.without, "version": version(binary()), "machine": machine(),
+        "results": results, "baseline": shape.baseline,
     }
     RAW.write_text(json.dumps(kept, indent=1) + "\n")
     write(kept)
@@ -64,13 +64,13 @@ def table(kept):
         cells += [f"{own['memory']:.0f}" if "memory" in own else "", str(len(entry["results"]["A"]))]
         lines.append("| " + " | ".join(cells) + " |")
 
-        machines.setdefault(entry["machine"], []).append(entry["title"])
+        machines.setdefault(f"kup-play {entry['version']} on {entry['machine']}", []).append(entry["title"])
         if entry.get("baseline"):
             baselines.setdefault(entry["baseline"], []).append(entry["title"])
 
     usual, *others = sorted(machines, key=lambda name: -len(machines[name]))
-    lines += ["", f"Measured on {usual}."]
-    lines += [f"{quoted(machines[name])} were measured on {name}." for name in others]
+    lines += ["", f"Measured with {usual}."]
+    lines += [f"{quoted(machines[name])} were measured with {name}." for name in others]
     lines += [f"The baseline of {quoted(titles)} is {baseline}." for baseline, titles in baselines.items()]
     return "\n".join(lines)
 

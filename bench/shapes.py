@@ -9,7 +9,7 @@ from cluster import TARGET
 @dataclasses.dataclass
 class Shape:
     """`steps` on `hosts` hosts with a number of forks. `without`: omitted contenders with the reason.
-    `slow`: contenders whose round takes minutes, which have no round to warm up. `cluster`: numbers of nodes
+    `slow`: contenders that need half a minute or more, and therefore run once. `cluster`: numbers of nodes
     and pods of a simulated cluster, for a `command` of kup-play instead of a playbook; `baseline` names what
     contender E does with it."""
 
@@ -34,32 +34,33 @@ NO_CLUSTERS = dict.fromkeys("BCD", "has no such command")
 LARGE = {"hosts": 1000, "cluster": (1000, 50_000), "baseline": "a download of the same lists with curl", "without": NO_CLUSTERS}
 # The hosts have no kubelet.
 TO = ("--to", TARGET, "--ignore", "manifest-missing,configuration-missing")
+TOO_LONG_FOR_ANSIBLE = {"B": "many minutes"}
 TOO_LONG = {"B": "about an hour", "C": "many minutes", "D": "many minutes"}
 
 SHAPES = [
     Shape("start", "1 task, 1 host: what starting costs", [work.Command()], hosts=1),
-    Shape("tasks20", "20 tasks, 10 hosts", work.mixed(20)),
-    Shape("tasks200", "200 tasks, 10 hosts", work.mixed(200), slow="B"),
-    Shape("hosts100", "20 tasks, 100 hosts", work.mixed(20), hosts=100, slow="B"),
+    Shape("tasks20", "20 tasks, 10 hosts", work.mixed(20), slow="B"),
+    Shape("tasks200", "200 tasks, 10 hosts", work.mixed(200), slow="CD", without=TOO_LONG_FOR_ANSIBLE),
+    Shape("hosts100", "20 tasks, 100 hosts", work.mixed(20), hosts=100, slow="CD", without=TOO_LONG_FOR_ANSIBLE),
     Shape(
         "tasks200x100", "200 tasks, 100 hosts", work.mixed(200), hosts=100,
         without=TOO_LONG,
     ),
-    Shape("delay20", "20 tasks, 10 hosts, 20 ms of round trip", work.mixed(20), delay=20),
+    Shape("delay20", "20 tasks, 10 hosts, 20 ms of round trip", work.mixed(20), delay=20, slow="BC"),
     Shape("copy1m", "a copy of 1 MB, 10 hosts", [work.BigCopy()]),
-    Shape("copy100", "a copy of 100 small files, 10 hosts", [work.Directory()], slow="B"),
+    Shape("copy100", "a copy of 100 small files, 10 hosts", [work.Directory()], slow="D", without=TOO_LONG_FOR_ANSIBLE),
     Shape(
         "delaycopy100", "a copy of 100 small files, 10 hosts, 20 ms of round trip",
-        [work.Directory()], delay=20, slow="B",
+        [work.Directory()], delay=20, slow="CD", without=TOO_LONG_FOR_ANSIBLE,
     ),
-    Shape("templates", "20 templates, 10 hosts", [work.Template()] * 20),
+    Shape("templates", "20 templates, 10 hosts", [work.Template()] * 20, slow="BC"),
     Shape("facts", "facts, 10 hosts", [work.Facts()]),
-    Shape("loop200", "a loop of 200 items, 10 hosts", [work.Loop(200)], slow="B"),
+    Shape("loop200", "a loop of 200 items, 10 hosts", [work.Loop(200)], slow="CD", without=TOO_LONG_FOR_ANSIBLE),
     Shape(
         "delayloop20", "a loop of 20 templates, 10 hosts, 20 ms of round trip",
-        [work.Templates(20)], delay=20,
+        [work.Templates(20)], delay=20, slow="BC",
     ),
-    Shape("include20", "include_tasks of 2 tasks in a loop of 20, 10 hosts", [work.Include(20)]),
+    Shape("include20", "include_tasks of 2 tasks in a loop of 20, 10 hosts", [work.Include(20)], slow="BC"),
     Shape(
         "list2000", "2,000 tasks parsed and listed", work.mixed(2000),
         options=("--list-tasks",), without=NO_HOSTS,
