@@ -141,6 +141,8 @@ def command(letter, shape, hosts, directory):
     if letter in "BC":
         bin_folder = ansible_venv() / "bin"
         environment["ANSIBLE_PIPELINING"] = "1"
+        # 50 handshakes at once can take longer than the default of 10 s.
+        environment["ANSIBLE_TIMEOUT"] = "120"
         environment["ANSIBLE_SSH_ARGS"] = "-C -o ControlMaster=auto -o ControlPersist=60s"
         # Short, because the path of a socket has at most 108 bytes.
         environment["ANSIBLE_SSH_CONTROL_PATH_DIR"] = str(directory.parent / "cp")
