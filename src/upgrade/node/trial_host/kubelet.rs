@@ -24,6 +24,8 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// The only flag that kubeadm removes in the same upgrade in which the kubelet drops it.
 const REMOVED_BY_KUBEADM: &str = "pod-infra-container-image";
 const CERTIFICATES: &str = "/var/lib/kubelet/pki";
+/// The type of this file system tells the kubelet the version of cgroups. Without it, the kubelet assumes v1.
+const CGROUPS: &str = "/sys/fs/cgroup";
 
 /// Hides the kubelet's configuration behind another one, for the processes of the trial.
 pub(super) fn replace_configuration(text: &str) -> Result<(), Failure> {
@@ -48,7 +50,10 @@ pub(super) fn check(program: &Path, arguments: &[String]) -> Result<Option<Refus
         environment: [].into(),
     };
     let root = Root::new(component, program)?;
+    let cgroups = Path::new(CGROUPS);
+    root.bind(cgroups, cgroups).map_err(|error| cannot("mount", cgroups, &error))?;
     copy_configuration(&root)?;
+
     let mut running = root.start(Some(NOBODY), &root.component.flags)?;
     let limit = Limit::new(TIMEOUT, PAUSE).uninterrupted();
     let Ok(messages) = wait::retry(limit, || running.ended().ok_or(())) else {
