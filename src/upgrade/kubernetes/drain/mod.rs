@@ -28,6 +28,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt};
+use jiff::Timestamp;
 use serde::Serialize;
 use tokio::time::{sleep_until, timeout_at};
 
@@ -232,14 +233,14 @@ pub async fn drain(
                 Eviction::Granted(name) => {
                     let pod = pods.iter().find(|pod| pod.name() == name);
                     moves.extend(pod.and_then(|pod| handovers.follow_move(pod)));
-                    state.sent.insert(name);
+                    state.sent.insert(name, Timestamp::now());
                 }
                 Eviction::Forced(name) => {
                     state.forced.push(name.clone());
-                    state.sent.insert(name);
+                    state.sent.insert(name, Timestamp::now());
                 }
                 Eviction::Kept(survivor) => {
-                    state.left.retain(|name, _| !state.sent.contains(name));
+                    state.left.retain(|name, _| !state.sent.contains_key(name));
                     return Err(DrainError::Kept(state.result(), vec![survivor]));
                 }
                 Eviction::GivenUp => {
@@ -247,7 +248,7 @@ pub async fn drain(
                     // skipped.
                     let now = timeout_at(deadline, next_status(api, Duration::ZERO, state.unsent())).await;
                     state.explain(now.ok().flatten());
-                    state.left.retain(|name, _| !state.sent.contains(name));
+                    state.left.retain(|name, _| !state.sent.contains_key(name));
                     return Err(DrainError::Skipped(state.result()));
                 }
             },

@@ -1,8 +1,10 @@
 //! The pods that a drain has not removed yet, and whether it makes progress with them.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Instant;
+
+use jiff::Timestamp;
 
 use super::budget::{Budget, Budgets};
 use super::eviction::{Cover, EvictionContext};
@@ -22,8 +24,8 @@ pub(super) struct State<'a> {
     pub remaining: Tracker<'a, Pod>,
     pub queue: Queue<'a>,
     pub left: BTreeMap<String, PodStatus>,
-    /// Pods whose eviction was granted.
-    pub sent: HashSet<String>,
+    /// Pods whose eviction was granted, each with the time.
+    pub sent: HashMap<String, Timestamp>,
     pub forced: Vec<String>,
     places: HashMap<String, Arc<Place<'a>>>,
     /// Times since which evictions are refused, and no other pod has ended.
@@ -87,7 +89,7 @@ impl<'a> State<'a> {
 
     /// Returns the pods whose eviction has not been granted.
     pub(super) fn unsent(&self) -> Vec<&'a Pod> {
-        self.pods.iter().filter(|pod| !self.sent.contains(&pod.name())).collect()
+        self.pods.iter().filter(|pod| !self.sent.contains_key(&pod.name())).collect()
     }
 
     /// Removes the pods that have ended; returns whether there were any.
@@ -119,7 +121,10 @@ impl<'a> State<'a> {
             let Some(status) = self.left.get_mut(&name) else { continue };
             let found = match notes.waiting.get(&name) {
                 Some(status) => Some(status.clone()),
-                None if self.sent.contains(&name) => self.remaining.get(pod).and_then(overdue),
+                None if self.sent.contains_key(&name) => {
+                    let evicted = self.sent.get(&name).copied().filter(|_| !pod.is_ending());
+                    self.remaining.get(pod).and_then(|pod| overdue(pod, evicted, Timestamp::now()))
+                }
                 None => blocked_reason(pod, &self.budgets.all, self.context.refusals.last(&name)),
             };
             *status = found.unwrap_or(PodStatus::Terminating);

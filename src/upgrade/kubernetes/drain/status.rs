@@ -2,10 +2,15 @@
 
 use std::fmt;
 
+use jiff::{SignedDuration, Timestamp};
+
 use super::budget::Budget;
 use super::policy;
 use crate::{ApiError, Pod};
 use serde::{Serialize, Serializer};
+
+/// Time after a pod's grace period in which its kubelet kills it, and confirms that.
+const TIME_TO_CONFIRM: SignedDuration = SignedDuration::from_secs(15);
 
 /// Status of a pod that remains on its node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,18 +83,56 @@ pub(super) fn blocked_reason(
     Some(PodStatus::Blocked(reason))
 }
 
-/// Returns the status of a pod that still exists after its grace period.
-pub(super) fn overdue(pod: &Pod) -> Option<PodStatus> {
-    let due = pod.metadata.deletion_timestamp.as_ref()?;
-    if due.parse::<jiff::Timestamp>().ok()? > jiff::Timestamp::now() {
-        return None;
-    }
+/// Returns the status of a pod that still exists after its grace period. `evicted` is the time at which this drain has begun that
+/// period, by this machine's clock, which can differ from the cluster's.
+pub(super) fn overdue(pod: &Pod, evicted: Option<Timestamp>, now: Timestamp) -> Option<PodStatus> {
+    let due: Timestamp = pod.metadata.deletion_timestamp.as_ref()?.parse().ok()?;
+    let grace_period = pod.metadata.deletion_grace_period_seconds;
+    let delay = match evicted.zip(grace_period) {
+        Some((evicted, seconds)) => {
+            now.duration_since(evicted).saturating_sub(SignedDuration::from_secs(seconds))
+        }
+        None => now.duration_since(due),
+    };
+
     let finalizers = &pod.metadata.finalizers;
     let text = |reason: &str| format!("should have terminated by {due}: {reason}");
-    Some(match finalizers.is_empty() {
-        true => PodStatus::Unconfirmed(text(
-            "the kubelet of its node has not confirmed its termination",
-        )),
-        false => PodStatus::Stuck(text(&format!("it has finalizers: {}", finalizers.join(", ")))),
+    if !finalizers.is_empty() {
+        let reason = text(&format!("it has finalizers: {}", finalizers.join(", ")));
+        return delay.is_positive().then_some(PodStatus::Stuck(reason));
+    }
+
+    let is_late = grace_period != Some(0) && delay >= TIME_TO_CONFIRM;
+    is_late.then(|| {
+        PodStatus::Unconfirmed(text("the kubelet of its node has not confirmed its termination"))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn kubelet_is_late_only_well_after_the_grace_period() {
+        let time = |seconds: i64| Timestamp::from_second(1_000_000 + seconds).expect("a time");
+        for skew in [-600, 0, 600] {
+            let is_late = |grace_period: i64, elapsed: i64| {
+                let due = time(grace_period + skew);
+                let metadata =
+                    json!({"deletionTimestamp": due, "deletionGracePeriodSeconds": grace_period});
+                let pod = Pod::read(&json!({"metadata": metadata})).expect("a pod");
+                matches!(
+                    overdue(&pod, Some(time(0)), time(elapsed)),
+                    Some(PodStatus::Unconfirmed(_))
+                )
+            };
+
+            assert!(!is_late(30, 13));
+            assert!(!is_late(30, 44), "the pod ignores SIGTERM");
+            assert!(!is_late(0, 20), "the kubelet has confirmed");
+            assert!(is_late(30, 45), "the kubelet has missed the eviction");
+        }
+    }
 }

@@ -54,6 +54,8 @@ pub struct Metadata {
     pub creation_timestamp: Option<Timestamp>,
     /// Time at which its grace period ends.
     pub deletion_timestamp: Option<String>,
+    /// Length of that grace period. A kubelet confirms the end of a pod by setting it to 0.
+    pub(crate) deletion_grace_period_seconds: Option<i64>,
     pub finalizers: Vec<String>,
 }
 
