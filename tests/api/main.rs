@@ -46,6 +46,7 @@ mod reverts;
 mod rollbacks;
 mod scheduling;
 mod services;
+mod stateful_sets;
 #[path = "../support/mod.rs"]
 mod support;
 mod upgrades;

@@ -152,7 +152,7 @@ pub(crate) enum Id {
     /// Fix: `drain_wait_for`.
     JobEnded,
     /// Pods with data in an emptyDir.
-    /// Severity: info; error without `drain_delete_emptydir_data`.
+    /// Severity: info; warning for a StatefulSet with several replicas and no PVC; error without `drain_delete_emptydir_data`.
     /// Fix: save the data.
     PodEmptyDir,
     /// Pods bound to a node by the affinity of a volume.

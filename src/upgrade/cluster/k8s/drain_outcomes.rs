@@ -89,11 +89,13 @@ pub(super) fn uncordoned(name: &str, result: &DrainResult) -> Error {
 
 /// Returns the error for pods that would not come back.
 fn kept(name: &str, result: &DrainResult, pods: &[Survivor]) -> Error {
-    let reasons = pods.iter().map(|Survivor { pod, workload, reason }| {
-        (
-            pod.clone(),
-            format!("is the last working pod of {workload}, and would not come back: {reason}"),
-        )
+    let reasons = pods.iter().map(|Survivor { pod, workload, reason, has_data }| {
+        let risk = if *has_data {
+            "may have the only copy of its latest writes"
+        } else {
+            "would not come back"
+        };
+        (pod.clone(), format!("is the last working pod of {workload}, and {risk}: {reason}"))
     });
     let left: BTreeMap<_, _> = reasons.collect();
     let findings: Vec<_> = pods.iter().map(|one| format!("{FINDING}:{}", one.workload)).collect();

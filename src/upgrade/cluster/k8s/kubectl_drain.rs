@@ -74,7 +74,7 @@ pub(crate) struct KubectlDrain {
     /// Default: true.
     #[serde(default = "Flag::yes")]
     pub(crate) replace_first: Flag,
-    /// Seconds for which the last ready pod of a Service waits for another one, at most half of a `timeout` that is not
+    /// Seconds for which the last ready pod of a Service or a StatefulSet waits for another one, at most half of a `timeout` that is not
     /// extended. They count from the end of its pull or startup probe. 0 evicts all pods at once, also those that cannot come back. Default: 180.
     #[serde(default = "default_replacement_timeout")]
     pub(crate) replacement_timeout: Number,
@@ -371,7 +371,7 @@ impl KubectlDrain {
                 "volume {volume} of claim {claim} is still attached to node {name}: pods that use it cannot start elsewhere yet"
             )
         });
-        let doomed = plan.doomed.iter().map(|Survivor { pod, workload, reason }| {
+        let doomed = plan.doomed.iter().map(|Survivor { pod, workload, reason, .. }| {
             format!("evicted {pod}, the last working pod of {workload}, which cannot come back: {reason}")
         });
         let unread = result.unread_volumes.iter().map(|reason| {

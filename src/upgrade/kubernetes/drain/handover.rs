@@ -1,5 +1,5 @@
-//! Keeps a ready pod in each Service during a drain. Its last one is evicted when another is ready: the replacement of a pod
-//! that was evicted before, or one that is started for the purpose.
+//! Keeps a ready pod in each Service and StatefulSet during a drain. Its last one is evicted when another is ready: the replacement
+//! of a pod that was evicted before, or one that is started for the purpose.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,6 +17,7 @@ use super::peers::{self, Peers, Wait};
 use super::precedence::{Place, Precedence, Stage};
 use super::release;
 use super::replacement::{self, Case, Deployment, Obstacle};
+use super::stateful_set::{Member, StatefulSet, Verdict};
 use super::successor::{self, Cause, Failure, PAUSE};
 use super::survivors::Survivor;
 use crate::pod::Metadata;
@@ -52,18 +53,36 @@ pub struct Settings {
 #[derive(Debug, Default)]
 pub struct Turns {
     pub precedence: Precedence,
-    services: Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>,
+    groups: Mutex<HashMap<Group, Arc<tokio::sync::Mutex<()>>>>,
+    /// StatefulSets that a drain has seen with several ready pods.
+    replicated: Mutex<BTreeSet<String>>,
     /// Read while a pod is being released.
     releases: Arc<RwLock<()>>,
     has_released: AtomicBool,
 }
 
+/// Pods that are evicted one at a time, by `NAMESPACE/NAME`.
+#[derive(Debug, PartialEq, Eq, Hash)]
+enum Group {
+    Service(String),
+    StatefulSet(String),
+}
+
 impl Turns {
-    /// Waits until no other pod of these Services is being evicted. They are sorted, so that two callers cannot deadlock.
-    async fn take(&self, services: &[&Service]) -> Vec<OwnedMutexGuard<()>> {
+    /// Waits until no other pod of these Services and this StatefulSet is being evicted. They are sorted, so that two callers
+    /// cannot deadlock.
+    async fn take(
+        &self,
+        services: &[&Service],
+        set: Option<&StatefulSet>,
+    ) -> Vec<OwnedMutexGuard<()>> {
+        let mut groups: Vec<_> =
+            services.iter().map(|service| Group::Service(service.name())).collect();
+        groups.extend(set.map(|set| Group::StatefulSet(set.name.clone())));
+
         let mut turns = Vec::new();
-        for service in services {
-            let turn = lock(&self.services).entry(service.name()).or_default().clone();
+        for group in groups {
+            let turn = lock(&self.groups).entry(group).or_default().clone();
             turns.push(turn.lock_owned().await);
         }
         turns
@@ -99,6 +118,8 @@ pub(super) struct Handovers<'a> {
     api: &'a Api,
     settings: &'a Settings,
     services: Services,
+    /// StatefulSets by their UID.
+    sets: HashMap<String, StatefulSet>,
     budgets: Vec<Budget>,
     notes: Mutex<Notes>,
     began: Instant,
@@ -109,6 +130,9 @@ pub(super) struct Handover<'a> {
     all: &'a Handovers<'a>,
     pod: &'a Pod,
     place: Arc<Place<'a>>,
+    member: Option<Member<'a>>,
+    /// Reason why it is evicted as the last ready pod of its StatefulSet.
+    without_peer: Option<Failure>,
     is_pinned: bool,
     /// Whether its replacement gets a second attempt when the other pods have moved.
     may_follow: bool,
@@ -124,6 +148,26 @@ pub(super) struct Handover<'a> {
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Reads the StatefulSets of these pods that have several replicas.
+async fn stateful_sets(
+    api: &Api,
+    settings: &Settings,
+    pods: &[Pod],
+) -> Result<HashMap<String, StatefulSet>, ApiError> {
+    let pods = pods.iter().filter(|_| !settings.timeout.is_zero());
+    let members: HashMap<_, _> =
+        pods.filter_map(|pod| Some((&pod.stateful_set()?.uid, pod))).collect();
+
+    let mut sets = HashMap::new();
+    for (uid, pod) in members {
+        if let Some(set) = StatefulSet::read(api, pod, &settings.batch, settings.timeout).await? {
+            lock(&settings.turns.replicated).extend(set.has_ready_peers.then(|| set.name.clone()));
+            sets.insert(uid.clone(), set);
+        }
+    }
+    Ok(sets)
 }
 
 impl<'a> Handovers<'a> {
@@ -148,6 +192,7 @@ impl<'a> Handovers<'a> {
             api,
             settings,
             services,
+            sets: stateful_sets(api, settings, pods).await?,
             budgets,
             notes: Mutex::default(),
             began: Instant::now(),
@@ -185,8 +230,11 @@ impl<'a> Handovers<'a> {
     ) -> Result<Handover<'a>, ApiError> {
         let is_pinned = !self.settings.timeout.is_zero()
             && placement::is_pinned(pod, &volume::for_pod(self.api, pod).await?);
+        let set = pod.stateful_set().and_then(|owner| self.sets.get(&owner.uid));
         Ok(Handover {
             all: self,
+            member: set.map(|set| Member::new(set, pod)),
+            without_peer: None,
             may_follow: !is_pinned && placement::needs_neighbour(pod),
             pod,
             place,
@@ -200,13 +248,13 @@ impl<'a> Handovers<'a> {
 }
 
 impl Handover<'_> {
-    /// Waits until the pod can be evicted, unless it has to stay. No other pod of its Services is evicted until the result is
-    /// dropped.
+    /// Waits until the pod can be evicted, unless it has to stay. No other pod of its Services or its StatefulSet is evicted until
+    /// the result is dropped.
     pub(super) async fn turn(
         &mut self,
     ) -> Result<Result<Vec<OwnedMutexGuard<()>>, Survivor>, ApiError> {
         let all = self.all;
-        if all.settings.timeout.is_zero() || !self.pod.is_available() {
+        if all.settings.timeout.is_zero() || !self.pod.is_available() && self.member.is_none() {
             return Ok(Ok(Vec::new()));
         }
         if matches!(self.replaced, Some(Ok(since)) if since.elapsed() > REFUSED) {
@@ -218,14 +266,17 @@ impl Handover<'_> {
         let services = all.services.selecting(self.pod);
         let mut coming: Option<Instant> = None;
         loop {
-            let turns = all.settings.turns.take(&services).await;
+            let turns = match self.turn_among_members(&services).await? {
+                Ok(turns) if self.pod.is_available() => turns,
+                decided => return Ok(decided),
+            };
             let exposed = self.exposed(&services).await?;
             self.exposed = exposed.as_ref().map(|(service, _)| service.name());
             let failure = exposed
                 .as_ref()
                 .and_then(|(_, peers)| Failure::from_peers(peers))
                 .filter(Failure::is_lasting);
-            if let Some((service, peers)) = &exposed {
+            if let Some((service, peers)) = exposed.as_ref().filter(|_| !self.goes_with_members()) {
                 if *peers >= Peers::Starting {
                     coming = Some(Instant::now());
                 }
@@ -242,11 +293,14 @@ impl Handover<'_> {
                 || self.budgets().iter().any(|budget| budget.requires_its_only_pod());
             if is_needed && self.replaced.is_none() {
                 drop(turns);
-                self.replaced = Some(match failure {
+                let mut replaced = match failure {
                     Some(failure) => Err(failure.of_replacement()),
                     None => self.replace(&services).await?,
-                });
-                self.excuse_crash().await?;
+                };
+                if let Err(failure) = &mut replaced {
+                    self.excuse_crash(failure).await?;
+                }
+                self.replaced = Some(replaced);
                 continue;
             }
             let survivor = self.survivor().filter(|_| is_needed);
@@ -274,6 +328,62 @@ impl Handover<'_> {
         }
     }
 
+    /// Takes the pod's turn at a moment in which its StatefulSet, if it has one, can do without it.
+    async fn turn_among_members(
+        &mut self,
+        services: &[&Service],
+    ) -> Result<Result<Vec<OwnedMutexGuard<()>>, Survivor>, ApiError> {
+        let Handovers { api, settings, began, .. } = self.all;
+        self.without_peer = None;
+        loop {
+            let set = self.member.as_ref().map(|member| member.set);
+            let turns = settings.turns.take(services, set).await;
+            let Some(member) = &mut self.member else { return Ok(Ok(turns)) };
+            let workload = member.set.name.clone();
+            let had_peers = lock(&settings.turns.replicated).contains(&workload);
+
+            match member
+                .judge(api, had_peers, began.elapsed(), self.all.allowance(self.pod))
+                .await?
+            {
+                Verdict::Evict => {}
+                Verdict::Wait(status) => {
+                    drop(turns);
+                    self.note(Some(PodStatus::Needed(status)));
+                    tokio::time::sleep(deadline::pause(*began, PAUSE)).await;
+                    continue;
+                }
+                Verdict::Alone(mut failure) => {
+                    self.excuse_crash(&mut failure).await?;
+                    if failure.is_lasting() && !settings.accepted.has(&workload) {
+                        let reason = format!("the replacement of its peer {}", failure.reason);
+                        return Ok(Err(Survivor {
+                            pod: self.pod.name(),
+                            workload,
+                            reason,
+                            has_data: true,
+                        }));
+                    }
+                    self.without_peer = Some(failure);
+                }
+            }
+            if !self.pod.is_available() {
+                self.note(None);
+            }
+            return Ok(Ok(turns));
+        }
+    }
+
+    /// Returns whether the members of its StatefulSet cannot leave their nodes.
+    fn is_confined(&self) -> bool {
+        self.member.as_ref().is_some_and(|member| member.set.is_confined)
+    }
+
+    /// Returns whether its peers do not return before the uncordon, so that each wait adds writes that only this pod has.
+    fn goes_with_members(&self) -> bool {
+        self.is_confined() || self.without_peer.is_some()
+    }
+
     /// Returns whether the pod keeps waiting for another pod of a Service.
     async fn has_time_for(&mut self, service: &Service) -> Result<bool, ApiError> {
         let allowance = self.allowance.get_or_insert_with(|| self.all.allowance(self.pod));
@@ -290,12 +400,14 @@ impl Handover<'_> {
 
     /// Returns whether the next pod waits for the uncordon.
     fn stays(&self) -> bool {
-        self.is_pinned || matches!(self.replaced, Some(Err(Failure { cause: Cause::NoNode, .. })))
+        self.is_pinned
+            || self.is_confined()
+            || matches!(self.replaced, Some(Err(Failure { cause: Cause::NoNode, .. })))
     }
 
     fn stage(&self) -> Stage {
         let has_budget = !self.budgets().is_empty();
-        match (self.stays(), self.exposed.is_some()) {
+        match (self.stays(), self.exposed.is_some() || self.is_confined()) {
             (false, false) => Stage::Moves,
             (true, false) if has_budget => Stage::StaysUnderBudget,
             (_, true) if has_budget => Stage::OutageUnderBudget,
@@ -306,10 +418,10 @@ impl Handover<'_> {
     }
 
     /// A replacement that crashes while the drains keep another Service down may only lack that Service.
-    async fn excuse_crash(&mut self) -> Result<(), ApiError> {
-        let Some(Err(failure @ Failure { cause: Cause::Crash, .. })) = &mut self.replaced else {
+    async fn excuse_crash(&self, failure: &mut Failure) -> Result<(), ApiError> {
+        if failure.cause != Cause::Crash {
             return Ok(());
-        };
+        }
         let mut nodes = self.all.settings.batch.clone();
         nodes.push(self.pod.spec.node_name.clone());
 
@@ -326,7 +438,12 @@ impl Handover<'_> {
         let failure =
             self.replaced.as_ref()?.as_ref().err().filter(|failure| failure.is_lasting())?;
         let reason = failure.reason.replacen("whose", "its", 1);
-        Some(Survivor { pod: self.pod.name(), workload: self.pod.workload()?, reason })
+        Some(Survivor {
+            pod: self.pod.name(),
+            workload: self.pod.workload()?,
+            reason,
+            has_data: false,
+        })
     }
 
     /// Records that the pod was evicted.
@@ -349,6 +466,14 @@ impl Handover<'_> {
             notes.lost.extend(services.map(Service::name));
         }
 
+        if let Some((member, failure)) = self.member.zip(self.without_peer) {
+            let name = &member.set.name;
+            let text = format!(
+                "was the last ready pod of StatefulSet {name}, whose next pod {}",
+                failure.reason
+            );
+            notes.unreplaced.insert(self.pod.name(), text);
+        }
         match (self.exposed, self.replaced) {
             (None, Some(Ok(_))) => notes.replaced.push(self.pod.name()),
             (Some(service), replaced) => {

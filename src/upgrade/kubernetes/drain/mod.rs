@@ -16,6 +16,7 @@ mod refusals;
 pub mod release;
 pub mod replacement;
 mod state;
+mod stateful_set;
 mod status;
 mod successor;
 mod survivors;

@@ -1,4 +1,4 @@
-//! The other pods of a Service or a ReplicaSet: whether one is ready, or will be.
+//! The other pods of a Service or a controller: whether one is ready, or will be.
 
 use std::time::Duration;
 
@@ -188,13 +188,31 @@ pub(super) async fn look(
     query: &Query,
     wait: Wait,
 ) -> Result<(bool, Peers), ApiError> {
-    let all = list(api, pod, query).await?;
+    Ok(compare(pod, &list(api, pod, query).await?, wait))
+}
+
+/// Returns the same for only the pods of the pod's own controller.
+pub(super) async fn look_at_members(
+    api: &Api,
+    pod: &Pod,
+    query: &Query,
+    wait: Wait,
+) -> Result<(bool, Peers), ApiError> {
+    let controller = pod.metadata.controller().map(|owner| &owner.uid);
+    let mut all = list(api, pod, query).await?;
+    all.retain(|peer| {
+        peer.metadata.owner_references.iter().any(|owner| Some(&owner.uid) == controller)
+    });
+    Ok(compare(pod, &all, wait))
+}
+
+fn compare(pod: &Pod, all: &[Peer], wait: Wait) -> (bool, Peers) {
     let (own, others): (Vec<_>, Vec<_>) =
         all.iter().partition(|peer| peer.metadata.uid == pod.metadata.uid);
 
     let controller = pod.origin().map(|origin| origin.controller);
     let best = others.iter().map(|peer| peer.state(wait, controller.as_deref())).max();
-    Ok((own.iter().any(|own| own.is_ready()), best.unwrap_or(Peers::None)))
+    (own.iter().any(|own| own.is_ready()), best.unwrap_or(Peers::None))
 }
 
 /// Returns the state of the pods that a query selects in the namespace of a pod, including that one.

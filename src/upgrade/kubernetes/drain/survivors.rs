@@ -17,6 +17,8 @@ pub struct Survivor {
     /// `NAMESPACE/NAME`
     pub workload: String,
     pub reason: String,
+    /// Whether it can have the only copy of a StatefulSet's latest writes.
+    pub has_data: bool,
 }
 
 /// Examines the pods of a node. Those on the nodes of its `batch` are evicted at the same time.
@@ -68,5 +70,10 @@ async fn examine(api: &Api, pods: &[&Pod], batch: &[String]) -> Result<Option<Su
     let has_other = near.iter().any(|other| other.workload() == workload && stays(other));
 
     let workload = workload.filter(|_| !has_other);
-    Ok(workload.map(|workload| Survivor { pod: pod.name(), workload, reason: hindrance.reason }))
+    Ok(workload.map(|workload| Survivor {
+        pod: pod.name(),
+        workload,
+        reason: hindrance.reason,
+        has_data: false,
+    }))
 }

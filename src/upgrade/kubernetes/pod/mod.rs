@@ -85,6 +85,8 @@ struct Annotations {
     mirror: Option<IgnoredAny>,
     #[serde(rename = "kup-play.dev/replace-first")]
     replace_first: Option<Box<str>>,
+    #[serde(rename = "kup-play.dev/last-member")]
+    last_member: Option<IgnoredAny>,
     #[serde(rename = "k8s.v1.cni.cncf.io/networks")]
     networks: Networks,
     #[serde(rename = "cni.projectcalico.org/ipAddrs")]
@@ -328,6 +330,20 @@ impl Pod {
 
     pub fn is_of_daemon_set(&self) -> bool {
         self.metadata.controller().is_some_and(|owner| owner.kind == "DaemonSet")
+    }
+
+    /// Returns whether a drain would take it away from its node while it runs.
+    pub fn is_movable(&self) -> bool {
+        !(self.is_of_daemon_set() || self.is_mirror() || self.is_finished() || self.is_ending())
+    }
+
+    pub fn stateful_set(&self) -> Option<&Owner> {
+        self.metadata.controller().filter(|owner| owner.kind == "StatefulSet")
+    }
+
+    /// Returns whether a drain has left it as the only ready pod of its StatefulSet.
+    pub(crate) fn was_last_member(&self) -> bool {
+        self.metadata.annotations.last_member.is_some()
     }
 
     /// Returns whether one of its containers keeps crashing, even if it runs at this moment.

@@ -15,6 +15,7 @@ use crate::upgrade::precheck::input::{Cluster, World};
 /// Seconds after its grace period from which a pod is stuck. A kubelet can need minutes to unmount volumes.
 const STUCK: i64 = 300;
 const STUCK_ON_FINALIZER: i64 = 60;
+const BACK_UP: &str = "back up the data first, unless it is only a cache";
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut found = Vec::new();
@@ -43,7 +44,32 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         }
     }
     found.extend(data.into_iter().map(|(node, pods)| empty_dirs(world, node, &pods)));
+    found.extend(unstored_sets(world, cluster));
     found
+}
+
+/// Reports StatefulSets with several replicas whose data is only in emptyDir volumes.
+fn unstored_sets(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    let is_unstored = |pod: &&Pod| {
+        pod.stateful_set().is_some()
+            && pod.claims().next().is_none()
+            && needs_option(pod, "delete_emptydir_data")
+    };
+    let drained = pods_to_drain(world, cluster).filter(is_unstored).filter_map(Pod::workload);
+    let mut replicas: BTreeMap<_, _> = drained.map(|set| (set, 0)).collect();
+    for set in cluster.pods.iter().filter(is_unstored).filter_map(Pod::workload) {
+        replicas.entry(set).and_modify(|count| *count += 1);
+    }
+
+    replicas.retain(|_, count| *count > 1);
+    let findings = replicas.into_iter().map(|(set, count)| {
+        let evidence = format!(
+            "the {count} pods of this StatefulSet have only emptyDir volumes: their data survives only if another node can run \
+             them, and each new pod copies it before it is ready"
+        );
+        Finding::warning(Id::PodEmptyDir, set, evidence).fix(BACK_UP)
+    });
+    findings.collect()
 }
 
 /// Returns the pods on nodes that will be drained.
@@ -124,7 +150,7 @@ fn empty_dirs(world: &World, node: &str, pods: &[String]) -> Finding {
         format!("the data in emptyDir volumes of {} is lost when they are evicted", few(pods));
     let finding = Finding::info(Id::PodEmptyDir, node, evidence);
     match world.plan.drain.delete_emptydir_data {
-        true => finding.fix("back up the data first, unless it is only a cache"),
+        true => finding.fix(BACK_UP),
         false => Finding { severity: Severity::Error, ..finding }.fix(
             "set drain_delete_emptydir_data or delete the pods: the drain refuses to evict them",
         ),
@@ -213,5 +239,27 @@ mod tests {
         assert!(!stops(|pod| pod["metadata"]["labels"]["jenkins/label"] = json!("build")));
         assert!(!stops(|pod| pod["spec"]["activeDeadlineSeconds"] = json!(600)));
         assert!(!stops(|pod| pod["metadata"]["creationTimestamp"] = json!("2026-01-01T00:00:09Z")));
+    }
+
+    #[test]
+    fn replicated_stateful_set_without_claims_is_a_warning() {
+        let warnings = |kind: &str, replicas: usize, other_volume: Json| {
+            let mut cluster = with(|pod| {
+                pod["metadata"]["ownerReferences"][0]["kind"] = json!(kind);
+                pod["spec"]["volumes"] = json!([{"name": "data", "emptyDir": {}}, other_volume]);
+            });
+            cluster.pods = vec![cluster.pods[0].clone(); replicas];
+            let found = check(&world("1.21.2", &[], &["w1"]), &cluster);
+            assert!(!found.iter().any(Finding::stops));
+            found.iter().filter(|finding| finding.severity == Severity::Warning).count()
+        };
+
+        assert_eq!(warnings("StatefulSet", 3, json!({})), 1);
+        assert_eq!(warnings("StatefulSet", 1, json!({})), 0);
+        assert_eq!(warnings("ReplicaSet", 3, json!({})), 0);
+        assert_eq!(
+            warnings("StatefulSet", 3, json!({"persistentVolumeClaim": {"claimName": "a"}})),
+            0
+        );
     }
 }

@@ -1,0 +1,236 @@
+//! The pods of a StatefulSet are peers, whatever its Services select: the last ready one can have the only copy of the latest writes.
+
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::allowance::Allowance;
+use super::peers::{self, Peers, Wait};
+use super::successor::{self, Cause, Failure};
+use crate::api::unless_hidden;
+use crate::resources::Amounts;
+use crate::selector::Labels;
+use crate::{Api, ApiError, CollectionPath, Pod, Query, Resource, node, placement, pod, volume};
+
+/// Annotation that tells a later run that a drain has evicted the peers of a pod.
+const LAST_MEMBER: &str = "kup-play.dev/last-member";
+
+#[derive(Deserialize)]
+struct Object {
+    spec: Spec,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Spec {
+    replicas: u32,
+    min_ready_seconds: u64,
+    selector: Selector,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Selector {
+    match_labels: Labels,
+}
+
+/// A StatefulSet with several replicas, before the first eviction of a drain.
+pub(super) struct StatefulSet {
+    /// `NAMESPACE/NAME`
+    pub name: String,
+    /// Whether no member can be ready until the uncordon. They are then evicted together, so that none is promoted in between.
+    pub is_confined: bool,
+    /// Whether several members are ready at once. In some sets, only the leader ever is.
+    pub has_ready_peers: bool,
+    query: Query,
+    min_ready: u64,
+}
+
+impl StatefulSet {
+    /// Reads the StatefulSet of a pod. The nodes of `batch` are drained together with the pod's, and a member has `time_to_start`.
+    pub(super) async fn read(
+        api: &Api,
+        pod: &Pod,
+        batch: &[String],
+        time_to_start: Duration,
+    ) -> Result<Option<Self>, ApiError> {
+        let Some(spec) = replicated_spec(api, pod).await? else { return Ok(None) };
+        let query = Query::default().with_labels(&spec.selector.match_labels.selector());
+        let mut members = pod::in_namespace(api, &pod.metadata.namespace, &query).await?;
+        members
+            .retain(|other| other.stateful_set().is_some() && other.workload() == pod.workload());
+
+        let recently = Timestamp::now().checked_sub(time_to_start).unwrap_or(Timestamp::MIN);
+        let is_elsewhere = |member: &Pod| match &member.spec.node_name {
+            node if node.is_empty() || *node == pod.spec.node_name || member.is_ending() => false,
+            node if member.is_ready() => !batch.contains(node),
+            _ => member.is_created_since(recently),
+        };
+        let is_confined =
+            !members.iter().any(is_elsewhere) && unless_hidden(are_stuck(api, &members).await)?;
+
+        Ok(Some(Self {
+            name: pod.workload().unwrap_or_default(),
+            is_confined,
+            has_ready_peers: members.iter().filter(|member| member.is_ready()).count() > 1,
+            query,
+            min_ready: spec.min_ready_seconds,
+        }))
+    }
+}
+
+/// Returns the specification of a pod's StatefulSet, if that has several replicas and the account may see it.
+async fn replicated_spec(api: &Api, pod: &Pod) -> Result<Option<Spec>, ApiError> {
+    let Some(owner) = pod.stateful_set() else { return Ok(None) };
+    let all =
+        CollectionPath::new(&owner.api_version, Some(&pod.metadata.namespace), "statefulsets")?;
+    let Some(object) = unless_hidden(api.get_opt(&*all.object(&owner.name)?).await)? else {
+        return Ok(None);
+    };
+
+    let Object { spec } = Object::deserialize(object).map_err(|error| {
+        ApiError::Other(format!("cannot read StatefulSet {}: {error}", owner.name))
+    })?;
+    Ok((spec.replicas > 1).then_some(spec))
+}
+
+/// Returns whether no other node accepts one of the ready members and has room for it.
+async fn are_stuck(api: &Api, members: &[Pod]) -> Result<bool, ApiError> {
+    let mut nodes = node::all(api).await?;
+    nodes.retain(|node| node.is_ready() && !node.is_cordoned());
+
+    for member in members.iter().filter(|member| member.is_ready()) {
+        let volumes = volume::for_pod(api, member).await?;
+        for node in nodes.iter().filter(|node| node.name() != member.spec.node_name) {
+            if placement::accepts(node, member, &volumes) && has_room(api, node, member).await? {
+                return Ok(false);
+            }
+        }
+    }
+    Ok(true)
+}
+
+async fn has_room(api: &Api, node: &node::Node, pod: &Pod) -> Result<bool, ApiError> {
+    let mut used = Amounts::default();
+    for other in pod::on_node(api, node.name()).await? {
+        if !other.is_finished() && !other.is_ending() && !pod.can_preempt(&other) {
+            used.add(&other.requests());
+        }
+    }
+    Ok(node.status.allocatable.as_ref().is_none_or(|all| all.has_room(&used, &pod.requests())))
+}
+
+/// The decision about the eviction of a member.
+pub(super) enum Verdict {
+    Evict,
+    /// It waits for a peer, as this status says.
+    Wait(String),
+    /// It is the last ready member, and its peers have failed to return.
+    Alone(Failure),
+}
+
+/// The wait of a pod for another member of its StatefulSet.
+pub(super) struct Member<'a> {
+    pub set: &'a StatefulSet,
+    pod: &'a Pod,
+    /// Its time for a peer, since it is the only ready member.
+    allowance: Option<Allowance>,
+    /// Last time at which a peer was coming.
+    coming: Option<Instant>,
+    /// Whether a drain has evicted its ready peers.
+    is_left_alone: bool,
+}
+
+impl<'a> Member<'a> {
+    pub(super) fn new(set: &'a StatefulSet, pod: &'a Pod) -> Self {
+        Self { set, pod, allowance: None, coming: None, is_left_alone: pod.was_last_member() }
+    }
+
+    /// Looks at the other members. `had_peers` tells whether the run has seen several ready ones, `elapsed` is the age of the drain,
+    /// and `allowance` the time for a wait that begins now.
+    pub(super) async fn judge(
+        &mut self,
+        api: &Api,
+        had_peers: bool,
+        elapsed: Duration,
+        allowance: Allowance,
+    ) -> Result<Verdict, ApiError> {
+        if self.set.is_confined && !self.is_left_alone {
+            return Ok(Verdict::Evict);
+        }
+        let limit = self.allowance.as_ref().unwrap_or(&allowance).limit();
+        let limit = if had_peers || self.is_left_alone { Duration::MAX } else { limit };
+        let (is_ready, peers) =
+            peers::look_at_members(api, self.pod, &self.set.query, Wait { limit, elapsed }).await?;
+
+        // A member can be unready for a moment while it is promoted, so a wait that has begun goes on.
+        let is_idle = !is_ready && self.allowance.is_none();
+        if is_idle || matches!(peers, Peers::Ready(seconds) if seconds >= self.set.min_ready) {
+            self.allowance = None;
+            return Ok(Verdict::Evict);
+        }
+
+        let has_ready_peer = matches!(peers, Peers::Ready(_));
+        if had_peers && !has_ready_peer && !self.is_left_alone {
+            self.is_left_alone = true;
+            self.mark(api).await;
+        }
+        let failure = Failure::from_peers(&peers);
+        let is_coming = self.is_peer_coming(api, &peers, failure.as_ref()).await?;
+
+        let allowance = self.allowance.get_or_insert(allowance);
+        allowance.update(api, &self.set.query).await?;
+        if is_coming && !allowance.has_expired() {
+            let name = &self.set.name;
+            let status =
+                format!("is the last ready pod of StatefulSet {name}, and waits for another");
+            return Ok(Verdict::Wait(allowance.explain(&status)));
+        }
+
+        let seconds = allowance.limit().as_secs();
+        Ok(match failure {
+            _ if !self.is_left_alone || !is_ready || has_ready_peer => Verdict::Evict,
+            Some(failure) if failure.cause == Cause::Passing => {
+                Verdict::Alone(Failure { cause: Cause::Lasting, ..failure })
+            }
+            Some(failure) => Verdict::Alone(failure),
+            None if is_coming => Verdict::Alone(Failure {
+                reason: format!("is not ready after {seconds} seconds (drain_replacement_timeout)"),
+                cause: Cause::Lasting,
+            }),
+            None => Verdict::Evict,
+        })
+    }
+
+    async fn is_peer_coming(
+        &mut self,
+        api: &Api,
+        peers: &Peers,
+        failure: Option<&Failure>,
+    ) -> Result<bool, ApiError> {
+        // An evicted member is missing until its controller creates it again, unless somebody has scaled the set down.
+        let is_missing = self.is_left_alone && matches!(peers, Peers::None | Peers::Stuck(_));
+        if *peers >= Peers::Starting
+            || is_missing && replicated_spec(api, self.pod).await?.is_some()
+        {
+            self.coming = Some(Instant::now());
+        }
+
+        let doubt = successor::doubt(failure.is_some_and(Failure::is_lasting));
+        Ok(self.coming.is_some_and(|seen| seen.elapsed() < doubt))
+    }
+
+    /// Annotates the pod. A policy can forbid that, and this run protects the pod nevertheless.
+    async fn mark(&self, api: &Api) {
+        let pod::Metadata { namespace, name, uid, .. } = &self.pod.metadata;
+        let patch = json!({"metadata": {"uid": uid, "annotations": {LAST_MEMBER: "true"}}});
+        let api = api.clone().with_patience(successor::PAUSE);
+        let marked =
+            async { api.merge(&Resource::pods().object(Some(namespace), name)?, &patch).await };
+        if let Err(error) = marked.await {
+            tracing::debug!(%error, name, "cannot annotate the last member of a StatefulSet");
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! The pods of a StatefulSet are peers in a drain, whatever its Services select.
+
+use serde_json::json;
+
+use crate::cluster::{App, Cluster, Hold, Kind, Pod};
+use crate::drains::DRAIN;
+
+/// Starts a StatefulSet with Services like Patroni's: none selects the primary, and a new pod has no role.
+fn deploy(cluster: &Cluster, app: &App, replicas: usize) {
+    let template = app.template();
+    let name = template["metadata"]["labels"]["app"].as_str().expect("a name");
+    cluster.apply(&json!({
+        "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name},
+        "spec": {"replicas": replicas, "serviceName": name, "selector": {"matchLabels": {"app": name}}, "template": template},
+    }));
+    cluster.apply(&json!({
+        "apiVersion": "v1", "kind": "Service", "metadata": {"name": format!("{name}-repl")},
+        "spec": {"selector": {"app": name, "role": "replica"}, "ports": [{"port": 5432}]},
+    }));
+
+    cluster.wait_for_pods(name, replicas);
+    (1..replicas).for_each(|ordinal| set_role(cluster, &format!("{name}-{ordinal}"), "replica"));
+}
+
+fn set_role(cluster: &Cluster, pod: &str, role: &str) {
+    cluster.patch(Kind::POD, pod, json!({"metadata": {"labels": {"role": role}}}));
+}
+
+#[test]
+fn promoted_member_is_evicted_when_another_is_ready() {
+    let cluster = Cluster::start();
+    deploy(&cluster, &App::new("pair"), 2);
+    deploy(&cluster, &App::new("trio"), 3);
+    deploy(&cluster, &App::new("single"), 1);
+    cluster.deploy(App::new("web").with_service());
+    ["pair", "trio", "web"].iter().for_each(|app| cluster.hold_on("w2", app, Hold::Unready));
+    let history = cluster.history(Kind::POD);
+
+    let mut run = cluster.play("w1", DRAIN).arg("-v").start();
+    run.wait_until("the primary's move", || {
+        cluster.pods("pair").iter().any(|pod| pod.node == "w2")
+    });
+    set_role(&cluster, "pair-1", "primary");
+    cluster.release("web");
+    cluster.release("trio");
+    run.wait_for_message(
+        "pair-1 is the last ready pod of StatefulSet default/pair, and waits for another",
+    );
+    cluster.release("pair");
+
+    let output = run.exits_with(0);
+    assert!(!history.fewest_available(["pair", "trio"]).contains(&0), "{output}");
+}
+
+#[test]
+fn last_member_stays_in_each_run_until_its_loss_is_accepted() {
+    let cluster = Cluster::start();
+    deploy(&cluster, &App::new("pair"), 2);
+    cluster.hold_on("w2", "pair", Hold::Unready);
+    // The replacement must not return to w1 between the runs.
+    cluster.cordon("w1");
+    let drain = cluster
+        .play("w1", &DRAIN.replace("state: drained", "state: drained, replacement_timeout: 2"));
+
+    for _ in 0..2 {
+        drain.code(2).run().assert_message("may have the only copy of its latest writes");
+        assert!(cluster.pods("pair").iter().any(Pod::is_available));
+    }
+
+    drain.args("-e precheck_ignore=pod-cannot-return:default/pair").run();
+    assert!(cluster.pods("pair").iter().all(|pod| pod.node != "w1"));
+}
+
+#[test]
+fn members_go_together_when_no_other_node_can_take_one() {
+    let cluster = Cluster::start();
+    let requesting = |cpu: u8| json!({"containers": [{"name": "main", "image": "app:1", "resources": {"requests": {"cpu": cpu}}}]});
+    cluster.deploy(App::new("filler").pinned_to("w2").with_spec(requesting(7)));
+    deploy(&cluster, &App::new("bound").pinned_to("w1"), 2);
+    deploy(&cluster, &App::new("large").with_spec(requesting(2)), 2);
+    cluster.deploy(App::new("web").with_service());
+    cluster.hold_on("w2", "web", Hold::Unready);
+    let sets = ["bound", "large"];
+    sets.iter().for_each(|set| cluster.hold(set, Hold::Terminating));
+
+    let mut run = cluster.play("w1", DRAIN).arg("-v").start();
+    run.wait_for_message("large-0 is evicted after the pods that can be replaced");
+    assert_eq!(sets.map(|set| cluster.terminating(set)), [0; 2]);
+    cluster.release("web");
+    run.wait_until("all evictions", || sets.map(|set| cluster.terminating(set)) == [2; 2]);
+    sets.iter().for_each(|set| cluster.release(set));
+
+    run.exits_with(0).assert_no_message("waits for another");
+}
+
+#[test]
+fn drain_continues_when_members_are_never_ready_alone_or_at_once() {
+    let cluster = Cluster::start();
+    deploy(&cluster, &App::new("leader"), 1);
+    deploy(&cluster, &App::new("quorum"), 2);
+    ["leader", "quorum"].iter().for_each(|set| cluster.hold_on("w2", set, Hold::Unready));
+    cluster.cordon("w1");
+    cluster.patch(Kind("apps/v1", "StatefulSet"), "leader", json!({"spec": {"replicas": 2}}));
+    cluster.wait_for(Kind::POD, "leader-1", |pod| pod["spec"]["nodeName"] == "w2");
+    let drain = |options: &str| {
+        cluster.play("w1", &format!("- kubectl_drain: {{state: drained, {options}}}"))
+    };
+
+    drain("pod_selector: app=leader, replacement_timeout: 2").run();
+
+    let mut run = drain("pod_selector: app=quorum").arg("-v").start();
+    run.wait_for_message("is the last ready pod of StatefulSet default/quorum");
+    cluster.hold("quorum", Hold::Unready);
+    run.wait_until("the loss of the quorum", || {
+        cluster.pods("quorum").iter().all(|pod| !pod.is_ready)
+    });
+    cluster.release("quorum");
+    run.exits_with(0);
+}
