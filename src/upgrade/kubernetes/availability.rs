@@ -10,6 +10,7 @@ use serde_json::Value as Json;
 use tokio::time::{sleep, timeout};
 
 use super::discovery::has_version;
+use super::distribution::Distribution;
 use super::host_ports::HostPort;
 use super::{Api, ApiError, CollectionPath, Query, health};
 
@@ -36,6 +37,8 @@ pub enum Observation {
     AlreadyDown { service: String },
     /// The host ports at the beginning or the end of the watch.
     HostPorts { ports: BTreeSet<HostPort> },
+    /// The distribution of the pods at those times.
+    Distribution(Distribution),
 }
 
 /// An EndpointSlice.

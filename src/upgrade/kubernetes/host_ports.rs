@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Api, ApiError, pod};
+use crate::Pod;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct HostPort {
@@ -15,13 +15,8 @@ pub struct HostPort {
     pub workload: String,
 }
 
-/// Lists the ports, except those of DaemonSets and static pods.
-pub async fn all(api: &Api) -> Result<BTreeSet<HostPort>, ApiError> {
-    let mut pods = pod::all(api).await?;
-    pods.retain(|pod| {
-        !(pod.is_of_daemon_set() || pod.is_mirror() || pod.is_finished() || pod.is_ending())
-    });
-
+/// Returns the ports of these pods.
+pub fn all(pods: &[Pod]) -> BTreeSet<HostPort> {
     let ports = pods.iter().flat_map(|pod| {
         pod.host_ports().map(|port| HostPort {
             node: pod.spec.node_name.clone(),
@@ -29,5 +24,5 @@ pub async fn all(api: &Api) -> Result<BTreeSet<HostPort>, ApiError> {
             workload: pod.workload().unwrap_or_else(|| pod.name()),
         })
     });
-    Ok(ports.collect())
+    ports.collect()
 }

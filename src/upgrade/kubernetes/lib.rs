@@ -12,6 +12,7 @@ pub mod cron_jobs;
 pub mod daemon_sets;
 mod data_format;
 pub mod discovery;
+pub mod distribution;
 pub mod drain;
 pub mod emulation;
 pub mod export;

@@ -15,7 +15,8 @@ use crate::actions::{
 };
 use crate::journal::{self, Record};
 use crate::kubernetes::availability::{self, Observation};
-use crate::kubernetes::host_ports;
+use crate::kubernetes::distribution::Distribution;
+use crate::kubernetes::{Api, host_ports, pod};
 use crate::upgrade::cluster::{self, ClusterContext};
 
 /// Name of the watch among the things that end with the run.
@@ -24,7 +25,7 @@ const WATCH: &str = "the watch of the Services";
 const START: Duration = Duration::from_secs(10);
 
 /// Watches the cluster's EndpointSlices until the run ends. The summary and the report then name each Service that was without
-/// a ready pod, and each host port that has moved. It also starts while the API is unavailable, and does nothing in check mode.
+/// a ready pod, each host port that has moved, and the fullest node. It also starts while the API is unavailable, and does nothing in check mode.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WatchServices {}
@@ -59,16 +60,14 @@ impl Action for WatchServices {
             return Ok(Outcome::default());
         };
         let watch = tokio::spawn(availability::follow(api.clone(), record.clone()));
-        let has_ports = Arc::new(AtomicBool::new(false));
-        let at_end = (api.clone(), record.clone(), has_ports.clone());
+        let has_pods = Arc::new(AtomicBool::new(false));
+        let at_end = (api.clone(), record.clone(), has_pods.clone());
         undo.register_temporary(WATCH, move || {
-            let (api, record, has_ports) = at_end;
+            let (api, record, has_pods) = at_end;
             watch.abort();
             async move {
-                if has_ports.load(Ordering::Relaxed)
-                    && let Ok(Ok(ports)) = timeout(START, host_ports::all(&api)).await
-                {
-                    record(Observation::HostPorts { ports });
+                if has_pods.load(Ordering::Relaxed) {
+                    record_pods(&api, record).await;
                 }
                 Ok(())
             }
@@ -86,12 +85,17 @@ impl Action for WatchServices {
             record(Observation::AlreadyDown { service });
         }
 
-        if let Ok(Ok(ports)) = timeout(START, host_ports::all(&api)).await
-            && !ports.is_empty()
-        {
-            has_ports.store(true, Ordering::Relaxed);
-            record(Observation::HostPorts { ports });
-        }
+        has_pods.store(record_pods(&api, record).await, Ordering::Relaxed);
         Ok(Outcome::default())
     }
+}
+
+/// Records where the movable pods and their host ports are. Returns whether there are any such pods.
+async fn record_pods(api: &Api, record: impl Fn(Observation)) -> bool {
+    let Ok(Ok(mut pods)) = timeout(START, pod::all(api)).await else { return false };
+    pods.retain(pod::Pod::is_movable);
+
+    record(Observation::HostPorts { ports: host_ports::all(&pods) });
+    record(Observation::Distribution(Distribution::new(&pods)));
+    !pods.is_empty()
 }

@@ -1,6 +1,7 @@
 //! Report about a whole run, from its journal.
 
 mod command;
+mod distribution;
 mod evidence;
 mod extent;
 mod html;

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::{Node, Phase, Span};
 use crate::kubernetes::availability::Observation;
+use crate::kubernetes::distribution::Distribution;
 use crate::kubernetes::host_ports::HostPort;
 use crate::report::duration;
 
@@ -30,6 +31,9 @@ pub(crate) struct Services {
     /// The host ports at the beginning and the end of each watch.
     #[serde(skip)]
     ports: Vec<BTreeSet<HostPort>>,
+    /// The distribution of the pods at those times.
+    #[serde(skip)]
+    pub(super) distributions: Vec<Distribution>,
     /// Whether a watch has ended, and the next one has not seen the Services yet.
     #[serde(skip)]
     is_between_watches: bool,
@@ -78,6 +82,7 @@ impl Services {
                 }
             }
             Observation::HostPorts { ports } => self.ports.push(ports.clone()),
+            Observation::Distribution(pods) => self.distributions.push(pods.clone()),
             Observation::Down { service } => self.outages.push(Outage {
                 service: service.clone(),
                 span: Span { from: now, to: now },

@@ -115,6 +115,7 @@ impl RunReport {
         }
         if !self.moves.is_empty() {
             line("pods", &moves::describe(&self.moves));
+            self.distribution_lines().iter().for_each(|text| line("", text));
         }
         if let Some(outage) = self.api_outage() {
             line("API", &outage);
