@@ -47,6 +47,7 @@ mod rollbacks;
 mod scheduling;
 mod services;
 mod stateful_sets;
+mod steering;
 #[path = "../support/mod.rs"]
 mod support;
 mod upgrades;

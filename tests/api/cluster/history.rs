@@ -40,6 +40,20 @@ impl History<'_> {
         fewest
     }
 
+    /// Returns the most pods of the namespace `default` that a node has had at once.
+    pub(crate) fn most_on_a_node(self) -> usize {
+        let mut most = 0;
+        self.replay(|objects| {
+            let mut counts = BTreeMap::<_, usize>::new();
+            let own = objects.values().filter(|pod| pod["metadata"]["namespace"] == "default");
+            for node in own.filter_map(|pod| pod["spec"]["nodeName"].as_str()) {
+                *counts.entry(node).or_default() += 1;
+            }
+            most = counts.into_values().fold(most, usize::max);
+        });
+        most
+    }
+
     /// Returns the nodes in the order of their cordons. Those that were cordoned at the same time are joined by `+`.
     pub(crate) fn cordons(self) -> Vec<String> {
         let mut states = Vec::new();

@@ -4,6 +4,7 @@ mod awaiting;
 mod cordon;
 mod left_out;
 mod pending_test;
+pub mod steering;
 
 use std::collections::BTreeMap;
 
