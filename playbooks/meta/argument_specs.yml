@@ -730,7 +730,7 @@ argument_specs:
       rollback_confirm:
         type: bool
         default: false
-        description: Roll back without a prompt.
+        description: Roll back without a prompt. Unlike `--yes`, this also accepts a restore of etcd.
       rollback_keep_changes:
         type: bool
         default: true
@@ -793,7 +793,7 @@ argument_specs:
         type: bool
         default: false
         description: >-
-          Allow an automatic rollback to restore etcd, which loses everything written since the backup.
+          Allow `rollback --yes` and an automatic rollback to restore etcd, which loses everything written since the backup.
 
   restore:
     short_description: Restore of etcd and of objects

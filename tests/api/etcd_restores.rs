@@ -5,7 +5,8 @@ use std::fs;
 use serde_json::json;
 
 use crate::cluster::{Call, Cluster, Hosts};
-use crate::support::versions::{number, old};
+use crate::support::released::WITH_SHARED_VARIABLES;
+use crate::support::versions::{new, number, old};
 
 const MEMBERS: [&str; 3] = ["cp1", "cp2", "cp3"];
 
@@ -41,7 +42,9 @@ fn snapshot_is_restored_on_all_members_or_none() {
         .assert_message("not in the inventory: cp3");
     assert_eq!(hosts.callers("static_pods"), [""; 0]);
 
-    restore.run();
+    let restored = restore.run();
+    restored.assert_message("lost all writes to etcd since the snapshot of 20");
+    restored.assert_message("old data /var/lib/etcd.failed on cp3");
     assert_restored(&cluster, &hosts);
 }
 
@@ -64,4 +67,34 @@ fn interrupted_restore_is_detected_and_completed() {
         number(old())
     ));
     assert_restored(&cluster, &hosts);
+}
+
+#[test]
+fn rollback_restores_etcd_only_when_the_user_has_chosen_that() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1"]);
+    let user = hosts.user(&cluster);
+    user.upgrade().run();
+    cluster.apply(&json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "later"}}));
+    let corrupt = || hosts.change("cp1", |host| host.member.is_corrupt = true);
+    corrupt();
+    let rollback = user.args("rollback --yes");
+    let accepting = "rollback --yes -e rollback_may_restore=true";
+
+    rollback.arg("--check").run().assert_message("the rollback would stop");
+    let refused = rollback.args("--prefer current").code(2).run();
+    for text in ["default/secrets/later", accepting, "--prefer current", "Nothing was changed"] {
+        refused.assert_message(text);
+    }
+    let copy = hosts.user(&cluster).with_released_playbooks(WITH_SHARED_VARIABLES);
+    let backups = format!("backup_root={}", user.path("backups").display());
+    copy.args("rollback --yes -e").arg(backups).code(2).run().assert_message(accepting);
+    assert_eq!(hosts.kubelets(), [new()]);
+
+    let restored = user.args(accepting).run();
+    restored.assert_message("(revision 1) the restore loses the creation or change of");
+    restored.assert_message("old data /var/lib/etcd.failed on cp1");
+    hosts.assert_version(old());
+
+    corrupt();
+    rollback.args("-e rollback_confirm=true").run().assert_message("lost all writes");
 }

@@ -28,7 +28,7 @@ const QUESTION: Question = Question {
 
 /// Rolls back the last upgrade: shows the plan, asks once, and starts.
 ///
-/// Keeps later changes to objects and to files on the hosts.
+/// Keeps later changes to objects and to files on the hosts, unless you agree to a restore of etcd.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play rollback", version, args_override_self = false)]
 pub(super) struct Options {
@@ -36,7 +36,7 @@ pub(super) struct Options {
     #[arg(long, value_name = "VERSION")]
     pub to: Option<String>,
 
-    /// Start without a prompt
+    /// Start without a prompt; a restore of etcd also needs -e rollback_may_restore=true
     #[arg(short, long)]
     pub yes: bool,
 

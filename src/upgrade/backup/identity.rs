@@ -20,7 +20,7 @@ use crate::actions::{
 use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT, KUBE_SYSTEM};
 use crate::upgrade::cluster;
 use crate::upgrade::precheck::few;
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Milestone, SchemaOf, schema_of};
 
 /// Time for the API to answer: it may be the reason for the restore.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -88,7 +88,11 @@ impl Action for BackupCluster {
             Some(saved) => saved.to_string(),
             None => "an unknown cluster, at an unknown time".to_owned(),
         };
-        Ok(Outcome::from_output(&Compared { is_same, description, backup: saved }))
+        let source = saved
+            .as_ref()
+            .map(|saved| Milestone::RestoreSource { taken: saved.at.clone(), losses: None });
+        Ok(Outcome::from_output(&Compared { is_same, description, backup: saved })
+            .with_milestones(source))
     }
 }
 

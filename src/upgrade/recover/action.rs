@@ -15,7 +15,7 @@ use crate::upgrade::cluster::ClusterContext;
 use crate::upgrade::cluster::Roles;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::module_utils::args::{Text, TextList};
-use kup_host::module_utils::{SchemaOf, schema_of};
+use kup_host::module_utils::{Milestone, SchemaOf, schema_of};
 use kup_host::paths;
 use kup_node::deletion::FINAL_BACKUP;
 use kup_node::recovery_host::{ARCHIVE, RecoveryHost, Survey};
@@ -84,7 +84,12 @@ impl Action for RecoveryPlan {
             now: Timestamp::now(),
             options: context.repeated_options(),
         };
-        output::proving(Recovery::new(&world).map_err(|refusal| refuse(&refusal))?)
+        let recovery = Recovery::new(&world).map_err(|refusal| refuse(&refusal))?;
+
+        let taken = world.backup.cluster.at;
+        let source =
+            recovery.source.is_none().then_some(Milestone::RestoreSource { taken, losses: None });
+        Ok(output::proving(recovery)?.with_milestones(source))
     }
 }
 

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::input::Node;
 use super::objects::Recorded;
-use super::{Case, Host, Plan, World, backups, losses, nodes, preview};
+use super::{Case, Host, Plan, World, backups, consent, losses, nodes, preview};
 use crate::actions::call::on_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome, Part,
@@ -221,12 +221,21 @@ impl RollbackPlan {
         };
         if let (Case::C, Some(api), Ok(taken)) = (plan.case, api, plan.taken.parse()) {
             let written = losses::written_since(&api.clone().with_patience(PAUSE), taken).await;
-            plan.notes
-                .push(written.unwrap_or_else(|error| {
+            plan.losses =
+                Some(written.unwrap_or_else(|error| {
                     format!("cannot list what the restore loses: {error}")
                 }));
+            plan.notes.extend(plan.losses.clone());
         }
-        let problems = preview::add(context, api, world, &mut plan).await;
+
+        let mut problems = preview::add(context, api, world, &mut plan).await;
+        let refusal = consent::refusal(context, world, &plan)?;
+        match context.check {
+            true => plan.notes.extend(
+                refusal.map(|reason| format!("warning: the rollback would stop: {reason}")),
+            ),
+            false => problems.extend(refusal),
+        }
         Ok(if problems.is_empty() { Ok(plan) } else { Err(problems) })
     }
 
@@ -332,6 +341,10 @@ fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, 
         false => (plan.then.last().unwrap_or(&plan.version).clone(), Vec::new()),
     };
     let milestone = Milestone::Rollback { version, only, steps: steps(&plan, world) };
+    let source = (plan.case == Case::C).then(|| Milestone::RestoreSource {
+        taken: plan.taken.clone(),
+        losses: plan.losses.clone(),
+    });
     Ok(output::proving(Rollback {
         table: super::steps::table(&plan, &msg),
         plan,
@@ -339,7 +352,7 @@ fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, 
         lines,
         left,
     })?
-    .with_milestones([milestone]))
+    .with_milestones(source.into_iter().chain([milestone])))
 }
 
 /// Returns the nodes that are drained, in their order. Each of them is a step.

@@ -5,6 +5,7 @@ pub(super) mod action;
 mod backups;
 mod case;
 mod certificates;
+mod consent;
 pub(super) mod decision;
 pub(super) mod emulation;
 mod host_plan;

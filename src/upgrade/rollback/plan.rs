@@ -66,6 +66,9 @@ pub(crate) struct Plan {
     pub conflicts: Vec<String>,
     /// Everything else that the user has to know.
     pub notes: Vec<String>,
+    /// The note about the objects that a restore of etcd loses.
+    #[serde(skip)]
+    pub losses: Option<String>,
     /// Images of the restored add-ons.
     pub addon_images: Vec<String>,
     /// Reasons why there is no plan; undefined if there is one.

@@ -56,6 +56,13 @@ pub enum Milestone {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         only: Vec<String>,
     },
+    /// The run may restore a backup from this time.
+    RestoreSource {
+        taken: String,
+        /// Sentence about the objects that were written since.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        losses: Option<String>,
+    },
     /// The state of the host is saved, so that a rollback can restore this version.
     Saved {
         version: String,

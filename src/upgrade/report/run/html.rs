@@ -63,6 +63,7 @@ impl RunReport {
             title => self.headline(),
             state => self.state(),
             traffic_lines => Value::from(Serde(self.traffic_lines())),
+            restore_lines => Value::from(Serde(self.etcd_restore.lines())),
             api => self.api_outage(),
             service_lines => self.service_lines(usize::MAX),
             service_lanes => services.collect::<Vec<_>>(),

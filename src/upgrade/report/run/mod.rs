@@ -11,6 +11,7 @@ mod next_steps;
 mod nodes;
 mod reader;
 mod replay;
+mod restore;
 mod rollback;
 mod services;
 mod switch;
@@ -30,6 +31,7 @@ use evidence::Evidence;
 use extent::{Selection, Work};
 use kup_host::module_utils::{Part, Traffic, Unprotected};
 use moves::MovedPod;
+use restore::Restore;
 use services::Services;
 
 pub(super) use command::playbook_name;
@@ -154,6 +156,8 @@ pub(crate) struct RunReport {
     /// Directory of the backup of the upgraded cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     final_backup: Option<String>,
+    #[serde(skip_serializing_if = "Restore::is_empty")]
+    etcd_restore: Restore,
     /// Place of the traffic after a blue-green switch.
     #[serde(skip_serializing_if = "Option::is_none")]
     traffic: Option<Traffic>,

@@ -121,9 +121,11 @@ impl Reader {
                     self.report.work.touched.insert(key.host.clone());
                 }
                 self.report.has_changes |= result.get("changed") == Some(&Json::Bool(true));
-                if let Some(services) = &mut self.report.services {
-                    services.is_etcd_restored |=
-                        *part == Part::Backup && result.contains_key(BUMPED);
+                if *part == Part::Backup && result.contains_key(BUMPED) {
+                    self.report.etcd_restore.add_member(&key.host, result);
+                    if let Some(services) = &mut self.report.services {
+                        services.is_etcd_restored = true;
+                    }
                 }
                 if let Some(lines) = result.get(UNHEALTHY).and_then(Json::as_array) {
                     self.report.unhealthy =
@@ -312,6 +314,10 @@ impl Reader {
             Milestone::EarlierBackup { directory, at } => {
                 report.earlier_backup =
                     Some(EarlierBackup { directory: directory.clone(), at: to_seconds(at) });
+            }
+            Milestone::RestoreSource { taken, losses } => {
+                report.etcd_restore.taken = (!taken.is_empty()).then(|| to_seconds(taken));
+                report.etcd_restore.losses.clone_from(losses);
             }
             Milestone::Saved { .. } => report.has_saved_hosts = true,
             Milestone::NodeBack { .. } => report.work.touched.extend([host.to_owned()]),

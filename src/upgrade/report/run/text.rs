@@ -107,7 +107,7 @@ impl RunReport {
             let more = more.map(|more| format!(" and {more} more")).unwrap_or_default();
             line("left", &(self.left[..self.left.len().min(SHOWN)].join(", ") + &more));
         }
-        for (label, text) in self.traffic_lines() {
+        for (label, text) in [self.etcd_restore.lines(), self.traffic_lines()].concat() {
             line(label, &text);
         }
         if let Some(updates) = self.evidence.updates() {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Host;
+use super::restore::ETCD_IMAGE;
 use kup_node::etcd_status::{Etcd, LocalMember, Member, Status};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -56,6 +57,9 @@ pub(super) fn etcd_status(name: &str, hosts: &BTreeMap<String, Host>) -> Status 
         None => Etcd {
             id: host.etcd_id.to_owned(),
             members: members.collect(),
+            alarms: Vec::from_iter(
+                host.member.is_corrupt.then(|| "CORRUPT of member 1".to_owned().into()),
+            ),
             quota: 1 << 31,
             ..Etcd::default()
         },
@@ -63,6 +67,7 @@ pub(super) fn etcd_status(name: &str, hosts: &BTreeMap<String, Host>) -> Status 
     let member = LocalMember {
         name: name.to_owned(),
         peer_url: format!("https://{name}:2380"),
+        image: host.member.image.as_deref().unwrap_or(ETCD_IMAGE).to_owned(),
         ..LocalMember::default()
     };
     Status { etcd: Some(etcd), member: Some(member), ..Status::default() }

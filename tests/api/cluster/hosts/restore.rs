@@ -13,6 +13,7 @@ use kup_host::module_utils::files::digest_of;
 use kup_node::etcd_snapshot::Snapshot;
 
 const ETCD: &str = "etcd";
+pub(super) const ETCD_IMAGE: &str = "etcd:3.5.21-0";
 const API_SERVER: &str = "kube-apiserver";
 
 /// A host's part in a restore.
@@ -22,6 +23,10 @@ pub(crate) struct Member {
     pub(crate) stopped: BTreeSet<String>,
     /// Token and peers of its last restore.
     pub(crate) restored: Option<(Json, Json)>,
+    /// Whether it has the alarm CORRUPT, until a restore.
+    pub(crate) is_corrupt: bool,
+    /// Image that has replaced the first one.
+    pub(crate) image: Option<String>,
 }
 
 impl Script {
@@ -50,9 +55,10 @@ impl Script {
             arguments["initial_cluster_token"].clone(),
             arguments["initial_cluster"].clone(),
         ));
+        host.member.is_corrupt = false;
         self.objects.set_configured_version(&version);
         Ok(
-            json!({"sha256": sha256, "revision": 1, "revision_before": 1, "bumped": true, "tool": "a script", "kept": null}),
+            json!({"sha256": sha256, "revision": 1, "revision_before": 1, "bumped": true, "tool": "a script", "kept": "/var/lib/etcd.failed"}),
         )
     }
 
@@ -81,6 +87,10 @@ impl Script {
         arguments: &Json,
         check: bool,
     ) {
+        if let Some(image) = arguments["image"].as_str().filter(|_| !check) {
+            host.member.image = Some(image.to_owned());
+            self.objects.create_mirror_pod(name, ETCD, image);
+        }
         for pod in arguments["names"].as_array().expect("names").iter().filter_map(Json::as_str) {
             if arguments["state"] == "stopped" {
                 host.member.stopped.insert(pod.to_owned());
@@ -94,7 +104,7 @@ impl Script {
         let differs =
             |other: &Member| other.restored != host.member.restored || other.stopped.contains(ETCD);
         if pod == ETCD {
-            self.objects.create_mirror_pod(name, ETCD, "etcd:3.5.21-0");
+            self.objects.create_mirror_pod(name, ETCD, ETCD_IMAGE);
         } else if self.members().any(differs) {
             self.violations
                 .push(format!("{name} started {pod} before all members had the same data"));
