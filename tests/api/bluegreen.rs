@@ -7,6 +7,7 @@ use crate::support::test::Test;
 
 const CRON_JOB: Kind = Kind("batch/v1", "CronJob");
 const LAST_START: &str = "2026-12-22T00:00:00Z";
+const OVERWRITTEN: &str = "will be overwritten in green: default/deployments.apps/app";
 
 const SWITCH: &str = "- {shell: 'echo {{ active }} >> {{ inventory_dir }}/switched', delegate_to: localhost, become: false}";
 
@@ -66,6 +67,8 @@ fn traffic_and_cron_jobs_move_only_to_a_complete_cluster() {
     assert_eq!(green.get(CRON_JOB, "invoices")["status"]["lastScheduleTime"], LAST_START);
     assert!(green.get(Kind::DEPLOYMENT, "kube-prometheus-stack/grafana").is_object());
 
+    assert_live_cluster_is_kept(&blue, &green, &command);
+
     // As Argo CD does.
     blue.patch(CRON_JOB, "invoices", json!({"spec": {"suspend": false}}));
     let transfer =
@@ -80,6 +83,33 @@ fn traffic_and_cron_jobs_move_only_to_a_complete_cluster() {
 
     command.arg("--back").start().exits_with(0).assert_message("traffic goes to blue");
     assert_eq!([suspended(&blue), suspended(&green)], [json!([false, true]), json!([true, true])]);
-    command.start().exits_with(2).assert_message("not confirmed");
-    assert_eq!(user.read("switched"), "green\nblue\n");
+    let unconfirmed = command.start().exits_with(2);
+    unconfirmed.assert_message("not confirmed");
+    unconfirmed.assert_message(OVERWRITTEN);
+    assert_eq!(user.read("switched"), "green\ngreen\nblue\n");
+}
+
+/// Repeats the switch after the clusters have drifted apart.
+fn assert_live_cluster_is_kept(blue: &Cluster, green: &Cluster, command: &Test) {
+    blue.patch(Kind::DEPLOYMENT, "app", json!({"spec": {"replicas": 0}}));
+    blue.apply(&json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "new"}}));
+
+    let repeated = command.arg("--yes").start().exits_with(0);
+
+    repeated.assert_message("green already has the traffic");
+    repeated.assert_no_message(OVERWRITTEN);
+    assert_eq!(green.get(Kind::DEPLOYMENT, "app")["spec"]["replicas"], 1);
+    assert!(green.get(Kind::CONFIG_MAP, "new").is_object());
+
+    let named = json!({"bluegreen_include": ["*", "default/deployments.apps/app"]});
+    let plan = command.arg("-e").arg(named.to_string()).start().exits_with(2);
+    plan.assert_message(OVERWRITTEN);
+
+    // Version 0.4.0 has written no record.
+    let name = "kube-system/kup-play-traffic";
+    let mut record = green.get(Kind::CONFIG_MAP, name);
+    green.delete(Kind::CONFIG_MAP, name);
+    command.start().exits_with(2).assert_message("green already has the traffic");
+    record["metadata"] = json!({"namespace": "kube-system", "name": "kup-play-traffic"});
+    green.apply(&record);
 }

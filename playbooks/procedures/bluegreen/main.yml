@@ -97,6 +97,7 @@
       bluegreen_plan:
         transfer: "{{ kup_transfer }}"
         changes: "{{ kup_missing.restored | length }}"
+        overwritten: "{{ kup_missing.overwritten }}"
         switches: "{{ bluegreen_switch | length > 0 }}"
 
     - name: Show the plan
@@ -147,6 +148,8 @@
     <<: *clusters
     kup_new_host: "{{ groups[bluegreen_to][0] }}"
     kup_switches: "{{ bluegreen_switch | length > 0 and inventory_hostname == kup_new_host }}"
+    # After an earlier switch, the old cluster can be outdated or scaled down.
+    kup_may_switch_back: "{{ kup.switch is none or not kup.switch.is_repeated }}"
   tasks:
     - name: Say that the traffic has to be switched by hand
       debug:
@@ -167,7 +170,7 @@
       block:
         - name: Remember that the traffic is being switched
           set_fact:
-            kup_traffic_unchecked: true
+            kup_traffic_unchecked: "{{ kup_may_switch_back }}"
 
         - name: Switch the traffic to the new cluster
           include_tasks: switch.yml
@@ -197,6 +200,7 @@
         - name: Report the failure
           fail:
             msg: "the traffic was switched back: {{ ansible_failed_result.msg | default('a check failed') }}"
+      rescued_when: kup_may_switch_back
 
     - name: Hand over the CronJobs whose Jobs were still running
       bluegreen_cron_jobs:

@@ -46,7 +46,8 @@ pub(crate) struct K8sRestore {
     /// Patterns for objects that are restored only if a pattern in `include` has their own name. Default: none.
     #[serde(default)]
     unless_named: TextList,
-    /// Restore CronJobs suspended, until `bluegreen_cron_jobs` hands them over. Default: false.
+    /// Copy for a blue-green switch: CronJobs are suspended until `bluegreen_cron_jobs` hands them over. Once the cluster has the
+    /// traffic, an existing object changes only if `include` has its name. Default: false.
     #[serde(default)]
     suspend_cron_jobs: Flag,
     /// Replace existing objects with the saved version. If false, fields added by others since the
@@ -77,6 +78,8 @@ pub(crate) struct K8sRestore {
 struct Restored<'a> {
     /// Objects that were created or changed.
     restored: Vec<String>,
+    /// The objects among them that existed before.
+    overwritten: Vec<&'a str>,
     /// Number of objects that were as in the backup already.
     unchanged: usize,
     /// Objects with fields that keep their present values, each with these fields.
@@ -152,6 +155,7 @@ fn outcome(put: &[ObjectResult], shows: bool) -> Result<Outcome, Error> {
     let mut outcome = Outcome::default();
     let (mut changed, mut unchanged) = (Vec::new(), 0);
     let mut left_out: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut overwritten = Vec::new();
     let mut failed = Vec::new();
     let mut kept = BTreeMap::new();
     for ObjectResult { name, done, kept: fields } in put {
@@ -164,6 +168,7 @@ fn outcome(put: &[ObjectResult], shows: bool) -> Result<Outcome, Error> {
             Done::Failed(why) => failed.push(format!("{name}: {why}")),
             Done::Changed(before, after) => {
                 changed.push(name.clone());
+                overwritten.extend(before.is_some().then_some(name.as_str()));
                 if shows {
                     let text =
                         |object: &Option<Json>| object.as_ref().map(shown).unwrap_or_default();
@@ -177,7 +182,13 @@ fn outcome(put: &[ObjectResult], shows: bool) -> Result<Outcome, Error> {
     if !kept.is_empty() {
         outcome = outcome.with("warnings", json!([differences(&kept)]));
     }
-    let outcome = outcome.with_output(&Restored { restored: changed, unchanged, kept, left_out });
+    let outcome = outcome.with_output(&Restored {
+        restored: changed,
+        overwritten,
+        unchanged,
+        kept,
+        left_out,
+    });
     if failed.is_empty() {
         return Ok(outcome);
     }

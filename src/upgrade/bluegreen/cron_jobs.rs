@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Transfer;
+use super::{Transfer, api_within_patience};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Repeat,
 };
@@ -17,9 +17,6 @@ use crate::upgrade::cluster::api_of_group;
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::Traffic;
 use kup_host::module_utils::args::{Flag, Number};
-
-/// Time for the new cluster to answer when the traffic leaves it.
-const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Suspends the CronJobs in the cluster that has lost the traffic, and then resumes them in the other one, from the first time
 /// for which no Job has run. Those that a person has suspended stay so. It takes no lock, so that nothing delays a switch back.
@@ -129,13 +126,10 @@ impl Handover<'_> {
     }
 
     async fn read_other(&self, context: &Context) -> Result<Other, Error> {
-        let connection = api_of_group(context, self.task.groups().0);
+        let (from, _) = self.task.groups();
         let api = match self.task.back.0 {
-            true => {
-                let connected = tokio::time::timeout(PATIENCE, connection).await;
-                connected.map_err(|_| Error::failed("it does not answer"))??.with_patience(PATIENCE)
-            }
-            false => connection.await?,
+            true => api_within_patience(context, from).await?,
+            false => api_of_group(context, from).await?,
         };
         Ok(Other { jobs: cron_jobs::all(&api).await?, api })
     }

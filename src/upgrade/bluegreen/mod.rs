@@ -6,6 +6,8 @@ pub(crate) mod plan;
 pub(crate) mod readiness;
 pub(crate) mod traffic;
 
+use std::time::Duration;
+
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
@@ -19,6 +21,9 @@ use crate::upgrade::cluster::object_patterns::{self, ObjectPatterns};
 use crate::upgrade::options::quoted;
 use kup_host::module_utils::args::TextList;
 use kup_host::paths;
+
+/// Time for a cluster to answer during a switch back.
+const PATIENCE: Duration = Duration::from_secs(20);
 
 /// The objects that go from one cluster to the other.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -90,4 +95,10 @@ async fn connect(
     Transfer { from, to, .. }: &Transfer,
 ) -> Result<(Api, Api), Error> {
     Ok((api_of_group(context, from).await?, api_of_group(context, to).await?))
+}
+
+/// Returns a client for a cluster that must not hold up a switch back.
+async fn api_within_patience(context: &Context, group: &str) -> Result<Api, Error> {
+    let connected = tokio::time::timeout(PATIENCE, api_of_group(context, group)).await;
+    Ok(connected.map_err(|_| Error::failed("it does not answer"))??.with_patience(PATIENCE))
 }

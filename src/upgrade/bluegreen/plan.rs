@@ -11,10 +11,12 @@ use crate::events::Event;
 use crate::kubernetes::cluster::Cluster;
 use crate::kubernetes::cron_jobs::{self, CronJobs, State};
 use crate::kubernetes::restore::gaps::Gap;
+use crate::kubernetes::restore::traffic;
 use crate::upgrade::cluster::object_patterns;
 use crate::upgrade::precheck::few;
-use kup_host::module_utils::args::{Flag, Number};
+use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{SchemaOf, Topic, Traffic, glob, schema_of};
+use kup_host::paths;
 
 /// Returns the plan of a blue-green switch, with each workload, Secret and volume's data that the new cluster will lack.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -24,6 +26,9 @@ pub(crate) struct BluegreenPlan {
     transfer: Transfer,
     /// Number of objects that will be created or changed.
     changes: Number,
+    /// The objects among them that exist in the new cluster. Default: none.
+    #[serde(default)]
+    overwritten: TextList,
     /// Whether the run has tasks that switch the traffic.
     switches: Flag,
 }
@@ -39,6 +44,9 @@ pub(crate) struct Switch {
     lacking: Vec<String>,
     /// Such objects that the user has accepted.
     accepted: Vec<String>,
+    /// Whether an earlier run has sent the traffic to the new cluster.
+    #[serde(default)]
+    is_repeated: bool,
 }
 
 impl Action for BluegreenPlan {
@@ -69,6 +77,9 @@ impl Action for BluegreenPlan {
         let copy = format!("{} will be created or changed in {to}", count(changes, "object"));
         let mut lines =
             vec![format!("From {from} ({}) to {to} ({}): {copy}", old.version, new.version)];
+        let is_repeated =
+            traffic::is_switched(&new_api, &paths::expand_home(&self.transfer.src)).await?;
+        lines.extend(self.overwrite_lines(is_repeated));
         lines.extend(self.cron_job_lines(&cron_jobs::all(&old_api).await?));
         for (title, gaps) in [
             (
@@ -95,14 +106,32 @@ impl Action for BluegreenPlan {
         let names = |gaps: &[&Gap]| gaps.iter().map(|gap| gap.name.clone()).collect();
         let left_out =
             Milestone::evidence(Topic::LeftOut, accepted.iter().map(|gap| describe(gap)));
-        let switch =
-            Switch { lines, question, lacking: names(&lacking), accepted: names(&accepted) };
+        let switch = Switch {
+            lines,
+            question,
+            lacking: names(&lacking),
+            accepted: names(&accepted),
+            is_repeated,
+        };
         Ok(output::proving(switch)?
             .with_milestones([Milestone::Traffic(Traffic::Untouched), left_out]))
     }
 }
 
 impl BluegreenPlan {
+    fn overwrite_lines(&self, is_repeated: bool) -> Vec<String> {
+        let to = &self.transfer.to;
+        let mut lines = Vec::new();
+        if is_repeated {
+            lines.push(format!("{to} already has the traffic: its objects stay as they are, unless bluegreen_include names them"));
+        }
+        if !self.overwritten.0.is_empty() {
+            lines.push(format!("These objects will be overwritten in {to}:"));
+            lines.extend(self.overwritten.0.iter().map(|name| format!("  {name}")));
+        }
+        lines
+    }
+
     fn cron_job_lines(&self, all: &CronJobs) -> Vec<String> {
         let Transfer { from, to, .. } = &self.transfer;
         let selected = all.iter().filter(|(name, job)| {

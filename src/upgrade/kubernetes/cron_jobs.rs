@@ -32,7 +32,7 @@ pub enum State {
 }
 
 impl State {
-    fn from_object(object: &Json) -> Self {
+    pub(crate) fn from_object(object: &Json) -> Self {
         match (object["spec"]["suspend"] == true, object["metadata"]["labels"].get(STANDBY)) {
             (false, _) => Self::Running,
             (true, Some(_)) => Self::Standby,

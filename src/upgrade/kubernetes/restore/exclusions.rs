@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use serde_json::Value as Json;
 
-use super::{full_name, text};
+use super::{full_name, text, traffic};
 use crate::objects::is_own_group;
 
 /// Kinds that only components of the cluster write.
@@ -60,6 +60,9 @@ pub(super) fn reason(object: &Json, without_selector: &WithoutSelector) -> Optio
         "Pod" => pod_reason(object),
         "Job" => has_finished(object).then_some("it has finished"),
         "Secret" => secret_reason(object),
+        "ConfigMap" if text(object, "/metadata/name") == traffic::NAME => {
+            Some("it records a blue-green switch")
+        }
         "ConfigMap" => CONFIG_MAPS
             .contains(&text(object, "/metadata/name"))
             .then_some("it is created by the cluster"),

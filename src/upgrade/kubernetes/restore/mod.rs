@@ -12,6 +12,7 @@ mod saved_object;
 mod secrets;
 #[cfg(test)]
 mod tests;
+pub mod traffic;
 
 use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
@@ -54,7 +55,8 @@ pub struct Options<'a> {
     pub is_real: &'a (dyn Fn(&str) -> bool + Sync),
     /// Returns whether the user has named this object, and not only its namespace.
     pub is_named: &'a (dyn Fn(&str) -> bool + Sync),
-    /// CronJobs wait until they are handed over.
+    /// The copy is for a blue-green switch: CronJobs wait until they are handed over, and a cluster that has the traffic keeps
+    /// its objects unless they are named.
     pub suspends_cron_jobs: bool,
     /// Change nothing.
     pub dry: bool,
@@ -144,6 +146,7 @@ pub async fn restore(
     options: &Options<'_>,
 ) -> Result<Vec<ObjectResult>, ApiError> {
     let saved = saved_object::all(directory)?;
+    let has_traffic = options.suspends_cron_jobs && traffic::is_switched_from(api, &saved).await?;
     let kinds: HashSet<_> = saved.iter().filter_map(|saved| kind_in(&saved.name)).collect();
     let Selection { taken, skipped, services, transfer } = Selection::new(saved, options);
     let names = taken.iter().map(|saved| &saved.name).chain(skipped.keys());
@@ -165,7 +168,8 @@ pub async fn restore(
             if let Some(transfer) = &transfer {
                 transfer.adapt(&saved, &mut wanted);
             }
-            let target = Target { api, resources, autoscaled: &autoscaled, options };
+            let only_creates = has_traffic && !(options.is_named)(&saved.name);
+            let target = Target { api, resources, autoscaled: &autoscaled, options, only_creates };
             async move {
                 let (done, kept) = match target.put(&saved.object, &wanted).await {
                     // In a dry run, the definition of the kind has not been created.
@@ -227,6 +231,7 @@ struct Target<'a> {
     resources: &'a [Resource],
     autoscaled: &'a Autoscaled,
     options: &'a Options<'a>,
+    only_creates: bool,
 }
 
 impl Target<'_> {
@@ -251,6 +256,13 @@ impl Target<'_> {
             let Some(live) = live else {
                 return Ok((self.create(&path, wanted).await?, Vec::new()));
             };
+            if self.only_creates {
+                return Ok((
+                    Done::Skipped("the cluster has the traffic, and keeps its own"),
+                    Vec::new(),
+                ));
+            }
+
             let put = match (self.options.replace, kind) {
                 (true, _) | (false, "Pod") => self.replace(&path, wanted, &live).await,
                 // Applied ports would be added to those with the same number, which the server refuses.

@@ -1,0 +1,63 @@
+//! The record of blue-green switches. Each cluster has the time at which it last got the traffic, and the later time wins, so a
+//! switch back needs only the old cluster.
+
+use std::path::Path;
+
+use jiff::Timestamp;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use super::saved_object::{self, SavedObject};
+use crate::data_format::{self, FORMAT_ANNOTATION};
+use crate::{Api, ApiError, ObjectPath, cron_jobs};
+
+pub(super) const NAME: &str = "kup-play-traffic";
+const EXPORTED: &str = "kube-system/configmaps/kup-play-traffic";
+static RECORD: ObjectPath =
+    ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kup-play-traffic");
+
+#[derive(Deserialize)]
+struct Record {
+    data: Data,
+}
+
+#[derive(Deserialize)]
+struct Data {
+    since: Timestamp,
+}
+
+/// Records that the cluster gets the traffic now.
+pub async fn record(api: &Api) -> Result<(), ApiError> {
+    let annotations = json!({FORMAT_ANNOTATION: data_format::version()});
+    let record = json!({
+        "apiVersion": "v1", "kind": "ConfigMap", "data": {"since": Timestamp::now()},
+        "metadata": {"name": NAME, "namespace": "kube-system", "annotations": annotations},
+    });
+    api.apply(&RECORD, &record, false).await.map(drop)
+}
+
+/// Returns whether a cluster has taken the traffic over from the one whose export is in this directory.
+pub async fn is_switched(api: &Api, export: &Path) -> Result<bool, ApiError> {
+    is_switched_from(api, &saved_object::all(export)?).await
+}
+
+pub(super) async fn is_switched_from(api: &Api, export: &[SavedObject]) -> Result<bool, ApiError> {
+    let own = api.get_opt(&RECORD).await?.as_ref().map(since).transpose()?;
+    let other = export.iter().find(|saved| saved.name == EXPORTED);
+    let other = other.map(|saved| since(&saved.object)).transpose()?;
+
+    if own.or(other).is_none() {
+        // A switch by 0.4.0 shows only in the CronJobs.
+        return Ok(export.iter().any(|saved| {
+            cron_jobs::State::from_object(&saved.object) == cron_jobs::State::Standby
+        }));
+    }
+    Ok(own > other)
+}
+
+fn since(object: &Json) -> Result<Timestamp, ApiError> {
+    data_format::check(object)?;
+    let record = Record::deserialize(object)
+        .map_err(|error| ApiError::Other(format!("cannot read {EXPORTED}: {error}")))?;
+    Ok(record.data.since)
+}
