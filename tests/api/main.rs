@@ -26,6 +26,7 @@ mod hooks;
 mod host_updates;
 mod kubeadm;
 mod kured;
+mod lab_defaults;
 mod locks;
 mod lost_hosts;
 mod maintenance;

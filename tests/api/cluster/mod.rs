@@ -36,6 +36,7 @@ pub(crate) use kind::Kind;
 pub(crate) use nodes::{CORDONED_BEFORE, LOCK};
 pub(crate) use observer::Observations;
 pub(crate) use pods::Pod;
+pub(crate) use process::binary;
 pub(crate) use proxy::Mode;
 
 /// A cluster with the control plane node cp1 and the workers w1 and w2. It has no pods at first.

@@ -75,7 +75,7 @@ fn binaries() -> PathBuf {
 }
 
 /// Returns the path of etcd, or of a component of the old version.
-pub(super) fn binary(name: &str) -> PathBuf {
+pub(crate) fn binary(name: &str) -> PathBuf {
     let root = binaries();
     let is_wanted = |directory: &&PathBuf| {
         let version = directory.file_name().unwrap_or_default().to_string_lossy();

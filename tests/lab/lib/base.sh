@@ -74,9 +74,7 @@ ensure_debian() {
 
 configure_base() {
     local base=$1 user unit
-    mkdir -p "$base/etc/containerd"
-    sed "s|@PAUSE@|$(image_names "${VERSIONS[0]}" | grep /pause:)|" \
-        "$LAB_HOME/root/containerd/config.toml" >"$base/etc/containerd/config.toml"
+    [[ $SYSTEM ]] || configure_containerd "$base"
     install -D "$base/usr/bin/etcdctl" "$base$ETCDCTL"
     quietly chroot "$base" dpkg --purge etcd-client
     : >"$base/etc/apt/sources.list"
@@ -90,13 +88,18 @@ configure_base() {
     rm -f "$base"/etc/ssh/ssh_host_* "$base/etc/machine-id"
     touch "$base/etc/machine-id"
     # The lab configures the network from outside, and hosts need no console.
-    for unit in systemd-networkd systemd-resolved systemd-timesyncd console-getty getty@tty1 \
+    for unit in systemd-networkd systemd-timesyncd console-getty getty@tty1 \
         apt-daily.timer apt-daily-upgrade.timer systemd-udevd e2scrub_reap; do
         ln -sf /dev/null "$base/etc/systemd/system/${unit%.timer}.$([[ $unit == *.timer ]] && echo timer || echo service)"
     done
     chroot "$base" systemctl enable ssh containerd kubelet >/dev/null 2>&1
     chroot "$base" systemctl disable keepalived >/dev/null 2>&1
     printf '%s\n' '[Journal]' 'Storage=volatile' >"$base/etc/systemd/journald.conf"
+}
+
+configure_containerd() {
+    sed "s|@PAUSE@|$(image_names "${VERSIONS[0]}" | grep /pause:)|" "$LAB_HOME/root/containerd/config.toml" |
+        install -D -m 644 /dev/stdin "$1/etc/containerd/config.toml"
 }
 
 # Installs Kubernetes as the guide to installing kubeadm does.
@@ -123,10 +126,13 @@ preload_images() {
         mount --bind "$2" "$1/mnt"
         chroot "$1" sh -e' sh "$1" "$STORE/images" <<'ROOT'
 echo 'version = 2
-disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]' >/run/config.toml
+disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt", "io.containerd.snapshotter.v1.btrfs"]' >/run/config.toml
 containerd --config /run/config.toml &
 timeout 120 sh -c 'until ctr version; do sleep 0.2; done'
 for archive in /mnt/*.tar; do ctr -n k8s.io images import "$archive"; done
+# A containerd without a configuration has its own version of pause.
+pause=$(containerd config dump | grep -oE '[a-z0-9./]+/pause:[0-9.]+')
+ctr -n k8s.io images ls -q | grep -qxF "$pause" || ctr -n k8s.io images tag docker.io/library/pause:1 "$pause"
 kill $!
 wait
 ROOT

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Creates a cluster from hosts: kubeadm init, joins, and settings for the lab.
+# Creates a cluster from hosts: its load balancer, kubeadm init, and the joins.
 
 control_planes() { lab_hosts | grep '^cp'; }
 workers() { lab_hosts | grep '^w' || true; }
@@ -7,18 +7,10 @@ workers() { lab_hosts | grep '^w' || true; }
 has_moving_address() { has_trait keepalived || has_trait kube-vip; }
 
 # Other clusters with several control planes have haproxy on the bridge as their endpoint.
-endpoint() {
-    if has_moving_address; then
-        printf '%s:6443' "$(moving_address)"
-    elif (($(control_planes | wc -l) > 1)); then
-        printf '%s:6443' "$(lab_gateway)"
-    else
-        printf '%s:6443' "$(host_address cp1)"
-    fi
-}
+has_balancer() { (($(control_planes | wc -l) > 1)) && ! has_moving_address; }
 
 proxy_start() {
-    (($(control_planes | wc -l) > 1)) && ! has_moving_address || return 0
+    has_balancer || return 0
     proxy_running && return
     ensure_packages haproxy
     {
@@ -38,7 +30,7 @@ frontend api
 backend control-planes
     option httpchk GET /readyz
     http-check expect status 200
-    default-server check check-ssl verify none inter 1s fall 2 rise 2 on-marked-down shutdown-sessions
+    default-server check check-ssl verify none
 CONFIG
         local host
         for host in $(control_planes); do echo "    server $host $(host_address "$host"):6443"; done
@@ -58,59 +50,19 @@ proxy_stop() {
     rm -f "$LAB/haproxy.pid"
 }
 
-# For the reason, see "Hosts with their own kernel" in ../README.md.
-election_configuration() {
-    [[ $SYSTEM ]] || return 0
-    printf '%s: {extraArgs: [{name: leader-elect, value: "false"}]}\n' controllerManager scheduler
-}
-
 cluster_init() {
-    local host key join version=${VERSIONS[0]} api=v1beta4 socket=unix:///run/containerd/containerd.sock
-    local kubelet='failCgroupV1: false' driver=cgroupfs proxy=''
+    local host key join
     say "kubeadm init on cp1"
-    (($(minor "$version") > 30)) || api=v1beta3 kubelet=''
-    (($(minor "$version") > 21)) || api=v1beta2 socket=${socket#unix://}
-    [[ ! $SYSTEM ]] || driver=systemd proxy='proxy: {disabled: true}'
-    key=$(head -c 32 /dev/urandom | sha256sum | cut -d' ' -f1)
-    host_ssh cp1 'cat >/root/kubeadm.yaml' <<CONFIG
-apiVersion: kubeadm.k8s.io/$api
-kind: InitConfiguration
-certificateKey: $key
-localAPIEndpoint: {advertiseAddress: $(host_address cp1)}
-nodeRegistration: {criSocket: $socket}
----
-apiVersion: kubeadm.k8s.io/$api
-kind: ClusterConfiguration
-kubernetesVersion: v$version
-controlPlaneEndpoint: $(endpoint)
-$proxy
-$(etcd_configuration)
-$(election_configuration)
----
-apiVersion: kubelet.config.k8s.io/v1beta1
-kind: KubeletConfiguration
-cgroupDriver: $driver
-failSwapOn: false
-$kubelet
-syncFrequency: 10s
-enforceNodeAllocatable: []
-evictionHard: {nodefs.available: "1%", imagefs.available: "1%", memory.available: "50Mi"}
-# A removed image cannot be pulled again without a registry.
-imageGCHighThresholdPercent: 100
-imageGCLowThresholdPercent: 99
----
-apiVersion: kubeproxy.config.k8s.io/v1alpha1
-kind: KubeProxyConfiguration
-conntrack: {maxPerCore: 0}
-CONFIG
-    quietly host_ssh cp1 kubeadm init --config /root/kubeadm.yaml --upload-certs --ignore-preflight-errors=all
+    kubeadm_configuration | host_ssh cp1 'cat >/root/kubeadm.yaml'
+    quietly host_ssh cp1 kubeadm init --config /root/kubeadm.yaml
     [[ $SYSTEM ]] || quietly request_proxy_cpu
-    (($(minor "$version") > 20)) || quietly let_dns_read_slices
-    join=$(host_ssh cp1 kubeadm token create --print-join-command 2>/dev/null)
-    join+=" --cri-socket $socket --ignore-preflight-errors=all"
+    (($(minor "${VERSIONS[0]}") > 20)) || quietly let_dns_read_slices
+
+    join="$(host_ssh cp1 kubeadm token create --print-join-command 2>/dev/null) --ignore-preflight-errors=$(ignored_checks)"
     for host in $(control_planes | grep -v '^cp1$'); do
         say "$host joins"
-        quietly host_ssh "$host" "$join --control-plane --certificate-key $key --apiserver-advertise-address $(host_address "$host")"
+        key=$(host_ssh cp1 kubeadm init phase upload-certs --upload-certs --config /root/kubeadm.yaml | tail -n 1)
+        quietly host_ssh "$host" "$join --control-plane --certificate-key $key"
     done
     for host in $(workers); do
         say "$host joins"

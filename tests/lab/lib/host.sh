@@ -141,7 +141,7 @@ host_configure() {
         chown -R --reference="$root$home" "$root$home/.ssh"
     done
     # CoreDNS needs a server to forward to.
-    echo "nameserver $(lab_gateway)" >"$root/etc/resolv.conf"
+    [[ -L $root/etc/resolv.conf ]] || echo "nameserver $(lab_gateway)" >"$root/etc/resolv.conf"
     # Nothing answers there, and apt would wait for 5 s whenever the kernel limits the rate of its refusals.
     echo 'Acquire::EnableSrvRecords "false";' >"$root/etc/apt/apt.conf.d/50lab"
     mkdir -p "$root/etc/cni/net.d"
@@ -152,7 +152,6 @@ host_configure() {
             "routes": [{"dst": "0.0.0.0/0"}]}},
   {"type": "portmap", "capabilities": {"portMappings": true}}]}
 CNI
-    echo "KUBELET_EXTRA_ARGS=--node-ip=$(host_address "$host")" >"$root/etc/default/kubelet"
 }
 
 # Configures the network from outside, because no udev runs on the host. Routes to pods of other

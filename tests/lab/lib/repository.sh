@@ -72,6 +72,10 @@ pack() {
     if [[ $package == kubelet ]]; then
         install -D -m 644 "$LAB_HOME/root/kubelet/kubelet.service" "$tree/$units/systemd/system/kubelet.service"
     fi
+    if ! has_old_packages "$version" && [[ $package == kubelet ]]; then
+        echo KUBELET_EXTRA_ARGS= | install -D -m 644 /dev/stdin "$tree/etc/default/kubelet"
+        echo /etc/default/kubelet | install -D -m 644 /dev/stdin "$tree/DEBIAN/conffiles"
+    fi
     # Since the packages of pkgs.k8s.io, the drop-in belongs to kubeadm, and is not a configuration file.
     if ! has_old_packages "$version" && [[ $package == kubeadm ]]; then
         install -D -m 644 "$LAB_HOME/root/kubelet/10-kubeadm.conf" \

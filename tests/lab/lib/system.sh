@@ -62,14 +62,6 @@ install_kernel() {
     # Otherwise a shutdown waits two minutes for the pods.
     printf '%s\n' '[Scope]' TimeoutStopSec=5 |
         install -D -m 644 /dev/stdin "$base/etc/systemd/system/cri-containerd-.scope.d/stop.conf"
-
-    sed -i '/disable_apparmor\|restrict_oom_score_adj\|CAP_SYS_RESOURCE/d' "$base/etc/containerd/config.toml"
-    cat >>"$base/etc/containerd/config.toml" <<'CONFIG'
-
-[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
-  runtime_type = "io.containerd.runc.v2"
-  options = {SystemdCgroup = true}
-CONFIG
 }
 
 # Prints the CPU for this lab's kernel. Each system call switches between two processes, which is faster on one CPU.

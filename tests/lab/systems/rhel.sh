@@ -9,6 +9,8 @@ system_install() {
     local base=$1 version=${VERSIONS[0]} address
     debian_install "$base" "$SYSTEM_SUITE" dnf dnf-plugins-core rpm createrepo-c gpg gpg-agent \
         selinux-policy-default policycoreutils selinux-utils
+    configure_containerd "$base"
+    sed -i '/disable_apparmor\|restrict_oom_score_adj\|CAP_SYS_RESOURCE/d' "$base/etc/containerd/config.toml"
     mkdir -p "$base"/etc/{rpm,yum.repos.d,dnf/vars,sysconfig}
     echo '%_dbpath /var/lib/rpm' >"$base/etc/rpm/macros"
     echo 10 >"$base/etc/dnf/vars/releasever"
@@ -41,7 +43,6 @@ system_finish() {
 }
 
 system_configure_host() {
-    mv "$1/etc/default/kubelet" "$1/etc/sysconfig/kubelet"
     label "$1" /etc /root /home /usr/bin
 }
 
@@ -56,6 +57,7 @@ build_rpm_repositories() {
             mkdir -p "$work/files/$version"
             dpkg-deb --extract "$STORE/repository/$(repository_of "$version")/$package"_*.deb "$work/files/$version/$package"
         done
+        mv "$work/files/$version"/kubelet/etc/{default,sysconfig}
     done
     sed -i 's|/etc/default/|/etc/sysconfig/|' "$work"/files/*/kubeadm/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf
     {
@@ -87,7 +89,7 @@ ${files##*/}
 %install
 cp -a $files/. %{buildroot}
 %files
-$(cd "$files" && find . -type f | cut -c2-)
+$(cd "$files" && find . -type f | cut -c2- | sed 's|^/etc/|%config(noreplace) &|')
 SPEC
         rpmbuild -bb --quiet --define "_rpmdir $repository" --define '_binary_payload w1.zstdio' \
             --define '__os_install_post %nil' --define '_build_id_links none' --define 'debug_package %nil' "$1/package.spec"

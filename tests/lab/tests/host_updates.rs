@@ -36,9 +36,6 @@ fn upgrade_updates_the_host_with_one_drain_and_one_reboot() {
     lab.ssh("cp1", OFFER);
     lab.ssh("cp1", KERNEL);
     lab.ssh("cp1", SWAP);
-    // Unlike kubeadm's default, the lab's kubelets accept swap.
-    lab.edit_system("configmap/kubelet-config", "/failSwapOn/d");
-    lab.ssh("cp1", "sed -i /failSwapOn/d /var/lib/kubelet/config.yaml");
     lab.ssh("cp1", COUNT_BOOTS);
     let user = Lab::user();
     // The kernel lacks the controller cpuset, which kubeadm demands.
