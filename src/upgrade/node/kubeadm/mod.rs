@@ -245,6 +245,13 @@ impl Kubeadm {
         Ok(output)
     }
 
+    /// Returns whether the help of a command lists a flag.
+    fn has_flag(&self, context: &Context, command: &[String], flag: &str) -> Result<bool, Failure> {
+        let help =
+            self.must(self.process(context, command).args(["--help"]).uninterrupted(), "help")?;
+        Ok(help.stdout.lines().any(|line| line.split_whitespace().next() == Some(flag)))
+    }
+
     fn must(&self, process: Process, what: &str) -> Result<Output, Failure> {
         self.judge(process.run()?, what)
     }

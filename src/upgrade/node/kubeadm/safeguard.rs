@@ -328,9 +328,13 @@ impl<'a> Safeguard<'a> {
     fn upgrade_addon(&self, name: &str) -> Result<(), Failure> {
         let mut words = ["upgrade", "node", "phase", "addon", name].map(str::to_owned).to_vec();
         words.push(format!("--kubeconfig={}", self.module.kubeconfig));
-        // The phase of kube-proxy does not have the flag.
-        let patches = self.module.patches.iter().filter(|_| name == "coredns");
-        words.extend(patches.map(|patches| format!("--patches={patches}")));
+        // The phase of kube-proxy refuses the flag up to 1.36.
+        if let Some(patches) = &self.module.patches
+            && self.module.has_flag(self.context, &words, "--patches")?
+        {
+            words.push(format!("--patches={patches}"));
+        }
+
         let process = self.module.process(self.context, &words).uninterrupted();
         self.module.must(process, &format!("upgrade of {name}")).map(drop)
     }
@@ -480,6 +484,7 @@ mod tests {
     const KUBEADM: &str = r#"for root; do :; done
         case "$*" in
         version*) echo v1.33.4;;
+        *--help) cat "help-$5";;
         *kubelet-start*) mkdir -p "$root/var/lib/kubelet"; cp rendered "$root/var/lib/kubelet/config.yaml";;
         esac"#;
 
@@ -725,5 +730,18 @@ mod tests {
 
         let warning = safeguard.warning.expect("a warning");
         assert!(warning.contains("not checked") && warning.contains("Forbidden"), "{warning}");
+    }
+
+    #[test]
+    fn addon_gets_the_patches_when_its_phase_has_the_flag() {
+        for (flag, is_passed) in [("--patches string", true), ("--dry-run", false)] {
+            let upgrade = Upgrade::new(json!({"command": "apply", "patches": "/patches"}));
+            upgrade.node.write("help-kube-proxy", &format!("Flags:\n      {flag}   Text\n"));
+
+            assert_eq!(upgrade.safeguard().upgrade_addon("kube-proxy"), Ok(()));
+
+            let phase = upgrade.node.commands().pop().expect("a command");
+            assert_eq!(phase.contains("--patches=/patches"), is_passed, "{phase}");
+        }
     }
 }
