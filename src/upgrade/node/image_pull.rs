@@ -34,6 +34,8 @@ pub struct ImagePull {
 enum Fail {
     #[default]
     Never,
+    /// Never, but the task warns.
+    Warn,
     /// Unless `kubelet_may_pull` is true; the task warns then.
     IfCertain,
     Always,
@@ -119,6 +121,8 @@ mod tests {
         );
         assert_eq!(run(Fail::Always).expect_err("a failure").msg, expected);
         assert_eq!(run(Fail::Never).expect("a result").result["refused"]["a:1"], "no route to a:1");
+        let warned = run(Fail::Warn).expect("a result");
+        assert!(warned.result["warnings"].to_string().contains("cannot pull b:2"));
     }
 
     #[test]

@@ -209,6 +209,11 @@ async fn relabel(context: &Context, version: Version) -> Result<Outcome, Error> 
 }
 
 impl Recorded {
+    /// Returns the objects as they were before the upgrade.
+    pub(super) fn before(&self) -> &State {
+        &self.change.before
+    }
+
     /// Asks the control plane nodes. One that was not upgraded yet begins a new record with each run, so the earliest counts.
     pub(super) async fn read(context: &Context, version: Version) -> Result<Option<Self>, Error> {
         let planes = cluster::control_plane_names(context).into_iter();

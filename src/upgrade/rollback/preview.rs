@@ -11,7 +11,7 @@ use crate::actions::call::on_hosts;
 use crate::actions::{Context, Error};
 use crate::kubernetes::Api;
 use crate::upgrade::precheck::few;
-use kup_node::changes::{Side, is_credential};
+use kup_node::changes::{Side, State, is_credential};
 use kup_node::host_state::{HostState, Undone};
 
 /// Adds the later changes of hosts and objects. Returns the problems of hosts whose state cannot be read.
@@ -81,6 +81,9 @@ pub(super) async fn add(
             unknown.join(", ")
         ));
     }
+    if let Some(recorded) = world.recorded.as_ref().filter(|_| plan.case != Case::A) {
+        plan.addon_images = images(recorded.before());
+    }
     if plan.case == Case::B {
         add_objects(api, world, side, plan).await;
     }
@@ -114,6 +117,17 @@ async fn ask(
     context.with_check(true).call(host, undo).await
 }
 
+/// Returns the images of the workloads among these objects.
+fn images(objects: &State) -> Vec<String> {
+    let containers = objects
+        .values()
+        .filter_map(|object| object["spec"]["template"]["spec"]["containers"].as_array());
+    containers
+        .flatten()
+        .filter_map(|container| container["image"].as_str().map(str::to_owned))
+        .collect()
+}
+
 async fn add_objects(api: Option<&Api>, world: &World, side: Side, plan: &mut Plan) {
     let Some(recorded) = world.recorded.as_ref().filter(|recorded| recorded.is_complete()) else {
         let note = "the objects from after the upgrade are unknown: those of kubeadm and its add-ons are restored as they were \
@@ -129,12 +143,7 @@ async fn add_objects(api: Option<&Api>, world: &World, side: Side, plan: &mut Pl
             "later changes of objects are kept, but cannot be listed without the API".to_owned(),
         );
     };
-    let containers = undone
-        .state
-        .values()
-        .filter_map(|object| object["spec"]["template"]["spec"]["containers"].as_array());
-    plan.addon_images =
-        containers.flatten().filter_map(|it| it["image"].as_str().map(str::to_owned)).collect();
+    plan.addon_images = images(&undone.state);
     plan.kept_lines
         .extend(undone.kept.iter().map(|change| format!("keep the later change of {change}")));
     plan.kept.extend(undone.kept);
