@@ -6,6 +6,7 @@ use super::releases::etcd::{OLDEST_EXTERNAL, V3_6, V3_7};
 use super::split::Split;
 use kup_host::version::Version;
 use kup_node::etcd_status::{Etcd, Member};
+use kup_node::image::Image;
 use kup_node::precheck_host::Facts;
 
 /// Limits of the 99 % quantile in seconds: <https://etcd.io/docs/latest/faq>
@@ -246,10 +247,21 @@ fn gate_of_3_7(world: &World, etcd: &Etcd, oldest: Version) -> Finding {
         few(old.map(|(name, version)| format!("{name} ({version})")))
     );
     let when = if is_next { "" } else { "once the cluster has reached v1.36, " };
-    Finding::warning(Id::EtcdVersionGate, "etcd", evidence).error_if(is_next).fix(format!(
-        "{when}run kup-play upgrade-etcd.yml -e etcd_image=registry.k8s.io/etcd:{safe}-0 with your inventory, then \
-         upgrade"
-    ))
+    Finding::warning(Id::EtcdVersionGate, "etcd", evidence)
+        .error_if(is_next)
+        .fix(format!("{when}run {}, then upgrade", etcd_upgrade(world, safe)))
+}
+
+/// Returns the command that upgrades only etcd, with an image from the repository of the one that runs.
+fn etcd_upgrade(world: &World, version: Version) -> String {
+    let running = world.facts().find_map(|(_, facts)| facts.etcd_image.as_deref());
+    let running = Image::new(running.unwrap_or("registry.k8s.io/etcd"));
+    // The etcd project tags its images like its releases, and Kubernetes adds a revision.
+    let tag = match running.tag.is_some_and(|tag| tag.starts_with('v')) {
+        true => format!("v{version}"),
+        false => format!("{version}-0"),
+    };
+    world.plan.command(&format!("upgrade-etcd.yml -e etcd_image={}", running.with_tag(&tag)))
 }
 
 /// Checks the lists of members that etcd 3.6 uses.
@@ -270,8 +282,8 @@ fn gate_of_3_6(world: &World, etcd: &Etcd, oldest: Version) -> Vec<Finding> {
             .collect();
     }
     let fix = format!(
-        "run upgrade-etcd.yml with an image of etcd {} or later, which corrects the list, then upgrade",
-        V3_6.safe_from
+        "run {}, which corrects the list, then upgrade",
+        etcd_upgrade(world, V3_6.safe_from)
     );
     let hosts = world.facts().filter_map(|(host, facts)| Some((host, facts.etcd.as_ref()?)));
     let findings = hosts.filter(|(_, etcd)| etcd.error.is_none()).filter_map(|(host, own)| {
@@ -515,5 +527,23 @@ mod tests {
 
         assert_eq!(fix(true), "install the package cri-tools, or etcdctl");
         assert!(fix(false).contains("etcd replace-member cp1"));
+    }
+
+    #[test]
+    fn advised_image_is_from_the_repository_of_the_running_one() {
+        for (running, advised) in [
+            (
+                "mirror.example:5000/k8s/etcd:3.6.8-0@sha256:ab",
+                "mirror.example:5000/k8s/etcd:3.6.11-0",
+            ),
+            ("mirror.example/etcd:v3.6.8", "mirror.example/etcd:v3.6.11"),
+        ] {
+            let facts = Facts { etcd_image: Some(running.to_owned()), ..Facts::default() };
+            let advice = etcd_upgrade(&world_with("1.37.3", vec![("a", facts)]), V3_7.safe_from);
+            assert!(
+                advice.split(' ').any(|word| word == format!("etcd_image={advised}")),
+                "{advice}"
+            );
+        }
     }
 }

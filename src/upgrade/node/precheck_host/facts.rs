@@ -51,6 +51,8 @@ pub struct Facts {
     pub versions: Option<crate::host_state::Versions>,
     /// Status of the etcd cluster, if this host has a member.
     pub etcd: Option<Etcd>,
+    /// Image of that member, if it is a static pod.
+    pub etcd_image: Option<String>,
     /// Set if the host has an etcd member, and no program that could restore a snapshot.
     pub lacks_restore_program: bool,
     /// Names of the images in the container runtime.

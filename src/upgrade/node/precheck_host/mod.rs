@@ -100,6 +100,7 @@ impl Module for PrecheckHost {
             read_only: self.read_only(context),
             runtime_endpoint: Some(kubelet::runtime::endpoint_or_default()),
             manifests: system::manifests(),
+            etcd_image: crate::static_pod::images(Root::HOST).remove(crate::layout::ETCD),
             packages,
             etcd,
             lacks_restore_program: LocalMember::from_manifest(Root::HOST)
