@@ -1,6 +1,6 @@
 # make test          runs the tests that need no Kubernetes, on any Linux, also without root
 # make test-api      runs the tests with a real API server and fake kubelets
-# make test-cluster  upgrades one furnished cluster, and rolls it back
+# make test-cluster  upgrades one furnished cluster, and rolls it back; NEWEST=1 takes the two newest versions of Kubernetes
 # make chaos         runs the scenarios on real clusters, or only SCENARIO=NAME: docs/testing.md
 # make test-release  runs the scenarios with other systems, old versions and earlier releases
 # make check         checks formatting, code, wording and the scenarios' budget
@@ -54,7 +54,8 @@ test-api: deps
 		$(CARGO) nextest run --locked --no-fail-fast --profile api --test api $(TESTS)
 
 test-cluster:
-	tests/scenarios furnished
+	$(if $(filter-out 0 1,$(NEWEST)),$(error NEWEST is 0 or 1))
+	$(if $(filter 1,$(NEWEST)),KUP_LAB_KUBERNETES=$$(tests/lab/lab download) && export KUP_LAB_KUBERNETES &&) tests/scenarios furnished
 
 # PART=1/2 runs half of the scenarios.
 chaos: deps

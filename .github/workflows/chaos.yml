@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [chaos PART=1/2, chaos PART=2/2, test-release]
+        target: [chaos PART=1/2, chaos PART=2/2, test-release, test-cluster NEWEST=1]
     uses: ./.github/workflows/lab.yml
     with:
       target: ${{ matrix.target }}
