@@ -22,7 +22,7 @@ use crate::upgrade::options::quoted;
 use kup_host::module_utils::args::TextList;
 use kup_host::paths;
 
-/// Time for a cluster to answer during a switch back.
+/// Time for a cluster to answer while the traffic is switched.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// The objects that go from one cluster to the other.
@@ -97,7 +97,7 @@ async fn connect(
     Ok((api_of_group(context, from).await?, api_of_group(context, to).await?))
 }
 
-/// Returns a client for a cluster that must not hold up a switch back.
+/// Returns a client for a cluster that must not hold up a switch.
 async fn api_within_patience(context: &Context, group: &str) -> Result<Api, Error> {
     let connected = tokio::time::timeout(PATIENCE, api_of_group(context, group)).await;
     Ok(connected.map_err(|_| Error::failed("it does not answer"))??.with_patience(PATIENCE))

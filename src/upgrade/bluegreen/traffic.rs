@@ -8,7 +8,6 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Repeat,
 };
 use crate::kubernetes::restore::traffic;
-use crate::upgrade::cluster::api_of_group;
 use kup_host::module_utils::Traffic;
 use kup_host::module_utils::args::Flag;
 
@@ -46,24 +45,7 @@ impl Action for BluegreenTraffic {
             return Ok(Outcome::default());
         }
 
-        // The new cluster counts as live from before the switch until the switch back is complete.
-        let mut warning = None;
-        match (self.state, self.is_back(context)) {
-            (State::Switching, false) => {
-                traffic::record(&api_of_group(context, &self.to).await?).await?
-            }
-            (State::Switched, true) => {
-                warning = self.record_switch_back(context).await.err().map(|error| {
-                    format!(
-                        "cannot record the switch in {}: {}\nhint: switch back again when it answers",
-                        self.to,
-                        error.message()
-                    )
-                });
-            }
-            _ => {}
-        }
-
+        let warning = self.record(context).await?;
         let traffic = match self.state {
             State::Switching => Traffic::Switching { to: self.to },
             State::Switched => Traffic::Switched { to: self.to, is_back: self.back.0 },
@@ -75,13 +57,29 @@ impl Action for BluegreenTraffic {
 }
 
 impl BluegreenTraffic {
-    /// The playbooks pass `back` only after the switch.
-    fn is_back(&self, context: &Context) -> bool {
-        let old = context.templar.evaluate("bluegreen_from", None, &context.scope);
-        self.back.0 || old.is_ok_and(|group| group.as_str() == Some(&self.to))
-    }
+    /// Records the switch in the cluster, or returns a warning. The new cluster counts as live from before the switch until the
+    /// switch back is complete.
+    async fn record(&self, context: &Context) -> Result<Option<String>, Error> {
+        let evaluate = |expression| {
+            context.templar.evaluate(expression, None, &context.scope).unwrap_or_default()
+        };
+        // The playbooks pass `back` only after the switch.
+        let is_back = self.back.0 || evaluate("bluegreen_from").as_str() == Some(&self.to);
+        if !matches!((self.state, is_back), (State::Switching, false) | (State::Switched, true)) {
+            return Ok(None);
+        }
 
-    async fn record_switch_back(&self, context: &Context) -> Result<(), Error> {
-        Ok(traffic::record(&api_within_patience(context, &self.to).await?).await?)
+        let recorded = async {
+            Ok::<_, Error>(traffic::record(&api_within_patience(context, &self.to).await?).await?)
+        };
+        let Err(error) = recorded.await else { return Ok(None) };
+        let message =
+            format!("cannot record that {} gets the traffic: {}", self.to, error.message());
+
+        // Neither a switch back nor a run that starts at the switch depends on an API.
+        match !is_back && evaluate("kup.switch").is_true() {
+            true => Err(Error::failed(message)),
+            false => Ok(Some(format!("{message}\nhint: repeat this switch when it answers"))),
+        }
     }
 }
