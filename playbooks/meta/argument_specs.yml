@@ -523,7 +523,7 @@ argument_specs:
       shorten_outages:
         type: bool
         default: true
-        feeds: [kubeadm.shorten_outages, host_state.shorten_outages, node_settings.shorten_outages]
+        feeds: [kubeadm.shorten_outages, host_state.shorten_outages, node_settings.shorten_outages, static_pods.shorten_outages]
         description: >-
           Take [the shortcuts](guard.md#shorter-outages-of-the-api) that shorten an outage of the API server while
           static pods are replaced.

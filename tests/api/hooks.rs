@@ -8,7 +8,7 @@ use crate::support::hooks::of_nodes;
 use crate::support::versions::{new, old};
 
 /// Returns the option for a maintenance window that opens in six hours.
-fn closed_window() -> String {
+pub(crate) fn closed_window() -> String {
     let time = |hours| {
         (Timestamp::now() + SignedDuration::from_hours(hours)).strftime("%H:%M").to_string()
     };

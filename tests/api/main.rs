@@ -14,6 +14,7 @@ mod databases;
 mod docs;
 mod drains;
 mod etcd_restores;
+mod etcd_upgrades;
 mod failures;
 mod first_host;
 mod first_look;

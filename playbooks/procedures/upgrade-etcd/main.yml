@@ -10,6 +10,9 @@
   vars:
     kup_new_tag: "{{ etcd_image | split('@') | first | split(':') | last }}"
     kup_old_tag: "{{ kup_etcd_before.member.image | split('@') | first | split(':') | last }}"
+    kup_is_earlier: "{{ kup_new_tag | regex_replace('^v', '') is version(kup_old_tag | regex_replace('^v', ''), '<') }}"
+    # A host that went down during a run has not undone an image that does not start.
+    kup_is_down: "{{ kup_etcd_before.etcd.error | default(none) is not none }}"
     kup_outdated: >-
       {{ ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, ['kup_etcd_before', 'member', 'image']))
          | rejectattr('1', 'equalto', etcd_image) | map('first') | list }}
@@ -32,7 +35,7 @@
         that:
           - kup_etcd_before.member is not none
           - kup_new_tag | regex_search('[0-9]+[.][0-9]+') == kup_old_tag | regex_search('[0-9]+[.][0-9]+')
-          - kup_new_tag | regex_replace('^v', '') is version(kup_old_tag | regex_replace('^v', ''), '>=')
+          - kup_is_down or not kup_is_earlier
         fail_msg: >-
           {{ inventory_hostname }} runs {{ kup_etcd_before.member.image | default('no etcd') }}, which this
           playbook cannot replace with {{ etcd_image }}
@@ -42,6 +45,19 @@
       image_pull:
         images: ["{{ etcd_image }}"]
         fail: always
+
+    - name: Return a member that does not work to the earlier image
+      static_pods: {names: [etcd], state: started, image: "{{ etcd_image }}", timeout: "{{ ready_timeout }}"}
+      throttle: 1
+      when: kup_is_earlier
+
+    - name: Wait until the API answers
+      api_ready:
+      when: kup_is_earlier and not ansible_check_mode
+
+    - name: Read the etcd member again
+      etcd_status: {only_member: true}
+      register: kup_etcd_before
 
     - when: kup_outdated | length > 0
       block:
@@ -66,14 +82,16 @@
   become: true
   gather_facts: false
   tasks:
-    - name: Wait until this control plane node can be taken down
-      upgrade_guard: {prometheus_url: "", max_unavailable: ""}
-      when: kup_etcd_before.member.image != etcd_image
+    - when: kup_etcd_before.member.image != etcd_image
+      block:
+        - import_tasks: ../../tasks/node.yml
+          vars:
+            node_procedure: upgrade-etcd
+            node_steps: ../procedures/upgrade-etcd/steps.yml
+            node_gate: components
+            node_drain: false
 
-    # The next upgrade of Kubernetes writes the manifest anew, unless the etcd that belongs to it is older.
-    - name: Change the image in the manifest
-      static_pods: {name: etcd, state: started, image: "{{ etcd_image }}", timeout: "{{ ready_timeout }}"}
-
+    # Also after an interrupted run, which has changed only the manifest.
     - import_tasks: ../../tasks/node-name.yml
 
     - name: Wait until the member runs the new version

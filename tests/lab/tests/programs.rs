@@ -12,16 +12,38 @@ const PROGRAMS: &str = "cd /usr/local/bin && sha256sum kubeadm kubelet kubectl &
 const UNREACHABLE: &str = r#"{"kube_programs": {"url": "http://127.0.0.1:9/{version}/{program}"}}"#;
 
 #[test]
-fn etcd_is_upgraded_without_kubernetes() {
+fn etcd_alone_is_upgraded_or_keeps_its_image() {
     let lab = Lab::new(1, 1);
-    let image = lab.ssh("cp1", "sed -n 's/^ *image: //p' /etc/kubernetes/manifests/etcd.yaml");
-    let next = image.trim().replace("-0", "-1");
-    lab.ssh("cp1", &format!("ctr -n k8s.io images tag --force {} {next}", image.trim()));
+    let manifest = || lab.ssh("cp1", "cat /etc/kubernetes/manifests/etcd.yaml");
+    let before = manifest();
+    let image =
+        before.lines().find_map(|line| line.trim().strip_prefix("image: ")).expect("an image");
+    let next = image.replace("-0", "-1");
+    let tag =
+        |source: &str| lab.ssh("cp1", &format!("ctr -n k8s.io images tag --force {source} {next}"));
     let playbook = lab.kup("upgrade-etcd.yml");
+    let upgrade = playbook.args(&format!("-e etcd_image={next}"));
     assert_has(&playbook.code(2).run(), &["no image given"]);
 
-    let upgrade = playbook.args(&format!("-e etcd_image={next}"));
-    upgrade.run();
+    tag("docker.io/library/app:1");
+    let failed = upgrade.code(2).run();
+    println!("{failed}");
+    assert_has(&failed, &["executable file not found", "has the previous image again"]);
+    assert_eq!(manifest(), before);
+    lab.kubectl(&["create", "configmap", "afterwards"]);
+
+    // The new member needs half a minute longer than usual.
+    tag(image);
+    let previous = lab.ssh("cp1", "pgrep -x etcd");
+    let pause = format!(
+        "new=$(pgrep -x etcd | grep -vx {}) && kill -STOP $new && sleep 30 && kill -CONT $new",
+        previous.trim()
+    );
+    let mut run = upgrade.start();
+    run.wait_until("the new member", || lab.succeeds("cp1", &pause));
+    let upgraded = run.end();
+    println!("{upgraded}");
+    assert!(upgraded.is_success());
 
     assert_unchanged(&upgrade.run(), &["cp1".to_owned()]);
     assert_has(&lab.system("pod/etcd-cp1"), &[&format!("image: {next}")]);

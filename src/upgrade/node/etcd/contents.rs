@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::etcd::bolt::{self, Database};
 use kup_host::module_utils::Failure;
 use kup_host::module_utils::files::cannot;
+use kup_host::version::Version;
 
 /// Ends of the keys that identify a cluster. `--etcd-prefix` chooses their beginning.
 const NAMESPACE: &[u8] = b"/namespaces/kube-system";
@@ -76,6 +77,14 @@ impl Contents {
 pub(crate) fn stored_members(path: &Path) -> BTreeSet<String> {
     let entries = bolt::live_bucket(path, "members").unwrap_or_default();
     entries.iter().filter_map(|(_, member)| peer_url(member)).collect()
+}
+
+/// Returns the version to which etcd has converted a database. An earlier minor version refuses to open it.
+pub(crate) fn data_version(path: &Path) -> Result<Option<Version>, Failure> {
+    let entries =
+        bolt::live_bucket(path, "cluster").map_err(|error| cannot("read", path, &error))?;
+    let entry = entries.iter().find(|(key, _)| key == b"clusterVersion");
+    Ok(entry.and_then(|(_, version)| Version::parse(&String::from_utf8_lossy(version))))
 }
 
 fn peer_url(member: &[u8]) -> Option<String> {

@@ -1,21 +1,24 @@
 //! `static_pods`: stops static pods of the control plane on this host by moving their manifests
 //! away from the kubelet's directory, and starts them by moving the manifests back.
 
-use std::time::{Duration, SystemTime};
+mod new_image;
+
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::signal;
-use super::static_pod::{self, Component};
+use super::static_pod;
 use super::wait::{self, Limit};
 use crate::layout::{KUBELET, Root};
-use kup_host::module_utils::args::{Number, TextList};
+use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::process::Process;
 use kup_host::module_utils::{
     ClusterEffect, Context, Declaration, Failure, Locking, Module, Needs, Outcome, Part, Repeat,
     SchemaOf, needs_nothing, processes, schema_of,
 };
+use new_image::NewImage;
 
 const PAUSE: Duration = Duration::from_millis(250);
 
@@ -29,11 +32,14 @@ pub(super) struct StaticPods {
     /// Desired state: `stopped` or `started`.
     state: State,
     /// Image that the pod is to run, for `started` with one name. If it has another one, waits until the new
-    /// process is healthy. Default: the image in its manifest.
+    /// process is healthy. Otherwise it restores the previous image, unless etcd has converted its data. Default: the image in its manifest.
     image: Option<String>,
     /// Seconds to wait for each pod. Default: `180`.
     #[serde(default = "three_minutes")]
     timeout: Number,
+    /// Shorten the outage of the API server while the image changes. Default: `true`.
+    #[serde(default = "Flag::yes")]
+    shorten_outages: Flag,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, JsonSchema)]
@@ -79,34 +85,34 @@ impl Module for StaticPods {
                 moved.push(name.clone());
             }
         }
+
+        // The pod need not run with the image that is replaced.
+        if let Some((image, name)) = self.image.as_ref().zip(self.names.0.first())
+            && static_pod::set_image(Root::HOST, name, image, true)?
+        {
+            let change = NewImage {
+                name,
+                image,
+                time: self.timeout.seconds(),
+                shorten: self.shorten_outages.0,
+            };
+            let outage = if context.check { None } else { change.apply(context)? };
+            return Ok(Outcome::changed(true)
+                .with_output(&Moved { moved })
+                .with_milestones(outage));
+        }
+
         if !context.check {
             for name in &self.names.0 {
                 self.wait(name, context)
                     .map_err(|failure| Failure { changed: !moved.is_empty(), ..failure })?;
             }
         }
-
-        let is_replaced = match (&self.image, self.names.0.first()) {
-            (Some(image), Some(name)) => self.replace_image(name, image, context)?,
-            _ => false,
-        };
-        Ok(Outcome::changed(!moved.is_empty() || is_replaced).with_output(&Moved { moved }))
+        Ok(Outcome::changed(!moved.is_empty()).with_output(&Moved { moved }))
     }
 }
 
 impl StaticPods {
-    fn replace_image(&self, name: &str, image: &str, context: &Context) -> Result<bool, Failure> {
-        let since = SystemTime::now();
-        let is_replaced = static_pod::set_image(Root::HOST, name, image, context.check)?;
-
-        let component = Component::all(Root::HOST).into_iter().find(|one| one.name == name);
-        if let Some(component) = component.filter(|_| is_replaced && !context.check) {
-            let limit = self.timeout.seconds();
-            component.wait(since, limit).map_err(|failure| Failure { changed: true, ..failure })?;
-        }
-        Ok(is_replaced)
-    }
-
     /// Waits for the process, since containers are processes of the host with any container
     /// runtime.
     fn wait(&self, name: &str, context: &Context) -> Result<(), Failure> {
