@@ -6,6 +6,7 @@ how often the client sent data after the server had: the maximum number of round
 """
 
 import asyncio
+import socket
 import sys
 
 
@@ -63,7 +64,10 @@ async def main(listening, beyond, milliseconds):
         far_writer.close()
         print(turns.count, flush=True)
 
-    server = await asyncio.start_server(connected, "0.0.0.0", listening, backlog=1000)
+    listener = socket.socket(proto=socket.IPPROTO_TCP)
+    listener.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"lo")
+    listener.bind(("0.0.0.0", listening))
+    server = await asyncio.start_server(connected, sock=listener, backlog=1000)
     await server.serve_forever()
 
 

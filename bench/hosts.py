@@ -33,7 +33,8 @@ class Hosts:
         known = "".join(f"[127.*.*.*]:{port} {key}" for port in ports)
         (directory / "known_hosts").write_text(known)
         (directory / "sshd_config").write_text(
-            f"Port {self.port}\nListenAddress 0.0.0.0\nHostKey {directory}/host\n"
+            # sshd takes only 16 addresses. `rdomain` binds it to the loopback device, with all of its addresses.
+            f"Port {self.port}\nListenAddress 0.0.0.0 rdomain lo\nHostKey {directory}/host\n"
             f"AuthorizedKeysFile {directory}/user.pub\nStrictModes no\nUsePAM no\n"
             f"PasswordAuthentication no\nPidFile none\nUseDNS no\n"
             f"MaxStartups 2000\nMaxSessions 100\nSubsystem sftp internal-sftp\n"
