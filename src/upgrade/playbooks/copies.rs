@@ -4,7 +4,7 @@
 //! and have kept names of files and tasks.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -65,8 +65,10 @@ struct Embedded;
 
 impl Files for Embedded {
     fn read(&self, path: &Path) -> Option<Cow<'static, str>> {
-        let file = FILES.iter().find(|file| Path::new(&*file.path) == path)?;
-        Some(Cow::Borrowed(&file.text))
+        static TEXTS: LazyLock<HashMap<&Path, &str>> = LazyLock::new(|| {
+            FILES.iter().map(|file| (Path::new(&*file.path), &*file.text)).collect()
+        });
+        TEXTS.get(path).copied().map(Cow::Borrowed)
     }
 
     fn beginning_with(&self, path: &Path) -> Vec<PathBuf> {
@@ -291,18 +293,26 @@ impl Copy {
 
     /// Compares the playbooks with the built-in ones that they are copies of.
     pub(crate) fn unused(&self) -> Unused {
-        let own = self.words();
         let originals: BTreeSet<_> = self.playbooks.iter().flat_map(Playbook::originals).collect();
-        let originals: Vec<_> =
-            originals.iter().map(|name| Playbook::read(Path::new(name), &Embedded)).collect();
+        // Many of them name the same files, and most files are unchanged.
+        let mut texts = BTreeSet::new();
+        for name in originals {
+            texts.extend(
+                Playbook::read(Path::new(name), &Embedded).0.into_iter().map(|(_, text)| text),
+            );
+        }
+        if self.is_current() {
+            for text in self.playbooks.iter().flat_map(Playbook::texts) {
+                texts.remove(text);
+            }
+        }
 
-        // Many of them name the same files.
-        let texts: BTreeSet<_> = originals.iter().flat_map(Playbook::texts).collect();
-        let words = texts.into_iter().flat_map(|text| words_in(text, true));
         let mut words: BTreeSet<_> =
-            words.filter(|word| !own.contains(word)).map(str::to_owned).collect();
-        for name in self.used_settings() {
-            words.remove(name);
+            texts.iter().flat_map(|text| words_in(text, true)).map(str::to_owned).collect();
+        if !words.is_empty() {
+            for name in self.words().into_iter().chain(self.used_settings()) {
+                words.remove(name);
+            }
         }
         Unused { words, roots: self.roots.clone(), is_current: self.is_current() }
     }

@@ -18,8 +18,10 @@ const INDIRECT: [&str; 4] = ["roles", "include_role", "import_role", "include_va
 
 /// A variable, with any keys after it, that a test or a filter then allows to be undefined.
 static GUARDED: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    let guard = r"is\s+(not\s+)?(un)?defined|\|\s*(default|d)\b";
-    Regex::new(&format!(r"(\w+)(\.\w+|\[[^\]]*\])*\s*({guard})")).ok()
+    // Classes of Unicode would take a tenth of the time that the playbooks need to load.
+    let word = r"[[:word:][:^ascii:]]+";
+    let guard = r"(?-u:\s*(?:is\s+(?:not\s+)?(?:un)?defined|\|\s*(?:default|d)\b))";
+    Regex::new(&format!(r"({word})(?:\.{word}|\[[^\]]*\])*{guard}")).ok()
 });
 
 /// The variables of a file.
