@@ -12,8 +12,8 @@ jobs:
     timeout-minutes: ${{ inputs.minutes }}
     container:
       image: rust:bookworm
-      # The lab's overlays cannot be on the container's own.
-      options: --privileged --cgroupns=host --volume /var/cache/kup-lab
+      # The lab's overlays cannot be on the container's own. It loads br_netfilter from the runner's modules.
+      options: --privileged --cgroupns=host --volume /var/cache/kup-lab --volume /lib/modules:/lib/modules:ro
     steps:
       - uses: actions/checkout@v4
         with:

@@ -24,10 +24,17 @@ fn demo_gives_the_reason_and_the_recording_where_it_cannot_run() {
         ("rustc", "echo rustc 1.63.0", "has found 1.63.0"),
         ("rustc", "exit 127", "has found none"),
         ("unshare", "exit 1", "namespaces"),
+        ("df", "echo 2G", "has 2 GB free"),
+        ("cat", "echo MemAvailable: 1048576 kB", "it has 1024 MB of memory"),
+        ("ip", "echo 10.0.0.0/8 dev vpn", "overlaps the lab's addresses"),
     ] {
         let demo = machine_with(program, script).program(format!("{PROJECT}/tests/demo/run"));
 
-        demo.code(1).stderr_contains(reason).stderr_contains("docs/demo/upgrade.svg").run();
+        demo.code(1)
+            .stderr_contains(reason)
+            .stderr_contains("make test")
+            .stderr_contains("docs/demo/upgrade.svg")
+            .run();
 
         assert!(!demo.path("lab/downloads").exists());
     }

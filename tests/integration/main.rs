@@ -42,6 +42,7 @@ mod invalid_includes;
 mod inventory;
 mod journal;
 mod lab_download;
+mod lab_network;
 mod listings;
 mod local_directory;
 mod lock;

@@ -56,7 +56,7 @@ remove_unused() {
 require_space() {
     local free
     mkdir -p "$LAB_CACHE"
-    free=$(df -BG --output=avail "$LAB_CACHE" | tail -n 1 | tr -dc 0-9)
+    free=$(free_gigabytes "$LAB_CACHE")
     ((free >= $1)) || die "$LAB_CACHE has $free GB free; the lab needs $1 GB (KUP_LAB_DIR names another directory)"
 }
 
@@ -67,7 +67,8 @@ ensure_debian() {
     mirror=$(debian_mirror)
     say "debootstrap (a minute or two, once on a machine)"
     rm -rf "${root%-*}"-*
-    quietly debootstrap --variant=minbase --include="$BASE_PACKAGES" "$(debian_suite)" "$root.tmp" "$mirror"
+    # An interrupted debootstrap would leave its mounts behind.
+    quietly unshare --mount debootstrap --variant=minbase --include="$BASE_PACKAGES" "$(debian_suite)" "$root.tmp" "$mirror"
     rm -rf "$root.tmp/var/cache/apt/archives"/*.deb
     mv "$root.tmp" "$root"
 }

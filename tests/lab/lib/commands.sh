@@ -43,6 +43,7 @@ usage: lab COMMAND [--name NAME] …
 Files are stored in $KUP_LAB_DIR, by default /var/cache/kup-lab. KUP_LAB_KUBERNETES,
 KUP_LAB_FROM and KUP_LAB_TO are defaults for --kubernetes, --from and --to.
 KUP_LAB_KUBERNETES_URL, KUP_LAB_ETCD_URL and KUP_LAB_COREDNS_URL are mirrors for download.
+KUP_LAB_NETWORK has the first two numbers of the hosts' addresses, by default 10.77.
 USAGE
 }
 
@@ -90,6 +91,7 @@ main() {
     [[ $cps =~ ^[1-9]$ && $ws =~ ^[0-9]$ ]] || die "a lab has 1 to 9 control planes and 0 to 9 workers"
     [[ $minors =~ ^[2-6]$ || $minors == 1 && $pinned_to ]] || die "--minors is 2 to 6, or 1 with --to"
     [[ ! $system || $command != up || $cps$ws$programs == 10no ]] || die "--system needs --workers 0, and makes one host with packages"
+    check_network
     LAB=$LAB_CACHE/labs/$name
     SYSTEM=''
     case $command in
@@ -99,7 +101,12 @@ main() {
     download) if [[ $pinned == yes ]]; then download_pinned "$minors" "$pinned_to"; else download "$minors"; fi ;;
     versions) choose; printf '%s\n' "${VERSIONS[@]}" ;;
     build) as_root; choose; prepare ;;
-    up) as_root; check_traits "${traits[@]}"; choose; prepare; alone; up "$cps" "$ws" "$programs" "${traits[*]}" ;;
+    up)
+        check_traits "${traits[@]}"
+        [[ -e $LAB/ready ]] || refuse_for "$(unmet_needs)"
+        as_root; choose; prepare; alone
+        up "$cps" "$ws" "$programs" "${traits[*]}"
+        ;;
     # It needs no versions, which may have been deleted.
     down) as_root; [[ ! -e $LAB/hosts.list ]] || { alone; down; } ;;
     *)
@@ -202,7 +209,7 @@ up() {
     if [[ -e $LAB/hosts.list && $(lab_traits | xargs) != "$4" ]]; then
         die "this lab has other traits ($(lab_traits | xargs)); lab down removes it"
     fi
-    require_space 3
+    require_space "$LAB_GB"
     mkdir -p "$LAB/hosts"
     claim_index
     echo "$hosts" >"$LAB/hosts.list"

@@ -12,7 +12,7 @@ conda_directory() {
     local versions=("$@") programs=$LAB_CACHE/conda version image tag
     KUBERNETES=$programs/${versions[0]}-${versions[-1]}
     [[ ! -e $KUBERNETES/.complete ]] || return 0
-    require_space 9
+    require_space "$FIRST_LAB_GB"
     rm -rf "$KUBERNETES"
     mkdir -p "$KUBERNETES"
     conda_etcd "$programs/etcd"

@@ -96,7 +96,7 @@ download_versions() {
     KUBERNETES=$1
     shift
     [[ ! -e $KUBERNETES/.complete ]] || return 0
-    require_space 9
+    require_space "$FIRST_LAB_GB"
     for version in "$@"; do
         say "downloading Kubernetes $version"
         download_version "$version" || return

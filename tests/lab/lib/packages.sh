@@ -3,7 +3,7 @@
 
 # shellcheck disable=SC2034 # used by commands.sh
 LAB_PACKAGES=(debootstrap debian-archive-keyring systemd-container apt-utils busybox-static curl openssl iproute2
-    openssh-client iptables gcc libc6-dev procps conntrack gpg gpg-agent)
+    openssh-client iptables kmod gcc libc6-dev procps conntrack gpg gpg-agent)
 PUBLIC_MIRROR=http://deb.debian.org/debian/
 
 missing_packages() {
@@ -20,6 +20,8 @@ ensure_packages() {
     say "installing ${missing[*]}"
     # Another lab may install packages too.
     quietly flock /run/kup-lab-apt.lock apt-get update
+    # apt refuses to work after an interrupted installation.
+    [[ ! $(ls /var/lib/dpkg/updates) ]] || DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 flock /run/kup-lab-apt.lock dpkg --configure --pending >&2 || true
     # The lab starts the services of these packages itself, if it needs them.
     DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 quietly flock /run/kup-lab-apt.lock \
         apt-get install -y --no-install-recommends -o DPkg::Lock::Timeout=300 "${missing[@]}"

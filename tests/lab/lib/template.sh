@@ -3,7 +3,7 @@
 # Other states belong to their lab.
 
 template() {
-    printf '%s/templates/%s-%s%s%s' "$STORE" "$(lab_index)" "$(lab_hosts | tr '\n' '-')" \
+    printf '%s/templates/%s-%s%s%s' "$STORE" "$(lab_subnet)" "$(lab_hosts | tr '\n' '-')" \
         "$(! has_programs || echo programs-)$(lab_traits | tr '\n' -)" \
         "$(fingerprint "$LAB_HOME"/{lib,root,image,traits})-$(versions_fingerprint)"
 }

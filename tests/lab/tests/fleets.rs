@@ -28,7 +28,7 @@ fn start_waves(operator: &Lab, first: &Lab, second: &Lab) {
     // The networks of labs are separate, and their pods have the same addresses.
     fs::write("/proc/sys/net/ipv4/ip_forward", "1").expect("cannot connect the labs");
     operator.on_all_hosts(
-        "iptables -t nat -A POSTROUTING -s 10.244.0.0/16 -d 10.77.0.0/16 ! -o cni0 -j MASQUERADE",
+        "iptables -t nat -A POSTROUTING -s 10.244.0.0/16 ! -d 10.244.0.0/16 ! -o cni0 -j MASQUERADE",
     );
     operator.install_operator(&[("first", first), ("second", second)]);
 
