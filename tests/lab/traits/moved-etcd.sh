@@ -9,7 +9,8 @@ after_init() {
 pkill -STOP -x etcd
 cp -a /var/lib/etcd /var/lib/etcd-from-backup
 sed -i 's|^      path: /var/lib/etcd$|      path: /var/lib/etcd-from-backup|' /etc/kubernetes/manifests/etcd.yaml
-pkill -KILL -x etcd
+# An API server without etcd holds the kubelet up for minutes, and the old components keep the ports of the new ones.
+pkill -KILL -f '^(etcd|kube-(apiserver|controller-manager|scheduler)) '
 HOST
     done
 }
