@@ -19,7 +19,9 @@ const CHANGED_FILES: &str = "find /etc /opt /usr /var/backups /var/cache/apt /va
 
 /// Returns the cluster. The tests run in the order of their names, and all but the last one leave it as it was.
 fn cluster() -> Lab {
-    furniture::furnished(1, TRAITS)
+    // From Kubernetes 1.36 on, only containerd 2 is supported.
+    let runtime = if minor_number(new()) >= 36 { ",containerd-2" } else { "" };
+    furniture::furnished(1, &format!("{TRAITS}{runtime}"))
 }
 
 #[test]
@@ -153,7 +155,9 @@ fn last_version_is_checked_before_the_first_step() {
     let refused = upgrade.arg("--yes").code(2).run();
     assert_has(&refused, &["target-repository-missing", "Nothing was changed"]);
 
-    let plan = upgrade.args("--ignore target-repository-missing").code(2).run();
+    // That version can also need a newer etcd first, as 1.37 does.
+    let plan =
+        upgrade.args("--ignore target-repository-missing --ignore etcd-version-gate").code(2).run();
     assert_has(&plan, &["Step Node Role", "not confirmed"]);
     lab.release();
 }
