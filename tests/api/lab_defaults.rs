@@ -35,7 +35,8 @@ fn values(documents: &str) -> BTreeMap<(String, String), Json> {
                         .map(|(name, value)| ([&path[..], &[name.as_str()]].concat(), value)),
                 ),
                 None => {
-                    values.extend([((document["kind"].to_string(), path.join(".")), value.clone())]);
+                    values
+                        .extend([((document["kind"].to_string(), path.join(".")), value.clone())]);
                 }
             }
         }
