@@ -3,7 +3,7 @@
 # make test-cluster  upgrades one furnished cluster, and rolls it back; NEWEST=1 takes the two newest versions of Kubernetes
 # make chaos         runs the scenarios on real clusters, or only SCENARIO=NAME: docs/testing.md
 # make test-release  runs the scenarios with other systems, old versions and earlier releases
-# make check         checks formatting, code, wording and the scenarios' budget
+# make check         checks formatting, code, wording and the tests' budgets
 # make demo          creates a cluster of three hosts on this machine and upgrades it; NEWEST=1 takes the newest Kubernetes
 # make demo-recording  renews the recording and the report in docs/demo
 # make build         builds the program, with the agent inside
@@ -97,6 +97,7 @@ check:
 	$(CARGO) clippy --workspace --test api --test lab --locked -- -D warnings
 	tests/lint
 	tests/scenarios --check
+	tests/timings --check
 
 # Installs the programs that the tests need.
 .PHONY: deps
