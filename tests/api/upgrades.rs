@@ -85,11 +85,11 @@ fn upgrade_follows_its_plan_and_a_second_one_does_nothing() {
     assert_eq!(hosts.callers("kubeadm"), runs);
 }
 
-/// The pods of the first worker find no upgraded node, and always move twice.
+/// Pods are steered to finished workers once there are three. The emptiest ones go first, so here no pod moves before that.
 #[test]
-fn only_pods_of_the_emptiest_worker_move_twice() {
-    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2", "w3"]);
-    let workers = [("w1", 4), ("w2", 1), ("w3", 4)];
+fn pods_move_once_after_the_three_emptiest_workers() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2", "w3", "w4", "w5"]);
+    let workers = [("w1", 4), ("w2", 0), ("w3", 0), ("w4", 4), ("w5", 0)];
     let cordon_all_but = |open: &[&str]| {
         for (node, _) in workers {
             cluster.patch(
@@ -99,7 +99,7 @@ fn only_pods_of_the_emptiest_worker_move_twice() {
             );
         }
     };
-    for (node, pods) in workers {
+    for (node, pods) in workers.into_iter().filter(|&(_, pods)| pods > 0) {
         cordon_all_but(&[node]);
         cluster.deploy(App::new(node).replicas(pods).anywhere());
     }
@@ -111,7 +111,7 @@ fn only_pods_of_the_emptiest_worker_move_twice() {
     let report = user.args("report --format json").run().json();
     let nodes = report["nodes"].as_array().expect("nodes").iter();
     let evictions = nodes.map(|node| node["evicted"].to_string().matches("default/").count());
-    assert_eq!(evictions.sum::<usize>(), 9 + 1, "{report}");
+    assert_eq!(evictions.sum::<usize>(), 4 + 4, "{report}");
     assert!(!json!(cluster.list(Kind::NODE)).to_string().contains("PreferNoSchedule"));
 }
 
