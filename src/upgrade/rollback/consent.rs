@@ -11,8 +11,10 @@ pub(super) fn refusal(
     world: &World,
     plan: &Plan,
 ) -> Result<Option<String>, Error> {
+    // A restore stops all control plane nodes. The replacement of a member stops one, while the others take writes.
+    let mut planes = world.reachable_control_planes().peekable();
     let is_interrupted =
-        world.reachable_control_planes().any(|(_, host)| !host.now.stopped.is_empty());
+        planes.peek().is_some() && planes.all(|(_, host)| !host.now.stopped.is_empty());
     if plan.case != Case::C || world.case == Some(Case::C) || is_interrupted {
         return Ok(None);
     }
