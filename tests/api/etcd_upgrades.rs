@@ -18,6 +18,14 @@ fn members_get_the_window_and_the_hooks_and_a_failure_stops_the_rest() {
     for tag in ["3.5.20-0", "3.6.11-0"] {
         to(tag).code(2).run().assert_message("which this playbook cannot replace");
     }
+
+    // A member that cannot be asked is not known to be down.
+    hosts.change("cp1", |host| host.member.lacks_client = true);
+    let refused = to("3.5.20-0").args("--limit cp1").code(2).run();
+    assert_eq!(upgraded(), [false; 3]);
+    refused.assert_message("which this playbook cannot replace");
+    hosts.change("cp1", |host| host.member.lacks_client = false);
+
     let mut run = upgrade.arg("-v").args(&closed_window()).start();
     run.wait_for_message("the maintenance window is closed");
     run.signal("INT");

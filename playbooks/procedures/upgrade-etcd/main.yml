@@ -12,7 +12,7 @@
     kup_old_tag: "{{ kup_etcd_before.member.image | split('@') | first | split(':') | last }}"
     kup_is_earlier: "{{ kup_new_tag | regex_replace('^v', '') is version(kup_old_tag | regex_replace('^v', ''), '<') }}"
     # A host that went down during a run has not undone an image that does not start.
-    kup_is_down: "{{ kup_etcd_before.etcd.error | default(none) is not none }}"
+    kup_is_down: "{{ kup_etcd_before.etcd.error | default(none) is not none and not kup_etcd_before.etcd.lacks_client }}"
     kup_outdated: >-
       {{ ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, ['kup_etcd_before', 'member', 'image']))
          | rejectattr('1', 'equalto', etcd_image) | map('first') | list }}

@@ -54,6 +54,9 @@ pub(super) fn etcd_status(name: &str, hosts: &BTreeMap<String, Host>) -> Status 
     let members = hosts.iter().filter(|(_, host)| host.is_control_plane()).map(member);
     let etcd = match host.fault {
         Some(_) => Etcd { error: Some("context deadline exceeded".to_owned()), ..Etcd::default() },
+        None if host.member.lacks_client => {
+            Etcd { error: Some("no etcdctl".to_owned()), lacks_client: true, ..Etcd::default() }
+        }
         None => Etcd {
             id: host.etcd_id.to_owned(),
             members: members.collect(),

@@ -25,6 +25,8 @@ pub(crate) struct Member {
     pub(crate) restored: Option<(Json, Json)>,
     /// Whether it has the alarm CORRUPT, until a restore.
     pub(crate) is_corrupt: bool,
+    /// Whether the host has no program that can ask it.
+    pub(crate) lacks_client: bool,
     /// Image that has replaced the first one.
     pub(crate) image: Option<String>,
 }
