@@ -9,7 +9,7 @@ use super::host_plan::HostPlan;
 use super::plan::Plan;
 use crate::actions::call::on_hosts;
 use crate::actions::{Context, Error};
-use crate::kubernetes::Api;
+use crate::kubernetes::{Api, Pod};
 use crate::upgrade::precheck::few;
 use kup_node::changes::{Side, State, is_credential};
 use kup_node::host_state::{HostState, Undone};
@@ -119,13 +119,9 @@ async fn ask(
 
 /// Returns the images of the workloads among these objects.
 fn images(objects: &State) -> Vec<String> {
-    let containers = objects
-        .values()
-        .filter_map(|object| object["spec"]["template"]["spec"]["containers"].as_array());
-    containers
-        .flatten()
-        .filter_map(|container| container["image"].as_str().map(str::to_owned))
-        .collect()
+    let templates = objects.values().filter_map(|object| object.pointer("/spec/template"));
+    let pods = templates.filter_map(|template| Pod::read(template).ok());
+    pods.flat_map(|pod| pod.spec.containers).map(|container| container.image).collect()
 }
 
 async fn add_objects(api: Option<&Api>, world: &World, side: Side, plan: &mut Plan) {
@@ -172,5 +168,21 @@ mod tests {
                 "keep the later change of /etcd.yaml: --v on cp1, cp2"
             ]
         );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn images_are_those_of_the_pod_templates() {
+        let template = json!({"metadata": {"creationTimestamp": null}, "spec": {"containers": [{"image": "dns:1"}]}});
+        let objects =
+            json!({"deployment": {"spec": {"template": template}}, "configmap": {"data": {}}});
+
+        assert_eq!(images(&serde_json::from_value(objects).expect("objects")), ["dns:1"]);
     }
 }
