@@ -22,7 +22,7 @@ use crate::actions::{
 };
 use crate::events::Event;
 use crate::kubernetes::Api;
-use crate::kubernetes::drain::handover::Turns;
+use crate::kubernetes::drain::turns::Turns;
 
 /// The way in which a command deals with its cluster.
 #[derive(Clone, Debug, Default)]

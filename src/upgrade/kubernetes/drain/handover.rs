@@ -2,24 +2,24 @@
 //! of a pod that was evicted before, or one that is started for the purpose.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
-use tokio::sync::{OwnedMutexGuard, RwLock};
+use tokio::sync::OwnedMutexGuard;
 
 use super::PodStatus;
 use super::allowance::Allowance;
 use super::budget::Budget;
 use super::effects::Effects;
 use super::peers::{self, Peers, Wait};
-use super::precedence::{Place, Precedence, Stage};
+use super::precedence::{Place, Stage};
 use super::release;
 use super::replacement::{self, Case, Deployment, Obstacle};
 use super::stateful_set::{Member, StatefulSet, Verdict};
 use super::successor::{self, Cause, Failure, PAUSE};
 use super::survivors::Survivor;
+use super::turns::{Turns, lock};
 use crate::pod::Metadata;
 use crate::poll::Poll;
 use crate::recreation::Accepted;
@@ -47,55 +47,6 @@ pub struct Settings {
     /// Nodes that are drained at the same time.
     pub batch: Vec<String>,
     pub turns: Arc<Turns>,
-}
-
-/// Coordination of the drains of a run, which can have the pods of one Service.
-#[derive(Debug, Default)]
-pub struct Turns {
-    pub precedence: Precedence,
-    groups: Mutex<HashMap<Group, Arc<tokio::sync::Mutex<()>>>>,
-    /// StatefulSets that a drain has seen with several ready pods.
-    replicated: Mutex<BTreeSet<String>>,
-    /// Read while a pod is being released.
-    releases: Arc<RwLock<()>>,
-    has_released: AtomicBool,
-}
-
-/// Pods that are evicted one at a time, by `NAMESPACE/NAME`.
-#[derive(Debug, PartialEq, Eq, Hash)]
-enum Group {
-    Service(String),
-    StatefulSet(String),
-}
-
-impl Turns {
-    /// Waits until no other pod of these Services and this StatefulSet is being evicted. They are sorted, so that two callers
-    /// cannot deadlock.
-    async fn take(
-        &self,
-        services: &[&Service],
-        set: Option<&StatefulSet>,
-    ) -> Vec<OwnedMutexGuard<()>> {
-        let mut groups: Vec<_> =
-            services.iter().map(|service| Group::Service(service.name())).collect();
-        groups.extend(set.map(|set| Group::StatefulSet(set.name.clone())));
-
-        let mut turns = Vec::new();
-        for group in groups {
-            let turn = lock(&self.groups).entry(group).or_default().clone();
-            turns.push(turn.lock_owned().await);
-        }
-        turns
-    }
-
-    /// Restores the released pods of a node, after the releases that are under way.
-    pub async fn restore(&self, api: &Api, node: &str) -> Result<Vec<String>, ApiError> {
-        drop(self.releases.write().await);
-        if !self.has_released.load(Ordering::Relaxed) {
-            return Ok(Vec::new());
-        }
-        release::restore_all(api, Some(node)).await
-    }
 }
 
 /// Events of a drain's handovers, by pod.
@@ -146,10 +97,6 @@ pub(super) struct Handover<'a> {
     min_ready: Option<u64>,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Reads the StatefulSets of these pods that have several replicas.
 async fn stateful_sets(
     api: &Api,
@@ -163,7 +110,7 @@ async fn stateful_sets(
     let mut sets = HashMap::new();
     for (uid, pod) in members {
         if let Some(set) = StatefulSet::read(api, pod, &settings.batch, settings.timeout).await? {
-            lock(&settings.turns.replicated).extend(set.has_ready_peers.then(|| set.name.clone()));
+            settings.turns.observe(&set);
             sets.insert(uid.clone(), set);
         }
     }
@@ -340,7 +287,7 @@ impl Handover<'_> {
             let turns = settings.turns.take(services, set).await;
             let Some(member) = &mut self.member else { return Ok(Ok(turns)) };
             let workload = member.set.name.clone();
-            let had_peers = lock(&settings.turns.replicated).contains(&workload);
+            let had_peers = settings.turns.has_seen_peers(member.set);
 
             match member
                 .judge(api, had_peers, began.elapsed(), self.all.allowance(self.pod))
@@ -574,10 +521,9 @@ impl Handover<'_> {
     /// Releases the pod from its ReplicaSet. Waits for a webhook that does not answer, which this drain may have evicted.
     async fn release(&self, deployment: Arc<Deployment>) -> Result<(), ApiError> {
         let Settings { timeout, turns, .. } = self.all.settings;
-        turns.has_released.store(true, Ordering::Relaxed);
         let poll = Poll::new(*timeout, PAUSE);
         loop {
-            let under_way = turns.releases.clone().read_owned().await;
+            let under_way = turns.begin_release().await;
             let api = self.all.api.clone().with_end(poll.end());
             let (pod, deployment) = (self.pod.clone(), deployment.clone());
             // If the release were cancelled with the drain, it could take effect after the cleanup.

@@ -23,6 +23,7 @@ mod survivors;
 #[cfg(test)]
 mod tests;
 mod tracker;
+pub mod turns;
 mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
