@@ -153,6 +153,8 @@ async fn add_objects(api: Option<&Api>, world: &World, side: Side, plan: &mut Pl
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -169,13 +171,6 @@ mod tests {
             ]
         );
     }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
 
     #[test]
     fn images_are_those_of_the_pod_templates() {
