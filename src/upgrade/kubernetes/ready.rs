@@ -1,8 +1,10 @@
 //! Readiness of objects.
 
+use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::objects::is_part;
+use super::workloads::Workload;
 
 /// State that an object is waited for.
 #[derive(Clone, Debug, Default)]
@@ -76,35 +78,9 @@ fn is_unchanged(before: &Json, now: &Json) -> bool {
 /// revision is fully rolled out and ready; another kind when its condition Ready is true, or as
 /// soon as it exists if it has no such condition.
 fn is_ready_by_kind(object: &Json) -> bool {
-    let text = |pointer: &str| object.pointer(pointer).and_then(Json::as_str);
-    let number = |pointer: &str| object.pointer(pointer).and_then(Json::as_i64);
-    let count = |name: &str| number(&format!("/status/{name}")).unwrap_or(0);
-    let is_seen = number("/status/observedGeneration") == number("/metadata/generation");
-    let replicas = number("/spec/replicas").unwrap_or(1);
-    // With this strategy, a user deletes the pods to be replaced.
-    let on_delete = text("/spec/updateStrategy/type") == Some("OnDelete");
-    match text("/kind").unwrap_or_default() {
-        "Deployment" => {
-            is_seen
-                && count("replicas") == replicas
-                && count("availableReplicas") == replicas
-                && count("unavailableReplicas") == 0
-        }
-        "ReplicaSet" | "ReplicationController" => {
-            is_seen && count("replicas") == replicas && count("readyReplicas") == replicas
-        }
-        "DaemonSet" => number("/status/desiredNumberScheduled").is_some_and(|nodes| {
-            is_seen
-                && count("numberReady") == nodes
-                && (on_delete || count("updatedNumberScheduled") == nodes)
-        }),
-        "StatefulSet" => {
-            let is_updated = text("/status/updateRevision") == text("/status/currentRevision")
-                && count("updatedReplicas") == replicas;
-            is_seen
-                && count("replicas") == replicas
-                && count("readyReplicas") == replicas
-                && (on_delete || is_updated)
+    match object.get("kind").and_then(Json::as_str).unwrap_or_default() {
+        "Deployment" | "ReplicaSet" | "ReplicationController" | "DaemonSet" | "StatefulSet" => {
+            <Workload>::deserialize(object).is_ok_and(|workload| workload.is_rolled_out())
         }
         "Pod" => is_ready(object),
         _ => condition(object, "Ready").is_none() || is_ready(object),

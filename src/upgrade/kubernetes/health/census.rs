@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::try_join;
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
 
+use super::Unhealthy;
+use super::objects::Objects;
 use super::services::Services;
-use super::{Unhealthy, is_workload, short_name, wanted_pods};
 use crate::api::unless_hidden;
 use crate::daemon_sets::{Assignment, DaemonSets, Fate};
 use crate::fingerprint::Fingerprint;
+use crate::workloads::Kind;
 use crate::{Api, ApiError, node};
 
 /// Number of nodes that a reason lists.
@@ -32,11 +33,11 @@ pub(super) struct Census {
 }
 
 impl Census {
-    pub(super) async fn read(api: &Api, objects: &[(String, Json)]) -> Result<Self, ApiError> {
+    pub(super) async fn read(api: &Api, objects: &Objects) -> Result<Self, ApiError> {
         let mut replicas = BTreeMap::new();
-        for (_, workload) in objects.iter().filter(|(_, object)| is_workload(object)) {
-            *replicas.entry(Fingerprint::new(&short_name(workload))).or_default() +=
-                wanted_pods(workload);
+        for workload in objects.workloads.iter().filter(|workload| workload.kind != Kind::Job) {
+            *replicas.entry(Fingerprint::new(&workload.metadata.short_name())).or_default() +=
+                workload.wanted_pods();
         }
 
         let sets = unless_hidden(DaemonSets::read(api).await)?;

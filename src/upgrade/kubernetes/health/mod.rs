@@ -1,15 +1,15 @@
 //! Health of everything that applications consist of: workloads, Services, volumes, webhooks, APIs.
 
 mod census;
+mod checks;
 mod comparison;
 mod damage;
+mod objects;
 mod pods;
 mod services;
-mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures::future::try_join_all;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,28 +17,11 @@ use serde_json::Value as Json;
 
 use self::census::Census;
 pub use self::damage::Damage;
-use self::services::Services;
+use self::objects::Objects;
 pub(crate) use self::services::wants_no_pods;
-use super::catalog::Catalog;
-use super::ready::ExpectedState;
 use super::startup::{self, Startup};
 use super::{Api, ApiError, Query};
 use kup_host::module_utils::glob;
-
-/// Resources that are read, in the version that the cluster prefers.
-const KINDS: &[(&str, &str)] = &[
-    ("admissionregistration.k8s.io", "MutatingWebhookConfiguration"),
-    ("admissionregistration.k8s.io", "ValidatingWebhookConfiguration"),
-    ("apiregistration.k8s.io", "APIService"),
-    ("apps", "DaemonSet"),
-    ("apps", "Deployment"),
-    ("apps", "StatefulSet"),
-    ("batch", "Job"),
-    ("discovery.k8s.io", "EndpointSlice"),
-    ("networking.k8s.io", "Ingress"),
-    ("", "PersistentVolumeClaim"),
-    ("", "Service"),
-];
 
 /// Label of the Jobs that run this program. They end as failed when their node is drained, and others continue
 /// their work.
@@ -140,7 +123,7 @@ impl Health {
     /// Reads the health with which later ones are compared.
     pub async fn read_baseline(api: &Api) -> Result<Self, ApiError> {
         let unstable = pods::unstable(api).await?;
-        let objects = Self::list(api).await?;
+        let objects = Objects::read(api).await?;
         let census = Some(Census::read(api, &objects).await?);
         Ok(Self { unstable, census, ..Self::from_objects(&objects, Timestamp::now()) })
     }
@@ -163,53 +146,7 @@ impl Health {
 
     /// Reads all objects and checks them.
     pub async fn read(api: &Api) -> Result<Self, ApiError> {
-        Ok(Self::from_objects(&Self::list(api).await?, Timestamp::now()))
-    }
-
-    /// Returns all objects, each with its name.
-    async fn list(api: &Api) -> Result<Vec<(String, Json)>, ApiError> {
-        let mut catalog = Catalog::new(api);
-        let mut resources = Vec::new();
-        for (group, kind) in KINDS {
-            resources.extend(catalog.find_in(group, kind).await?);
-        }
-        let lists = resources.iter().map(async |resource| {
-            let objects = summary::list(api, &resource.collection(None)?, &resource.kind).await?;
-            let named = objects.into_iter().map(|object| (resource.name_of(&object), object));
-            Ok::<Vec<_>, ApiError>(named.collect())
-        });
-        let mut objects: Vec<_> = try_join_all(lists).await?.into_iter().flatten().collect();
-
-        let is_lacking =
-            |object: &Json| kind(object) == "DaemonSet" && count_pods(object).missing() > 0;
-        if objects.iter().any(|(_, object)| is_lacking(object)) {
-            let dead = pods::on_dead_nodes(api).await?;
-            for (_, set) in objects.iter_mut().filter(|(_, object)| is_lacking(object)) {
-                leave_out_nodes(set, dead.get(&short_name(set)).copied().unwrap_or(0));
-            }
-        }
-        Ok(objects)
-    }
-
-    fn from_objects(objects: &[(String, Json)], now: Timestamp) -> Self {
-        let services = Services::new(objects);
-        let mut health = Self { at: now.to_string(), ..Self::default() };
-        for (name, object) in objects.iter().filter(|(_, object)| kind(object) != "EndpointSlice") {
-            health.checked += 1;
-            let Some(reason) = problem(object, &services) else { continue };
-            let is_entry = matches!(kind(object), "Service" | "Ingress");
-            health.unhealthy.push(Unhealthy {
-                services: if is_entry { services.lacked_by(object) } else { Vec::new() },
-                pods: is_workload(object).then(|| count_pods(object)),
-                rolled_out: rolled_out(object),
-                created: text(object, "/metadata/creationTimestamp").parse().ok(),
-                is_final: kind(object) == "Job",
-                workloads: services.workloads_behind(object),
-                ..Unhealthy::new(name.clone(), reason)
-            });
-        }
-        health.unhealthy.sort_by(|a, b| a.object.cmp(&b.object));
-        health
+        Ok(Self::from_objects(&Objects::read(api).await?, Timestamp::now()))
     }
 
     /// Removes the objects that match one of these patterns.
@@ -226,250 +163,4 @@ pub async fn startup(api: &Api, objects: &[Unhealthy]) -> Result<Option<Startup>
         objects.iter().filter(|one| one.pods.is_some()).map(Unhealthy::short_name).collect();
     startup::find_in_workloads(api, &workloads, &Query::default().with("resourceVersion", "0"))
         .await
-}
-
-fn is_workload(object: &Json) -> bool {
-    matches!(kind(object), "DaemonSet" | "Deployment" | "StatefulSet")
-}
-
-/// Corrects the status of a DaemonSet for this number of dead nodes. Their pods never become ready, and stop its rollouts.
-fn leave_out_nodes(set: &mut Json, dead: i64) {
-    if dead > 0 {
-        let wanted = (wanted_pods(set) - dead).max(count_pods(set).ready);
-        set["status"]["desiredNumberScheduled"] = wanted.into();
-        set["status"]["updatedNumberScheduled"] = wanted.into();
-    }
-}
-
-fn wanted_pods(workload: &Json) -> i64 {
-    match kind(workload) {
-        "DaemonSet" => workload["status"]["desiredNumberScheduled"].as_i64().unwrap_or(0),
-        "Job" => workload["status"]["active"].as_i64().unwrap_or(0),
-        _ => workload["spec"]["replicas"].as_i64().unwrap_or(1),
-    }
-}
-
-fn problem(object: &Json, services: &Services) -> Option<String> {
-    let namespace = text(object, "/metadata/namespace");
-    let condition = |kind: &str| {
-        list(object, "/status/conditions").find(|condition| text(condition, "/type") == kind)
-    };
-    match kind(object) {
-        "Deployment" | "StatefulSet" | "DaemonSet" => {
-            let is_ready = ExpectedState::default().is_met(object) && !has_outdated_pods(object);
-            (!is_ready).then(|| replicas(object))
-        }
-        "Job" => condition("Failed")
-            .filter(|failed| text(failed, "/status") == "True")
-            .filter(|_| {
-                object
-                    .pointer("/metadata/labels")
-                    .is_none_or(|all| all.get(UPGRADE_LABEL).is_none())
-            })
-            .map(|failed| format!("it failed: {}", text(failed, "/reason"))),
-        "PersistentVolumeClaim" => {
-            let phase = text(object, "/status/phase");
-            (phase != "Bound").then(|| format!("it is {phase}, not Bound"))
-        }
-        "APIService" => condition("Available")
-            .filter(|available| text(available, "/status") != "True")
-            .map(|available| format!("it is not available: {}", text(available, "/message"))),
-        "Service" => {
-            let selects = object.pointer("/spec/selector").is_some_and(Json::is_object);
-            let key = (namespace, text(object, "/metadata/name"));
-            let is_down = services.problem(key).is_some() && !services.is_idle(key);
-            (selects && is_down).then(|| "it has no ready pod".to_owned())
-        }
-        "Ingress" => services::used_by(object)
-            .into_iter()
-            .filter(|service| !services.is_idle(*service))
-            .find_map(|service| services.problem(service)),
-        "MutatingWebhookConfiguration" | "ValidatingWebhookConfiguration" => {
-            services::used_by(object).into_iter().find_map(|service| services.problem(service))
-        }
-        _ => None,
-    }
-}
-
-/// Returns whether a Deployment is about to replace its pods. At the beginning of a rollout, its status still counts the
-/// old ones as available.
-fn has_outdated_pods(object: &Json) -> bool {
-    let updated = object["status"]["updatedReplicas"].as_i64().unwrap_or(0);
-    kind(object) == "Deployment"
-        && object["spec"]["paused"] != true
-        && updated < wanted_pods(object)
-}
-
-/// Returns on how many nodes the change of a DaemonSet has at least arrived, if others still lack it.
-fn rolled_out(object: &Json) -> Option<i64> {
-    let number = |name: &str| object.pointer(&format!("/status/{name}")).and_then(Json::as_i64);
-    let wanted = number("desiredNumberScheduled").filter(|_| kind(object) == "DaemonSet")?;
-    let updated = number("updatedNumberScheduled").unwrap_or(0);
-    (updated < wanted).then(|| updated - (wanted - number("numberReady").unwrap_or(0)))
-}
-
-fn count_pods(workload: &Json) -> Pods {
-    let ready = if kind(workload) == "DaemonSet" { "numberReady" } else { "readyReplicas" };
-    Pods { ready: workload["status"][ready].as_i64().unwrap_or(0), wanted: wanted_pods(workload) }
-}
-
-/// Returns `NAMESPACE/NAME`.
-fn short_name(object: &Json) -> String {
-    format!("{}/{}", text(object, "/metadata/namespace"), text(object, "/metadata/name"))
-}
-
-/// Describes how far a workload is rolled out.
-fn replicas(object: &Json) -> String {
-    let Pods { ready, wanted } = count_pods(object);
-    match ready >= wanted {
-        true => "its last change is not rolled out".to_owned(),
-        false => format!("{ready} of {wanted} pods are ready"),
-    }
-}
-
-fn kind(object: &Json) -> &str {
-    text(object, "/kind")
-}
-
-fn text<'a>(object: &'a Json, pointer: &str) -> &'a str {
-    object.pointer(pointer).and_then(Json::as_str).unwrap_or_default()
-}
-
-fn list<'a>(object: &'a Json, pointer: &str) -> impl Iterator<Item = &'a Json> {
-    object.pointer(pointer).and_then(Json::as_array).into_iter().flatten()
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    fn health(objects: Vec<Json>) -> Health {
-        let named = |mut object: Json| {
-            object["metadata"]["namespace"] = "shop".into();
-            (format!("{}/{}", kind(&object), text(&object, "/metadata/name")), object)
-        };
-        let objects: Vec<_> = objects.into_iter().map(named).collect();
-        Health::from_objects(&objects, "2026-01-02T00:00:00Z".parse().expect("a time"))
-    }
-
-    fn service(name: &str) -> Json {
-        json!({"kind": "Service", "metadata": {"name": name}, "spec": {"selector": {"app": name}}})
-    }
-
-    fn slice(service: &str, ready: bool) -> Json {
-        json!({"kind": "EndpointSlice", "endpoints": [{"conditions": {"ready": ready}}],
-            "metadata": {"name": "x", "labels": {"kubernetes.io/service-name": service}}})
-    }
-
-    #[test]
-    fn service_is_healthy_with_a_ready_pod_and_so_is_what_uses_it() {
-        let webhook = |service: &str| {
-            json!({"kind": "ValidatingWebhookConfiguration", "metadata": {"name": service},
-                "webhooks": [{"clientConfig": {"service": {"namespace": "shop", "name": service}}}]})
-        };
-        let ingress = json!({"kind": "Ingress", "metadata": {"name": "web"}, "spec": {"rules": [
-            {"http": {"paths": [{"backend": {"service": {"name": "a"}}}, {"backend": {"service": {"name": "b"}}}]}}]}});
-        let found = health(vec![
-            service("a"),
-            slice("a", true),
-            service("b"),
-            slice("b", false),
-            webhook("a"),
-            webhook("c"),
-            ingress,
-        ]);
-        let found: Vec<_> =
-            found.unhealthy.iter().map(|one| (one.object.as_str(), one.reason.as_str())).collect();
-        assert_eq!(
-            found,
-            [
-                ("Ingress/web", "its Service shop/b has no ready pod"),
-                ("Service/b", "it has no ready pod"),
-                ("ValidatingWebhookConfiguration/c", "its Service shop/c does not exist"),
-            ]
-        );
-    }
-
-    #[test]
-    fn service_and_ingress_are_healthy_when_scaled_to_zero() {
-        let workload = |name: &str, app: &str, replicas: i64| {
-            json!({"kind": "Deployment", "metadata": {"name": name},
-                "spec": {"replicas": replicas, "template": {"metadata": {"labels": {"app": app}}}},
-                "status": {"replicas": replicas, "updatedReplicas": replicas, "availableReplicas": replicas}})
-        };
-        let ingress = json!({"kind": "Ingress", "metadata": {"name": "web"},
-            "spec": {"defaultBackend": {"service": {"name": "a"}}}});
-        let workloads = [workload("a", "a", 0), workload("old", "b", 0), workload("new", "b", 1)];
-        let found = health([&workloads[..], &["a", "b", "c"].map(service), &[ingress]].concat());
-        let found: Vec<_> = found.unhealthy.iter().map(|one| one.object.as_str()).collect();
-        assert_eq!(found, ["Service/b", "Service/c"]);
-    }
-
-    #[test]
-    fn workloads_claims_jobs_and_apis_have_reasons() {
-        let found = health(vec![
-            json!({"kind": "Deployment", "metadata": {"name": "app"}, "spec": {"replicas": 3}, "status": {"readyReplicas": 1}}),
-            json!({"kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "status": {"phase": "Lost"}}),
-            json!({"kind": "Job", "metadata": {"name": "copy"},
-                "status": {"conditions": [{"type": "Failed", "status": "True", "reason": "BackoffLimitExceeded"}]}}),
-            json!({"kind": "Job", "metadata": {"name": "own", "labels": {UPGRADE_LABEL: "prod"}},
-                "status": {"conditions": [{"type": "Failed", "status": "True"}]}}),
-            json!({"kind": "APIService", "metadata": {"name": "v1.x"},
-                "status": {"conditions": [{"type": "Available", "status": "False", "message": "no response"}]}}),
-        ]);
-        let reasons: Vec<_> = found.unhealthy.iter().map(|one| one.reason.as_str()).collect();
-        assert_eq!(
-            reasons,
-            [
-                "it is not available: no response",
-                "1 of 3 pods are ready",
-                "it failed: BackoffLimitExceeded",
-                "it is Lost, not Bound",
-            ]
-        );
-    }
-
-    #[test]
-    fn deployment_with_only_old_pods_is_unhealthy_unless_it_is_paused() {
-        let reason = |paused: bool| {
-            let object = json!({"kind": "Deployment", "metadata": {"name": "app", "generation": 2},
-                "spec": {"replicas": 3, "paused": paused},
-                "status": {"observedGeneration": 2, "replicas": 3, "readyReplicas": 3, "availableReplicas": 3}});
-            health(vec![object]).unhealthy.pop().map(|one| one.reason)
-        };
-
-        assert_eq!(reason(false).as_deref(), Some("its last change is not rolled out"));
-        assert_eq!(reason(true), None);
-    }
-
-    #[test]
-    fn daemonset_tells_on_how_many_nodes_its_change_works() {
-        let status = |updated: i64, ready: i64| {
-            let object = json!({"kind": "DaemonSet", "metadata": {"name": "proxy", "generation": 2}, "status":
-                {"desiredNumberScheduled": 5, "updatedNumberScheduled": updated, "numberReady": ready}});
-            health(vec![object]).unhealthy.first().and_then(|one| one.rolled_out)
-        };
-        assert_eq!(
-            [(1, 4), (2, 4), (2, 5)].map(|(updated, ready)| status(updated, ready)),
-            [0, 1, 2].map(Some)
-        );
-        assert_eq!(status(5, 4), None, "only a pod is missing");
-    }
-
-    #[test]
-    fn only_objects_that_were_healthy_before_are_broken() {
-        let claim = |name: &str, created: &str| {
-            json!({"kind": "PersistentVolumeClaim", "status": {"phase": "Pending"},
-                "metadata": {"name": name, "creationTimestamp": created}})
-        };
-        let old = "2026-01-01T00:00:00Z";
-        let before = health(vec![claim("a", old)]);
-        let after =
-            health(vec![claim("a", old), claim("b", old), claim("c", "2026-01-03T00:00:00Z")]);
-        let broken = after.broken_since(&before);
-        assert_eq!(broken.len(), 1, "{broken:?}");
-        assert_eq!(broken[0].object, "PersistentVolumeClaim/b");
-    }
 }

@@ -1,7 +1,9 @@
 //! The controller of a pod, and the pod that it would create in its place.
 
+use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use crate::workloads::{ClaimTemplate, Workload};
 use crate::{Api, ApiError, CollectionPath, Pod, Resource};
 
 /// Kubernetes' own controllers: API version, kind, plural name, and the account with which they create pods.
@@ -39,27 +41,29 @@ impl Controller {
         };
 
         let path = CollectionPath::new(version, Some(&namespace), plural)?.object(&owner.name)?;
-        let object = api.get_opt(&path).await?;
-        let Some(object) = object.filter(|object| object["spec"]["replicas"] != 0) else {
+        let Some(object) = api.get_opt(&path).await? else { return Ok(None) };
+        let workload = Workload::<Json>::deserialize(object).map_err(|error| {
+            ApiError::Other(format!("cannot read {kind} {namespace}/{}: {error}", owner.name))
+        })?;
+        if workload.spec.replicas == Some(0) {
             return Ok(None);
-        };
-        let (spec, status) = (&object["spec"], &object["status"]);
+        }
+
         let reference = json!({"apiVersion": version, "kind": kind, "controller": true,
-            "name": owner.name, "uid": object["metadata"]["uid"]});
-        let mut next = new_pod(&spec["template"], json!([reference]));
+            "name": owner.name, "uid": workload.metadata.uid});
+        let mut next = new_pod(&workload.spec.template, json!([reference]));
 
         let mut is_exact = true;
         if kind == "StatefulSet" {
-            add_identity(&mut next, spec, &pod.metadata.name);
+            add_identity(&mut next, &workload.spec.volume_claim_templates, &pod.metadata.name);
             // During a rollout, a pod can return in its previous revision.
-            is_exact = status["currentRevision"] == status["updateRevision"]
-                || spec["updateStrategy"]["type"] == "OnDelete";
+            is_exact = workload.has_one_revision() || workload.is_updated_on_delete();
         } else {
             next["metadata"]["generateName"] = format!("{}-", owner.name).into();
         }
 
         let user = Some(user_of(account));
-        let ready = status["readyReplicas"].as_i64().or(status["ready"].as_i64());
+        let ready = workload.status.ready_replicas.or(workload.status.ready);
         Ok(Some(Self { namespace, pod: next, is_exact, user, ready }))
     }
 
@@ -107,9 +111,8 @@ fn new_pod(template: &Json, owners: Json) -> Json {
 }
 
 /// Gives a pod the name and the claims that its StatefulSet would.
-fn add_identity(pod: &mut Json, set: &Json, name: &str) {
-    let templates = set["volumeClaimTemplates"].as_array().into_iter().flatten();
-    let claims: Vec<_> = templates.filter_map(|claim| claim["metadata"]["name"].as_str()).collect();
+fn add_identity(pod: &mut Json, templates: &[ClaimTemplate], name: &str) {
+    let claims: Vec<_> = templates.iter().map(|claim| claim.metadata.name.as_str()).collect();
     let own = claims.iter().map(|claim| {
         json!({"name": claim, "persistentVolumeClaim": {"claimName": format!("{claim}-{name}")}})
     });

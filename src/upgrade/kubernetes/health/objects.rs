@@ -1,0 +1,231 @@
+//! The objects whose health is checked, with only the fields that tell it.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::pods;
+use crate::availability::Endpoint;
+use crate::catalog::Catalog;
+use crate::workloads::{self, Condition, Kind, Metadata};
+use crate::{Api, ApiError, CollectionPath, Query};
+
+pub(super) type Labels = BTreeMap<String, String>;
+pub(super) type Workload = workloads::Workload<Template>;
+pub(super) type Service = Object<ServiceSpec>;
+
+/// Kinds of workloads, with their API groups and plural names.
+pub(super) const WORKLOADS: [(Kind, &str, &str); 4] = [
+    (Kind::DaemonSet, "apps", "daemonsets"),
+    (Kind::Deployment, "apps", "deployments"),
+    (Kind::StatefulSet, "apps", "statefulsets"),
+    (Kind::Job, "batch", "jobs"),
+];
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Objects {
+    pub workloads: Vec<Workload>,
+    pub services: Vec<Service>,
+    pub slices: Vec<Slice>,
+    pub ingresses: Vec<Object<IngressSpec>>,
+    pub claims: Vec<Object<serde::de::IgnoredAny>>,
+    pub apis: Vec<Object<Client>>,
+    pub mutating_webhooks: Vec<Webhooks>,
+    pub validating_webhooks: Vec<Webhooks>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Object<S: Default> {
+    pub metadata: Metadata,
+    pub spec: S,
+    pub status: Status,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Status {
+    pub phase: String,
+    pub conditions: Vec<Condition>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Template {
+    pub metadata: Metadata,
+}
+
+#[derive(Default, Deserialize)]
+pub(super) struct ServiceSpec {
+    pub selector: Option<Labels>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Slice {
+    pub metadata: Metadata,
+    pub endpoints: Endpoints,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(from = "Option<Vec<Endpoint>>")]
+pub(super) struct Endpoints {
+    pub has_ready: bool,
+}
+
+impl From<Option<Vec<Endpoint>>> for Endpoints {
+    fn from(endpoints: Option<Vec<Endpoint>>) -> Self {
+        Self { has_ready: endpoints.iter().flatten().any(Endpoint::is_ready) }
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct IngressSpec {
+    rules: Vec<Rule>,
+    default_backend: Client,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Rule {
+    http: Paths,
+}
+
+#[derive(Default, Deserialize)]
+struct Paths {
+    paths: Vec<Route>,
+}
+
+#[derive(Deserialize)]
+struct Route {
+    backend: Client,
+}
+
+impl IngressSpec {
+    /// Returns the names of its Services.
+    pub(super) fn backends(&self) -> impl Iterator<Item = &str> {
+        let routes = self.rules.iter().flat_map(|rule| &rule.http.paths);
+        let backends = routes.map(|route| &route.backend).chain([&self.default_backend]);
+        backends.filter_map(|backend| Some(backend.service.as_ref()?.name.as_str()))
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Webhooks {
+    pub metadata: Metadata,
+    pub webhooks: Vec<Webhook>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Webhook {
+    pub client_config: Client,
+}
+
+/// The part of an object that can refer to a Service.
+#[derive(Default, Deserialize)]
+pub(super) struct Client {
+    pub service: Option<Metadata>,
+}
+
+impl Objects {
+    pub(super) async fn read(api: &Api) -> Result<Self, ApiError> {
+        // The catalog has the versions that the cluster prefers.
+        let mut catalog = Catalog::new(api);
+        let mut paths = [const { None }; 7];
+        let kinds = [
+            ("", "Service"),
+            ("discovery.k8s.io", "EndpointSlice"),
+            ("networking.k8s.io", "Ingress"),
+            ("", "PersistentVolumeClaim"),
+            ("apiregistration.k8s.io", "APIService"),
+            ("admissionregistration.k8s.io", "MutatingWebhookConfiguration"),
+            ("admissionregistration.k8s.io", "ValidatingWebhookConfiguration"),
+        ];
+        for (path, (group, kind)) in paths.iter_mut().zip(kinds) {
+            *path = catalog
+                .find_in(group, kind)
+                .await?
+                .map(|resource| resource.collection(None))
+                .transpose()?;
+        }
+
+        let [services, slices, ingresses, claims, apis, mutating, validating] = paths;
+        let (
+            mut workloads,
+            services,
+            slices,
+            ingresses,
+            claims,
+            apis,
+            mutating_webhooks,
+            validating_webhooks,
+        ) = tokio::try_join!(
+            list_workloads(api, None),
+            list(api, services),
+            list(api, slices),
+            list(api, ingresses),
+            list(api, claims),
+            list(api, apis),
+            list(api, mutating),
+            list(api, validating),
+        )?;
+        leave_out_dead_nodes(api, &mut workloads).await?;
+
+        Ok(Self {
+            workloads,
+            services,
+            slices,
+            ingresses,
+            claims,
+            apis,
+            mutating_webhooks,
+            validating_webhooks,
+        })
+    }
+}
+
+async fn list<T: DeserializeOwned>(
+    api: &Api,
+    path: Option<CollectionPath>,
+) -> Result<Vec<T>, ApiError> {
+    let Some(path) = path else { return Ok(Vec::new()) };
+    Box::pin(api.list_as(&path, &Query::default())).await
+}
+
+pub(super) async fn list_workloads(
+    api: &Api,
+    namespace: Option<&str>,
+) -> Result<Vec<Workload>, ApiError> {
+    let lists = WORKLOADS.map(|(kind, group, plural)| async move {
+        let path = CollectionPath::new(&format!("{group}/v1"), namespace, plural)?;
+        let mut workloads: Vec<Workload> = list(api, Some(path)).await?;
+        for workload in &mut workloads {
+            workload.kind = kind;
+        }
+        Ok::<_, ApiError>(workloads)
+    });
+    Ok(futures::future::try_join_all(lists).await?.into_iter().flatten().collect())
+}
+
+/// Corrects the status of DaemonSets for dead nodes. Their pods never become ready, and stop its rollouts.
+async fn leave_out_dead_nodes(api: &Api, workloads: &mut [Workload]) -> Result<(), ApiError> {
+    let is_lacking =
+        |set: &Workload| set.kind == Kind::DaemonSet && set.ready_pods() < set.wanted_pods();
+    if !workloads.iter().any(is_lacking) {
+        return Ok(());
+    }
+
+    let dead = pods::on_dead_nodes(api).await?;
+    for set in workloads.iter_mut().filter(|set| is_lacking(set)) {
+        let Some(dead) = dead.get(&set.metadata.short_name()) else { continue };
+        let wanted = (set.wanted_pods() - dead).max(set.ready_pods());
+        set.status.desired_number_scheduled = Some(wanted);
+        set.status.updated_number_scheduled = wanted;
+    }
+    Ok(())
+}
