@@ -77,7 +77,7 @@ pub(super) async fn check(
             .map_err(|error| waits(format!("{name} is not healthy: {error}")))?;
         let will_choose = !matches!(target, TargetVersion::Exact(_))
             && target_of(other).is_some_and(|theirs| {
-                seen.versions.minor_of(theirs) == own.versions.minor_of(target)
+                theirs.minor_for(seen.versions) == target.minor_for(own.versions)
             });
         if let Some(Unfinished::Pending(reason)) = unfinished.as_ref().filter(|_| will_choose) {
             return Err(waits(format!("{name} {reason}")));

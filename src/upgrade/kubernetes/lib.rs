@@ -47,6 +47,7 @@ pub mod service;
 pub mod startup;
 #[cfg(feature = "testing")]
 pub mod testing;
+pub mod versions;
 pub mod view;
 pub mod volume;
 pub mod wait;

@@ -18,13 +18,13 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::kubelets::{Kubelets, is_too_old};
 pub(crate) use self::observed::{
-    Access, ApiView, Observed, apiservers, cluster_configuration, component_versions,
-    configured_emulation, system_pods, usual_roles,
+    Access, ApiView, Observed, apiservers, cluster_configuration, configured_emulation, usual_roles,
 };
 use self::observed::{Node, Role};
 pub(crate) use self::refusal::{Refusal, refusals};
 pub(crate) use self::skew::{kubeadm_skew, kubelet_skew};
 use crate::actions::Milestone;
+pub(crate) use crate::kubernetes::versions::{component_versions, system_pods};
 use crate::upgrade::cluster::NodeNames;
 use crate::upgrade::cluster::Roles;
 use kup_host::version::Version;

@@ -5,17 +5,16 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use crate::actions::Context;
-use crate::kubernetes::{self, Api, ApiError, CollectionPath, ObjectPath, Pod, Query};
+use crate::kubernetes::versions::{component_versions, image_version};
+use crate::kubernetes::{self, Api, ApiError, ObjectPath, Pod};
 use crate::upgrade::cluster::Roles;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::version::Version;
 use kup_node::cluster_configuration::ClusterConfiguration;
 use kup_node::emulation;
 use kup_node::host_state::Versions;
-use kup_node::image::Image;
 use kup_node::layout::COMPONENTS;
 
-static SYSTEM_PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 static KUBEADM_CONFIG: ObjectPath =
     ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kubeadm-config");
 const API_SERVER: &str = "kube-apiserver";
@@ -209,11 +208,6 @@ impl From<&Versions> for Access {
     }
 }
 
-/// Lists the pods in `kube-system`.
-pub(crate) async fn system_pods(api: &Api) -> Result<Vec<Pod>, ApiError> {
-    api.list_as(&SYSTEM_PODS, &Query::default()).await
-}
-
 /// Returns kubeadm's `ClusterConfiguration`; null if it cannot be read.
 pub(crate) async fn cluster_configuration(api: &Api) -> Result<ClusterConfiguration, ApiError> {
     let map = api.get_opt(&KUBEADM_CONFIG).await?.unwrap_or(Json::Null);
@@ -227,21 +221,6 @@ pub(crate) fn configured_emulation(configuration: &Json) -> Option<Version> {
         let argument = arguments.iter().find(|argument| argument["name"] == emulation::VERSION)?;
         emulation::parse(argument["value"].as_str()?)
     })
-}
-
-/// Returns the versions of the static pods of Kubernetes, by node and by component.
-pub(crate) fn component_versions(
-    pods: &[Pod],
-) -> BTreeMap<String, BTreeMap<String, Option<Version>>> {
-    let mut nodes = BTreeMap::<String, BTreeMap<_, _>>::new();
-    for pod in pods.iter().filter(|pod| pod.metadata.namespace == "kube-system") {
-        let component = pod.metadata.labels["component"].as_str();
-        if let Some(component) = component.filter(|name| COMPONENTS.contains(name)) {
-            let node = nodes.entry(pod.spec.node_name.clone()).or_default();
-            node.insert(component.to_owned(), image_version(pod));
-        }
-    }
-    nodes
 }
 
 /// Returns the version of the API server on each node that runs one as a static pod.
@@ -259,13 +238,6 @@ fn proxy(api: &ApiView<'_>) -> Option<Version> {
         pod.metadata.namespace == "kube-system" && pod.metadata.labels["k8s-app"] == "kube-proxy"
     });
     pods.filter_map(image_version).max()
-}
-
-/// Returns the version in the tag of a pod's first image.
-fn image_version(pod: &Pod) -> Option<Version> {
-    let image = &pod.spec.containers.first()?.image;
-    let tag = Image::new(image).tag?;
-    Version::parse(tag)
 }
 
 #[cfg(test)]

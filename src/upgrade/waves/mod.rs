@@ -9,55 +9,22 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::path::TargetVersion;
-use super::plan::{component_versions, system_pods};
 use super::precheck::few;
+use crate::kubernetes::Node;
 use crate::kubernetes::health::{Health, Unhealthy};
-use crate::kubernetes::{Api, ApiError, Node};
+pub(crate) use crate::kubernetes::versions::Versions;
 use kup_host::version::Version;
 
-/// The versions of a cluster's kubelets and static pods.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Versions {
-    pub oldest: Version,
-    /// The oldest one in the control plane.
-    pub control_plane: Version,
-    pub newest: Version,
-}
-
-impl Versions {
-    /// Reads the static pods. Without the right to do so, the kubelets tell: they get a version last.
-    pub(crate) async fn read(api: &Api, nodes: &[Node]) -> Result<Self, ApiError> {
-        let pods = match system_pods(api).await {
-            Err(error) if error.is_hidden() => Vec::new(),
-            pods => pods?,
-        };
-        let components = component_versions(&pods);
-        let components: Vec<_> =
-            components.values().flat_map(|own| own.values().flatten().copied()).collect();
-        let all: Vec<_> =
-            nodes.iter().filter_map(Node::kubelet).chain(components.iter().copied()).collect();
-        let (Some(&oldest), Some(&newest)) = (all.iter().min(), all.iter().max()) else {
-            return Err(ApiError::Other("no node reports its version".to_owned()));
-        };
-
-        let of_nodes =
-            nodes.iter().filter(|node| node.is_control_plane()).filter_map(Node::kubelet).min();
-        Ok(Self {
-            oldest,
-            control_plane: components.into_iter().min().or(of_nodes).unwrap_or(oldest),
-            newest,
-        })
-    }
-
-    /// Returns the minor version that a target means for this cluster.
-    pub(crate) fn minor_of(self, target: TargetVersion) -> u32 {
-        match target {
-            TargetVersion::Exact(version) => version.minor,
-            TargetVersion::Minor(minor) => minor,
-            TargetVersion::NextMinor if self.oldest.minor == self.control_plane.minor => {
-                self.control_plane.minor + 1
+impl TargetVersion {
+    /// Returns the minor version that this target means for a cluster.
+    pub(crate) fn minor_for(self, own: Versions) -> u32 {
+        match self {
+            Self::Exact(version) => version.minor,
+            Self::Minor(minor) => minor,
+            Self::NextMinor if own.oldest.minor == own.control_plane.minor => {
+                own.control_plane.minor + 1
             }
-            TargetVersion::NextMinor | TargetVersion::Patch => self.control_plane.minor,
+            Self::NextMinor | Self::Patch => own.control_plane.minor,
         }
     }
 }
@@ -95,7 +62,7 @@ pub(crate) fn choose(
     let Some(last) = earlier.iter().min_by_key(|cluster| cluster.version) else { return Ok(None) };
     let (cluster, runs) = (last.name.clone(), last.version);
 
-    let minor = own.minor_of(target);
+    let minor = target.minor_for(own);
     let version = match target {
         TargetVersion::Exact(version) => version,
         _ if last.version.minor > minor => return Ok(None),

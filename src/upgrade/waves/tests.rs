@@ -68,12 +68,12 @@ fn no_version_is_installed_before_earlier_waves_run_it() {
             match choose(target, own, &earlier(&[high, low])) {
                 Ok(Some(version)) => {
                     assert!(version <= low || version <= oldest, "{case}");
-                    assert_eq!(version.minor, own.minor_of(target), "{case}");
+                    assert_eq!(version.minor, target.minor_for(own), "{case}");
                     let is_downgrade = version.minor == newest.minor && version < newest;
                     assert!(!is_downgrade || target == TargetVersion::Exact(version), "{case}");
                 }
-                Ok(None) => assert!(own.minor_of(target) < low.minor, "{case}"),
-                Err(_) => assert!(own.minor_of(target) >= low.minor, "{case}"),
+                Ok(None) => assert!(target.minor_for(own) < low.minor, "{case}"),
+                Err(_) => assert!(target.minor_for(own) >= low.minor, "{case}"),
             }
         }
     }

@@ -60,8 +60,8 @@ impl Member {
             return;
         };
         // Any patch of that minor version is behind the cluster.
-        if own.oldest.minor > own.minor_of(target) && !request.is_exact() {
-            self.version = Some(Version { minor: own.minor_of(target), patch: 0, ..own.oldest });
+        if own.oldest.minor > target.minor_for(own) && !request.is_exact() {
+            self.version = Some(Version { minor: target.minor_for(own), patch: 0, ..own.oldest });
             return;
         }
 
@@ -70,7 +70,7 @@ impl Member {
             return;
         };
         let is_relevant =
-            |other: &&Earlier| has_waves || other.version.minor == own.minor_of(target);
+            |other: &&Earlier| has_waves || other.version.minor == target.minor_for(own);
         match waves::choose(
             target,
             own,
