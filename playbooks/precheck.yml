@@ -16,14 +16,14 @@
       when: kube_version | length == 0
       tags: [download, upgrade-cp, upgrade-worker]
 
-    - name: Check the maintenance window
-      maintenance_window:
-      args: "{{ maintenance_window }}"
-      when: maintenance_window | length > 0
-
     - import_tasks: tasks/host-work.yml
 
     - import_tasks: tasks/precheck.yml
+
+    - name: Check the maintenance window
+      maintenance_window:
+      args: "{{ maintenance_window }}"
+      when: maintenance_window | length > 0 and kup.has_work
 
     - name: Show the findings
       debug:
