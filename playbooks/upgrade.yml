@@ -150,12 +150,16 @@
       when: kup.is_upgrading and kup.backup_began is not none and kup.path.steps | default([]) | length < 2
       tags: verify
 
-    # Upgrades over several minor versions take one at a time, each with its own backup and checks. Without the
-    # verification, it is unknown whether the cluster has reached the version.
+    # Upgrades over several minor versions take one at a time, each with its own backup and checks. The cluster has reached
+    # this one if it is verified, or if the tags have left no node out.
     - name: Run this playbook again
       meta: repeat_playbook
-      when: kup.path.steps | default([]) | length > 1 and not ansible_check_mode
-      tags: verify
+      vars:
+        kup_phases: "{{ (['upgrade-cp', 'upgrade-worker', 'verify'] if 'all' in ansible_run_tags else ansible_run_tags) | difference(ansible_skip_tags) }}"
+      when:
+        - kup.path.steps | default([]) | length > 1 and not ansible_check_mode
+        - "'verify' in kup_phases or 'upgrade-cp' in kup_phases and 'upgrade-worker' in kup_phases"
+      tags: always
 
 - name: Check the host on which kup-play runs
   hosts: kube_control_plane:kube_node
