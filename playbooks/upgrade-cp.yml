@@ -13,7 +13,7 @@
       when: kup.has_work
 
     - name: Record the objects before the upgrade
-      cluster_changes: {state: begun, health: "{{ kup.baseline }}"}
+      cluster_changes: {state: begun}
       when: kup.plan.has_control_plane
 
 - import_playbook: edits.yml
@@ -96,7 +96,7 @@
       block:
         - name: Wait for the new kube-proxy and CoreDNS
           k8s_health:
-            before: "{{ kup.baseline or {} }}"
+            before: baseline
             timeout: "{{ ready_timeout }}"
             # A large cluster would wait for hours, for a kube-proxy that the next version replaces again.
             accept_rollouts: "{{ not kup.upgrades_kubelets and kup.plan.hosts | length > 20 }}"

@@ -25,13 +25,6 @@
             any_kubelet: "{{ kup.rollback.unchanged | default([]) }}"
             kubelets: "{{ kup.upgrades_kubelets }}"
             configuration: "{{ kup.is_upgrading and kup.rollback is none }}"
-          register: kup_verified
-
-        # Between two steps, the cluster has to be as healthy as before the first.
-        - name: Read what worked before the upgrade
-          cluster_changes: {state: listed, version: "{{ kup_verified.emulates }}"}
-          register: kup_before_soak
-          when: kup_verified.emulates | default(none) is string and kup.baseline is none
 
         - import_tasks: tasks/data.yml
           when: kup.is_upgrading
@@ -40,10 +33,11 @@
           include_tasks: tasks/test-pod.yml
           when: verify_image | length > 0 and verify_pod and not ansible_check_mode
 
-        # The next version replaces kube-proxy again.
+        # The baseline is the start of this run, and what worked before an upgrade that is still open. The next version replaces
+        # kube-proxy again.
         - name: Check that everything works that worked before
           k8s_health:
-            before: "{{ kup.baseline or kup_before_soak.health | default({}, true) }}"
+            before: baseline
             timeout: "{{ 0 if ansible_check_mode else ready_timeout }}"
             accept_rollouts: "{{ not kup.upgrades_kubelets }}"
             report: true

@@ -41,6 +41,7 @@ Restore the package versions:
   - Put the packages back
 Check that a pod can start:
   - A pod can be started
+  - Read what worked before the upgrade
 Start a test pod:
   - Start a pod and wait until it is Ready
 Delete the test pod:

@@ -4,7 +4,7 @@
 
 - name: Check that everything works that worked before
   k8s_health:
-    before: "{{ kup.baseline or {} }}"
+    before: baseline
     timeout: "{{ 0 if ansible_check_mode else ready_timeout }}"
     report: true
   run_once: true

@@ -2,7 +2,7 @@
 # Waits until everything in `kup.baseline` works again.
 - name: Check that everything works that worked before
   k8s_health:
-    before: "{{ kup.baseline }}"
+    before: baseline
     timeout: "{{ 0 if ansible_check_mode else ready_timeout }}"
     report: true
   run_once: true

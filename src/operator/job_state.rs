@@ -11,6 +11,7 @@ use crate::exit_code;
 use crate::kubernetes::health::UPGRADE_LABEL;
 use crate::kubernetes::path::field_is;
 use crate::kubernetes::ready::obstacle;
+use crate::kubernetes::run_result::{End, RunResult};
 use crate::kubernetes::{Api, ApiError, CollectionPath, Query, node};
 use crate::upgrade::report::failure_in_log;
 
@@ -45,7 +46,8 @@ pub(super) enum State {
         /// Time at which the pod is killed at the latest.
         end: Option<Timestamp>,
     },
-    Succeeded,
+    /// Without a result if the pod is gone, or of an earlier release.
+    Succeeded(Option<Box<RunResult>>),
     Failed(String),
     /// The pod was stopped, evicted or lost; the run can be resumed.
     Interrupted,
@@ -122,7 +124,7 @@ pub(super) async fn pods(api: &Api, namespace: &str, labels: &str) -> Result<Vec
 
 fn from_objects(job: &Json, pods: &[Json]) -> State {
     if has_condition(job, "Complete") {
-        return State::Succeeded;
+        return State::Succeeded(pods.iter().find_map(result).map(Box::new));
     }
     let active = pods.iter().find(|pod| is_active(pod));
     let node = active.and_then(|pod| text(pod, "/spec/nodeName"));
@@ -157,11 +159,19 @@ fn from_objects(job: &Json, pods: &[Json]) -> State {
     if code == Some(i64::from(NEEDS_ROOT)) {
         return State::NeedsRoot(last.unwrap_or_default().trim().to_owned());
     }
-    State::Failed(
-        last.as_deref()
-            .and_then(failure_in_log)
-            .unwrap_or_else(|| format!("kup-play ended with code {}", code.unwrap_or_default())),
-    )
+    let cause = match result(pod).map(|result| result.end) {
+        Some(End::Failed(cause)) => Some(cause),
+        Some(End::RolledBack(cause)) => Some(format!("the cluster was rolled back: {cause}")),
+        Some(end) => Some(format!("the run {}", end.words())),
+        None => last.as_deref().and_then(failure_in_log),
+    };
+    let code = code.unwrap_or_default();
+    State::Failed(cause.unwrap_or_else(|| format!("kup-play ended with code {code}")))
+}
+
+/// Returns the result of the run that a pod has ended with.
+fn result(pod: &Json) -> Option<RunResult> {
+    serde_json::from_str(&text(pod, "/status/containerStatuses/0/state/terminated/message")?).ok()
 }
 
 /// Returns the newest warning about a pod, or about a Job whose pods are refused.
@@ -231,6 +241,12 @@ mod tests {
         let log = "The upgrade from 1.35.6 to 1.36.3 failed\n  run       20261222T050311Z-d255, 15 s\n  \
                    failed    Drain the node on w1: no answer\n  next      kup-play resume: continues\n";
         assert_eq!(state(2, log), State::Failed("Drain the node on w1: no answer".to_owned()));
+        let result = r#"{"work": "upgrade", "end": "rolled_back", "cause": "no answer", "wanted": "1.36.3",
+            "reached": null, "left": [], "health": "not_verified"}"#;
+        assert_eq!(
+            state(2, result),
+            State::Failed("the cluster was rolled back: no answer".to_owned())
+        );
         assert_eq!(state(4, ""), State::Failed("kup-play ended with code 4".to_owned()));
         // The pod was evicted, or its node is gone.
         assert_eq!(from_objects(&job("Failed"), &[]), State::Interrupted);

@@ -18,6 +18,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::job::is_marked;
 use crate::exit_code;
 use crate::journal::{State, Store, Summary};
+use crate::kubernetes::run_result::Verdict;
 use crate::upgrade::options::OPERATOR_RUN;
 use crate::upgrade::report::RunReport;
 
@@ -63,17 +64,27 @@ pub(crate) fn run(arguments: Vec<OsString>) -> Result<u8> {
         _ => execute([arguments, vec!["--short-output".into()]].concat(), &mut log)?,
     };
 
-    // Without it, the kubelet would take the end of the report for the reason. It exists only in a pod.
+    let journal = last_journal(&store, &run).ok().flatten();
+    let report = journal.and_then(|run| Some(RunReport::new(&run, run.history.as_ref().ok()?)));
+    // The operator gets the result from there. The file exists only in a pod.
     if let Ok(mut file) = OpenOptions::new().write(true).open(TERMINATION_LOG.0) {
-        let _ = file.write_all(&log.end);
+        let _ = file.write_all(&termination_message(report.as_ref(), code).unwrap_or(log.end));
     }
-    if code != exit_code::INTERRUPTED
-        && let Ok(Some(journal)) = last_journal(&store, &run)
-        && let Ok(history) = &journal.history
-    {
-        println!("\n{REPORT_TITLE}\n{}", RunReport::new(&journal, history).text().trim_end());
+    if let Some(report) = report.filter(|_| code != exit_code::INTERRUPTED) {
+        println!("\n{REPORT_TITLE}\n{}", report.text().trim_end());
     }
     Ok(code)
+}
+
+/// Returns the result as JSON, unless the process has ended before its run could begin or continue.
+fn termination_message(report: Option<&RunReport>, code: u8) -> Option<Vec<u8>> {
+    let mut result = report.filter(|report| report.exit_code == Some(code))?.outcome.clone()?;
+    let cause = result.end.cause().unwrap_or_default().to_owned();
+    // The cause names the broken objects, and the message is short.
+    if let Verdict::Broken(objects) = &mut result.health {
+        objects.truncate(1);
+    }
+    serde_json::to_vec(&result.abridged(cause)).ok().filter(|text| text.len() <= TERMINATION_LOG.1)
 }
 
 /// Returns the reason why this user cannot use the directory that has the journals and the backups. Even root cannot read the

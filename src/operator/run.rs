@@ -169,7 +169,7 @@ impl Operator {
         status: &mut UpgradeStatus,
     ) -> Result<(), ApiError> {
         let &Current { ref upgrade, run, ref name, soak, now, .. } = current;
-        if matches!(state, State::Succeeded | State::Failed(_))
+        if matches!(state, State::Succeeded(_) | State::Failed(_))
             && let Err(error) =
                 report::store(&self.api.clone().with_patience(PROGRESS), upgrade, name).await
         {
@@ -178,11 +178,11 @@ impl Operator {
 
         let mut next = status.run.clone().unwrap_or_default();
         match state {
-            State::Succeeded => {
+            State::Succeeded(result) => {
                 if run.stage != Some(Stage::Rollback) {
                     job::delete_failed(&self.api, upgrade).await?;
                 }
-                soak::after_job(status, Ok(()), soak, now);
+                soak::after_job(status, Ok(result.map(|result| *result)), soak, now);
             }
             State::Failed(reason) => soak::after_job(
                 status,

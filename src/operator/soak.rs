@@ -3,6 +3,8 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::resource::{Stage, UpgradeRun, UpgradeStatus};
+use crate::kubernetes::run_result::{End, RunResult};
+use crate::upgrade::precheck::few;
 
 /// Number of checks during a soak.
 const CHECKS: i32 = 12;
@@ -50,19 +52,19 @@ impl UpgradeRun {
 /// Continues a run after its Job has ended, with the reason of a failure, or ends it.
 pub(super) fn after_job(
     status: &mut UpgradeStatus,
-    result: Result<(), String>,
+    result: Result<Option<RunResult>, String>,
     soak: SignedDuration,
     now: Timestamp,
 ) {
     let Some(run) = &mut status.run else { return };
     match (run.stage, result) {
-        (Some(Stage::FirstStep), Ok(())) => {
+        (Some(Stage::FirstStep), Ok(_)) => {
             (run.stage, run.soak_started, run.checked) = (Some(Stage::Soak), Some(now), Some(now));
         }
-        (Some(Stage::Check), Ok(())) if run.checked < run.soak_end(soak) => {
+        (Some(Stage::Check), Ok(_)) if run.checked < run.soak_end(soak) => {
             run.stage = Some(Stage::Soak);
         }
-        (Some(Stage::Check), Ok(())) => run.begin(Stage::Finish),
+        (Some(Stage::Check), Ok(_)) => run.begin(Stage::Finish),
         (Some(Stage::Check), Err(reason)) => {
             run.message = format!("a check during the soak failed: {reason}");
             run.begin(Stage::Rollback);
@@ -70,21 +72,31 @@ pub(super) fn after_job(
         (Some(Stage::Rollback), result) => {
             let rollback = result.map_or_else(
                 |reason| format!("the rollback failed too: {reason}"),
-                |()| "rolled back".to_owned(),
+                |_| "rolled back".to_owned(),
             );
             let message = format!("{}; {rollback}", run.message);
             status.end_run(false, message, now);
         }
-        (_, Ok(())) => {
-            let message = match &status.version {
-                Some(version) if run.from.as_ref() == Some(version) => {
-                    format!("already upgraded to {version}")
-                }
-                Some(version) => format!("upgraded to {version}"),
-                None => "upgraded".to_owned(),
-            };
+        (_, Ok(result)) => {
+            let had_it = status.version.is_some() && run.from == status.version;
+            let message = success(result, status.version.as_deref(), had_it);
             status.end_run(true, message, now);
         }
         (_, Err(reason)) => status.end_run(false, reason, now),
+    }
+}
+
+/// Describes a run that has succeeded. Without its result, only the version that the operator has seen tells.
+fn success(result: Option<RunResult>, seen: Option<&str>, had_it: bool) -> String {
+    let wanted =
+        result.as_ref().and_then(|result| result.wanted).map(|version| version.to_string());
+    let to = wanted.as_deref().or(seen).map(|version| format!(" to {version}")).unwrap_or_default();
+    match result {
+        Some(result) if !result.left.is_empty() => {
+            format!("upgraded{to}, except {}", few(&result.left))
+        }
+        Some(result) if result.end == End::NothingToDo => format!("already upgraded{to}"),
+        None if had_it => format!("already upgraded{to}"),
+        Some(_) | None => format!("upgraded{to}"),
     }
 }

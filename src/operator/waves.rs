@@ -4,14 +4,16 @@ use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 use kube::runtime::reflector::{ObjectRef, Store};
+use serde::Deserialize;
 
 use super::resource::{ClusterUpgrade, UpgradeStatus};
 use super::start::{self, Unfinished};
 use super::{Operator, stored, validation};
-use crate::kubernetes::health::Health;
+use crate::kubernetes::health::{Baseline, Survey};
 use crate::kubernetes::{ApiError, node};
 use crate::upgrade::path::TargetVersion;
-use crate::upgrade::waves::{self, Baseline, Earlier, Obstacle, Versions};
+use crate::upgrade::waves::{self, Earlier, Obstacle, OldFaults, Versions};
+use kup_host::module_utils::args::TextList;
 use kup_host::version::Version;
 
 /// Time after a change in which the earlier waves are expected to change too: `kubectl apply` and others send
@@ -153,27 +155,32 @@ pub(super) async fn note_version(
 
 async fn observe(operator: &Operator, upgrade: &ClusterUpgrade) -> Result<Observation, ApiError> {
     let api = operator.cluster(upgrade).await?;
-    let nodes = node::all(&api).await?;
-    let versions = Versions::read(&api, &nodes).await?;
     // The operator cannot read the applications of its own cluster.
-    let health = if upgrade.spec.kubeconfig.is_some() {
-        Health::read(&api).await?
-    } else {
-        Health::default()
-    };
+    if upgrade.spec.kubeconfig.is_none() {
+        let nodes = node::all(&api).await?;
+        let versions = Versions::read(&api, &nodes).await?;
+        let problems = waves::node_problems(&nodes);
+        return Ok(Observation { versions, problems, unhealthy: Vec::new() });
+    }
 
-    let current = Baseline::new(&health);
-    let run = upgrade.status.as_ref().and_then(|status| status.run.as_ref());
-    let before = run.map_or_else(
-        || current.clone(),
-        |run| Baseline {
+    let now = Box::pin(Survey::read(&api)).await?;
+    let versions = Versions::read(&api, &now.nodes).await?;
+    let stored = Baseline::read(&api).await?;
+    let unhealthy: Vec<_> = now.health.unhealthy.iter().map(|one| one.object.clone()).collect();
+
+    // A run of an earlier release, or one with nothing to install, has left no baseline.
+    let old_faults = match upgrade.status.as_ref().and_then(|status| status.run.as_ref()) {
+        Some(run) => OldFaults {
             at: run.started.map(|time| time.to_string()).unwrap_or_default(),
             unhealthy: run.unhealthy.clone(),
         },
-    );
-    Ok(Observation {
-        versions,
-        problems: before.problems(&nodes, &health),
-        unhealthy: current.unhealthy,
-    })
+        None => OldFaults { at: now.health.at.clone(), unhealthy: unhealthy.clone() },
+    };
+    let problems = waves::problems(&now, stored, versions, &old_faults, &health_ignore(upgrade));
+    Ok(Observation { versions, unhealthy, problems })
+}
+
+fn health_ignore(upgrade: &ClusterUpgrade) -> Vec<String> {
+    let patterns = upgrade.spec.variables.get("health_ignore");
+    patterns.and_then(|list| TextList::deserialize(list).ok()).unwrap_or_default().0
 }

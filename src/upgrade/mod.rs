@@ -24,6 +24,7 @@ pub(crate) mod recover;
 mod rehearsal;
 pub(crate) mod repair;
 pub(crate) mod report;
+pub(crate) mod result;
 mod rollback;
 #[cfg(test)]
 mod sequences;

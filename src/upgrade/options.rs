@@ -8,6 +8,9 @@ pub(crate) const OPERATOR_RUN: &str = "operator_run";
 /// Variable that is set if only `--yes` has confirmed a rollback. Unlike `rollback_confirm`, it accepts no loss of data.
 pub(crate) const CONFIRMED_BY_YES: &str = "confirmed_by_yes";
 
+/// Variable that is set if a person has confirmed the plan of a fleet. Its clusters get `--yes`, but still stop for a network plugin.
+pub(crate) const ATTENDED: &str = "kup_play_attended";
+
 /// Options with their places among the common ones.
 const REPEATED: [(&str, &str); 17] = [
     ("-i", "/inventory"),
@@ -102,6 +105,19 @@ pub(crate) fn quoted(word: &str) -> String {
     let is_plain =
         !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "/.,:=@_-+".contains(c));
     shlex::try_quote(word).ok().filter(|_| !is_plain).map_or_else(|| word.to_owned(), Into::into)
+}
+
+/// Tags of the phases that install a version.
+pub(crate) const CONTROL_PLANE_TAG: &str = "upgrade-cp";
+pub(crate) const WORKERS_TAG: &str = "upgrade-worker";
+
+/// Returns whether `--tags` and `--skip-tags` let an upgrade install its version.
+pub(crate) fn selects_installation(tags: &[String], skipped: &[String]) -> bool {
+    let has = |all: &[String], tag: &str| all.iter().any(|own| own == tag);
+    let is_whole = tags.is_empty() || has(tags, "all") || has(tags, "tagged");
+    [CONTROL_PLANE_TAG, WORKERS_TAG]
+        .iter()
+        .any(|tag| (is_whole || has(tags, tag)) && !has(skipped, tag))
 }
 
 #[cfg(test)]

@@ -65,7 +65,8 @@ fn is_from_user(object: &Value) -> bool {
     match object["kind"].as_str().unwrap_or_default() {
         // Other Secrets are tokens and temporary certificates.
         "Secret" => object["type"] == "Opaque" && name != "kubeadm-certs",
-        "ConfigMap" => name != "cluster-info",
+        // Each upgrade leaves its baseline.
+        "ConfigMap" => !["cluster-info", "kup-play-baseline"].contains(&name),
         "Endpoints" => name == "by-hand",
         // Each controller manager creates those of its controllers, and never deletes any.
         "ServiceAccount" => {

@@ -71,7 +71,7 @@
       run_once: true
 
     - name: Read what works
-      k8s_health: {before: "{{ kup.baseline or {} }}", timeout: "{{ ready_timeout }}", report: true}
+      k8s_health: {before: baseline, timeout: "{{ ready_timeout }}", report: true}
       run_once: true
 
     - name: Check that the API servers support each schedulable node

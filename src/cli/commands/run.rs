@@ -90,7 +90,7 @@ pub(super) fn run(options: Options) -> CommandResult {
     let nobody = list::first_hosts(&prepared).is_ok_and(|(hosts, _)| hosts.is_empty());
     let output = OutputOptions::from_config(&config).map_err(CommandError::new)?;
     let output = OutputOptions { callback: callback(&options, &config, output.callback), ..output };
-    let code = start::run(prepared, &config, &options.common, output, None, false)?;
+    let code = start::run(prepared, &config, &options.common, output, None, false, None)?;
     if nobody {
         eprintln!("[WARNING]: No hosts matched, nothing to do");
     }

@@ -177,7 +177,7 @@ fn line(out: &mut String, record: &Record) {
             writeln!(out, "{at}    locked the cluster with the UID {cluster}")
         }
         Record::Note { at, text, .. } => writeln!(out, "{at}  {text}"),
-        Record::End { at, code, error } => {
+        Record::End { at, code, error, .. } => {
             let error = error.as_ref().map(|text| format!(": {}", on_one_line(text)));
             writeln!(out, "{at}  finished with exit code {code}{}", error.unwrap_or_default())
         }

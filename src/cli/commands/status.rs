@@ -24,7 +24,8 @@ const TASK: &str = "
 - cluster_status:
     folder: '{{ host_backup_dir }}'
     repository: '{{ kube_repository }}'
-    programs: '{{ kube_programs }}'";
+    programs: '{{ kube_programs }}'
+    ignore: '{{ health_ignore }}'";
 
 /// A further argument of that task. Without `--clusters`, a variable of this name can be the user's own.
 const WAVE: &str = "    wave: '{{ omit if wave is none else wave }}'";

@@ -11,6 +11,7 @@ use crate::cli::options::target::{HostOptions, TargetOptions};
 use crate::cli::runner::document::unless_answered;
 use crate::cli::runner::fleet::{self, FleetOptions};
 use crate::cli::runner::procedure::{Assignment, Invocation};
+use crate::upgrade::options::{ATTENDED, selects_installation};
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::procedures::UPGRADE;
 
@@ -67,21 +68,26 @@ pub(super) fn run(options: Options) -> CommandResult {
             is_soak: target.soak,
             is_check: common.check,
             is_confirmed: yes,
+            installs: selects_installation(&selection.tags, &selection.skip_tags),
+            variables: common.extra_vars.clone(),
         };
         return fleet::upgrade(directory, &request);
     }
     if fleet.in_fleet {
-        return fleet::print_position(&common, &target);
+        return fleet::print_position(&common, &target, fleet.fleet_plan.is_some());
     }
 
     let mut invocation =
         Invocation::from_procedure(&UPGRADE, target.to.as_deref(), yes, common, lock);
     invocation.options.selection = selection;
+    invocation.options.fleet = fleet.fleet_plan;
+    let attended =
+        fleet.fleet_attended.then(|| Assignment::new("--fleet-attended", ATTENDED, true));
     let step = target.step().map(|(option, step)| Assignment::new(option, "upgrade_step", step));
     let updates =
         hosts.variable().map(|(name, value)| Assignment::new("--update-hosts", name, value));
     let asks =
         ask_before_batch.then(|| Assignment::new("--ask-before-batch", "ask_before_batch", true));
-    invocation.assignments.extend([step, updates, asks].into_iter().flatten());
+    invocation.assignments.extend([step, updates, asks, attended].into_iter().flatten());
     invocation.ignoring(&target.ignore).with_format(output.format, Some("plan")).run()
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::common::{Common, LISTINGS};
 use super::completers;
 use super::trimmed_parser::TrimmedParser;
+use crate::kubernetes::health::FleetPlan;
 use crate::playbook::Overlay;
 
 /// Heading of the help.
@@ -88,6 +89,11 @@ pub(crate) struct Options {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
 
+    /// The upgrade of a fleet that this run is a part of.
+    #[arg(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fleet: Option<FleetPlan>,
+
     /// The files that replace built-in ones. A resumed run uses the same.
     #[arg(skip)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -126,6 +132,7 @@ impl Options {
             noun: None,
             words: None,
             to: None,
+            fleet: None,
             overlay: None,
             working_dir: None,
             commands: Vec::new(),

@@ -17,6 +17,7 @@ use crate::source::suggest;
 use crate::upgrade;
 use crate::upgrade::playbooks::copies::{self, Copy};
 use crate::upgrade::playbooks::{builtin, packages};
+use crate::upgrade::result::ProcedureRun;
 use crate::upgrade::state::RunSupervisor;
 
 /// Last line of a command that has only checked something, or ended before its first task.
@@ -166,7 +167,13 @@ pub(super) fn execute(
     let output = output_options(options, &config).map_err(CommandError::new)?;
     let notifier = notifications::reporter(&prepared, is_rehearsal)?;
     let id = prepared.recording.as_ref().map(|recording| recording.journal.id().to_owned());
-    let code = start::run(prepared, &config, common, output, notifier, is_rehearsal)?;
+    let procedure = supervisor.clone().map(|supervisor| ProcedureRun {
+        supervisor,
+        variables: prepared.manager.clone(),
+        fleet: options.fleet.clone(),
+        is_check: common.check,
+    });
+    let code = start::run(prepared, &config, common, output, notifier, is_rehearsal, procedure)?;
     Ok(Ended { code, id, supervisor })
 }
 

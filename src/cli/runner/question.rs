@@ -172,7 +172,7 @@ fn setup(common: &Common, inventory: &[String]) -> Setup {
     let own = inventory.iter().find(|source| kubeconfig_of(source).is_some()).cloned();
     let needs_default = common.is_api_only && kubeconfig_file(None).is_none();
     let fallback = own.or_else(|| needs_default.then(|| "cluster:".to_owned()));
-    Setup { is_question: true, is_api_only: common.is_api_only, fallback, activity: None }
+    Setup { is_question: true, is_api_only: common.is_api_only, fallback, ..Setup::default() }
 }
 
 /// Prints the name of the cluster whose API is asked.

@@ -17,6 +17,7 @@ use crate::settings::Config;
 use crate::upgrade::cluster::Setup;
 use crate::upgrade::cluster::activity::Activity;
 use crate::upgrade::report::{NodeProgress, OverviewReporter, milestones};
+use crate::upgrade::result::ProcedureRun;
 
 /// Warning of a build that can only copy itself to hosts, and is linked with the C library of the machine
 /// that built it.
@@ -37,6 +38,7 @@ pub(crate) fn run(
     output: OutputOptions,
     additional: Option<Box<dyn Reporter>>,
     is_rehearsal: bool,
+    procedure: Option<ProcedureRun>,
 ) -> CommandResult<u8> {
     let mut config = config.clone();
     config.warnings.extend(output.enabled.warnings.iter().cloned());
@@ -55,14 +57,13 @@ pub(crate) fn run(
     }
     reporters.extend(report::reporters(settings));
     reporters.extend(additional);
-    if let Some(earlier) =
-        earlier.filter(|_| prepared.settings.used_settings.is_some() && !common.check)
-    {
-        let activity = Activity::new(record(&prepared), &earlier);
+    let earlier = earlier.filter(|_| prepared.settings.used_settings.is_some() && !common.check);
+    let activity = earlier.map(|earlier| Activity::new(record(&prepared), &earlier));
+    if let Some(activity) = &activity {
         reporters.insert(0, Box::new(activity.clone()));
-        prepared.settings.extension =
-            Some(Arc::new(Setup { activity: Some(activity), ..Setup::default() }));
     }
+    let procedure = procedure.map(|procedure| Arc::new(procedure) as _);
+    prepared.settings.extension = Some(Arc::new(Setup { activity, procedure, ..Setup::default() }));
     if common.timing {
         reporters.push(Box::new(TimingReporter::start()));
     }

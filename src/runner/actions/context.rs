@@ -205,6 +205,11 @@ impl Context {
         *self.proofs.lock().unwrap_or_else(PoisonError::into_inner) = proofs;
     }
 
+    /// Adds a milestone to those of the task's own outcome.
+    pub fn reach(&self, milestone: Milestone) {
+        self.milestones.lock().unwrap_or_else(PoisonError::into_inner).push(milestone);
+    }
+
     pub(crate) fn take_proofs(&self) -> Vec<Proof> {
         std::mem::take(&mut self.proofs.lock().unwrap_or_else(PoisonError::into_inner))
     }

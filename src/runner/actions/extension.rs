@@ -33,6 +33,15 @@ pub struct RunStart<'a> {
     pub break_lock: BreakLock,
 }
 
+/// The extension's last word about a run.
+#[derive(Debug, Default)]
+pub struct Conclusion {
+    /// Reason why the run has failed, although its tasks have not.
+    pub failure: Option<String>,
+    /// Result for the journal.
+    pub result: Option<Json>,
+}
+
 /// Follows all tasks of one run. Each hook does nothing by default.
 pub trait Extension: Any + Send + Sync {
     /// Runs before the first play. Ctrl-C cancels it.
@@ -107,7 +116,18 @@ pub trait Extension: Any + Send + Sync {
         false
     }
 
-    /// Releases the lock after the cleanup.
+    /// Has the last word about the run, after the cleanup and before the lock is released. It gets the exit code of the tasks, and the
+    /// error that has ended them, if any. Ctrl-C cancels a call with the code 0, and another call follows.
+    fn conclude<'a>(
+        &'a self,
+        _: &'a Session,
+        _code: u8,
+        _error: Option<&'a str>,
+    ) -> BoxFuture<'a, Conclusion> {
+        ready(Conclusion::default()).boxed()
+    }
+
+    /// Releases the lock.
     fn end<'a>(&'a self, _: &'a Session, _has_succeeded: bool) -> BoxFuture<'a, ()> {
         ready(()).boxed()
     }

@@ -43,7 +43,7 @@ use crate::events::{INTERRUPTION, PARTIAL};
 use crate::journal::Interruption;
 use crate::transport::{ConnectionError, Contents, FileSource};
 pub use context::{Context, Effect, Flags, Remote};
-pub use extension::{BreakLock, Extension, RunStart, StartExtension};
+pub use extension::{BreakLock, Conclusion, Extension, RunStart, StartExtension};
 pub use kup_host::module_utils::k8s::Library;
 pub use kup_host::module_utils::{
     ClusterEffect, Declaration, Failure, Group, Locking, Milestone, Needs, Outcome, Part, Quirks,

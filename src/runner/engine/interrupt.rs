@@ -78,7 +78,7 @@ impl Interrupt {
 
 /// Listens for SIGHUP, which arrives when the terminal or the login session closes. Returns `None`
 /// if it is ignored (`nohup`).
-fn hangups() -> std::io::Result<Option<Signal>> {
+pub fn hangups() -> std::io::Result<Option<Signal>> {
     match kup_host::system::ignores_hangups() {
         true => Ok(None),
         false => signal(SignalKind::hangup()).map(Some),

@@ -13,6 +13,7 @@ mod settings;
 mod supervisor;
 mod task;
 
+pub use interrupt::hangups;
 pub use load::play::{check_hosts, play_hosts, play_title, required_hosts, run_variable};
 pub use load::tags::Selection;
 pub use load::{LoadError, Prepared};

@@ -250,6 +250,9 @@ pub enum Record {
         /// Error that has ended the run, other than the failure of a task.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         error: Option<String>,
+        /// Result of a procedure; journals by earlier versions have none.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        result: Option<Json>,
     },
 }
 

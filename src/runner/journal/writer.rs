@@ -41,27 +41,33 @@ impl Journal {
 
     /// Queues a record. It reaches the disk with the next record that is waited for.
     pub fn put(&self, record: &Record) {
-        self.send(record, None);
+        // Records are plain data, whose serialization cannot fail.
+        let Ok(mut line) = serde_json::to_vec(record) else { return };
+        line.push(b'\n');
+        self.send(Job { line, waits: None });
     }
 
     /// Writes a record and waits until it is on disk.
     pub async fn keep(&self, record: &Record) -> Written {
+        self.put(record);
+        self.flush().await
+    }
+
+    /// Waits until all queued records are on disk.
+    pub async fn flush(&self) -> Written {
         let (waits, written) = oneshot::channel();
-        self.send(record, Some(waits));
+        self.send(Job { line: Vec::new(), waits: Some(waits) });
         match written.await {
             Ok(written) => written,
             Err(_) => Err("the journal writer has stopped".to_owned()),
         }
     }
 
-    fn send(&self, record: &Record, waits: Option<oneshot::Sender<Written>>) {
-        // Records are plain data, whose serialization cannot fail.
-        let Ok(mut line) = serde_json::to_vec(record) else { return };
-        line.push(b'\n');
+    fn send(&self, job: Job) {
         let sender = self.sender.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(sender) = &*sender {
             // If the writer has stopped, callers that wait for a record receive an error.
-            let _ = sender.send(Job { line, waits });
+            let _ = sender.send(job);
         }
     }
 

@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::events::Event;
 use crate::kubernetes::run_record::{End, RunRecord};
+use crate::kubernetes::run_result::RunResult;
 use crate::report::Reporter;
 use kup_host::module_utils::Milestone;
 
@@ -29,6 +30,10 @@ impl Activity {
 
     pub(super) fn stop(&self) {
         self.record().end = Some(End::Stopped);
+    }
+
+    pub(crate) fn conclude(&self, result: RunResult) {
+        self.record().result = Some(result);
     }
 
     pub(super) fn ended(&self, holder: &str, has_succeeded: bool) -> RunRecord {

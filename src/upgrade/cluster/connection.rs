@@ -76,7 +76,7 @@ pub(super) async fn persistent_api_for(context: &Context, access: &Access) -> Re
     }
     let named = named_kubeconfig(access.kubeconfig.as_deref());
     let kube_context = access.context.as_deref();
-    let key = format!("{named:?} {kube_context:?}");
+    let key = client_key(access);
     // Held while connecting, so that the hosts of a batch share one connection attempt.
     let mut clusters = context.clusters().clients.lock().await;
     if let Some(api) = clusters.get(&key) {
@@ -104,6 +104,11 @@ pub(super) async fn persistent_api_for(context: &Context, access: &Access) -> Re
     };
     clusters.insert(key, api.clone());
     Ok(api)
+}
+
+/// Returns the name under which a run keeps the client for a cluster.
+pub(super) fn client_key(access: &Access) -> String {
+    format!("{:?} {:?}", named_kubeconfig(access.kubeconfig.as_deref()), access.context)
 }
 
 /// Returns the kubeconfig of a task or of the run, if one is set.

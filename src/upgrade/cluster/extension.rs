@@ -11,16 +11,20 @@ use serde_json::{Map, Value as Json};
 use tokio::sync::Mutex;
 
 use super::activity::Activity;
+use super::baseline::{self, RunBaseline};
+use super::connection::client_key;
 use super::control_planes::SilentHosts;
 use super::lock::{self, Guard, GuardedRun};
 use super::node_names::KnownNames;
 use super::node_test::SurroundingsReader;
+use super::procedure::Procedure;
 use super::{ClusterContext, cluster_choice, decrypted_copy, rebooting};
 use crate::actions::StartExtension;
 use crate::actions::{
-    ClusterEffect, Context, Declaration, Error, Extension, Failure, RunStart, Session,
+    ClusterEffect, Conclusion, Context, Declaration, Error, Extension, Failure, RunStart, Session,
 };
 use crate::events::Event;
+use crate::journal::Access;
 use crate::kubernetes::Api;
 use crate::kubernetes::drain::turns::Turns;
 
@@ -34,6 +38,8 @@ pub(crate) struct Setup {
     /// The inventory `cluster:…` whose kubeconfig answers a question if no control plane node can.
     pub fallback: Option<String>,
     pub activity: Option<Activity>,
+    /// None if the playbooks are the user's own.
+    pub procedure: Option<Arc<dyn Procedure>>,
 }
 
 #[derive(Default)]
@@ -43,6 +49,7 @@ pub(crate) struct Clusters {
     pub guard: Guard,
     /// API clients of connected clusters, by the source of their kubeconfig.
     pub clients: Mutex<HashMap<String, Api>>,
+    pub baseline: RunBaseline,
     pub node_names: KnownNames,
     pub silent_hosts: SilentHosts,
     /// Whether the user knows that the API is down, or expects it.
@@ -77,6 +84,11 @@ impl Clusters {
         extension
             .downcast_ref()
             .expect("engine_settings adds the actions together with this extension")
+    }
+
+    /// Returns the client for the cluster of the inventory, if a task has connected to it.
+    pub(crate) async fn known_api(&self) -> Option<Api> {
+        self.clients.lock().await.get(&client_key(&Access::default())).cloned()
     }
 }
 
@@ -131,8 +143,12 @@ impl Extension for Clusters {
         module: &'a Declaration,
         context: &'a Context,
     ) -> BoxFuture<'a, Result<(), Failure>> {
-        // Packages and images may also be those of a host without Kubernetes.
-        lock::enter_hosts(context, module.cluster != ClusterEffect::None).boxed()
+        Box::pin(async move {
+            // Packages and images may also be those of a host without Kubernetes.
+            lock::enter_hosts(context, module.cluster != ClusterEffect::None).await?;
+            baseline::open_before(module, context).await;
+            Ok(())
+        })
     }
 
     fn has_lock_to_retake(&self) -> BoxFuture<'_, bool> {
@@ -161,6 +177,18 @@ impl Extension for Clusters {
 
     fn has_lost_lock(&self) -> bool {
         self.guard.has_lost()
+    }
+
+    fn conclude<'a>(
+        &'a self,
+        session: &'a Session,
+        code: u8,
+        error: Option<&'a str>,
+    ) -> BoxFuture<'a, Conclusion> {
+        match &self.setup.procedure {
+            Some(procedure) => procedure.conclude(session, code, error),
+            None => std::future::ready(Conclusion::default()).boxed(),
+        }
     }
 
     fn end<'a>(&'a self, session: &'a Session, has_succeeded: bool) -> BoxFuture<'a, ()> {

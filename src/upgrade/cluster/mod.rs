@@ -2,6 +2,7 @@
 
 pub(crate) mod activity;
 pub(crate) mod alerts;
+pub(crate) mod baseline;
 pub(crate) mod cluster_choice;
 mod connection;
 mod context;
@@ -17,6 +18,7 @@ mod node_names;
 pub(crate) mod node_test;
 pub(crate) mod object_patterns;
 pub(crate) mod own_machine;
+pub(crate) mod procedure;
 pub(crate) mod rebooting;
 mod requests;
 mod roles;

@@ -76,7 +76,7 @@ pub(crate) struct KnownNames {
 }
 
 impl KnownNames {
-    pub(super) fn get(&self, access: &Access) -> Option<Arc<NodeNames>> {
+    pub(crate) fn get(&self, access: &Access) -> Option<Arc<NodeNames>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner).get(access).cloned()
     }
 

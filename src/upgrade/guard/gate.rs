@@ -18,14 +18,15 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::conditions::Condition;
-use crate::kubernetes::health::Health;
+use crate::kubernetes::health::{Demands, Survey};
 use crate::kubernetes::leaders::Leaders;
 use crate::kubernetes::operators::Operators;
 use crate::kubernetes::poll::Poll;
 use crate::kubernetes::{Api, Node, node};
 use crate::playbook::serial;
-use crate::upgrade::cluster::{self, ClusterContext, Roles, alerts, lock, stop};
-use crate::upgrade::precheck::{Ignore, Tolerated};
+use crate::upgrade::cluster::procedure::Purpose;
+use crate::upgrade::cluster::{self, ClusterContext, Roles, alerts, baseline, lock, stop};
+use crate::upgrade::precheck::{Id, Ignore, Tolerated};
 use kup_host::module_utils::args::{Flag, Number, Text, TextList};
 use kup_host::module_utils::{Protection, Provider};
 use kup_host::version::Version;
@@ -80,9 +81,11 @@ pub(crate) struct UpgradeGuard {
     /// Count `timeout` from the last progress. Databases and storage then have an hour. Default: false.
     #[serde(default)]
     extend_timeout: Flag,
-    /// Registered result of `k8s_health`: objects that were healthy then have to be so. Default: they are not checked.
+    /// Registered result of `k8s_health`: objects that were healthy then have to be so. Default: the [baseline](guard.md#health) in the
+    /// built-in playbooks; elsewhere they are not checked.
     health_before: Option<Json>,
-    /// [Record](../guides/failed-upgrade.md#a-second-try) those of these objects in the cluster that do not recover. Default: false.
+    /// Add those of these objects that do not recover to [the cluster's baseline](../guides/failed-upgrade.md#a-second-try), as the built-in
+    /// playbooks always do. Default: false.
     #[serde(default)]
     record_damage: Flag,
     /// Maximum time in seconds to wait for these objects. Default: as for the other conditions.
@@ -90,7 +93,7 @@ pub(crate) struct UpgradeGuard {
     /// Patterns (`NAMESPACE/KIND.GROUP/NAME`) of objects that are not waited for. Default: none.
     #[serde(default)]
     health_ignore: TextList,
-    /// Findings that the precheck ignores: objects of `data-degraded` are not waited for either. Default: none.
+    /// Findings that the precheck ignores: objects of `data-degraded` and `still-broken` are not waited for either. Default: none.
     #[serde(default)]
     ignore: TextList,
     /// Operators of databases and storage, by name, in addition to the known ones. Default: none.
@@ -133,7 +136,7 @@ struct Gate<'a> {
     batch: Vec<String>,
     limit: Option<usize>,
     kubelet: Option<Version>,
-    before: Option<Health>,
+    demands: Demands,
 }
 
 fn default_timeout() -> Number {
@@ -169,7 +172,6 @@ impl Action for UpgradeGuard {
         let poll = Poll::unlimited(PAUSE).with_backoff();
         let mut leaders = Leaders::default();
         let mut last = String::new();
-        let mut recorded = 0;
         loop {
             // In other runs, the wait for data follows a batch.
             if gate.conditions != Conditions::Data || self.rollback.0 {
@@ -178,16 +180,10 @@ impl Action for UpgradeGuard {
             let api = gate.api.clone().with_end(limits.deadline());
             let (mut reasons, mut warnings) =
                 Box::pin(gate.look(&api, &mut leaders, &mut data)).await?;
-            let broken = reasons.iter().filter(|reason| reason.kind == Kind::Health).count();
             limits.record(&mut reasons, &mut warnings);
-            if broken != recorded
-                && (poll.elapsed() >= workloads::TIME_TO_RECOVER
-                    || limits.expired(&reasons).is_some())
-            {
-                Box::pin(gate.record_damage()).await;
-                recorded = broken;
-            }
             if reasons.is_empty() {
+                context.clusters().baseline.memory().has_drained |=
+                    gate.conditions == Conditions::Drain;
                 let outcome = Outcome::default().proving(Protection::Gate.done());
                 return Ok(if warnings.is_empty() {
                     outcome
@@ -198,6 +194,7 @@ impl Action for UpgradeGuard {
             let text = describe(&reasons);
             let expired = limits.expired(&reasons);
             if expired.is_some() || context.check {
+                Box::pin(gate.record_damage()).await;
                 let limit = expired.unwrap_or_default();
                 let mut msg = match gate.conditions {
                     _ if context.check => format!(
@@ -237,16 +234,10 @@ fn describe(reasons: &[Reason]) -> String {
 
 impl Gate<'_> {
     async fn record_damage(&self) {
-        if let Some(before) = self.before.as_ref().filter(|_| self.settings.record_damage.0)
-            && let Ok(now) = Health::read(&self.api).await
+        if self.settings.record_damage.0
+            && let Ok(now) = Survey::read(&self.api).await
         {
-            workloads::record_damage(
-                self.context,
-                &self.api,
-                &now.without(&self.settings.health_ignore.0),
-                Some(before),
-            )
-            .await;
+            baseline::record(self.context, &self.api, &self.demands, &now).await;
         }
     }
 
@@ -320,11 +311,11 @@ impl Gate<'_> {
                 return Ok(Vec::new());
             }
             let is_plane = self.batch.iter().any(|host| self.planes.contains(host));
-            let (before, ignored) = (self.before.as_ref(), &self.settings.health_ignore.0);
+            let (before, ignored) = (self.demands.start.as_ref(), &self.demands.ignored);
             let (leaders, addons, workloads, data) = tokio::join!(
                 leaders.missing(api, is_plane || new.may_be_electing),
                 addons::reasons(api, &nodes, before, ignored),
-                workloads::reasons(api, before, ignored),
+                workloads::reasons(api, &self.demands),
                 data.reasons(&self.settings.wait_for_objects),
             );
             let leaders = leaders
@@ -409,7 +400,6 @@ impl UpgradeGuard {
             return Err(self.unknown_role(host));
         }
         let (limit, kubelet) = (self.limit(workers.len())?, self.kubelet_version()?);
-        let before = workloads::baseline(self.health_before.as_ref())?;
         let default = if kubelet.is_some() { Conditions::Drain } else { Conditions::Components };
         let conditions = self.conditions.unwrap_or(default);
         let api = cluster::api(context).await?;
@@ -426,6 +416,7 @@ impl UpgradeGuard {
                 lock::enter(context).await?;
             }
         }
+        let demands = self.demands(context, &api, conditions).await?;
         let names = context.node_names().await;
         let (planes, workers, batch) =
             (names.nodes(&planes), names.nodes(&workers), names.nodes(&batch));
@@ -440,8 +431,37 @@ impl UpgradeGuard {
             batch,
             limit,
             kubelet,
-            before,
+            demands,
         })
+    }
+
+    /// Returns the objects that have to work before a drain.
+    async fn demands(
+        &self,
+        context: &Context,
+        api: &Api,
+        conditions: Conditions,
+    ) -> Result<Demands, Error> {
+        let findings = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
+        let own = Demands {
+            start: workloads::start(context, self.health_before.as_ref())?,
+            ignored: self.health_ignore.0.clone(),
+            accepted: Ignore::patterns(&findings, Id::StillBroken),
+            ..Demands::default()
+        };
+
+        let clusters = context.clusters();
+        let awaits_earlier = match baseline::purpose(context) {
+            _ if conditions != Conditions::Drain || own.start.is_none() => false,
+            Some(Purpose::Upgrade { .. }) => true,
+            Some(Purpose::Maintenance) => clusters.baseline.memory().has_drained,
+            Some(Purpose::Verification | Purpose::Other) | None => false,
+        };
+        if !awaits_earlier {
+            return Ok(own);
+        }
+        let Demands { stored, target, .. } = clusters.demands(api).await?;
+        Ok(Demands { stored, target, ..own })
     }
 
     /// Returns the error for a host that would be taken down without the checks for its role.

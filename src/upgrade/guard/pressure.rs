@@ -24,7 +24,7 @@ use kup_node::node_probe::NodeProbe;
 pub(crate) struct NodePressure {
     /// Hosts to check.
     hosts: TextList,
-    /// Registered result of `k8s_health` from that time. Default: nothing is checked.
+    /// Registered result of `k8s_health` from that time. Default: `kup.baseline` in the built-in playbooks; elsewhere nothing is checked.
     health_before: Option<Json>,
     /// Findings to ignore, as in `precheck`. `node-pressure:NODE` accepts a node. Default: none.
     #[serde(default)]
@@ -40,7 +40,7 @@ impl Action for NodePressure {
 
     async fn run(self, context: &Context) -> Result<Outcome, Error> {
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
-        let before = workloads::baseline(self.health_before.as_ref())?;
+        let before = workloads::start(context, self.health_before.as_ref())?;
         let Some(earlier) = before.as_ref().and_then(Health::nodes_under_pressure) else {
             return Ok(Outcome::default());
         };

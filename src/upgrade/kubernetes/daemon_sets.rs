@@ -55,12 +55,18 @@ pub(crate) enum Fate<'a> {
 
 impl DaemonSets {
     pub(crate) async fn read(api: &Api) -> Result<Self, ApiError> {
-        let all: Vec<DaemonSet> = api.list_as(&ALL, &Query::default()).await?;
-        Ok(Self(
-            all.into_iter()
-                .map(|set| (format!("{}/{}", set.metadata.namespace, set.metadata.name), set))
-                .collect(),
-        ))
+        Ok(Self::new(api.list_as(&ALL, &Query::default()).await?))
+    }
+
+    fn new(all: Vec<DaemonSet>) -> Self {
+        let named =
+            |set: DaemonSet| (format!("{}/{}", set.metadata.namespace, set.metadata.name), set);
+        Self(all.into_iter().map(named).collect())
+    }
+
+    #[cfg(test)]
+    pub(crate) fn from_json(all: serde_json::Value) -> Self {
+        Self::new(serde_json::from_value(all).expect("DaemonSets"))
     }
 
     pub(crate) fn names(&self) -> impl Iterator<Item = &String> {

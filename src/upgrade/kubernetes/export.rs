@@ -127,7 +127,7 @@ async fn objects(api: &Api, directory: &Path, options: Options) -> Result<Export
     });
     futures::stream::iter(wanted)
         .map(|resource| async move {
-            let objects = match api.list(&resource.collection(None)?, &Query::default()).await {
+            let mut objects = match api.list(&resource.collection(None)?, &Query::default()).await {
                 Ok(objects) => objects,
                 // The resource is in the discovery document but cannot be listed.
                 Err(ApiError::Status { code: 404 | 405, .. }) => Vec::new(),
@@ -145,6 +145,7 @@ async fn objects(api: &Api, directory: &Path, options: Options) -> Result<Export
                 // A restore would take a missing kind for one without objects.
                 Err(error) => return Err(error),
             };
+            objects.retain(|object| !is_health_record(&resource, object));
             let directory = directory.to_owned();
             blocking(move || {
                 objects.iter().try_for_each(|object| write(&directory, &resource, object))?;
@@ -159,6 +160,12 @@ async fn objects(api: &Api, directory: &Path, options: Options) -> Result<Export
             Ok(all)
         })
         .await
+}
+
+/// Returns whether an object describes the health of its cluster, which no copy has.
+fn is_health_record(resource: &Resource, object: &Json) -> bool {
+    let name = resource.name_of(object);
+    name.strip_prefix("kube-system/configmaps/").is_some_and(crate::health::is_record)
 }
 
 async fn blocking<T: Send + 'static>(

@@ -42,6 +42,7 @@ pub mod resources;
 pub mod restore;
 pub mod rights;
 pub mod run_record;
+pub mod run_result;
 pub mod selector;
 pub mod service;
 pub mod startup;

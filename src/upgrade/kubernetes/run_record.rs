@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 
 use crate::data_format::{self, FORMAT_ANNOTATION};
 use crate::lease::{self, CLUSTER_LOCK, Holder, Observer};
+use crate::run_result::{self, RunResult};
 use crate::{Api, ApiError, ObjectPath};
 
 static LAST_RUN: ObjectPath = ObjectPath::fixed(
@@ -15,6 +16,8 @@ static LAST_RUN: ObjectPath = ObjectPath::fixed(
 );
 
 const ANNOTATION: &str = "kup-play.dev/run";
+/// Holds the last upgrade or rollback, which other runs do not replace.
+const LAST_UPGRADE: &str = "kup-play.dev/last-upgrade";
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -35,8 +38,20 @@ pub struct RunRecord {
     /// The current task, or its reason for waiting.
     pub step: String,
     pub backup: Option<String>,
+    /// Release 0.4.0 drops a record with another value here.
     pub end: Option<End>,
     pub ended: Option<String>,
+    /// That release has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub result: Option<RunResult>,
+}
+
+/// The runs that have ended.
+#[derive(Clone, Debug, Default)]
+pub struct LastRuns {
+    pub any: Option<RunRecord>,
+    /// The last upgrade or rollback.
+    pub upgrade: Option<RunRecord>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,11 +63,38 @@ pub enum End {
     Unfinished,
 }
 
+impl LastRuns {
+    pub async fn read(api: &Api) -> Result<Self, ApiError> {
+        let lease = api.get_opt(&LAST_RUN).await?.unwrap_or_default();
+        let any = RunRecord::from_lease(&lease, ANNOTATION)?;
+        let upgrade = RunRecord::from_lease(&lease, LAST_UPGRADE)?;
+        Ok(Self { upgrade: upgrade.or(any.clone().filter(RunRecord::changes_versions)), any })
+    }
+}
+
 impl RunRecord {
-    fn from_lease(lease: &Json) -> Result<Option<Self>, ApiError> {
+    fn from_lease(lease: &Json, annotation: &str) -> Result<Option<Self>, ApiError> {
         data_format::check(lease)?;
-        let text = lease["metadata"]["annotations"][ANNOTATION].as_str();
+        let text = lease["metadata"]["annotations"][annotation].as_str();
         Ok(text.and_then(|text| serde_json::from_str(text).ok()))
+    }
+
+    fn changes_versions(&self) -> bool {
+        match &self.result {
+            Some(result) => result.work.changes_versions(),
+            None => self.target.is_some() || self.procedure == "rollback",
+        }
+    }
+
+    /// Returns whether it takes the place of an upgrade's record, which tells since when the cluster has its version.
+    fn replaces(&self, upgrade: &Self) -> bool {
+        let has_ended =
+            |record: &Self, end| record.result.as_ref().is_some_and(|own| own.end == end);
+        let only_confirms = has_ended(self, run_result::End::NothingToDo)
+            && self.target == upgrade.target
+            && upgrade.end == Some(End::Finished)
+            && !has_ended(upgrade, run_result::End::Part);
+        self.changes_versions() && !only_confirms
     }
 
     pub async fn announce(&self, api: &Api) -> Result<(), ApiError> {
@@ -62,16 +104,16 @@ impl RunRecord {
 
     pub async fn store(&self, api: &Api) -> Result<(), ApiError> {
         // A record in a later format stays as it is.
-        Self::last(api).await?;
-        let annotations =
+        let last = LastRuns::read(api).await?;
+        let mut annotations =
             json!({ANNOTATION: json!(self).to_string(), FORMAT_ANNOTATION: data_format::version()});
+        if let Some(upgrade) = last.upgrade.filter(|upgrade| !self.replaces(upgrade)) {
+            annotations[LAST_UPGRADE] = json!(upgrade).to_string().into();
+        }
+
         let lease = json!({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
             "metadata": {"name": "kup-play-last-run", "namespace": "kube-system", "annotations": annotations}});
         api.apply(&LAST_RUN, &lease, false).await.map(drop)
-    }
-
-    pub async fn last(api: &Api) -> Result<Option<Self>, ApiError> {
-        Self::from_lease(&api.get_opt(&LAST_RUN).await?.unwrap_or_default())
     }
 
     /// Returns the holder of the cluster lock. Its record is empty if it has not announced one.
@@ -83,7 +125,8 @@ impl RunRecord {
         let Some(holder) = lease::holder(&lease, observer.observe(&lease, Instant::now())) else {
             return Ok(None);
         };
-        let record = Self::from_lease(&lease)?.filter(|record| record.holder == holder.identity);
+        let record =
+            Self::from_lease(&lease, ANNOTATION)?.filter(|record| record.holder == holder.identity);
         let record = Self { holder: holder.identity.clone(), ..record.unwrap_or_default() };
         Ok(Some((holder, record)))
     }

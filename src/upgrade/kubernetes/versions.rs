@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::api::unless_hidden;
 use crate::{Api, ApiError, CollectionPath, Node, Pod, Query};
 use kup_host::version::Version;
 use kup_node::image::Image;
@@ -22,28 +23,62 @@ pub struct Versions {
 }
 
 impl Versions {
+    pub async fn read(api: &Api, nodes: &[Node]) -> Result<Self, ApiError> {
+        let range = NodeVersions::read(api, nodes).await?.range();
+        range.ok_or_else(|| ApiError::Other("no node reports its version".to_owned()))
+    }
+}
+
+/// The versions of nodes, by name.
+#[derive(Clone, Debug, Default)]
+pub struct NodeVersions(pub BTreeMap<String, OfNode>);
+
+#[derive(Clone, Debug, Default)]
+pub struct OfNode {
+    pub kubelet: Option<Version>,
+    pub components: Vec<Version>,
+    pub is_control_plane: bool,
+}
+
+impl OfNode {
+    fn all(&self) -> impl Iterator<Item = Version> {
+        self.components.iter().copied().chain(self.kubelet)
+    }
+}
+
+impl NodeVersions {
     /// Reads the static pods. Without the right to do so, the kubelets tell: they get a version last.
     pub async fn read(api: &Api, nodes: &[Node]) -> Result<Self, ApiError> {
-        let pods = match system_pods(api).await {
-            Err(error) if error.is_hidden() => Vec::new(),
-            pods => pods?,
-        };
-        let components = component_versions(&pods);
-        let components: Vec<_> =
-            components.values().flat_map(|own| own.values().flatten().copied()).collect();
-        let all: Vec<_> =
-            nodes.iter().filter_map(Node::kubelet).chain(components.iter().copied()).collect();
-        let (Some(&oldest), Some(&newest)) = (all.iter().min(), all.iter().max()) else {
-            return Err(ApiError::Other("no node reports its version".to_owned()));
-        };
+        let mut components = component_versions(&unless_hidden(system_pods(api).await)?);
+        let versions = nodes.iter().map(|node| {
+            let own = components.remove(node.name()).unwrap_or_default();
+            let own = OfNode {
+                kubelet: node.kubelet(),
+                components: own.into_values().flatten().collect(),
+                is_control_plane: node.is_control_plane(),
+            };
+            (node.name().to_owned(), own)
+        });
+        Ok(Self(versions.collect()))
+    }
 
-        let of_nodes =
-            nodes.iter().filter(|node| node.is_control_plane()).filter_map(Node::kubelet).min();
-        Ok(Self {
+    pub fn range(&self) -> Option<Versions> {
+        let nodes = || self.0.values();
+        let oldest = nodes().flat_map(OfNode::all).min()?;
+        let of_components = nodes().flat_map(|node| node.components.iter().copied()).min();
+        let of_kubelets =
+            nodes().filter(|node| node.is_control_plane).filter_map(|node| node.kubelet).min();
+        Some(Versions {
             oldest,
-            control_plane: components.into_iter().min().or(of_nodes).unwrap_or(oldest),
-            newest,
+            control_plane: of_components.or(of_kubelets).unwrap_or(oldest),
+            newest: nodes().flat_map(OfNode::all).max()?,
         })
+    }
+
+    /// Returns the nodes on which something is older than a version.
+    pub fn older_than(&self, version: Version) -> Vec<String> {
+        let older = self.0.iter().filter(|(_, node)| node.all().any(|own| own < version));
+        older.map(|(name, _)| name.clone()).collect()
     }
 }
 

@@ -512,10 +512,13 @@ async fn examine_workloads(context: &Context, world: &mut World) {
         }
         let other_run =
             if setup.is_question { super::question::other_run(&api).await } else { None };
-        let damage = super::damage::examine(&api, &world.plan.drain.health_ignore).await;
+        let damage = Box::pin(super::damage::examine(&api, world)).await;
         if let Ok(cluster) = &mut world.cluster {
             cluster.unread.extend(
-                damage.as_ref().err().map(|error| format!("the damage of earlier runs ({error})")),
+                damage
+                    .as_ref()
+                    .err()
+                    .map(|error| format!("the baseline of earlier runs ({error})")),
             );
             cluster.found.extend(foreign.into_iter().chain(other_run));
             cluster.damage = damage.unwrap_or_default();

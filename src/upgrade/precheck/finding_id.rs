@@ -221,8 +221,8 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: upgrade the release, or `helm mapkubeapis`.
     RemovedApiHelm,
-    /// Objects that [an earlier run has seen break](../guides/failed-upgrade.md#a-second-try), and that are still broken.
-    /// Severity: error.
+    /// Objects that [worked before an earlier run](../guides/failed-upgrade.md#a-second-try), and do not now.
+    /// Severity: error; a warning if the object has got another pod template since, or while a run has left a node cordoned.
     /// Fix: repair, delete or scale down the workload, or add it to `health_ignore`.
     StillBroken,
     /// Objects that the precheck could not read, so that their checks are missing.

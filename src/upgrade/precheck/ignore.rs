@@ -33,6 +33,12 @@ impl Ignore {
         names.iter().map(ignore).collect()
     }
 
+    /// Returns the patterns of the objects for which a finding is ignored.
+    pub(crate) fn patterns(all: &[Self], id: Id) -> Vec<String> {
+        let own = all.iter().filter(|ignore| ignore.id == id);
+        own.map(|ignore| ignore.object.clone().unwrap_or_else(|| "*".to_owned())).collect()
+    }
+
     pub(crate) fn covers(&self, id: Id, object: &str) -> bool {
         self.id == id
             && self.object.as_ref().is_none_or(|it| it == object || glob::matches(it, object))

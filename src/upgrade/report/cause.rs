@@ -14,6 +14,8 @@ pub(crate) struct Cause {
     pub message: String,
     /// Last lines that the command wrote to stderr, or to stdout if that is all it wrote.
     pub output: Vec<String>,
+    /// Whether the message ends with the command line.
+    pub is_command: bool,
 }
 
 impl Cause {
@@ -45,10 +47,11 @@ impl Cause {
             .collect();
         let first = lines.len().saturating_sub(LINES);
         let output = lines.into_iter().skip(first).map(str::to_owned).collect();
-        if let (Some(code), Some(command)) = (result.get("rc"), result.get("cmd")) {
+        let command = result.get("rc").zip(result.get("cmd"));
+        if let Some((code, command)) = command {
             message += &format!(" {code}: {}", command_line(command));
         }
-        Self { message, output }
+        Self { message, output, is_command: command.is_some() }
     }
 }
 
@@ -71,7 +74,8 @@ mod tests {
     use super::*;
 
     fn cause(result: &Json) -> (String, Vec<String>) {
-        let Cause { message, output } = Cause::from_result(result.as_object().expect("a result"));
+        let Cause { message, output, .. } =
+            Cause::from_result(result.as_object().expect("a result"));
         (message, output)
     }
 

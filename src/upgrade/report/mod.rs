@@ -2,13 +2,15 @@
 
 mod cause;
 mod earlier;
+mod log;
 mod node_progress;
 mod notify;
 mod overview;
 mod run;
 
 pub(crate) use earlier::milestones;
+pub(crate) use log::failure_in_log;
 pub(crate) use node_progress::NodeProgress;
 pub(crate) use notify::{Notifier, Target};
 pub(crate) use overview::OverviewReporter;
-pub(crate) use run::{RunReport, failure_in_log, next_in_log, replay};
+pub(crate) use run::{Look, NextStep, RunReport, replay};

@@ -14,6 +14,7 @@ use super::cause::Cause;
 use super::run::RunReport;
 use crate::events::{Event, Status};
 use crate::journal::{History, State, Store};
+use crate::kubernetes::run_result::End;
 use crate::report::Reporter;
 use crate::secret::Secret;
 use kup_host::credentials;
@@ -235,10 +236,8 @@ pub(crate) struct Notifier {
     end: Arc<OnceLock<Instant>>,
     phase: String,
     has_started: bool,
-    has_failed: bool,
-    was_interrupted: bool,
-    /// The user has not confirmed the plan.
-    is_declined: bool,
+    /// The end of a run that keeps no journal, as far as its events tell.
+    observed: End,
 }
 
 impl Notifier {
@@ -252,9 +251,7 @@ impl Notifier {
             end,
             phase: String::new(),
             has_started: false,
-            has_failed: false,
-            was_interrupted: false,
-            is_declined: false,
+            observed: End::Complete,
         }
     }
 
@@ -309,11 +306,11 @@ impl Reporter for Notifier {
                     && !result.rescued =>
             {
                 if result.milestones.contains(&Milestone::Declined) {
-                    self.is_declined = true;
+                    self.observed = End::Declined;
                     return;
                 }
-                self.has_failed = true;
-                let Cause { message, output } = Cause::from_result(&result.result);
+                self.observed = End::Failed(String::new());
+                let Cause { message, output, .. } = Cause::from_result(&result.result);
                 let (task, host) = (&result.task.name, &result.host);
                 let text = format!("'{task}' failed on {host}: {message}");
                 let text = std::iter::once(text).chain(output.iter().cloned()).collect::<Vec<_>>();
@@ -322,10 +319,10 @@ impl Reporter for Notifier {
                 self.notify(Kind::Failure, &text.join("\n"), details);
             }
             Event::Error { text } => {
-                self.has_failed = true;
+                self.observed = End::Failed(String::new());
                 self.notify(Kind::Failure, text, json!({}));
             }
-            Event::Interrupted => self.was_interrupted = true,
+            Event::Interrupted => self.observed = End::Interrupted,
             _ => {}
         }
     }
@@ -335,17 +332,23 @@ impl Reporter for Notifier {
 impl Drop for Notifier {
     fn drop(&mut self) {
         self.end_phase("");
-        let result = match (self.was_interrupted, self.has_failed) {
-            (true, _) => "was interrupted",
-            (false, true) => "failed",
-            (false, false) if self.is_declined => "was not confirmed",
-            (false, false) => "finished",
+        let report = self.report();
+        let outcome = report.as_ref().and_then(|report| report.outcome.as_ref());
+        let end = outcome.map_or(&self.observed, |outcome| &outcome.end);
+        let result = match end {
+            End::Complete | End::Part | End::Soaking | End::NothingToDo => "finished",
+            End::Declined => "was not confirmed",
+            End::Stopped | End::Interrupted => "was interrupted",
+            End::Failed(_) | End::RolledBack(_) => "failed",
         };
-        let mut text = vec![format!("the run {result}")];
+
+        let noun = outcome.and_then(|outcome| outcome.work.noun()).unwrap_or("run");
+        let mut text = vec![format!("the {noun} {}", end.words())];
         let mut details = json!({ "result": result });
-        if result != "finished"
-            && let Some(report) = self.report()
-        {
+        if let Some(outcome) = outcome {
+            details["outcome"] = json!(outcome);
+        }
+        if let Some(report) = report.as_ref().filter(|_| !end.is_success() || *end == End::Part) {
             text.extend(report.state());
             text.extend(report.next.iter().map(|step| format!("next: {step}")));
             details["progress"] = json!(report.progress);

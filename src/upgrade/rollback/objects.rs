@@ -10,6 +10,7 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::cluster::Cluster;
+use crate::kubernetes::health::Health;
 use crate::kubernetes::objects::recreatable;
 use crate::kubernetes::{Api, ApiError, Query, Resource, discovery, node};
 use crate::upgrade::cluster::{self, ClusterContext};
@@ -215,7 +216,7 @@ impl Recorded {
     }
 
     /// Asks the control plane nodes. One that was not upgraded yet begins a new record with each run, so the earliest counts.
-    pub(super) async fn read(context: &Context, version: Version) -> Result<Option<Self>, Error> {
+    pub(crate) async fn read(context: &Context, version: Version) -> Result<Option<Self>, Error> {
         let planes = cluster::control_plane_names(context).into_iter();
         let calls = planes.map(|host| (host, ChangesHost::list(version))).collect();
         let mut changes = Vec::new();
@@ -239,6 +240,11 @@ impl Recorded {
                 Ok(None)
             }
         }
+    }
+
+    /// Returns the health before an upgrade that release 0.4.0, or a copy of its playbooks, has begun.
+    pub(crate) fn health(&self) -> Option<Health> {
+        Health::deserialize(&self.beginning.health).ok()
     }
 
     /// Returns the description of the cluster before the upgrade.

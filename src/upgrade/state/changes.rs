@@ -23,7 +23,7 @@ use crate::upgrade::recover::snapshot::Copied;
 use crate::upgrade::rollback::decision::{Decided, FailedPart, Failure};
 use crate::upgrade::trial::Tried;
 use crate::upgrade::verify::api_ready::{ApiAnswer, Restored};
-use crate::upgrade::verify::health::Baseline;
+use crate::upgrade::verify::health::StartHealth;
 use kup_host::module_utils::Proof;
 
 /// Lets modules return values of these types as proofs.
@@ -41,7 +41,7 @@ proofs! {
     |answer: ApiAnswer| Change::Api(answer.is_ready),
     |host: BackedUp| Change::BackedUp(host.0),
     |start: BackupStart| Change::BackupBegan(start.0.as_second()),
-    |baseline: Baseline| Change::Baseline(baseline.result.into()),
+    |health: StartHealth| Change::Baseline(health.into()),
     |checked: Checked| Change::Checked { findings: checked.findings, missing_images: checked.missing_images },
     |snapshot: CheckedSnapshot| Change::SnapshotChecked(snapshot.sha256),
     |snapshot: Copied| Change::MemberSnapshot(snapshot.path),

@@ -13,13 +13,14 @@ use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use self::protections::Evidence;
 #[cfg(test)]
 pub(crate) use self::supervisor::fed_arguments;
 pub(crate) use self::supervisor::{RunSupervisor, hook_variables};
 use super::bluegreen::plan::Switch;
+use super::cluster::procedure::Purpose;
 use super::path::Path;
 use super::plan::Plan;
 use super::precheck::drain_plan::Drains;
@@ -32,7 +33,9 @@ use super::repair::reconfigure::plan::Plan as Reconfiguration;
 use super::rollback::action::Rollback;
 use super::rollback::decision::{Decision, Failure};
 use super::rollback::restore_plan::Members;
+use super::verify::health::StartHealth;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
+use kup_host::version::Version;
 
 /// The results of a run's earlier tasks. Each is none until its task has run.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -71,7 +74,8 @@ struct RunState {
     /// The order of the drains in an upgrade, a rollback or a maintenance.
     drains: Drains,
     /// Result of `k8s_health` from before the first change.
-    baseline: Option<Json>,
+    #[schemars(with = "Option<Json>")]
+    baseline: Option<StartHealth>,
     /// Whether a later task cannot replace the baseline.
     #[serde(skip)]
     is_baseline_final: bool,
@@ -129,7 +133,7 @@ enum Change {
     NodeName { host: String, node: String },
     Rebooted { host: String, rebooted: bool },
     Drains(Drains),
-    Baseline(Json),
+    Baseline(Box<StartHealth>),
     Api(bool),
     Lost(BTreeSet<String>),
     BackupBegan(i64),
@@ -232,7 +236,7 @@ impl RunState {
             Change::Drains(drains) => self.drains = drains,
             Change::Baseline(health) => {
                 if !std::mem::replace(&mut self.is_baseline_final, true) {
-                    self.baseline = Some(health);
+                    self.baseline = Some(*health);
                 }
             }
             Change::Api(is_ready) => self.has_api = is_ready,
@@ -261,10 +265,34 @@ impl RunState {
             Change::Protection(_) | Change::BackedUp(_) => {}
         }
 
-        if let Some(Json::Object(health)) = self.baseline.as_mut().filter(|_| !self.lost.is_empty())
-        {
-            health.insert("lost".to_owned(), json!(self.lost));
+        if let Some(start) = &mut self.baseline {
+            start.health.lost.clone_from(&self.lost);
         }
+    }
+
+    fn purpose(&self) -> Purpose {
+        if self.rollback.is_some() || self.restore.is_some() {
+            Purpose::Other
+        } else if self.plan.is_some() || self.path.is_some() {
+            let planned = self.plan.as_ref().map(|plan| &plan.version);
+            let target =
+                planned.map(|version| self.path.as_ref().map_or(version, |path| &path.target));
+            Purpose::Upgrade {
+                target: target.and_then(|version| Version::parse(version)),
+                upgrades_kubelets: self.upgrades_kubelets(),
+            }
+        } else if self.baseline.is_none() {
+            Purpose::Verification
+        } else if self.host_work.is_empty() {
+            Purpose::Other
+        } else {
+            Purpose::Maintenance
+        }
+    }
+
+    fn upgrades_kubelets(&self) -> bool {
+        let of_path = self.path.as_ref().map(|path| path.kubelets);
+        self.plan.as_ref().map(|plan| plan.upgrades_kubelets).or(of_path).unwrap_or(true)
     }
 }
 

@@ -13,9 +13,11 @@ use super::variable::{self, Kup};
 use super::{Change, RunState, changes};
 use crate::actions::{Action, Failure, Milestone};
 use crate::engine::{Call, Omission, Supervisor};
+use crate::kubernetes::health::Health;
 use crate::playbook::{Play, Task, Tasks};
 use crate::source::{self, Node};
 use crate::template::{Layer, Scope, Value, layer_of};
+use crate::upgrade::cluster::procedure::Purpose;
 use crate::upgrade::declarations;
 use crate::upgrade::plan::action::UpgradePlan;
 use crate::upgrade::playbooks::copies;
@@ -26,12 +28,11 @@ use kup_host::module_utils::{Proof, Protection, args};
 
 const IS_ROLLBACK: &str = "{{ kup.rollback is not none }}";
 /// A copy counts as one that prompts if its files name the setting, so only the prompt's own tasks do.
-const IS_UNATTENDED: &str = "{{ not kup.only_asks and upgrade_confirm }}";
+const IS_UNATTENDED: &str =
+    "{{ not kup.only_asks and upgrade_confirm and not kup_play_attended | default(false) }}";
 /// Arguments that come from the state, as the settings feed others: module, argument and template.
-const FED_BY_STATE: [(&str, &str, &str); 17] = [
+const FED_BY_STATE: [(&str, &str, &str); 13] = [
     ("api_ready", "was_ready", "{{ kup.has_api }}"),
-    ("k8s_health", "damage", "{{ 'fails' if kup.demands_repairs else 'recorded' }}"),
-    ("upgrade_guard", "record_damage", "{{ kup.baseline is not none }}"),
     ("drain_plan", "host_work", "{{ {} if kup.rollback else kup.host_work }}"),
     ("precheck", "host_work", "{{ kup.host_work }}"),
     ("precheck", "unattended", IS_UNATTENDED),
@@ -48,8 +49,6 @@ const FED_BY_STATE: [(&str, &str, &str); 17] = [
     ("verify_versions", "rollback", IS_ROLLBACK),
     ("rollback_decision", "began", "{{ kup.backup_began }}"),
     ("rollback_decision", "earlier", "{{ kup.decision }}"),
-    ("node_pressure", "health_before", "{{ kup.baseline or {} }}"),
-    ("upgrade_guard", "health_before", "{{ kup.baseline or {} }}"),
 ];
 
 /// Returns the templates of the arguments that the settings and the state feed, by module.
@@ -134,6 +133,15 @@ impl RunSupervisor {
     /// Returns a part of `kup`, such as `renewal`; null until its task has run.
     pub(crate) fn part(&self, name: &str) -> Json {
         json!(self.state.lock().run)[name].take()
+    }
+
+    pub(crate) fn purpose(&self) -> Purpose {
+        self.state.lock().run.purpose()
+    }
+
+    /// Returns the health from before the run's first change.
+    pub(crate) fn start_health(&self) -> Option<Health> {
+        self.state.lock().run.baseline.as_ref().map(|start| start.health.clone())
     }
 
     fn with_state(files: CurrentFiles, run: RunState) -> Self {

@@ -36,7 +36,7 @@ struct Conclusions {
     is_upgrading: bool,
     /// Whether `rollback_automatically` has decided to roll back.
     is_rolling_back: bool,
-    /// Whether objects that an earlier run has seen break fail this one: in an upgrade, and in a verification on its own.
+    /// Whether objects that worked before an earlier run have to work for this one: in an upgrade, and in a verification on its own.
     demands_repairs: bool,
     /// False in a soak, and for a version that the kubelets skip.
     upgrades_kubelets: bool,
@@ -49,15 +49,12 @@ struct Conclusions {
 impl Conclusions {
     fn new(state: &RunState) -> Self {
         let plan = state.plan.as_ref();
-        let of_path = state.path.as_ref().map(|path| path.kubelets);
         Self {
             has_work: plan.is_none_or(|plan| plan.is_needed),
             is_upgrading: plan.is_some_and(|plan| plan.is_needed) && state.rollback.is_none(),
-            demands_repairs: state.rollback.is_none()
-                && state.restore.is_none()
-                && (plan.is_some() || state.path.is_some() || state.baseline.is_none()),
+            demands_repairs: state.purpose().demands_repairs(),
             is_rolling_back: !state.decision.reasons.is_empty(),
-            upgrades_kubelets: plan.map(|plan| plan.upgrades_kubelets).or(of_path).unwrap_or(true),
+            upgrades_kubelets: state.upgrades_kubelets(),
             stand_ins: Vec::from_iter(
                 (plan.is_some() || state.rollback.is_some()).then_some(CONTROL_PLANES),
             ),

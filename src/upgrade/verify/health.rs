@@ -1,32 +1,32 @@
 //! Module `k8s_health`: finds objects that do not work, and those that worked before.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Map, Value as Json, json};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
 
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
 use crate::events::UNHEALTHY;
-use crate::kubernetes::health::{self, Damage, Health, Unhealthy};
-use crate::kubernetes::patience::Patience;
-use crate::kubernetes::poll::Poll;
-use crate::kubernetes::{Api, pod};
-use crate::upgrade::cluster;
-use crate::upgrade::guard::workloads::{TIME_TO_RECOVER, baseline, record_damage};
+use crate::kubernetes::health::{
+    Baseline, Comparison, Demands, Health, Survey, Unhealthy, describe, recovery,
+};
+use crate::kubernetes::versions::Versions;
+use crate::kubernetes::{Api, Node, node, pod};
+use crate::upgrade::cluster::procedure::Purpose;
+use crate::upgrade::cluster::{self, ClusterContext, baseline};
+use crate::upgrade::guard::workloads;
 use crate::upgrade::precheck::{Id, Ignore};
+use crate::upgrade::rollback::objects::Recorded;
 use kup_host::module_utils::args::{Flag, Number, TextList};
 use kup_host::module_utils::{Milestone, Proof, Protection, Provider, SchemaOf, schema_of};
+use kup_node::certificate::minute;
 
-/// Longest interval between checks while objects may recover.
-const PAUSE: Duration = Duration::from_secs(3);
 /// Time for which an optional baseline waits for the API.
 const OPTIONAL_PATIENCE: Duration = Duration::from_secs(15);
-/// Number of objects that the message names.
-const NAMED: usize = 10;
 
 /// Checks Deployments, StatefulSets, DaemonSets, Jobs, Services, Ingresses, PersistentVolumeClaims,
 /// webhooks and API services. The result lists the unhealthy ones with their reasons. With `before`, the task
@@ -34,7 +34,8 @@ const NAMED: usize = 10;
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sHealth {
-    /// Registered result of an earlier task with this module. Default: nothing is compared.
+    /// Registered result of an earlier task with this module. In the built-in playbooks, `baseline` or an empty value stands for
+    /// [the baseline](guard.md#health). Default: nothing is compared.
     before: Option<Json>,
     /// Patterns for objects to ignore, matched against `NAMESPACE/KIND.GROUP/NAME`, such as
     /// `test/*` or `shop/jobs.batch/import-*`. Default: none.
@@ -53,9 +54,10 @@ pub(crate) struct K8sHealth {
     /// List the unhealthy objects in the summary of the run. Default: false.
     #[serde(default)]
     report: Flag,
-    /// With `before`, the use of [the record](../guides/failed-upgrade.md#a-second-try) of objects that runs have seen break. Default: none.
+    /// With `before`, the use of [the cluster's baseline](../guides/failed-upgrade.md#a-second-try). Default: as the procedure needs it in
+    /// the built-in playbooks; elsewhere none.
     damage: Option<DamageUse>,
-    /// Findings that the precheck ignores: objects of `still-broken` leave that record. Default: none.
+    /// Findings that the precheck ignores: objects of `still-broken` leave that baseline. Default: none.
     #[serde(default)]
     ignore_findings: TextList,
     /// Without `before`, succeed also if the API does not answer, and tell so in the summary. Default: false.
@@ -78,9 +80,15 @@ enum DamageUse {
     Fails,
 }
 
-/// The health before the first change of a run.
-pub(crate) struct Baseline {
-    pub result: Map<String, Json>,
+/// The health before the first change of a run, as playbooks see it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct StartHealth {
+    #[serde(flatten)]
+    pub health: Health,
+    #[serde(default)]
+    msg: String,
+    #[serde(default)]
+    lines: Vec<String>,
 }
 
 impl Action for K8sHealth {
@@ -113,14 +121,46 @@ impl K8sHealth {
         if self.optional.0 {
             api = api.with_patience(OPTIONAL_PATIENCE);
         }
-        let health = Health::read_baseline(&api).await?.without(&self.ignore.0);
-        let outcome = self.with_report(outcome(&health, &[], None)?, &health);
+        let survey = Survey::read(&api).await?;
+        let health = survey.reference(&api).await?.without(&self.ignore.0);
+        let start = StartHealth { msg: summary(&health), lines: lines(&health, None), health };
+        let outcome = self.with_report(Outcome::from_output(&start), &start.health);
         if context.access.kubeconfig.is_some() {
             return Ok(outcome);
         }
 
-        let baseline = Baseline { result: outcome.result.clone() };
-        Ok(outcome.proving(baseline).proving(Proof::Lost(self.lost(&api, &health).await?)))
+        if baseline::purpose(context).is_some() {
+            self.remember_exceptions(context)?;
+            self.load_stored(context, &api, &survey.nodes).await;
+        }
+        let lost = self.lost(&api, &start.health).await?;
+        Ok(outcome.proving(start).proving(Proof::Lost(lost)))
+    }
+
+    /// Reads the cluster's baseline before a restore of etcd can replace it, and writes it back after one.
+    async fn load_stored(&self, context: &Context, api: &Api, nodes: &[Node]) {
+        let stored = &context.clusters().baseline;
+        if self.restored.0 {
+            baseline::warn_unless_stored(&context.session, stored.write_back(api).await);
+        } else if let Ok(read) = stored.load(api).await
+            && read.is_none_or(|read| read.upgrade.is_none())
+            && !self.optional.0
+        {
+            stored.memory().adopted = Box::pin(baseline_on_hosts(context, api, nodes)).await;
+        }
+    }
+
+    /// Lets the baseline and the last look of the run ignore the objects that this task does.
+    fn remember_exceptions(&self, context: &Context) -> Result<(), Error> {
+        let mut memory = context.clusters().baseline.memory();
+        memory.ignored.extend(self.ignore.0.iter().cloned());
+        memory.accepted.extend(self.accepted()?);
+        Ok(())
+    }
+
+    fn accepted(&self) -> Result<Vec<String>, Error> {
+        let findings = Ignore::from_names(&self.ignore_findings.0).map_err(Error::failed)?;
+        Ok(Ignore::patterns(&findings, Id::StillBroken))
     }
 
     /// Returns the workloads and Services that the run cannot bring back.
@@ -141,12 +181,6 @@ impl K8sHealth {
         Ok(lost)
     }
 
-    /// Returns whether this run has accepted the state of an object.
-    fn is_excused(&self, one: &Unhealthy, before: Option<&Health>) -> bool {
-        self.accept_rollouts.0 && one.rolled_out.is_some()
-            || before.is_some_and(|before| before.lost.contains(&one.short_name()))
-    }
-
     fn with_report(&self, outcome: Outcome, health: &Health) -> Outcome {
         let lines: Vec<_> = health.unhealthy.iter().map(Unhealthy::line).collect();
         if self.report.0 { outcome.with(UNHEALTHY, lines) } else { outcome }
@@ -155,101 +189,107 @@ impl K8sHealth {
     /// Waits until everything works that worked before.
     async fn compare(&self, context: &Context) -> Result<Outcome, Error> {
         let api = cluster::api(context).await?;
-        let before = baseline(self.before.as_ref())?;
-        let accepted = Ignore::from_names(&self.ignore_findings.0).map_err(Error::failed)?;
-        let record = self.damage.filter(|_| context.access.kubeconfig.is_none());
-        let demanded = if record == Some(DamageUse::Fails) {
-            Damage::read(&api).await?
-        } else {
-            Damage::default()
+        let purpose = baseline::purpose(context);
+        let damage = self.damage.filter(|_| context.access.kubeconfig.is_none());
+        let awaits_earlier = match damage {
+            Some(damage) => damage == DamageUse::Fails,
+            None => purpose.is_some_and(Purpose::demands_repairs),
         };
+        let demands = self.demands(context, &api, awaits_earlier).await?;
 
-        let timeout = self.timeout.seconds();
-        let mut patience = Patience::new(timeout, self.extend_timeout.0);
-        let mut rollouts = Rollouts::default();
-        let poll = Poll::unlimited(PAUSE).with_backoff();
-        loop {
-            let health = match &before {
-                Some(before) => Health::read_since(&api, before).await?,
-                None => Health::read(&api).await?,
-            };
-            let health = health.without(&self.ignore.0);
-            let mut broken =
-                before.as_ref().map(|before| health.broken_since(before)).unwrap_or_default();
-            let mut unaccepted = health.clone();
-            unaccepted.unhealthy.retain(|one| {
-                !accepted.iter().any(|finding| finding.covers(Id::StillBroken, &one.object))
-            });
-
-            // With many nodes, a rollout takes hours.
-            if rollouts.advance(&broken) {
-                patience = Patience::new(timeout, self.extend_timeout.0);
-            }
-            patience.observe(broken.iter().map(Unhealthy::state));
-            if self.accept_rollouts.0 {
-                broken.retain(|one| !rollouts.is_advancing(one));
-            }
-            let startup = health::startup(&api, &broken).await?;
-            if startup.is_some() {
-                patience.prolong();
-            }
-
-            // The objects of an earlier run have had their time.
-            let earlier: Vec<_> = demanded
-                .remaining(&unaccepted)
-                .filter(|one| !self.is_excused(one, before.as_ref()))
-                .cloned()
-                .collect();
-            let has_ended = patience.has_expired()
-                || broken.is_empty() && (earlier.is_empty() || poll.elapsed() >= TIME_TO_RECOVER);
-            if record.is_some() && (has_ended || poll.elapsed() >= TIME_TO_RECOVER) {
-                unaccepted
-                    .unhealthy
-                    .retain(|one| !self.is_excused(one, before.as_ref()) || broken.contains(one));
-                record_damage(context, &api, &unaccepted, before.as_ref()).await;
-            }
-            if has_ended {
-                let outcome =
-                    self.with_report(outcome(&health, &broken, before.as_ref())?, &health);
-                return if earlier.is_empty() { Ok(outcome) } else { Err(still_broken(&earlier)) };
-            }
-
-            let cause = startup.map(|startup| format!("; {startup}")).unwrap_or_default();
-            context.progress(format!(
-                "waiting for {}{cause}",
-                named(if broken.is_empty() { &earlier } else { &broken })
-            ));
-            poll.pause_before(patience.deadline()).await;
+        let options = recovery::Options {
+            timeout: self.timeout.seconds(),
+            extends: self.extend_timeout.0,
+            accepts_rollouts: self.accept_rollouts.0,
+            awaits_earlier,
+        };
+        let (survey, comparison) =
+            Box::pin(recovery::wait(&api, &demands, options, |text| context.progress(text)))
+                .await?;
+        // A procedure stores what it has seen at its end.
+        if damage.is_some() && purpose.is_none() {
+            baseline::record(context, &api, &demands, &survey).await;
         }
+
+        let health = survey.health.without(&self.ignore.0);
+        if let Some(msg) = failure(&comparison, &demands) {
+            let Outcome { result, .. } = Outcome::from_output(&health);
+            let broken = [comparison.broken, comparison.still_broken].concat();
+            return Err(Failure { msg, result, ..Failure::default() }
+                .with("broken", json!(broken))
+                .into());
+        }
+        let outcome = Outcome::from_output(&health)
+            .with("msg", summary(&health))
+            .with("lines", lines(&health, demands.start.as_ref()))
+            .with_warnings(comparison.suspect.iter().map(Unhealthy::line).collect());
+        Ok(self.with_report(outcome, &health))
+    }
+
+    async fn demands(
+        &self,
+        context: &Context,
+        api: &Api,
+        awaits_earlier: bool,
+    ) -> Result<Demands, Error> {
+        let clusters = context.clusters();
+        let start = workloads::start(context, self.before.as_ref())?;
+        if let Some(purpose) = baseline::purpose(context) {
+            self.remember_exceptions(context)?;
+            if purpose == Purpose::Verification {
+                self.load_stored(context, api, &node::all(api).await?).await;
+            }
+            let mut memory = clusters.baseline.memory();
+            memory.has_compared = true;
+            memory.has_verified |= awaits_earlier;
+        }
+
+        let of_run = if awaits_earlier { clusters.demands(api).await? } else { Demands::default() };
+        Ok(Demands { start, ignored: self.ignore.0.clone(), accepted: self.accepted()?, ..of_run })
     }
 }
 
-/// DaemonSets that are being rolled out.
-#[derive(Default)]
-struct Rollouts {
-    /// Number of nodes that have the change, by object.
-    nodes: BTreeMap<String, i64>,
-    /// Objects for which this number has grown.
-    advancing: BTreeSet<String>,
-}
-
-impl Rollouts {
-    /// Returns whether a change has arrived on more nodes than the last time.
-    fn advance(&mut self, broken: &[Unhealthy]) -> bool {
-        let mut has_advanced = false;
-        for one in broken {
-            let Some(now) = one.rolled_out else { continue };
-            let before = self.nodes.insert(one.object.clone(), now);
-            if before.is_some_and(|before| now > before) {
-                self.advancing.insert(one.object.clone());
-                has_advanced = true;
-            }
-        }
-        has_advanced
+/// Returns the baseline of an unfinished upgrade that release 0.4.0 has begun.
+async fn baseline_on_hosts(context: &Context, api: &Api, nodes: &[Node]) -> Option<Baseline> {
+    let versions = Versions::read(api, nodes).await.ok()?;
+    if versions.oldest == versions.newest {
+        return None;
     }
 
-    fn is_advancing(&self, one: &Unhealthy) -> bool {
-        one.rolled_out.is_some() && self.advancing.contains(&one.object)
+    let recorded = Recorded::read(context, versions.oldest).await.ok()??;
+    Some(Baseline::from_earlier_release(recorded.health()?, versions))
+}
+
+/// Returns the message for objects that have not recovered.
+pub(crate) fn failure(comparison: &Comparison, demands: &Demands) -> Option<String> {
+    let Comparison { broken, still_broken, .. } = comparison;
+    let of_this_run = match broken.len() {
+        0 => None,
+        1 => Some("1 object was healthy before and is not any more".to_owned()),
+        count => Some(format!("{count} objects were healthy before and are not any more")),
+    };
+    let of_this_run = of_this_run.map(|sentence| format!("{sentence}: {}", describe(broken)));
+    if still_broken.is_empty() {
+        return of_this_run;
+    }
+
+    let since = demands.stored.as_ref().and_then(Baseline::since);
+    let since = since.map(|at| format!("; they worked at {}", minute(at))).unwrap_or_default();
+    let names: Vec<_> = still_broken.iter().map(|one| one.object.as_str()).collect();
+    let earlier = format!(
+        "these objects broke during an earlier run or after it ({}{since}): {}\n\
+         hint: repair them or roll back; to accept them as they are, add -e health_ignore={}",
+        Id::StillBroken,
+        describe(still_broken),
+        names.join(",")
+    );
+    Some(of_this_run.into_iter().chain([earlier]).collect::<Vec<_>>().join("\n"))
+}
+
+fn summary(health: &Health) -> String {
+    match health.unhealthy.len() {
+        0 => format!("all {} objects are healthy", health.checked),
+        count => format!("{count} of {} objects are unhealthy", health.checked),
     }
 }
 
@@ -269,70 +309,4 @@ fn lines(health: &Health, before: Option<&Health>) -> Vec<String> {
             [sentence.to_owned()].into_iter().chain(objects)
         });
     lines.collect()
-}
-
-fn outcome(
-    health: &Health,
-    broken: &[Unhealthy],
-    before: Option<&Health>,
-) -> Result<Outcome, Error> {
-    let msg = match (broken.len(), health.unhealthy.len()) {
-        (0, 0) => format!("all {} objects are healthy", health.checked),
-        (0, count) => format!("{count} of {} objects are unhealthy", health.checked),
-        (1, _) => format!("1 object was healthy before and is not any more: {}", named(broken)),
-        (count, _) => {
-            format!("{count} objects were healthy before and are not any more: {}", named(broken))
-        }
-    };
-    let Outcome { result, .. } = Outcome::from_output(health);
-    if broken.is_empty() {
-        return Ok(Outcome { result, ..Outcome::default() }
-            .with("msg", msg)
-            .with("lines", lines(health, before)));
-    }
-    Err(Failure { msg, changed: false, result, ..Failure::default() }
-        .with("broken", json!(broken))
-        .into())
-}
-
-fn still_broken(objects: &[Unhealthy]) -> Error {
-    let names: Vec<_> = objects.iter().map(|one| one.object.as_str()).collect();
-    let msg = format!(
-        "these objects broke during an earlier run, and are still broken: {}\nhint: repair them or roll back; to accept them as they are, add -e health_ignore={}",
-        named(objects),
-        names.join(",")
-    );
-    Failure::new(msg).with("broken", json!(objects)).into()
-}
-
-fn named(objects: &[Unhealthy]) -> String {
-    let named = objects.iter().take(NAMED).map(Unhealthy::line);
-    let mut text = named.collect::<Vec<_>>().join("; ");
-    if let Some(more) = objects.len().checked_sub(NAMED).filter(|more| *more > 0) {
-        text += &format!("; and {more} more");
-    }
-    text
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn rollout_advances_when_another_node_has_the_change() {
-        let mut rollouts = Rollouts::default();
-        let mut seen = |rolled_out: Option<i64>| {
-            let object = "kube-system/daemonsets.apps/kube-proxy".to_owned();
-            let mut broken = [Unhealthy::new(object, String::new())];
-            broken[0].rolled_out = rolled_out;
-            (rollouts.advance(&broken), rollouts.is_advancing(&broken[0]))
-        };
-        assert_eq!(seen(Some(0)), (false, false));
-        // The first new pod is not ready.
-        assert_eq!(seen(Some(0)), (false, false));
-        assert_eq!(seen(Some(1)), (true, true));
-        assert_eq!(seen(Some(1)), (false, true));
-        // All nodes have it, but a pod is not ready.
-        assert_eq!(seen(None), (false, false));
-    }
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::path::TargetVersion;
 use super::precheck::few;
 use crate::kubernetes::Node;
-use crate::kubernetes::health::{Health, Unhealthy};
+use crate::kubernetes::health::{Baseline, Comparison, Demands, Health, Survey, Unhealthy};
 pub(crate) use crate::kubernetes::versions::Versions;
 use kup_host::version::Version;
 
@@ -87,29 +87,42 @@ pub(crate) fn end_of_delay(earlier: &[Earlier], delay: SignedDuration) -> Option
     Some(since.checked_add(delay).unwrap_or(Timestamp::MAX))
 }
 
-/// Objects that did not work before the upgrade of a cluster.
+/// Objects that did not work at some time. They stand in for the baseline of a cluster that has got its version without one.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Baseline {
+pub(crate) struct OldFaults {
     /// Time in RFC 3339 format. Objects that are newer do not count, unless it is empty.
     pub at: String,
     pub unhealthy: Vec<String>,
 }
 
-impl Baseline {
-    pub(crate) fn new(health: &Health) -> Self {
-        Self {
-            at: health.at.clone(),
-            unhealthy: health.unhealthy.iter().map(|one| one.object.clone()).collect(),
-        }
-    }
+/// Returns the nodes that are not Ready.
+pub(crate) fn node_problems(nodes: &[Node]) -> Vec<String> {
+    let down = nodes.iter().filter(|node| !node.is_ready());
+    down.map(|node| format!("{} is not Ready", node.name())).collect()
+}
 
-    /// Returns the reasons why a cluster is not healthy: nodes that are not Ready, and objects that have stopped working.
-    pub(crate) fn problems(&self, nodes: &[Node], now: &Health) -> Vec<String> {
-        let down = nodes
-            .iter()
-            .filter(|node| !node.is_ready())
-            .map(|node| format!("{} is not Ready", node.name()));
-        let broken = now.broken_since(&Health::with_unhealthy(&self.at, &self.unhealthy));
-        down.chain(broken.iter().map(Unhealthy::line)).collect()
-    }
+/// Returns the reasons why later waves must not follow a cluster: nodes that are not Ready, and objects that worked before it got its
+/// version.
+pub(crate) fn problems(
+    now: &Survey,
+    stored: Option<Baseline>,
+    versions: Versions,
+    old_faults: &OldFaults,
+    ignored: &[String],
+) -> Vec<String> {
+    let is_of_version = |stored: &Baseline| {
+        stored.upgrade.as_ref().is_some_and(|upgrade| upgrade.to == versions.newest)
+    };
+    let own = stored.filter(|stored| is_of_version(stored) || stored.open_upgrade().is_some());
+    let start = Health::with_unhealthy(&old_faults.at, &old_faults.unhealthy);
+    let demands = Demands {
+        start: own.is_none().then_some(start),
+        stored: own.map(Baseline::reopened),
+        ignored: ignored.to_vec(),
+        ..Demands::default()
+    };
+
+    let Comparison { broken, still_broken, .. } = demands.compare(now);
+    let objects = broken.iter().chain(&still_broken).map(Unhealthy::line);
+    node_problems(&now.nodes).into_iter().chain(objects).collect()
 }

@@ -6,13 +6,12 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Baseline, Versions};
+use super::{OldFaults, Versions, problems};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
-use crate::kubernetes::health::Health;
-use crate::kubernetes::node;
-use crate::kubernetes::run_record::{End, RunRecord};
+use crate::kubernetes::health::{Baseline, Survey, Upgrade};
+use crate::kubernetes::run_record::{End, LastRuns};
 use crate::upgrade::cluster;
 use kup_host::module_utils::args::{Number, Text, TextList};
 use kup_host::version::Version;
@@ -30,8 +29,9 @@ pub(crate) struct FleetPosition {
     delay: Number,
     /// The version that the cluster would choose itself; empty if that is unknown.
     target: Text,
-    /// Objects that did not work at an earlier time: `at` and `unhealthy`.
-    baseline: Baseline,
+    /// For a cluster without a baseline, the objects that did not work at an earlier time: `at` and `unhealthy`. Default: none.
+    #[serde(default)]
+    baseline: OldFaults,
     /// Patterns for objects whose health does not matter.
     ignore: TextList,
 }
@@ -50,8 +50,9 @@ pub(crate) struct State {
     pub versions: Versions,
     /// End of the last upgrade, if that has installed what the control plane runs.
     pub since: Option<Timestamp>,
-    pub baseline: Baseline,
-    /// Reasons why it is less healthy than in the given baseline.
+    /// The upgrade that its baseline belongs to.
+    pub upgrade: Option<Upgrade>,
+    /// Reasons why later waves must not follow it.
     pub problems: Vec<String>,
 }
 
@@ -75,19 +76,19 @@ impl Action for FleetPosition {
 impl FleetPosition {
     async fn state(&self, context: &Context) -> Result<State, Error> {
         let api = cluster::api(context).await?.with_patience(PATIENCE);
-        let nodes = node::all(&api).await?;
-        let versions = Versions::read(&api, &nodes).await?;
-        let health = Health::read(&api).await?.without(&self.ignore.0);
+        let now = Survey::read(&api).await?;
+        let versions = Versions::read(&api, &now.nodes).await?;
+        let stored = Baseline::read(&api).await?;
 
-        let last = RunRecord::last(&api).await?.filter(|run| {
+        let last = LastRuns::read(&api).await?.upgrade.filter(|run| {
             run.end == Some(End::Finished)
                 && run.target.as_deref().and_then(Version::parse) == Some(versions.control_plane)
         });
         Ok(State {
             versions,
             since: last.and_then(|run| run.ended?.parse().ok()),
-            baseline: Baseline::new(&health),
-            problems: self.baseline.problems(&nodes, &health),
+            upgrade: stored.as_ref().and_then(|stored| stored.upgrade.clone()),
+            problems: problems(&now, stored, versions, &self.baseline, &self.ignore.0),
         })
     }
 }

@@ -53,8 +53,9 @@ impl Children {
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let guard = runtime.enter();
-        for kind in [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()] {
-            let (mut signals, shared) = (signal(kind)?, shared.clone());
+        let always = [signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?];
+        for mut signals in always.into_iter().chain(crate::engine::hangups()?) {
+            let shared = shared.clone();
             runtime.spawn(async move {
                 while signals.recv().await.is_some() {
                     shared.stop();

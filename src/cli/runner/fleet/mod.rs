@@ -7,6 +7,7 @@ mod position;
 mod precheck;
 mod status;
 mod table;
+mod unfinished;
 mod upgrade;
 mod upgrade_log;
 
@@ -27,6 +28,7 @@ pub(crate) use self::upgrade::{Request, upgrade};
 use crate::cli::error::{CommandResult, exit_with};
 use crate::exit_code;
 use crate::inventory::DirectoryEntry;
+use crate::kubernetes::health::FleetPlan;
 use crate::upgrade::inventory::cluster_name;
 
 /// Number of clusters that are checked or upgraded at the same time.
@@ -42,6 +44,18 @@ pub(crate) struct FleetOptions {
     /// Answer the process that works on all clusters
     #[arg(long, hide = true)]
     pub in_fleet: bool,
+
+    /// The plan of that process, as JSON
+    #[arg(long, hide = true, value_parser = |text: &str| serde_json::from_str::<FleetPlan>(text))]
+    pub fleet_plan: Option<FleetPlan>,
+
+    /// A person has confirmed that plan
+    #[arg(long, hide = true)]
+    pub fleet_attended: bool,
+}
+
+fn plan_option(plan: &FleetPlan) -> String {
+    format!("--fleet-plan={}", serde_json::json!(plan))
 }
 
 /// A cluster and the command for it.
@@ -93,22 +107,28 @@ impl Cluster {
     fn command(&self, options: &[(&str, &str)]) -> io::Result<Command> {
         let is_replaced =
             |name: &str| name == "--clusters" || options.iter().any(|(own, _)| *own == name);
-        let mut arguments = Vec::<OsString>::new();
-        let mut words = std::env::args_os().skip(1);
-        while let Some(word) = words.next() {
-            let text = word.to_string_lossy();
-            if is_replaced(&text) {
-                words.next();
-            } else if !text.split_once('=').is_some_and(|(name, _)| is_replaced(name)) {
-                arguments.push(word);
-            }
-        }
+        let arguments = arguments_without(is_replaced);
 
         let mut command = Command::new(std::env::current_exe()?);
         command.args(arguments).arg("-i").arg(&self.inventory).stdin(Stdio::null());
         command.args(options.iter().flat_map(|(name, value)| [name, value]));
         Ok(command)
     }
+}
+
+/// Returns the arguments of this process without some options that have a value.
+fn arguments_without(is_left_out: impl Fn(&str) -> bool) -> Vec<OsString> {
+    let mut arguments = Vec::new();
+    let mut words = std::env::args_os().skip(1);
+    while let Some(word) = words.next() {
+        let text = word.to_string_lossy();
+        if is_left_out(&text) {
+            words.next();
+        } else if !text.split_once('=').is_some_and(|(name, _)| is_left_out(name)) {
+            arguments.push(word);
+        }
+    }
+    arguments
 }
 
 /// Reads the JSON that the process of a cluster has printed. The error is the one that it has printed instead.

@@ -1,10 +1,13 @@
 //! The plan of a fleet's upgrade: the order of its clusters, and their versions.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 
 use super::table::{cell, table};
-use super::{Cluster, PARALLEL, Request, in_parallel, position};
+use super::{Cluster, PARALLEL, Request, in_parallel, position, unfinished};
 use crate::cli::error::{CommandError, CommandResult};
+use crate::kubernetes::health::FleetPlan;
 use crate::report::duration;
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::waves::position::Position;
@@ -15,12 +18,16 @@ pub(super) struct Plan {
     pub waves: Vec<Vec<Member>>,
     /// Whether an inventory names its wave. Otherwise the clusters are in no order of importance, and none waits for a version.
     pub has_waves: bool,
+    /// Whether it completes an earlier upgrade, whose versions `--to minor` then means.
+    is_continued: bool,
 }
 
 pub(super) struct Member {
     pub cluster: Cluster,
     /// Its state before the upgrade.
     pub position: Position,
+    /// `None` for the second of two steps.
+    target: Option<TargetVersion>,
     /// `None` if it cannot be known in advance.
     pub version: Option<Version>,
     /// Reason why it will not start, unless something changes meanwhile.
@@ -51,22 +58,23 @@ impl Member {
     }
 
     /// Chooses the version, given the results of the earlier waves; `None` stands for one that is unknown.
-    fn choose(&mut self, request: &Request, earlier: Option<&[Earlier]>, has_waves: bool) {
+    fn choose(&mut self, earlier: Option<&[Earlier]>, has_waves: bool) {
+        let is_exact = matches!(self.target, None | Some(TargetVersion::Exact(_)));
         let (Some(own), Some(target)) =
-            (self.versions(), request.target.or(self.version.map(TargetVersion::Exact)))
+            (self.versions(), self.target.or(self.version.map(TargetVersion::Exact)))
         else {
             self.version =
-                self.version.filter(|_| earlier.is_some_and(<[_]>::is_empty) || request.is_exact());
+                self.version.filter(|_| earlier.is_some_and(<[_]>::is_empty) || is_exact);
             return;
         };
         // Any patch of that minor version is behind the cluster.
-        if own.oldest.minor > target.minor_for(own) && !request.is_exact() {
+        if own.oldest.minor > target.minor_for(own) && !is_exact {
             self.version = Some(Version { minor: target.minor_for(own), patch: 0, ..own.oldest });
             return;
         }
 
         let Some(earlier) = earlier else {
-            self.version = self.version.filter(|_| !has_waves || request.is_exact());
+            self.version = self.version.filter(|_| !has_waves || is_exact);
             return;
         };
         let is_relevant =
@@ -78,8 +86,7 @@ impl Member {
         ) {
             Ok(version) => self.version = version.or(self.version),
             Err(reason) if has_waves => {
-                (self.version, self.obstacle) =
-                    (self.version.filter(|_| request.is_exact()), Some(reason));
+                (self.version, self.obstacle) = (self.version.filter(|_| is_exact), Some(reason));
             }
             Err(_) => {}
         }
@@ -92,6 +99,7 @@ impl Member {
             (_, Some(reason)) => format!("cannot start: {reason}"),
             _ if self.is_ahead() => "is left out: it has a later version".to_owned(),
             _ if delay > 0 => format!("waits {} after the earlier waves", duration(delay as f64)),
+            _ if self.version.is_none() => "has found no such version yet".to_owned(),
             _ => String::new(),
         }
     }
@@ -111,8 +119,11 @@ impl Plan {
                     cluster.inventory.display()
                 ))
             })?;
-            members.push(Member { cluster, version: position.target, position, obstacle: None });
+            let (target, version) = (request.target, position.target);
+            members.push(Member { cluster, position, target, version, obstacle: None });
         }
+        let is_continued = request.target == Some(TargetVersion::NextMinor)
+            && continue_unfinished(&mut members, request);
 
         let has_waves = members.iter().any(|member| member.position.wave.is_some());
         members.sort_by_key(|member| member.position.wave.unwrap_or(i64::MAX));
@@ -129,13 +140,26 @@ impl Plan {
         }
 
         let mut earlier = Some(Vec::new());
-        for wave in &mut waves {
-            wave.iter_mut()
-                .for_each(|member| member.choose(request, earlier.as_deref(), has_waves));
+        for wave in waves.iter_mut().filter(|_| request.installs) {
+            wave.iter_mut().for_each(|member| member.choose(earlier.as_deref(), has_waves));
             let results: Option<Vec<_>> = wave.iter().map(Member::result).collect();
             earlier = earlier.zip(results).map(|(earlier, results)| [earlier, results].concat());
         }
-        Ok(Self { waves, has_waves })
+        Ok(Self { waves, has_waves, is_continued })
+    }
+
+    /// Returns the versions as the clusters store them.
+    pub(super) fn record(&self) -> FleetPlan {
+        let versions =
+            self.members().map(|(_, member)| (member.cluster.name.clone(), member.version));
+        FleetPlan { began: Timestamp::now(), versions: versions.collect() }
+    }
+
+    /// Returns the version that all clusters get, if they have the same.
+    pub(super) fn common_version(&self) -> Option<Version> {
+        let members = self.members().filter(|(_, member)| !member.is_ahead());
+        let versions: BTreeSet<_> = members.map(|(_, member)| member.version).collect();
+        versions.first().copied().flatten().filter(|_| versions.len() == 1)
     }
 
     pub(super) fn members(&self) -> impl Iterator<Item = (String, &Member)> {
@@ -174,6 +198,25 @@ impl Plan {
             (true, true) => "Clusters whose inventories do not set wave go last.\n",
             (true, false) => "",
         };
-        table(&["wave", "cluster", "from", "to", ""], rows) + advice
+        let continued = match self.is_continued {
+            true => {
+                "These are the versions of the last upgrade, which is not complete. To go further, name a version.\n"
+            }
+            false => "",
+        };
+        table(&["wave", "cluster", "from", "to", ""], rows) + continued + advice
     }
+}
+
+/// Gives the clusters the versions of their last upgrade, if that is not complete. Returns whether it has.
+fn continue_unfinished(members: &mut [Member], request: &Request) -> bool {
+    let states =
+        members.iter().map(|member| (&*member.cluster.name, member.position.state.as_ref().ok()));
+    let versions = unfinished::versions(&states.collect::<Vec<_>>(), request);
+    for member in members {
+        if let Some(&version) = versions.get(&member.cluster.name) {
+            (member.target, member.version) = (Some(TargetVersion::Exact(version)), Some(version));
+        }
+    }
+    !versions.is_empty()
 }

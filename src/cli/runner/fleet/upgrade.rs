@@ -12,19 +12,23 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use jiff::{SignedDuration, Timestamp};
+use serde_json::json;
 
 use super::children::Children;
 use super::plan::{Member, Plan};
 use super::table::{cell, table};
 use super::upgrade_log::{self, Report};
-use super::{PARALLEL, clusters, code, in_parallel, position};
+use super::{PARALLEL, arguments_without, clusters, code, in_parallel, plan_option, position};
 use crate::cli::error::{CommandError, CommandResult, exit_with};
 use crate::exit_code;
+use crate::kubernetes::health::FleetPlan;
+use crate::kubernetes::run_result::{End, Work};
 use crate::report::duration;
 use crate::terminal::is_yes;
+use crate::upgrade::options::{quoted, repeated_options};
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::waves::position::State;
-use crate::upgrade::waves::{self, Baseline, Earlier, Obstacle, Versions};
+use crate::upgrade::waves::{self, Earlier, Obstacle, Versions};
 use kup_host::version::Version;
 
 /// Interval at which the position of each upgrade is printed.
@@ -34,19 +38,20 @@ const LOOKS: usize = 4;
 const PAUSE: Duration = Duration::from_secs(5);
 
 /// The options that concern the whole fleet.
+#[derive(Default)]
 pub(crate) struct Request {
     /// `None` for the second of two steps.
     pub target: Option<TargetVersion>,
     pub is_soak: bool,
     pub is_check: bool,
     pub is_confirmed: bool,
+    /// False if the tags leave the installation out. No cluster then waits for another.
+    pub installs: bool,
+    /// Values of `-e`.
+    pub variables: Vec<String>,
 }
 
 impl Request {
-    pub(super) fn is_exact(&self) -> bool {
-        matches!(self.target, None | Some(TargetVersion::Exact(_)))
-    }
-
     /// Returns the version of the parts that this upgrade changes.
     pub(super) fn reached(&self, versions: Versions) -> Version {
         if self.is_soak { versions.control_plane } else { versions.oldest }
@@ -56,13 +61,13 @@ impl Request {
 /// The result of a cluster's upgrade.
 struct Ended {
     code: u8,
-    at: Timestamp,
     report: Report,
 }
 
 struct Fleet<'a> {
     plan: &'a Plan,
     request: &'a Request,
+    record: FleetPlan,
     logs: PathBuf,
     children: Children,
     /// By the name of the cluster.
@@ -87,11 +92,38 @@ pub(crate) fn upgrade(directory: &Path, request: &Request) -> CommandResult {
     let logs = directory.join(if request.is_check { "logs/check" } else { "logs" });
     fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
     let children = Children::new().context("cannot handle signals")?;
-    let mut fleet = Fleet { plan: &plan, request, logs, children, ended: BTreeMap::new() };
+    let mut fleet = Fleet {
+        plan: &plan,
+        request,
+        record: plan.record(),
+        logs,
+        children,
+        ended: BTreeMap::new(),
+    };
     let code = fleet.run();
 
     print!("\n{}", fleet.results());
-    exit_with(code?)
+    let code = code?;
+    if code != 0 && !request.is_check {
+        println!("next: {}  # continues, once the cause is fixed", repetition(&plan, request));
+    }
+    exit_with(code)
+}
+
+/// Returns the command that continues the upgrade, with the exact version if all clusters get the same.
+fn repetition(plan: &Plan, request: &Request) -> String {
+    let version = plan.common_version().filter(|_| request.target.is_some());
+    let variables = repeated_options(&json!({"extra_vars": request.variables}));
+    let words = arguments_without(|name| {
+        ["-e", "--extra-vars"].contains(&name) || name == "--to" && version.is_some()
+    });
+
+    // Other variables than those in `variables` can be secrets.
+    let words =
+        words.iter().map(|word| word.to_string_lossy()).filter(|word| !word.starts_with("-e"));
+    let words: Vec<_> = words.map(|word| quoted(&word)).collect();
+    let to = version.map(|version| format!(" --to {version}")).unwrap_or_default();
+    format!("kup-play {}{to}{variables}", words.join(" "))
 }
 
 fn confirm() -> CommandResult {
@@ -154,7 +186,7 @@ impl<'a> Fleet<'a> {
             self.plan.waves[index].iter().filter(|member| !member.is_ahead()).collect();
         let waiting: Vec<_> =
             wave.iter().filter(|member| !member.is_current(self.request)).collect();
-        if index == 0 || waiting.is_empty() || self.request.is_check {
+        if index == 0 || waiting.is_empty() || self.request.is_check || !self.request.installs {
             return Ok(wave.iter().map(|member| (*member, member.version)).collect());
         }
 
@@ -209,15 +241,10 @@ impl<'a> Fleet<'a> {
                 return Err(Obstacle::Unhealthy { cluster: name, problems: state.problems });
             }
 
-            // This run has not changed a current cluster, but has replaced the record of its upgrade.
-            let recorded = member.position.state.as_ref().ok().and_then(|state| state.since);
-            let since = recorded
-                .filter(|_| member.is_current(self.request))
-                .or(self.ended.get(&name).map(|ended| ended.at));
             Ok(Earlier {
                 name,
                 version: self.request.reached(state.versions),
-                since: since.unwrap_or_else(Timestamp::now),
+                since: state.since.unwrap_or_else(Timestamp::now),
             })
         })
         .into_iter()
@@ -225,12 +252,8 @@ impl<'a> Fleet<'a> {
     }
 
     fn read(&self, member: &Member) -> Result<State, Obstacle> {
-        // If the cluster had the version before this run, that version can be the cause of what did not work then.
-        let before =
-            member.position.state.as_ref().ok().filter(|_| !member.is_current(self.request));
-        let baseline = before.map_or_else(Baseline::default, |state| state.baseline.clone());
         let position =
-            position::read(&member.cluster, Some(&baseline)).map_err(|error| error.to_string());
+            position::read(&member.cluster, Some(&self.record)).map_err(|error| error.to_string());
         position
             .and_then(|position| position.state)
             .map_err(|reason| Obstacle::Unknown { cluster: member.cluster.name.clone(), reason })
@@ -239,11 +262,12 @@ impl<'a> Fleet<'a> {
     /// Upgrades some clusters at the same time, and prints what happens to each. Returns the highest exit code.
     fn run_batch(&mut self, batch: &[(&Member, Option<Version>)]) -> Result<u8> {
         let names: Vec<_> = batch.iter().map(|(member, _)| member.cluster.name.clone()).collect();
-        println!(
-            "{} {}",
-            if self.request.is_check { "checking" } else { "upgrading" },
-            names.join(", ")
-        );
+        let doing = match self.request {
+            Request { is_check: true, .. } => "checking",
+            Request { installs: true, .. } => "upgrading",
+            Request { .. } => "working on",
+        };
+        println!("{doing} {}", names.join(", "));
 
         let running = Mutex::new(names.clone());
         let running = || running.lock().unwrap_or_else(PoisonError::into_inner);
@@ -283,7 +307,10 @@ impl<'a> Fleet<'a> {
             .chain([("--format", "json")])
             .collect();
         let mut command = member.cluster.command(&options)?;
-        command.args((!self.request.is_confirmed).then_some("--yes"));
+        command.arg(plan_option(&self.record));
+        if !self.request.is_confirmed {
+            command.args(["--yes", "--fleet-attended"]);
+        }
 
         let path = self.log(name);
         let log =
@@ -291,25 +318,46 @@ impl<'a> Fleet<'a> {
         let Some(output) = self.children.run(command.stdout(Stdio::piped()).stderr(log))? else {
             return Ok(None);
         };
+        let report: Report = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        let ended = Ended { code: code(output.status), report };
         match output.status.success() {
-            true => println!("{name} is {}", self.word_for(member, 0)),
-            false => println!("{name} failed ({}): {}", output.status, upgrade_log::failure(&path)),
+            true => println!("{name} is {}", self.word_for(&ended)),
+            false => println!("{name} failed ({}): {}", output.status, ended.report.failure(&path)),
         }
-        let report = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        Ok(Some(Ended { code: code(output.status), at: Timestamp::now(), report }))
+        Ok(Some(ended))
     }
 
     fn log(&self, cluster: &str) -> PathBuf {
         self.logs.join(format!("{cluster}.log"))
     }
 
-    fn word_for(&self, member: &Member, code: u8) -> &'static str {
-        match code {
-            0 if self.request.is_check => "checked",
-            0 if member.is_current(self.request) => "already upgraded",
-            0 => "upgraded",
-            exit_code::INTERRUPTED => "interrupted",
-            _ => "failed",
+    fn word_for(&self, ended: &Ended) -> &'static str {
+        // A check has no result, and neither has a run that has not begun.
+        let Some(result) = &ended.report.outcome else {
+            return match ended.code {
+                0 if self.request.is_check => "checked",
+                0 => "finished",
+                exit_code::INTERRUPTED => "interrupted",
+                _ => "failed",
+            };
+        };
+        match result.end {
+            End::Complete => match result.work {
+                Work::Upgrade | Work::ControlPlane | Work::Workers => "upgraded",
+                Work::Hosts => "updated",
+                Work::Preparation => "prepared",
+                Work::Backup => "backed up",
+                Work::Verification => "verified",
+                Work::Checks => "checked",
+                Work::Rollback | Work::Other => "finished",
+            },
+            End::NothingToDo if result.left.is_empty() => "already upgraded",
+            End::Part | End::NothingToDo => "partly upgraded",
+            End::Soaking => "soaking",
+            End::Stopped => "stopped",
+            End::Interrupted => "interrupted",
+            End::Declined | End::Failed(_) => "failed",
+            End::RolledBack(_) => "rolled back",
         }
     }
 
@@ -318,13 +366,10 @@ impl<'a> Fleet<'a> {
         let rows = self.plan.members().map(|(wave, member)| {
             let name = &member.cluster.name;
             let rest = match self.ended.get(name) {
-                Some(Ended { code, report, .. }) => {
-                    let to = cell(
-                        report.to.clone().or(member.version.map(|version| version.to_string())),
-                    );
+                Some(ended @ Ended { report, .. }) => {
                     vec![
-                        to,
-                        self.word_for(member, *code).to_owned(),
+                        cell(report.version().or(member.version)),
+                        self.word_for(ended).to_owned(),
                         duration(report.seconds),
                         report.outages(),
                     ]

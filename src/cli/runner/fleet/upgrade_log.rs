@@ -6,8 +6,10 @@ use std::path::Path;
 
 use serde::Deserialize;
 
+use crate::kubernetes::run_result::{End, RunResult};
 use crate::report::duration;
-use crate::upgrade::report::{failure_in_log, next_in_log};
+use crate::upgrade::report::{NextStep, failure_in_log};
+use kup_host::version::Version;
 
 /// Indent of the rest of a line that the log has wrapped.
 const WRAPPED: &str = "          ";
@@ -16,7 +18,9 @@ const WRAPPED: &str = "          ";
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Report {
-    pub to: Option<String>,
+    pub outcome: Option<RunResult>,
+    to: Option<Version>,
+    next: Vec<NextStep>,
     pub seconds: f64,
     /// Seconds by host.
     api_outages: BTreeMap<String, f64>,
@@ -35,6 +39,27 @@ struct Outage {
 }
 
 impl Report {
+    /// Returns the version that the cluster has after a run that has succeeded, or else the one that it was to get.
+    pub(super) fn version(&self) -> Option<Version> {
+        let done = self.outcome.as_ref().filter(|result| result.end.is_success());
+        done.and_then(|result| Some(result.reached?.control_plane)).or(self.to)
+    }
+
+    /// Returns the reason of a failure, with the next commands.
+    pub(super) fn failure(&self, log: &Path) -> String {
+        let reason = match self.outcome.as_ref().map(|result| &result.end) {
+            Some(End::Failed(cause)) => cause.clone(),
+            Some(End::RolledBack(cause)) => format!("it was rolled back: {cause}"),
+            Some(end) => format!("the run {}", end.words()),
+            None => failure_in_log(&fs::read_to_string(log).unwrap_or_default())
+                .unwrap_or_else(|| "the log is empty".to_owned()),
+        };
+
+        let next = self.next.iter().map(|step| format!("  next {step}"));
+        let log = format!("  log: {}", log.display());
+        [reason].into_iter().chain(next).chain([log]).collect::<Vec<_>>().join("\n")
+    }
+
     /// Describes the longest outages of a Service and of an API server.
     pub(super) fn outages(&self) -> String {
         let service = self.services.outages.iter().max_by(|a, b| a.seconds.total_cmp(&b.seconds));
@@ -69,13 +94,4 @@ pub(super) fn position(log: &Path) -> String {
         .flat_map(|line| line.split_whitespace())
         .collect::<Vec<_>>()
         .join(" ")
-}
-
-/// Returns the reason of a failure, with the next commands.
-pub(super) fn failure(log: &Path) -> String {
-    let text = fs::read_to_string(log).unwrap_or_default();
-    let reason = failure_in_log(&text).unwrap_or_else(|| "the log is empty".to_owned());
-    let next: String =
-        next_in_log(&text).iter().flat_map(|line| ["  ", line.trim_start(), "\n"]).collect();
-    format!("{reason}\n{next}  log: {}", log.display())
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use serde_json::Value as Json;
 use tokio::sync::Semaphore;
 
 use super::lost_hosts::LostHosts;
@@ -12,12 +13,12 @@ use super::recap::Recap;
 use super::start_at::StartAt;
 use super::stepping::Stepping;
 use super::{PlayResult, run_play};
-use crate::actions::{Failure, Session, Undo};
+use crate::actions::{Conclusion, Failure, Session, Undo};
 use crate::engine::interrupt::Interrupt;
 use crate::engine::load::play::{play_scope, required_hosts};
 use crate::engine::load::tags::{self, Selection};
 use crate::engine::load::{self, LoadError, Prepared};
-use crate::engine::resume::Recorder;
+use crate::engine::resume::{self, Recorder};
 use crate::engine::services::Services;
 use crate::engine::task::inventory_hosts::InventoryHosts;
 use crate::events::{Event, Events};
@@ -59,10 +60,19 @@ pub(super) enum Stop {
     Error(String),
     /// A syntax error in a file that was included during the run.
     Parse(String),
+    /// The extension does not accept the state in which the tasks have left their subject.
+    Failed(String),
     Interrupted,
 }
 
 impl Stop {
+    fn error(&self) -> Option<&str> {
+        match self {
+            Self::Error(text) | Self::Parse(text) | Self::Failed(text) => Some(text),
+            Self::Interrupted => None,
+        }
+    }
+
     /// Creates the error for a play keyword that cannot be templated.
     pub(super) fn from_keyword(name: &str, node: &Node, failure: &Failure) -> Self {
         LoadError::from_keyword(name, node, failure).into()
@@ -130,13 +140,12 @@ pub async fn run(prepared: Prepared, events: Events) -> u8 {
         session.undo.forget();
     }
     session.undo.run(events).await;
-    session.extension.end(session, has_succeeded).await;
-    let error = match &ended {
-        Err(Stop::Error(text) | Stop::Parse(text)) => Some(text.clone()),
-        _ => None,
-    };
-    let code = run.finish(ended);
-    recorder.finish(code, error.as_deref());
+    let result = run.conclude(&mut ended).await;
+    let code = run.exit_code(&ended);
+    session.extension.end(session, code == 0).await;
+
+    run.finish(&ended);
+    recorder.finish(code, ended.as_ref().err().and_then(Stop::error), result);
     session.pool.close().await;
     interrupt.end();
     code
@@ -347,29 +356,49 @@ impl Run {
         self.services.events.emit(event);
     }
 
-    /// Prints the last recap and returns the exit code, which reflects the worst result.
-    fn finish(&self, ended: Result<(), Stop>) -> u8 {
-        self.write_retry_file();
-        let events = &self.services.events;
-        let code = match ended {
-            Err(Stop::Error(text)) => {
-                events.emit(Event::Error { text });
-                return exit_code::ERROR;
+    /// Asks the extension for the result of the run. That can take time, and can fail the run.
+    async fn conclude(&self, ended: &mut Result<(), Stop>) -> Option<Json> {
+        let Services { session, interrupt, .. } = &self.services;
+        if self.exit_code(ended) == 0 {
+            tokio::select! {
+                Conclusion { failure, result } = session.extension.conclude(session, 0, None) => {
+                    *ended = failure.map(Stop::Failed).map_or(Ok(()), Err);
+                    return result;
+                }
+                () = interrupt.wait() => *ended = Err(Stop::Interrupted),
             }
-            Err(Stop::Parse(text)) => {
-                events.emit(Event::Error { text });
-                return exit_code::PARSE;
-            }
-            Err(Stop::Interrupted) => {
-                events.emit(Event::Interrupted);
-                exit_code::INTERRUPTED
-            }
+        }
+
+        let error = ended.as_ref().err().and_then(Stop::error).map(resume::scrubbed);
+        session.extension.conclude(session, self.exit_code(ended), error.as_deref()).await.result
+    }
+
+    /// Returns the exit code, which reflects the worst result.
+    fn exit_code(&self, ended: &Result<(), Stop>) -> u8 {
+        match ended {
+            Err(Stop::Error(_)) => exit_code::ERROR,
+            Err(Stop::Parse(_)) => exit_code::PARSE,
+            Err(Stop::Failed(_)) => exit_code::FAILED,
+            Err(Stop::Interrupted) => exit_code::INTERRUPTED,
             Ok(()) if self.aborted.load(Ordering::Relaxed) => exit_code::FAILED,
             Ok(()) if self.lost().has_unreachable() => exit_code::PARSE,
             Ok(()) if !self.lost().is_empty() => exit_code::FAILED,
             Ok(()) => 0,
-        };
+        }
+    }
+
+    /// Prints the reason for an early end, and the last recap.
+    fn finish(&self, ended: &Result<(), Stop>) {
+        self.write_retry_file();
+        let events = &self.services.events;
+        match ended {
+            Err(Stop::Error(text) | Stop::Parse(text)) => {
+                return events.emit(Event::Error { text: text.clone() });
+            }
+            Err(Stop::Failed(text)) => events.emit(Event::Error { text: text.clone() }),
+            Err(Stop::Interrupted) => events.emit(Event::Interrupted),
+            Ok(()) => {}
+        }
         self.recap.emit(events);
-        code
     }
 }

@@ -4,4 +4,4 @@ mod effects;
 mod recorder;
 
 pub(super) use effects::recorded_effects;
-pub(super) use recorder::{Ended, Recorder, Repetition, Subject};
+pub(super) use recorder::{Ended, Recorder, Repetition, Subject, scrubbed};

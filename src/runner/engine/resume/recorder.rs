@@ -231,9 +231,20 @@ impl Recorder {
 
     /// Records the end of the run, with the error that caused it unless that was a task's; returns when the record is
     /// on disk.
-    pub(in crate::engine) fn finish(&self, code: u8, error: Option<&str>) {
+    pub(in crate::engine) fn finish(
+        &self,
+        code: u8,
+        error: Option<&str>,
+        mut result: Option<Json>,
+    ) {
         if let Some(journal) = &self.journal {
-            journal.put(&Record::End { at: journal::now(), code, error: error.map(scrubbed) });
+            result.as_mut().map(journal::scrub);
+            journal.put(&Record::End {
+                at: journal::now(),
+                code,
+                error: error.map(scrubbed),
+                result,
+            });
             journal.finish();
         }
     }
@@ -245,7 +256,7 @@ impl Recorder {
     }
 }
 
-fn scrubbed(text: &str) -> String {
+pub(in crate::engine) fn scrubbed(text: &str) -> String {
     let mut text = Json::from(text);
     journal::scrub(&mut text);
     text.as_str().map(str::to_owned).unwrap_or_default()

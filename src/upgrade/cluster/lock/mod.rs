@@ -152,6 +152,10 @@ impl Guard {
         }
     }
 
+    pub(crate) fn holds_lock(&self) -> bool {
+        !self.held().is_empty() && !self.has_lost()
+    }
+
     /// Returns true if this run has lost the lock to another one.
     pub(crate) fn has_lost(&self) -> bool {
         *self.refused.borrow() == Some(Refusal::LockLost)
@@ -222,7 +226,9 @@ impl Guard {
             let _ = attempt.release().await;
         }
         let held = std::mem::take(&mut *self.held());
-        let is_of_interest = self.has_changes.load(Ordering::Relaxed) && !self.has_lost();
+        // A run that was refused leaves the record of the previous one.
+        let is_of_interest =
+            (has_succeeded || self.has_changes.load(Ordering::Relaxed)) && !self.has_lost();
         for held in held {
             if let Some(activity) = self.run.activity.as_ref().filter(|_| is_of_interest) {
                 held.parts().store(activity, has_succeeded).await;

@@ -1,25 +1,22 @@
-//! The workloads of a cluster at the start of a run. They tell a workload that has disappeared from one that somebody has deleted
+//! The workloads of a cluster at the time of a baseline. They tell a workload that has disappeared from one that somebody has deleted
 //! or scaled.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures::future::try_join;
 use serde::{Deserialize, Serialize};
 
-use super::Unhealthy;
-use super::objects::Objects;
 use super::services::Services;
-use crate::api::unless_hidden;
-use crate::daemon_sets::{Assignment, DaemonSets, Fate};
+use super::{Survey, Unhealthy};
+use crate::Node;
+use crate::daemon_sets::{Assignment, Fate};
 use crate::fingerprint::Fingerprint;
 use crate::workloads::Kind;
-use crate::{Api, ApiError, node};
 
 /// Number of nodes that a reason lists.
 const LISTED: usize = 5;
 
 /// Workloads and Services are given as `NAMESPACE/NAME`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Census {
     /// Number of pods that each workload wants.
@@ -33,48 +30,38 @@ pub(super) struct Census {
 }
 
 impl Census {
-    pub(super) async fn read(api: &Api, objects: &Objects) -> Result<Self, ApiError> {
+    pub(super) fn new(survey: &Survey) -> Self {
+        let Survey { objects, daemon_sets, nodes, .. } = survey;
         let mut replicas = BTreeMap::new();
         for workload in objects.workloads.iter().filter(|workload| workload.kind != Kind::Job) {
             *replicas.entry(Fingerprint::new(&workload.metadata.short_name())).or_default() +=
                 workload.wanted_pods();
         }
 
-        let sets = unless_hidden(DaemonSets::read(api).await)?;
-        let mut nodes: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        let mut under_pressure = BTreeSet::new();
-        for node in unless_hidden(node::all(api).await)? {
-            under_pressure.extend(node.pressure().map(|_| node.name().to_owned()));
-            nodes.entry(sets.assignment(&node)).or_default().insert(node.metadata.name);
-        }
-        nodes.remove(&Assignment::new());
-
-        Ok(Self {
+        let services = Services::new(objects).with_workloads();
+        let name = |node: &Node| node.name().to_owned();
+        Self {
             replicas,
-            services: Services::new(objects)
-                .with_workloads()
+            services: services.iter().map(|service| Fingerprint::new(service)).collect(),
+            nodes: group(nodes.iter().map(|node| (name(node), daemon_sets.assignment(node)))),
+            under_pressure: nodes
                 .iter()
-                .map(|name| Fingerprint::new(name))
+                .filter(|node| node.pressure().is_some())
+                .map(name)
                 .collect(),
-            nodes: nodes.into_iter().collect(),
-            under_pressure,
-        })
+        }
+    }
+
+    pub(super) fn has_workload(&self, name: &str) -> bool {
+        self.replicas.contains_key(&Fingerprint::new(name))
     }
 
     /// Returns the DaemonSets that have lost nodes since then, although the nodes are still in service.
-    pub(super) async fn losses(&self, api: &Api) -> Result<Vec<Unhealthy>, ApiError> {
-        if self.nodes.is_empty() {
-            return Ok(Vec::new());
-        }
-        let (sets, nodes) = try_join(DaemonSets::read(api), node::all(api)).await?;
-
+    pub(super) fn losses(&self, now: &Survey) -> Vec<Unhealthy> {
+        let (sets, assignments) = (&now.daemon_sets, self.assignments());
         let mut lost: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for node in nodes.iter().filter(|node| node.is_ready() && !node.is_cordoned()) {
-            let Some((before, _)) =
-                self.nodes.iter().find(|(_, names)| names.contains(node.name()))
-            else {
-                continue;
-            };
+        for node in now.nodes.iter().filter(|node| node.is_ready() && !node.is_cordoned()) {
+            let Some(before) = assignments.get(node.name()) else { continue };
             for set in sets.names().filter(|set| sets.fate(set, node, before) == Fate::Lost) {
                 lost.entry(set).or_default().push(node.name());
             }
@@ -90,7 +77,24 @@ impl Census {
                 ..Unhealthy::new(set.replacen('/', "/daemonsets.apps/", 1), reason)
             }
         });
-        Ok(losses.collect())
+        losses.collect()
+    }
+
+    /// Keeps the DaemonSets that an earlier census has for a node, if they have lost it and are among `broken`, or if the node is
+    /// out of service, so that nobody can tell yet.
+    pub(super) fn keep_assignments(&mut self, before: &Self, now: &Survey, broken: &[Unhealthy]) {
+        let lost = broken.iter().filter(|one| one.has_lost_nodes);
+        let lost: BTreeSet<_> = lost.map(|one| Fingerprint::new(&one.short_name())).collect();
+        let (earlier, present) = (before.assignments(), self.assignments());
+
+        let assignments = now.nodes.iter().map(|node| {
+            let is_in_service = node.is_ready() && !node.is_cordoned();
+            let kept = earlier.get(node.name()).copied().into_iter().flatten();
+            let kept = kept.filter(|(set, _)| !is_in_service || lost.contains(set));
+            let all = kept.chain(present.get(node.name()).copied().into_iter().flatten());
+            (node.name().to_owned(), all.map(|(set, at)| (set.clone(), *at)).collect())
+        });
+        self.nodes = group(assignments);
     }
 
     /// Returns whether an object is unhealthy only because workloads were deleted or scaled up since then.
@@ -107,4 +111,18 @@ impl Census {
                 self.replicas.get(&Fingerprint::new(workload)).is_none_or(|then| *then == 0)
             })
     }
+
+    fn assignments(&self) -> BTreeMap<&str, &Assignment> {
+        let groups = self.nodes.iter();
+        groups.flat_map(|(sets, names)| names.iter().map(move |name| (&**name, sets))).collect()
+    }
+}
+
+/// Groups the nodes that have the same DaemonSets.
+fn group(nodes: impl Iterator<Item = (String, Assignment)>) -> Vec<(Assignment, BTreeSet<String>)> {
+    let mut groups: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for (name, sets) in nodes.filter(|(_, sets)| !sets.is_empty()) {
+        groups.entry(sets).or_default().insert(name);
+    }
+    groups.into_iter().collect()
 }

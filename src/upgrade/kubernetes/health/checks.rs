@@ -4,7 +4,8 @@ use jiff::Timestamp;
 
 use super::objects::{Objects, WORKLOADS, Workload};
 use super::services::{Key, Services, key};
-use super::{Health, Pods, UPGRADE_LABEL, Unhealthy};
+use super::{Health, Pods, Revisions, UPGRADE_LABEL, Unhealthy};
+use crate::fingerprint::Fingerprint;
 use crate::workloads::{Condition, Kind, Metadata};
 
 impl Health {
@@ -39,8 +40,7 @@ impl Health {
             Some(Unhealthy {
                 reason: active.find_map(|service| services.problem(*service))?,
                 services: services.lacking(used),
-                workloads: services.workloads_behind(used),
-                ..Unhealthy::default()
+                ..in_front_of(&services.workloads_behind(used))
             })
         };
 
@@ -61,8 +61,8 @@ impl Health {
     /// Checks webhooks and API services.
     fn add_extensions<'a>(&mut self, objects: &'a Objects, services: &Services<'a>) {
         let lacking = |reason, used: &[Key<'a>]| Unhealthy {
-            workloads: services.workloads_behind(used),
-            ..problem(reason)
+            reason,
+            ..in_front_of(&services.workloads_behind(used))
         };
 
         for api in &objects.apis {
@@ -94,7 +94,7 @@ impl Health {
             if metadata.namespace.is_empty() { "_cluster" } else { &metadata.namespace };
         self.unhealthy.extend(problem.map(|problem| Unhealthy {
             object: format!("{namespace}/{resource}/{}", metadata.name),
-            created: metadata.creation_timestamp,
+            created: metadata.creation_timestamp.max(problem.created),
             ..problem
         }));
     }
@@ -102,6 +102,25 @@ impl Health {
 
 fn problem(reason: String) -> Unhealthy {
     Unhealthy { reason, ..Unhealthy::default() }
+}
+
+/// Returns the problem of an object that these workloads owe pods.
+fn in_front_of(workloads: &[&Workload]) -> Unhealthy {
+    let wanted = |workload: &&Workload| (workload.metadata.short_name(), workload.wanted_pods());
+    let created = workloads.iter().filter_map(|workload| workload.metadata.creation_timestamp);
+    Unhealthy {
+        workloads: workloads.iter().map(wanted).collect(),
+        revisions: revisions(workloads.iter().copied()),
+        created: created.min(),
+        ..Unhealthy::default()
+    }
+}
+
+pub(super) fn revisions<'a>(workloads: impl IntoIterator<Item = &'a Workload>) -> Revisions {
+    let revision = |workload: &Workload| {
+        (Fingerprint::new(&workload.metadata.short_name()), workload.revision().to_owned())
+    };
+    workloads.into_iter().filter(|workload| workload.kind != Kind::Job).map(revision).collect()
 }
 
 fn condition<'a>(all: &'a [Condition], name: &str) -> Option<&'a Condition> {
@@ -136,7 +155,12 @@ fn check_workload(workload: &Workload) -> Option<Unhealthy> {
     let updated = status.updated_number_scheduled;
     let rolled_out = (workload.kind == Kind::DaemonSet && updated < wanted)
         .then_some(updated - (wanted - ready));
-    Some(Unhealthy { pods: Some(Pods { ready, wanted }), rolled_out, ..problem(reason) })
+    Some(Unhealthy {
+        pods: Some(Pods { ready, wanted }),
+        rolled_out,
+        revisions: revisions([workload]),
+        ..problem(reason)
+    })
 }
 
 #[cfg(test)]
@@ -146,22 +170,8 @@ mod tests {
     use super::*;
 
     fn health(objects: Vec<Json>) -> Health {
-        let mut lists = std::collections::BTreeMap::<_, Vec<_>>::new();
-        for mut object in objects {
-            object["metadata"]["namespace"] = "shop".into();
-            let list = match object["kind"].as_str().expect("a kind") {
-                "APIService" => "apis",
-                "EndpointSlice" => "slices",
-                "Ingress" => "ingresses",
-                "PersistentVolumeClaim" => "claims",
-                "Service" => "services",
-                "ValidatingWebhookConfiguration" => "validating_webhooks",
-                _ => "workloads",
-            };
-            lists.entry(list).or_default().push(object);
-        }
-        let objects = serde_json::from_value(json!(lists)).expect("objects");
-        Health::from_objects(&objects, "2026-01-02T00:00:00Z".parse().expect("a time"))
+        let now = "2026-01-02T00:00:00Z".parse().expect("a time");
+        Health::from_objects(&crate::health::tests::objects(objects), now)
     }
 
     fn service(name: &str) -> Json {

@@ -1,35 +1,192 @@
-//! Compares the health of a cluster with an earlier one.
+//! The verdict on a cluster's health: a function of what is demanded, and of one look at the cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use super::{Health, Unhealthy};
+use super::{Baseline, Health, Survey, Unhealthy};
+use kup_host::version::Version;
+
+/// All that a look at a cluster is compared with.
+#[derive(Clone, Debug, Default)]
+pub struct Demands {
+    /// The health at the start of this run.
+    pub start: Option<Health>,
+    /// The baseline in the cluster.
+    pub stored: Option<Baseline>,
+    /// Version that the run installs. It can show that the stored baseline belongs to an earlier upgrade.
+    pub target: Option<Version>,
+    /// Patterns of objects whose health does not matter.
+    pub ignored: Vec<String>,
+    /// Patterns of objects that may stay broken from an earlier run.
+    pub accepted: Vec<String>,
+}
+
+/// The unhealthy objects that matter.
+#[derive(Clone, Debug, Default)]
+pub struct Comparison {
+    /// Objects that worked at the start of this run.
+    pub broken: Vec<Unhealthy>,
+    /// Other objects that the stored baseline demands.
+    pub still_broken: Vec<Unhealthy>,
+    /// Objects that worked before the upgrade, but whose failure has probably another cause, which is in their reasons.
+    pub suspect: Vec<Unhealthy>,
+}
+
+/// The reason why an unhealthy object is not demanded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Excuse {
+    Ignored,
+    /// It was created later.
+    New,
+    /// It cannot recover, as a Job that has failed.
+    Final,
+    /// Its pods cannot come back after their eviction, and the user has accepted that.
+    Lost,
+    /// Somebody has deleted or scaled a workload.
+    Intended,
+    /// It was no better before.
+    OldFault,
+    /// It worked when the last run ended, and has got another pod template since.
+    Redeployed,
+    /// The upgrade of the baseline was complete, and no run has seen the object break.
+    Outdated,
+    /// That upgrade was verified, or there was none.
+    Closed,
+}
+
+impl Demands {
+    pub fn compare(&self, now: &Survey) -> Comparison {
+        let broken = self.broken_since_start(now);
+        let known: BTreeSet<_> = broken.iter().map(|one| one.object.clone()).collect();
+        let mut comparison = Comparison { broken, ..Comparison::default() };
+
+        for (mut one, excuse) in self.judge_by_stored(now) {
+            let cause = match excuse {
+                _ if known.contains(&one.object) => continue,
+                None => {
+                    comparison.still_broken.push(one);
+                    continue;
+                }
+                Some(Excuse::Redeployed) => "its pod template has changed since the last run",
+                Some(Excuse::Outdated) => "it worked before an upgrade that was never verified",
+                Some(_) => continue,
+            };
+            one.reason = format!("{}; {cause}", one.reason);
+            comparison.suspect.push(one);
+        }
+        comparison
+    }
+
+    pub(super) fn broken_since_start(&self, now: &Survey) -> Vec<Unhealthy> {
+        let Some(start) = &self.start else { return Vec::new() };
+        let judge = Judge::new(start);
+
+        let mut unhealthy = now.unhealthy_since(start);
+        unhealthy.retain(|one| {
+            let ignored = one.matches(&self.ignored).then_some(Excuse::Ignored);
+            logged(one, "start", ignored.or_else(|| judge.excuse(one))).is_none()
+        });
+        unhealthy
+    }
+
+    pub(super) fn broken_since_stored(&self, now: &Survey) -> Vec<Unhealthy> {
+        let judged = self.judge_by_stored(now).into_iter();
+        judged.filter_map(|(one, excuse)| excuse.is_none().then_some(one)).collect()
+    }
+
+    fn judge_by_stored(&self, now: &Survey) -> Vec<(Unhealthy, Option<Excuse>)> {
+        let Some(stored) = &self.stored else { return Vec::new() };
+        let judge = Judge::new(&stored.health);
+        let lost = self.start.as_ref().map(|start| &start.lost);
+        let lapse = match stored.open_upgrade() {
+            None => Some(Excuse::Closed),
+            Some(upgrade) => {
+                upgrade.is_outdated(&now.nodes, self.target).then_some(Excuse::Outdated)
+            }
+        };
+
+        let excuse = |one: &Unhealthy| {
+            if one.matches(&self.ignored) || one.matches(&self.accepted) {
+                return Some(Excuse::Ignored);
+            }
+            if lost.is_some_and(|lost| is_lost(lost, one)) {
+                return Some(Excuse::Lost);
+            }
+            if stored.damage.demands(one) {
+                return None;
+            }
+
+            let lapse = lapse.filter(|_| !stored.seen_broken.contains(&one.object));
+            let redeployed = stored.is_redeployed(one).then_some(Excuse::Redeployed);
+            judge.excuse(one).or(lapse).or(redeployed)
+        };
+        let judged = now.unhealthy_since(&stored.health).into_iter().map(|one| {
+            let excuse = logged(&one, "stored", excuse(&one));
+            (one, excuse)
+        });
+        judged.collect()
+    }
+}
+
+fn logged(one: &Unhealthy, baseline: &str, excuse: Option<Excuse>) -> Option<Excuse> {
+    tracing::debug!(object = one.object, baseline, ?excuse, "judged an unhealthy object");
+    excuse
+}
+
+fn is_lost(lost: &BTreeSet<String>, one: &Unhealthy) -> bool {
+    lost.contains(&one.short_name())
+        || !one.workloads.is_empty() && one.workloads.keys().all(|name| lost.contains(name))
+}
 
 impl Health {
     /// Returns the objects that existed at an earlier time, work worse than they did then, and could recover.
     pub fn broken_since(&self, before: &Self) -> Vec<Unhealthy> {
-        let began = before.at.parse::<Timestamp>().ok();
-        let is_broken = |one: &&Unhealthy| {
-            let existed = one.created.zip(began).is_none_or(|(created, began)| created <= began);
-            one.has_lost_nodes || existed && !one.is_final && !before.excuses(one)
-        };
-        self.unhealthy.iter().filter(is_broken).cloned().collect()
+        let judge = Judge::new(before);
+        self.unhealthy.iter().filter(|one| judge.excuse(one).is_none()).cloned().collect()
+    }
+}
+
+/// Compares objects with one earlier health.
+struct Judge<'a> {
+    before: &'a Health,
+    at: Option<Timestamp>,
+    unhealthy: BTreeMap<&'a str, &'a Unhealthy>,
+}
+
+impl<'a> Judge<'a> {
+    fn new(before: &'a Health) -> Self {
+        let unhealthy = before.unhealthy.iter().map(|one| (one.object.as_str(), one)).collect();
+        Self { before, at: before.at.parse().ok(), unhealthy }
     }
 
-    /// Returns whether an object that is unhealthy now was no better at this time.
-    fn excuses(&self, now: &Unhealthy) -> bool {
-        let name = now.short_name();
-        let has_no_basis = !now.workloads.is_empty()
-            && now.workloads.iter().all(|(workload, wanted)| {
-                self.lost.contains(workload) || self.unstable.get(workload) >= Some(wanted)
-            });
-        let is_intended = self.census.as_ref().is_some_and(|census| census.explains(now));
-        if self.lost.contains(&name) || has_no_basis || is_intended {
-            return true;
+    fn excuse(&self, now: &Unhealthy) -> Option<Excuse> {
+        let Health { lost, census, .. } = self.before;
+        if now.has_lost_nodes {
+            None
+        } else if now.created.zip(self.at).is_some_and(|(created, at)| created > at) {
+            Some(Excuse::New)
+        } else if now.is_final {
+            Some(Excuse::Final)
+        } else if is_lost(lost, now) {
+            Some(Excuse::Lost)
+        } else if census.as_ref().is_some_and(|census| census.explains(now)) {
+            Some(Excuse::Intended)
+        } else {
+            self.was_no_better(now).then_some(Excuse::OldFault)
         }
+    }
 
-        let then = self.unhealthy.iter().find(|one| one.object == now.object);
-        let Some(pods) = now.pods else { return then.is_some() };
-        let unstable = self.unstable.get(&name).copied().unwrap_or(0);
+    fn was_no_better(&self, now: &Unhealthy) -> bool {
+        let Health { lost, unstable, .. } = self.before;
+        let had_no_basis = !now.workloads.is_empty()
+            && now.workloads.iter().all(|(workload, wanted)| {
+                lost.contains(workload) || unstable.get(workload) >= Some(wanted)
+            });
+        let then = self.unhealthy.get(now.object.as_str());
+        let Some(pods) = now.pods else { return then.is_some() || had_no_basis };
+
+        let unstable = unstable.get(&now.short_name()).copied().unwrap_or(0);
         match then.map(|then| then.pods) {
             None => unstable > 0 && pods.missing() <= unstable,
             // An earlier release has recorded no numbers.

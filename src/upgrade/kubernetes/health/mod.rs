@@ -1,12 +1,17 @@
 //! Health of everything that applications consist of: workloads, Services, volumes, webhooks, APIs.
 
+mod baseline;
 mod census;
 mod checks;
 mod comparison;
 mod damage;
 mod objects;
 mod pods;
+pub mod recovery;
 mod services;
+mod survey;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,13 +20,19 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+pub use self::baseline::{Baseline, FleetPlan, Upgrade, is_record};
 use self::census::Census;
-pub use self::damage::Damage;
+pub use self::comparison::{Comparison, Demands};
 use self::objects::Objects;
 pub(crate) use self::services::wants_no_pods;
+pub use self::survey::Survey;
+use super::fingerprint::Fingerprint;
 use super::startup::{self, Startup};
 use super::{Api, ApiError, Query};
 use kup_host::module_utils::glob;
+
+/// The revisions of workloads' pod templates, by `NAMESPACE/NAME`.
+type Revisions = BTreeMap<Fingerprint, String>;
 
 /// Label of the Jobs that run this program. They end as failed when their node is drained, and others continue
 /// their work.
@@ -39,8 +50,12 @@ pub struct Unhealthy {
     /// Number of nodes that have a ready pod of the last change, while a DaemonSet is rolled out.
     #[serde(skip)]
     pub rolled_out: Option<i64>,
+    /// Time of its creation, or that of the workloads behind it if all of them are newer.
     #[serde(skip)]
     created: Option<Timestamp>,
+    /// The revision of a workload, or those of the workloads behind the Services that it lacks.
+    #[serde(skip)]
+    revisions: Revisions,
     /// True if it cannot recover, as a Job that has failed.
     #[serde(skip)]
     is_final: bool,
@@ -83,6 +98,10 @@ impl Unhealthy {
         format!("{}: {}", self.object, self.reason)
     }
 
+    fn matches(&self, patterns: &[String]) -> bool {
+        patterns.iter().any(|pattern| glob::matches(pattern, &self.object))
+    }
+
     /// Returns a string that changes when the object makes progress.
     pub fn state(&self) -> String {
         format!("{} {:?}", self.line(), self.rolled_out)
@@ -90,7 +109,7 @@ impl Unhealthy {
 }
 
 /// Health of a cluster at some time.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Health {
     /// Time in RFC 3339 format.
     pub at: String,
@@ -120,28 +139,9 @@ impl Health {
         Self { at: at.to_owned(), unhealthy: unhealthy.collect(), ..Self::default() }
     }
 
-    /// Reads the health with which later ones are compared.
-    pub async fn read_baseline(api: &Api) -> Result<Self, ApiError> {
-        let unstable = pods::unstable(api).await?;
-        let objects = Objects::read(api).await?;
-        let census = Some(Census::read(api, &objects).await?);
-        Ok(Self { unstable, census, ..Self::from_objects(&objects, Timestamp::now()) })
-    }
-
     /// Returns the nodes whose kubelets were evicting pods, if this is a baseline that tells.
     pub fn nodes_under_pressure(&self) -> Option<&BTreeSet<String>> {
         self.census.as_ref().map(|census| &census.under_pressure)
-    }
-
-    /// Reads the health, including what has disappeared since an earlier time.
-    pub async fn read_since(api: &Api, before: &Self) -> Result<Self, ApiError> {
-        let mut health = Self::read(api).await?;
-        if let Some(census) = &before.census {
-            let losses = census.losses(api).await?;
-            health.unhealthy.retain(|one| losses.iter().all(|loss| loss.object != one.object));
-            health.unhealthy.extend(losses);
-        }
-        Ok(health)
     }
 
     /// Reads all objects and checks them.
@@ -152,9 +152,18 @@ impl Health {
     /// Removes the objects that match one of these patterns.
     #[must_use]
     pub fn without(mut self, patterns: &[String]) -> Self {
-        self.unhealthy.retain(|one| !patterns.iter().any(|it| glob::matches(it, &one.object)));
+        self.unhealthy.retain(|one| !one.matches(patterns));
         self
     }
+}
+
+/// Lists objects with their reasons in one sentence.
+pub fn describe(objects: &[Unhealthy]) -> String {
+    const NAMED: usize = 10;
+
+    let named = objects.iter().take(NAMED).map(Unhealthy::line);
+    let more = objects.len().checked_sub(NAMED).filter(|more| *more > 0);
+    named.chain(more.map(|more| format!("and {more} more"))).collect::<Vec<_>>().join("; ")
 }
 
 /// Returns a pod of these objects that is still starting.

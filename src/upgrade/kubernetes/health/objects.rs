@@ -25,6 +25,7 @@ pub(super) const WORKLOADS: [(Kind, &str, &str); 4] = [
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
+#[expect(clippy::unsafe_derive_deserialize, reason = "the unsafe code is that of try_join")]
 pub(super) struct Objects {
     pub workloads: Vec<Workload>,
     pub services: Vec<Service>,

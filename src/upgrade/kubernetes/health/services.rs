@@ -72,12 +72,10 @@ impl<'a> Services<'a> {
         }
     }
 
-    /// Returns the workloads that owe pods to these Services, each with its number of replicas.
-    pub(super) fn workloads_behind(&self, used: &[Key<'a>]) -> BTreeMap<String, i64> {
+    /// Returns the workloads that owe pods to these Services.
+    pub(super) fn workloads_behind(&self, used: &[Key<'a>]) -> Vec<&'a Workload> {
         let workloads = used.iter().filter_map(|service| self.down.get(service)).flatten();
-        let counted =
-            workloads.map(|workload| (workload.metadata.short_name(), workload.wanted_pods()));
-        counted.filter(|(_, wanted)| *wanted > 0).collect()
+        workloads.copied().filter(|workload| workload.wanted_pods() > 0).collect()
     }
 }
 

@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use serde_json::Value as Json;
 
 use super::{full_name, text, traffic};
+use crate::health;
 use crate::objects::is_own_group;
 
 /// Kinds that only components of the cluster write.
@@ -62,6 +63,9 @@ pub(super) fn reason(object: &Json, without_selector: &WithoutSelector) -> Optio
         "Secret" => secret_reason(object),
         "ConfigMap" if text(object, "/metadata/name") == traffic::NAME => {
             Some("it records a blue-green switch")
+        }
+        "ConfigMap" if health::is_record(text(object, "/metadata/name")) => {
+            Some("it records the health of its cluster")
         }
         "ConfigMap" => CONFIG_MAPS
             .contains(&text(object, "/metadata/name"))

@@ -41,6 +41,17 @@ pub(crate) struct Metadata {
     pub generation: Option<i64>,
     pub creation_timestamp: Option<Timestamp>,
     pub labels: BTreeMap<String, String>,
+    annotations: Annotations,
+}
+
+/// The annotations in which Kubernetes counts the changes of a pod template.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Annotations {
+    #[serde(rename = "deployment.kubernetes.io/revision")]
+    of_deployment: Option<String>,
+    #[serde(rename = "deprecated.daemonset.template.generation")]
+    of_daemon_set: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -121,6 +132,16 @@ impl<T: Default> Workload<T> {
             Kind::DaemonSet => self.status.number_ready,
             _ => self.status.ready_replicas.unwrap_or(0),
         }
+    }
+
+    /// Returns a string that changes with its pod template, but not with its number of replicas.
+    pub(crate) fn revision(&self) -> &str {
+        let revision = match self.kind {
+            Kind::Deployment => &self.metadata.annotations.of_deployment,
+            Kind::DaemonSet => &self.metadata.annotations.of_daemon_set,
+            _ => &self.status.update_revision,
+        };
+        revision.as_deref().unwrap_or_default()
     }
 
     /// Returns whether a changed template reaches a pod only when somebody deletes it.

@@ -308,7 +308,7 @@ impl Overview {
             _ => "",
         };
         self.table = None;
-        let Cause { message, output } = Cause::from_result(&result.result);
+        let Cause { message, output, .. } = Cause::from_result(&result.result);
         let mut text = format!("{} {word}: {}{note}\n{message}", result.host, result.task.name);
         for line in &output {
             text += &format!("\n  {line}");

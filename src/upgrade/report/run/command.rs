@@ -46,10 +46,12 @@ pub(super) fn selection(start: &Start) -> Selection {
     let name = name.trim_end_matches(".yml");
 
     let tags = strings(&start.options["tags"]);
-    if name == "upgrade" && !(tags.is_empty() && strings(&start.options["skip_tags"]).is_empty()) {
+    let skipped = strings(&start.options["skip_tags"]);
+    if name == "upgrade" && !(tags.is_empty() && skipped.is_empty()) {
         return Selection::Tags {
             command: if is_of_command(start) { name.to_owned() } else { quoted(&path) },
             tags,
+            skipped,
         };
     }
     let is_phase = name.starts_with("upgrade-") || start.options["noun"].is_string();

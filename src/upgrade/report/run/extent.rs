@@ -5,15 +5,13 @@ use std::collections::BTreeSet;
 use super::{Kind, NextStep, RunReport};
 use crate::events::Status;
 use crate::journal::State;
-use crate::upgrade::options::quoted;
+use crate::kubernetes::run_result::Work;
+use crate::upgrade::options::{CONTROL_PLANE_TAG, WORKERS_TAG, quoted, selects_installation};
 use kup_host::module_utils::{Part, Topic};
-
-const CONTROL_PLANE: &str = "upgrade-cp";
-const WORKERS: &str = "upgrade-worker";
 
 /// The planned hosts, and those that the run has worked on.
 #[derive(Debug, Default)]
-pub(super) struct Work {
+pub(super) struct Coverage {
     pub control_planes: Vec<String>,
     pub workers: Vec<String>,
     pub touched: BTreeSet<String>,
@@ -24,45 +22,13 @@ pub(super) struct Work {
 pub(super) enum Selection {
     #[default]
     All,
-    /// Holds the command without its tags, and the tags to run.
-    Tags { command: String, tags: Vec<String> },
+    /// Holds the command without its tags, the tags to run, and those to skip.
+    Tags { command: String, tags: Vec<String>, skipped: Vec<String> },
     /// Holds the directory as it was typed, and the name without its extension.
     Playbook { directory: String, name: String },
 }
 
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Extent {
-    Whole,
-    ControlPlane,
-    Workers,
-    /// Updates of the hosts, without a new version.
-    Hosts,
-    Preparation,
-    Backup,
-    Verification,
-    Checks,
-}
-
-impl Extent {
-    pub(super) fn noun(self) -> &'static str {
-        match self {
-            Self::Whole => "upgrade",
-            Self::ControlPlane => "upgrade of the control plane",
-            Self::Workers => "upgrade of the workers",
-            Self::Hosts => "update of the hosts",
-            Self::Preparation => "preparation",
-            Self::Backup => "backup",
-            Self::Verification => "verification",
-            Self::Checks => "check",
-        }
-    }
-
-    pub(super) fn changes_versions(self) -> bool {
-        matches!(self, Self::Whole | Self::ControlPlane | Self::Workers)
-    }
-}
-
-impl Work {
+impl Coverage {
     fn has_left_out(&self, hosts: &[String]) -> bool {
         !hosts.is_empty() && !hosts.iter().any(|host| self.touched.contains(host))
     }
@@ -71,89 +37,92 @@ impl Work {
 impl Selection {
     fn may_upgrade(&self) -> bool {
         match self {
-            Self::Tags { tags, .. } => {
-                tags.is_empty()
-                    || tags.iter().any(|tag| ["all", CONTROL_PLANE, WORKERS].contains(&&**tag))
-            }
+            Self::Tags { tags, skipped, .. } => selects_installation(tags, skipped),
             _ => true,
         }
     }
 }
 
 impl RunReport {
-    pub(super) fn extent(&self) -> Extent {
-        let is_upgrade =
-            self.kind == Kind::Upgrade || self.kind == Kind::Other && self.noun == "upgrade";
-        if !is_upgrade || self.result != State::Finished && self.selection.may_upgrade() {
-            return Extent::Whole;
+    pub(crate) fn work(&self) -> Work {
+        if let Some(result) = &self.outcome {
+            return result.work;
+        }
+        match self.kind {
+            Kind::Rollback => return Work::Rollback,
+            Kind::Other if self.noun != "upgrade" => return Work::Other,
+            Kind::Upgrade | Kind::Other => {}
+        }
+        if self.result != State::Finished && self.selection.may_upgrade() {
+            return Work::Upgrade;
         }
 
-        let work = &self.work;
+        let work = &self.coverage;
         let lacks_workers = self.emulates.is_none() && work.has_left_out(&work.workers);
         let is_incomplete = lacks_workers
             || work.has_left_out(&work.control_planes)
             || !self.selection.may_upgrade();
         if work.touched.is_empty() && is_incomplete {
-            return self.extent_without_nodes();
+            return self.work_without_nodes();
         }
 
         let has_new_version =
             self.from != self.to || self.nodes.iter().any(|node| node.to.is_some());
         match self.selection {
-            _ if !has_new_version && self.evidence.has(Topic::Updates) => Extent::Hosts,
-            Selection::All => Extent::Whole,
-            _ if lacks_workers => Extent::ControlPlane,
+            _ if !has_new_version && self.evidence.has(Topic::Updates) => Work::Hosts,
+            Selection::All => Work::Upgrade,
+            _ if lacks_workers => Work::ControlPlane,
             _ if work.workers.iter().any(|host| work.touched.contains(host))
                 && !work.control_planes.iter().any(|host| work.touched.contains(host)) =>
             {
-                Extent::Workers
+                Work::Workers
             }
-            _ => Extent::Whole,
+            _ => Work::Upgrade,
         }
     }
 
-    fn extent_without_nodes(&self) -> Extent {
+    fn work_without_nodes(&self) -> Work {
         let has_run = |part| {
             self.tasks.iter().any(|task| task.part == part && task.status != Status::Skipped)
         };
         if has_run(Part::Packages) {
-            Extent::Preparation
+            Work::Preparation
         } else if has_run(Part::Backup) {
-            Extent::Backup
+            Work::Backup
         } else if self.evidence.has(Topic::Versions) {
-            Extent::Verification
+            Work::Verification
         } else {
-            Extent::Checks
+            Work::Checks
         }
     }
 
     /// Returns the phase after those that the user has chosen.
     pub(super) fn next_phase(&self) -> Option<NextStep> {
-        let work = &self.work;
+        let work = &self.coverage;
         let name = if let Selection::Playbook { name, .. } = &self.selection { name } else { "" };
         let is_verified = self.evidence.has(Topic::Versions);
         let is_prepared =
-            matches!(self.extent(), Extent::Backup | Extent::Preparation) && self.from != self.to;
+            matches!(self.work(), Work::Backup | Work::Preparation) && self.from != self.to;
         let (phase, effect) = match name {
             "rollback" => ("verify", "also tests each node"),
             "verify" => ("backup", "saves this state"),
-            _ if self.extent() == Extent::Checks
+            _ if self.work() == Work::Checks
                 && self.earlier_backup.is_none()
                 && work.has_left_out(&work.control_planes) =>
             {
                 ("backup", "saves what a rollback needs")
             }
             _ if work.touched.is_empty() && work.has_left_out(&work.control_planes) => {
-                (CONTROL_PLANE, "upgrades the control plane")
+                (CONTROL_PLANE_TAG, "upgrades the control plane")
             }
-            _ if work.has_left_out(&work.workers) => (WORKERS, "upgrades the workers"),
+            _ if work.has_left_out(&work.workers) => (WORKERS_TAG, "upgrades the workers"),
             _ if name == "backup"
                 || is_prepared
-                || self.extent() == Extent::Backup && self.to.is_none() =>
+                || self.work() == Work::Backup && self.to.is_none() =>
             {
-                (CONTROL_PLANE, "upgrades the control plane")
+                (CONTROL_PLANE_TAG, "upgrades the control plane")
             }
-            _ if self.kind == Kind::Upgrade && !is_verified && self.extent().changes_versions() => {
+            _ if self.kind == Kind::Upgrade && !is_verified && self.work().is_upgrade() => {
                 ("verify", "checks the cluster")
             }
             _ => return None,

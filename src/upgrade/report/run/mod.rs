@@ -12,6 +12,7 @@ mod nodes;
 mod reader;
 mod replay;
 mod restore;
+mod result;
 mod rollback;
 mod services;
 mod switch;
@@ -22,13 +23,14 @@ mod text;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::events::Status;
 use crate::journal::{History, State, Summary};
+use crate::kubernetes::run_result::{RunResult, Work};
 use crate::upgrade::procedures::REHEARSE;
 use evidence::Evidence;
-use extent::{Selection, Work};
+use extent::{Coverage, Selection};
 use kup_host::module_utils::{Part, Traffic, Unprotected};
 use moves::MovedPod;
 use restore::Restore;
@@ -37,7 +39,7 @@ use services::Services;
 pub(super) use command::playbook_name;
 pub(crate) use nodes::{Node, RETURNED, replaced_kubelet};
 pub(crate) use replay::events as replay;
-pub(crate) use text::{failure_in_log, next_in_log};
+pub(crate) use result::Look;
 
 /// Report about a run, in the order of its journal.
 #[derive(Debug, Default, Serialize)]
@@ -45,6 +47,11 @@ pub(crate) struct RunReport {
     pub id: String,
     pub result: State,
     pub exit_code: Option<u8>,
+    /// What the run has achieved; `None` while it is active.
+    pub outcome: Option<RunResult>,
+    /// Whether the run has stated that itself.
+    #[serde(skip)]
+    has_result: bool,
     pub operator: String,
     /// Name by which people know the cluster, and its UID.
     pub cluster: Option<String>,
@@ -134,7 +141,7 @@ pub(crate) struct RunReport {
     #[serde(skip)]
     requested: Option<String>,
     #[serde(skip)]
-    work: Work,
+    coverage: Coverage,
     /// Whether the run has saved the state of a host.
     #[serde(skip)]
     has_saved_hosts: bool,
@@ -237,7 +244,7 @@ pub(crate) enum RunProgress {
 }
 
 /// A command for the state in which a run has left the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct NextStep {
     pub command: String,
     /// Effect of the command, such as `continues`.
@@ -294,6 +301,8 @@ pub(crate) struct Task {
     /// Last lines that a failed command has written.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub output: Vec<String>,
+    #[serde(skip)]
+    is_command: bool,
     #[serde(flatten)]
     pub span: Span,
 }
@@ -319,21 +328,45 @@ impl Task {
 
 impl RunReport {
     pub(crate) fn new(run: &Summary, history: &History) -> Self {
-        let mut report = reader::read(history, run.state);
+        let mut report = Self::before_end(history, run.state, None);
         report.id.clone_from(&run.id);
-        report.result = run.state;
         report.exit_code = history.code;
-        if run.state == State::Finished {
+        report.has_result = report.outcome.is_some();
+        if !report.has_result && !matches!(run.state, State::Running | State::Unknown) {
+            report.outcome = Some(report.derive_result(None));
+        }
+        if let Some(result) = report.outcome.as_ref().filter(|result| result.end.is_success())
+            && (result.work == Work::Upgrade || report.lags_behind())
+        {
+            report.left.clone_from(&result.left);
+        }
+
+        report.progress = report.progress();
+        report.next = report.next_steps();
+        report.undo = report.undo_step().filter(|_| run.state == State::Finished);
+        report
+    }
+
+    /// Reads a run that is about to end in this state, with the error that has ended it, if any.
+    pub(crate) fn before_end(history: &History, state: State, error: Option<&str>) -> Self {
+        let mut report = reader::read(history, state, error);
+        report.result = state;
+        if state == State::Finished {
             report.tasks.iter_mut().for_each(|task| task.overcome = true);
             // The run has done everything that a new version needs.
             for node in &mut report.nodes {
                 node.to = node.installed.take().or(node.to.take());
             }
         }
-        report.progress = report.progress();
-        report.next = report.next_steps();
-        report.undo = report.undo_step().filter(|_| run.state == State::Finished);
         report
+    }
+
+    /// Returns whether an upgrade has ended at a version on the way to its target.
+    fn lags_behind(&self) -> bool {
+        self.outcome.as_ref().is_some_and(|result| {
+            let reached = result.reached.map(|reached| reached.newest);
+            result.work.is_upgrade() && reached.is_some_and(|newest| Some(newest) < result.wanted)
+        })
     }
 
     /// Turns this into the report of a run that has changed nothing and left no journal, such as a check. The
@@ -344,6 +377,7 @@ impl RunReport {
         self.progress = Some(RunProgress::NothingChanged);
         self.next.clear();
         self.undo = None;
+        self.outcome = None;
         self.traffic = None;
         self.nodes.clear();
         self.backups.clear();

@@ -9,11 +9,11 @@ use super::moves::{self, Moves};
 use super::nodes::Nodes;
 use super::rollback::Rollback;
 use super::{
-    Backup, EarlierBackup, Kind, Phase, Remedy, RunReport, Span, Task, Work, command, text,
+    Backup, Coverage, EarlierBackup, Kind, Phase, Remedy, RunReport, Span, Task, command, text,
 };
 use crate::events::Status;
 use crate::events::UNHEALTHY;
-use crate::journal::{History, Interruption, Key, NotedFailure, Record, Start, State};
+use crate::journal::{self, History, Interruption, Key, NotedFailure, Record, Start, State};
 use crate::upgrade::report::cause::Cause;
 use crate::upgrade::report::earlier;
 use kup_host::module_utils::{Milestone, Part};
@@ -21,8 +21,8 @@ use kup_host::module_utils::{Milestone, Part};
 /// Key that only the result of a restored snapshot has.
 const BUMPED: &str = "bumped";
 
-/// Returns what the records say about a run in this state.
-pub(super) fn read(history: &History, state: State) -> RunReport {
+/// Returns what the records say about a run in this state. `error` is that of an end that the journal does not have yet.
+pub(super) fn read(history: &History, state: State, error: Option<&str>) -> RunReport {
     let mut reader = Reader::default();
     let mut records = history.records();
     for record in records.by_ref() {
@@ -36,8 +36,9 @@ pub(super) fn read(history: &History, state: State) -> RunReport {
     reader.report.damage = records.into_damage().map(|damage| damage.to_string());
     reader.report.notes.extend(reader.report.damage.clone());
     if state == State::Running {
-        reader.clock.at(&crate::journal::now());
+        reader.clock.at(&journal::now());
     }
+    reader.error = error.map(str::to_owned).or(reader.error);
     reader.finish()
 }
 
@@ -79,6 +80,7 @@ impl Reader {
                 }
                 self.clock.resume(at);
                 self.report.resumed += 1;
+                (self.report.outcome, self.error) = (None, None);
                 self.report.tasks.iter_mut().for_each(|task| task.overcome = true);
                 self.open.values_mut().for_each(|open| open.cause = Cause::default());
                 self.report.unrecorded.clear();
@@ -118,7 +120,7 @@ impl Reader {
                     open.cause = Cause::from_result(result);
                 } else if *part == Part::Kubernetes && !result.contains_key("skipped") {
                     self.nodes.restarted(&key.host);
-                    self.report.work.touched.insert(key.host.clone());
+                    self.report.coverage.touched.insert(key.host.clone());
                 }
                 self.report.has_changes |= result.get("changed") == Some(&Json::Bool(true));
                 if *part == Part::Backup && result.contains_key(BUMPED) {
@@ -178,6 +180,7 @@ impl Reader {
                     overcome: *rescued,
                     message: open.cause.message,
                     output: open.cause.output,
+                    is_command: open.cause.is_command,
                     span: Span { from, to: now },
                 });
             }
@@ -202,10 +205,12 @@ impl Reader {
                     None => self.report.notes.push(text.clone()),
                 }
             }
-            Record::End { at, error, .. } => {
+            Record::End { at, error, result, .. } => {
                 let now = self.clock.at(at);
                 self.end_phase(now);
                 self.error.clone_from(error);
+                self.report.outcome =
+                    result.as_ref().and_then(|result| serde::Deserialize::deserialize(result).ok());
             }
             Record::Locked { at, cluster, .. } => {
                 self.clock.at(at);
@@ -253,6 +258,7 @@ impl Reader {
             overcome: false,
             message: failure.message,
             output: Vec::new(),
+            is_command: false,
             span: Span { from: now, to: now },
         }
     }
@@ -293,7 +299,7 @@ impl Reader {
                 // A rehearsal has installed its cluster before.
                 if report.to.is_none() {
                     self.nodes = Nodes::default();
-                    report.work = Work::default();
+                    report.coverage = Coverage::default();
                 }
                 report.from = report.from.take().or_else(|| current.clone());
                 report.to = steps.last().cloned().or(report.to.take());
@@ -307,8 +313,8 @@ impl Reader {
                 report.only.clone_from(only);
             }
             Milestone::Work { control_planes, workers } => {
-                report.work.control_planes.clone_from(control_planes);
-                report.work.workers.clone_from(workers);
+                report.coverage.control_planes.clone_from(control_planes);
+                report.coverage.workers.clone_from(workers);
             }
             Milestone::Evidence { topic, lines } => report.evidence.add(*topic, host, lines),
             Milestone::EarlierBackup { directory, at } => {
@@ -320,7 +326,7 @@ impl Reader {
                 report.etcd_restore.losses.clone_from(losses);
             }
             Milestone::Saved { .. } => report.has_saved_hosts = true,
-            Milestone::NodeBack { .. } => report.work.touched.extend([host.to_owned()]),
+            Milestone::NodeBack { .. } => report.coverage.touched.extend([host.to_owned()]),
             Milestone::Traffic(traffic) => report.traffic = Some(traffic.clone()),
             Milestone::Original { description } => report.original = Some(description.clone()),
             Milestone::Emulating => report.is_emulating = true,
@@ -403,6 +409,7 @@ impl Reader {
             overcome: false,
             message: open.cause.message.clone(),
             output: open.cause.output.clone(),
+            is_command: open.cause.is_command,
             span: Span { from: open.from.unwrap_or(now), to: now },
         };
         let mut tasks: Vec<_> = failed.map(task).collect();

@@ -4,9 +4,10 @@ use std::path::Path;
 
 use serde_json::{Value as Json, json};
 
-use super::{RunReport, failure_in_log, next_in_log};
+use super::RunReport;
 use crate::journal::testing::written;
 use crate::journal::{History, State, Summary};
+use crate::upgrade::report::failure_in_log;
 
 /// Records of an upgrade of w1 up to its drain.
 fn upgrade() -> Vec<Json> {
@@ -87,10 +88,7 @@ Half done: the run has made changes and is not complete
     let failure = failure_in_log(&report.summary());
     let expected = "Drain the node on w1: cannot drain node w1: <b>a</b> more";
     assert_eq!(failure.as_deref(), Some(expected));
-    let summary = report.summary();
-    let next = next_in_log(&summary);
-    assert!(next.len() == 3 && next[0].contains("kup-play resume r1"), "{next:?}");
-    assert_eq!(next_in_log("a\nNothing was changed\n"), ["Nothing was changed"]);
+    assert_eq!(report.outcome.as_ref().and_then(|result| result.end.cause()), Some(expected));
     let html = report.html().expect("a page");
     assert!(html.contains("&lt;b&gt;a&lt;&#x2f;b&gt;") && !html.contains("<b>a"), "{html}");
     let junit = report.junit().expect("a document");

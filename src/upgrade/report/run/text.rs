@@ -5,47 +5,15 @@ use std::fmt::Write;
 use super::{Kind, NextStep, Node, RETURNED, RunProgress, RunReport, Task, moves};
 use crate::events::Status;
 use crate::journal::State;
+use crate::kubernetes::run_result::{End, RunResult, Verdict, Work};
 use crate::report::duration;
 use crate::upgrade::procedures::REHEARSE;
+use crate::upgrade::report::log::FAILED;
 
 /// Number of nodes and failures that are listed.
 const SHOWN: usize = 5;
-/// Name of the lines with failures in a summary.
-const FAILED: &str = "failed";
-/// Beginning of the other lines of a failure.
-const CONTINUED: &str = "            ";
 /// Number of lines of a failure in a summary.
 const CAUSE: usize = 6;
-/// Length of a failure from a log.
-const LENGTH: usize = 500;
-
-/// Returns the failure at the end of a run's log: the first failed task in the summary, or the error of a run that did
-/// not begin, or else the last line.
-pub(crate) fn failure_in_log(log: &str) -> Option<String> {
-    let lines = || log.lines().filter(|line| !line.trim().is_empty());
-    let mut summary = lines().skip_while(|line| !line.trim().starts_with(&format!("{FAILED}  ")));
-    let text = match summary.next() {
-        // The next line of the cause often tells more, such as the first finding of a precheck.
-        Some(failed) => {
-            let more =
-                summary.next().filter(|line| line.starts_with(CONTINUED)).unwrap_or_default();
-            format!("{} {}", failed.trim().trim_start_matches(FAILED).trim(), more.trim())
-        }
-        None => {
-            let error = lines().find(|line| line.trim().starts_with("ERROR!"));
-            error.or_else(|| lines().next_back())?.to_owned()
-        }
-    };
-    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    Some(text.chars().take(LENGTH).collect())
-}
-
-/// Returns the end of a run's log: the next commands, and the state in which the cluster is.
-pub(crate) fn next_in_log(log: &str) -> Vec<&str> {
-    let lines: Vec<_> = log.lines().collect();
-    let next = lines.iter().rposition(|line| line.starts_with("  next "));
-    lines.get(next.unwrap_or(lines.len().saturating_sub(1))..).unwrap_or_default().to_vec()
-}
 
 impl RunReport {
     /// Formats what matters after a run, in about ten lines. The last one says what state the cluster is in.
@@ -141,11 +109,8 @@ impl RunReport {
         if !self.ignored.is_empty() {
             line("ignored", &self.ignored.join(", "));
         }
-        for object in self.unhealthy.iter().take(SHOWN) {
-            line("unhealthy", object);
-        }
-        if self.unhealthy.len() > SHOWN {
-            line("unhealthy", &format!("{} more objects", self.unhealthy.len() - SHOWN));
+        for (label, text) in self.health_lines() {
+            line(label, &text);
         }
         if !self.own_files.is_empty() {
             line("own files", &self.own_files.join(", "));
@@ -349,7 +314,7 @@ impl RunReport {
     /// Returns ` from A to B`, as far as the versions are known.
     fn versions(&self) -> String {
         match (&self.from, &self.to) {
-            _ if !self.extent().changes_versions() => String::new(),
+            _ if !self.work().changes_versions() => String::new(),
             (Some(from), Some(to)) if from == to => format!(" to {to}"),
             (Some(from), Some(to)) => format!(" from {from} to {to}"),
             (None, Some(to)) => format!(" to {to}"),
@@ -366,62 +331,100 @@ impl RunReport {
         if self.is_rehearsal() {
             return format!("{}{}", REHEARSE.noun, self.versions());
         }
-        let what = match self.kind {
-            Kind::Rollback if !self.only.is_empty() => &workers,
-            Kind::Upgrade => self.extent().noun(),
-            Kind::Other if self.noun == "upgrade" => self.extent().noun(),
-            Kind::Rollback => "rollback",
-            Kind::Other if self.noun.is_empty() => "run",
-            Kind::Other => &self.noun,
+        let what = match self.work().noun() {
+            Some(_) if self.kind == Kind::Rollback && !self.only.is_empty() => &workers,
+            Some(noun) => noun,
+            None if self.noun.is_empty() => "run",
+            None => &self.noun,
         };
         let cluster = self.cluster.iter().map(|name| format!(" of cluster {name}"));
         format!("{what}{}{}", cluster.collect::<String>(), self.versions())
     }
 
     pub(super) fn headline(&self) -> String {
-        if self.is_upgrade()
-            && self.result == State::Finished
-            && !self.is_rehearsal()
-            && self.extent().changes_versions()
-            && self.from == self.to
-            && self.nodes.is_empty()
-            && !self.has_begun
-            && let Some(version) = &self.to
-        {
-            if !self.left.is_empty() {
-                return format!("Nothing to upgrade: the selected nodes already run {version}");
-            }
-            let name = self.cluster.as_ref().map(|name| format!(" {name}")).unwrap_or_default();
-            return match self.emulation() {
-                Some(emulated) => format!(
-                    "Nothing to upgrade: the control plane of cluster{name} already runs {version}, and emulates {emulated}"
-                ),
-                None => format!("Nothing to upgrade: cluster{name} already runs {version}"),
+        let Some(result) = &self.outcome else {
+            let words = match self.result {
+                State::Running => "is running",
+                State::Unknown => "has an unknown result",
+                state => state.word(),
             };
-        }
-        let result = match self.result {
-            State::Dead => "was killed",
-            State::Running => "is running",
-            State::Interrupted if self.is_stopped => "was stopped",
-            State::Interrupted => "was interrupted",
-            State::Unknown => "has an unknown result",
-            State::Finished | State::Failed => self.result.word(),
+            return format!("The {} {words}", self.subject());
         };
+
         let rollback = match &self.rolled_back {
             Some(version) if self.is_restored => format!(", and was rolled back to {version}"),
             Some(version) => format!("; its rollback to {version} is not complete"),
-            None if self.result == State::Finished && !self.left.is_empty() => {
-                match self.left.len() {
-                    1 => " a part: 1 node is left".to_owned(),
-                    count => format!(" a part: {count} nodes are left"),
-                }
-            }
-            None => self
-                .emulation()
-                .map(|version| format!(" its first step: the control plane emulates {version}"))
-                .unwrap_or_default(),
+            None => String::new(),
         };
-        format!("The {} {result}{rollback}", self.subject())
+        let words = result.end.words();
+        let end = match &result.end {
+            End::NothingToDo => return self.nothing_to_upgrade(),
+            End::Part => self.part(result),
+            End::Soaking => {
+                let version = self.emulates.as_deref().unwrap_or_default();
+                format!("{words}: the control plane emulates {version}")
+            }
+            End::Interrupted if self.result == State::Dead => format!("was killed{rollback}"),
+            End::RolledBack(_) => format!("failed{rollback}"),
+            End::Complete | End::Declined | End::Stopped | End::Interrupted | End::Failed(_) => {
+                format!("{words}{rollback}")
+            }
+        };
+        format!("The {} {end}", self.subject())
+    }
+
+    fn nothing_to_upgrade(&self) -> String {
+        let version = self.to.as_deref().unwrap_or_default();
+        if self.outcome.as_ref().is_some_and(|result| !result.left.is_empty()) {
+            return format!("Nothing to upgrade: the selected nodes already run {version}");
+        }
+
+        let name = self.cluster.as_ref().map(|name| format!(" {name}")).unwrap_or_default();
+        match self.emulation() {
+            Some(emulated) => format!(
+                "Nothing to upgrade: the control plane of cluster{name} already runs {version}, and emulates {emulated}"
+            ),
+            None => format!("Nothing to upgrade: cluster{name} already runs {version}"),
+        }
+    }
+
+    /// Describes the end of a run that has left nodes for later.
+    fn part(&self, result: &RunResult) -> String {
+        let words = result.end.words();
+        match (result.reached.filter(|_| self.lags_behind()), result.left.len()) {
+            (Some(reached), _) => {
+                format!("{words}: the control plane runs {}", reached.control_plane)
+            }
+            // The name of the work says which part it is.
+            _ if result.work != Work::Upgrade => End::Complete.words().to_owned(),
+            (None, 1) => format!("{words}: 1 node is left"),
+            (None, count) => format!("{words}: {count} nodes are left"),
+        }
+    }
+
+    /// Describes the objects that do not work, each with a label.
+    fn health_lines(&self) -> Vec<(&'static str, String)> {
+        let broken = match self.outcome.as_ref().map(|result| &result.health) {
+            Some(Verdict::Broken(objects)) => &objects[..],
+            Some(Verdict::Verified | Verdict::NotVerified) | None => &[],
+        };
+        let name = |line: &String| line.split(": ").next().map(str::to_owned);
+        let is_listed = |line: &&String| broken.iter().any(|one| name(one) == name(line));
+        let others: Vec<_> =
+            self.unhealthy.iter().filter(|line| !is_listed(line)).cloned().collect();
+
+        let mut lines = Vec::new();
+        for (label, objects) in [("broken", broken), ("unhealthy", &others)] {
+            lines.extend(objects.iter().take(SHOWN).map(|object| (label, object.clone())));
+            if objects.len() > SHOWN {
+                lines.push((label, format!("{} more objects", objects.len() - SHOWN)));
+            }
+        }
+        let is_unknown = |result: &RunResult| result.reached.is_none() && self.has_result;
+        if self.has_touched_nodes() && self.outcome.as_ref().is_some_and(is_unknown) {
+            lines.push(("health", "not verified".to_owned()));
+        }
+        lines
     }
 
     /// Returns the reason for an automatic rollback if the failure only reports it.
@@ -447,8 +450,7 @@ impl RunReport {
 impl RunReport {
     /// Returns the version that the control plane emulates after this run.
     pub(super) fn emulation(&self) -> Option<&str> {
-        let is_reached =
-            self.is_upgraded() || self.is_emulating && self.extent().changes_versions();
+        let is_reached = self.is_upgraded() || self.is_emulating && self.work().is_upgrade();
         self.emulates.as_deref().filter(|_| self.result == State::Finished && is_reached)
     }
 

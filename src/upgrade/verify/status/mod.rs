@@ -15,13 +15,14 @@ use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::components::{self, Component, Support};
+use crate::kubernetes::health::{Baseline, Demands, Survey, Unhealthy};
 use crate::kubernetes::lease::{Heartbeat, Observer};
-use crate::kubernetes::run_record::RunRecord;
+use crate::kubernetes::run_record::{LastRuns, RunRecord};
 use crate::kubernetes::{Api, ApiError, ApiPath, Node, emulation, node};
 use crate::upgrade::cluster::{self, ClusterContext};
 use crate::upgrade::plan::{component_versions, system_pods};
 use hosts::Hosts;
-use kup_host::module_utils::args::Number;
+use kup_host::module_utils::args::{Number, TextList};
 use kup_host::module_utils::programs::Source;
 use kup_host::version::Version;
 
@@ -43,6 +44,9 @@ pub(crate) struct ClusterStatus {
     programs: Option<Source>,
     /// Number of the cluster's wave, which is only passed on. Default: none.
     wave: Option<Number>,
+    /// Patterns of objects whose health does not matter. Default: none.
+    #[serde(default)]
+    ignore: TextList,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -58,6 +62,15 @@ pub(crate) struct Status {
     /// The run that holds the lock.
     run: Option<Run>,
     last_run: Option<RunRecord>,
+    /// The last upgrade or rollback, which can be `last_run`.
+    #[serde(default)]
+    last_upgrade: Option<RunRecord>,
+    /// Objects that the baseline demands and that do not work, with the reasons.
+    #[serde(default)]
+    broken: Vec<String>,
+    /// Reason why these are unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    health_unknown: Option<String>,
     /// Reason why nothing is known about runs.
     runs_unknown: Option<String>,
     nodes: Nodes,
@@ -102,7 +115,8 @@ impl Action for ClusterStatus {
             {
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
-            Ok::<_, Error>(Status::read(context, &api, &mut observer).await?)
+            let status = Status::read(context, &api, &mut observer).await?;
+            Ok::<_, Error>(Box::pin(status.with_health(&api, &self.ignore.0)).await)
         };
         let (status, hosts) = tokio::join!(of_api, Hosts::read(context, &self));
 
@@ -147,7 +161,7 @@ impl Status {
             }
         }
 
-        match (RunRecord::current(api, observer).await, RunRecord::last(api).await) {
+        match (RunRecord::current(api, observer).await, LastRuns::read(api).await) {
             (Ok(current), Ok(last)) => {
                 let is_unresponsive = observer.silence() >= SILENCE;
                 status.run = current.map(|(holder, record)| Run {
@@ -155,13 +169,33 @@ impl Status {
                     since: holder.since,
                     is_unresponsive,
                 });
-                status.last_run = last;
+                (status.last_run, status.last_upgrade) = (last.any, last.upgrade);
             }
             (Err(error), _) | (_, Err(error)) => status.runs_unknown = Some(error.to_string()),
         }
         let setup = &context.clusters().setup;
         status.next = status.next(&context.repeated_options(), setup.fallback.is_none());
         Ok(status)
+    }
+
+    /// Adds the comparison with the cluster's baseline. While a run is active, objects come and go.
+    async fn with_health(mut self, api: &Api, ignored: &[String]) -> Self {
+        let compare = async {
+            let Some(stored) = Baseline::read(api).await?.filter(Baseline::has_demands) else {
+                return Ok::<_, ApiError>(Vec::new());
+            };
+            let demands =
+                Demands { stored: Some(stored), ignored: ignored.to_vec(), ..Demands::default() };
+            Ok(demands.compare(&Survey::read(api).await?).still_broken)
+        };
+
+        if self.run.as_ref().is_none_or(|run| run.is_unresponsive) {
+            match compare.await {
+                Ok(broken) => self.broken = broken.iter().map(Unhealthy::line).collect(),
+                Err(error) => self.health_unknown = Some(error.to_string()),
+            }
+        }
+        self
     }
 }
 

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Status;
 use crate::kubernetes::run_record::{End, RunRecord};
+use crate::kubernetes::run_result::{self, Work};
 use crate::upgrade::options::quoted;
 use kup_host::version::Version;
 
@@ -27,9 +28,16 @@ impl Status {
             return next(format!("watch{look}"), "follows the run");
         }
 
-        let record = self.run.as_ref().map(|run| &run.record).or(self.last_run.as_ref());
-        let unfinished = record.filter(|record| record.end != Some(End::Finished));
-        let work = unfinished.and_then(|record| self.continuation(record)).or_else(|| self.rest());
+        let records = self.run.iter().map(|run| &run.record).chain(&self.last_run);
+        let records: Vec<_> = records.chain(&self.last_upgrade).collect();
+        let continued = records
+            .iter()
+            .filter(|record| is_unfinished(record))
+            .find_map(|record| self.continuation(record).map(|work| (*record, work)));
+        let record = continued.as_ref().map(|(record, _)| *record).or(records.first().copied());
+        let unfinished = record.filter(|record| is_unfinished(record));
+
+        let work = continued.map(|(_, work)| work).or_else(|| self.rest());
         let Some((mut words, effect)) = work else {
             return match unfinished
                 .filter(|record| record.target.is_none())
@@ -72,6 +80,10 @@ impl Status {
             .as_deref()
             .and_then(Version::parse)
             .filter(|target| Some(*target) >= self.version);
+        // A backup with the tags of an upgrade has a target too.
+        let work = record.result.as_ref().map(|result| result.work);
+        let target =
+            target.filter(|_| work.is_none_or(|work| work.is_upgrade() || work == Work::Hosts));
         let words = match (record.procedure.as_str(), target) {
             (name @ ("rollback" | "maintenance"), _) => name.to_owned(),
             (_, Some(target)) if record.is_soak => format!("upgrade --to {target} --soak"),
@@ -90,13 +102,26 @@ impl Status {
         let (version, newest) = (self.version?, *self.nodes.left.values().flatten().max()?);
         Some(
             if newest > version
-                && self.last_run.as_ref().is_some_and(|last| last.procedure == "rollback")
+                && self.last_upgrade.as_ref().is_some_and(|last| last.procedure == "rollback")
             {
                 ("rollback".to_owned(), "rolls back the rest")
             } else {
                 (format!("upgrade --to {}", version.max(newest)), "upgrades the rest")
             },
         )
+    }
+}
+
+/// Returns whether a run has left work that it was asked to do.
+fn is_unfinished(record: &RunRecord) -> bool {
+    use run_result::End::{
+        Complete, Declined, Failed, Interrupted, NothingToDo, Part, RolledBack, Soaking, Stopped,
+    };
+
+    match record.result.as_ref().map(|result| &result.end) {
+        Some(Complete | Part | Soaking | NothingToDo | Declined | RolledBack(_)) => false,
+        Some(Stopped | Interrupted | Failed(_)) => true,
+        None => record.end != Some(End::Finished),
     }
 }
 

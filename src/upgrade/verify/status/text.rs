@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Hosts, Status};
 use crate::kubernetes::run_record::{End, RunRecord};
+use crate::kubernetes::run_result::Work;
 use crate::upgrade::precheck::few;
 use kup_host::version::Version;
 use kup_node::certificate::minute;
@@ -23,6 +24,7 @@ impl Status {
         );
         lines.extend(by_version("left", &nodes.left));
         lines.extend(grouped("held", nodes.held.clone()));
+        lines.extend(self.health_lines());
 
         if let Some(hosts) = &self.hosts {
             if self.api_error.is_some() {
@@ -48,9 +50,13 @@ impl Status {
         let (done, held) = (self.nodes.done.len(), self.nodes.held.len());
         let held = if held > 0 { format!(", {held} held") } else { String::new() };
         let nodes = format!("{done} of {}{held}", done + self.nodes.left.len());
-        let run =
-            self.run_lines().into_iter().next().map(|(label, line)| format!("{label}: {line}"));
-        vec![format!("{version}{soak}"), nodes, run.unwrap_or_default()]
+        let lines = self.run_lines();
+        let is_open = self.last_upgrade.as_ref().is_some_and(|run| run.end != Some(End::Finished));
+        let upgrade = lines.iter().find(|(label, _)| is_open && *label == "last upgrade");
+        let run = upgrade.or(lines.first()).map(|(label, line)| format!("{label}: {line}"));
+        let broken = (!self.broken.is_empty()).then(|| format!("{} broken", self.broken.len()));
+        let run: Vec<_> = run.into_iter().chain(broken).collect();
+        vec![format!("{version}{soak}"), nodes, run.join("; ")]
     }
 
     fn version_line(&self) -> String {
@@ -70,6 +76,18 @@ impl Status {
         format!("{version}{}{}", soak.unwrap_or_default(), support.unwrap_or_default())
     }
 
+    fn health_lines(&self) -> Lines {
+        const SHOWN: usize = 10;
+
+        let more = self.broken.len().checked_sub(SHOWN).filter(|more| *more > 0);
+        let more = more.map(|more| format!("{more} more objects"));
+        let broken =
+            self.broken.iter().take(SHOWN).cloned().chain(more).map(|line| ("broken", line));
+        let unknown =
+            self.health_unknown.iter().map(|reason| ("health", format!("unknown: {reason}")));
+        broken.chain(unknown).collect()
+    }
+
     fn run_lines(&self) -> Lines {
         let mut lines: Lines =
             self.runs_unknown.iter().map(|reason| ("runs", format!("unknown: {reason}"))).collect();
@@ -85,13 +103,9 @@ impl Status {
                 &run.record
             }
             (None, Some(last)) => {
-                let end = match last.end {
-                    Some(End::Finished) => "finished",
-                    Some(End::Stopped) => "was stopped",
-                    _ => "ended unfinished",
-                };
-                let at = time(last.ended.as_deref().unwrap_or_default());
-                lines.push(("last run", format!("{} {end} at {at}", describe(last))));
+                lines.extend(ended_lines("last run", last));
+                let upgrade = self.last_upgrade.as_ref().filter(|upgrade| *upgrade != last);
+                lines.extend(upgrade.into_iter().flat_map(|run| ended_lines("last upgrade", run)));
                 last
             }
             (None, None) => return lines,
@@ -127,10 +141,29 @@ impl Hosts {
     }
 }
 
+/// Describes a run that has ended, with the cause of its failure.
+fn ended_lines(label: &'static str, record: &RunRecord) -> Lines {
+    let end = match (&record.result, record.end) {
+        (Some(result), _) => result.end.words(),
+        (None, Some(End::Finished)) => "finished",
+        (None, Some(End::Stopped)) => "was stopped",
+        (None, Some(End::Unfinished) | None) => "ended unfinished",
+    };
+    let at = time(record.ended.as_deref().unwrap_or_default());
+
+    let cause = record.result.as_ref().and_then(|result| result.end.cause());
+    let cause = cause.filter(|cause| !cause.is_empty()).map(|cause| ("cause", cause.to_owned()));
+    [(label, format!("{} {end} at {at}", describe(record)))].into_iter().chain(cause).collect()
+}
+
 fn describe(record: &RunRecord) -> String {
     let who = record.holder.rsplit_once(' ').map_or(record.holder.as_str(), |(who, _)| who);
+    let work = record.result.as_ref().map(|result| result.work);
     let procedure = if record.procedure.is_empty() { "a playbook" } else { &record.procedure };
-    let target = record.target.as_ref().map(|version| format!(" to {version}"));
+    let procedure = work.and_then(Work::noun).unwrap_or(procedure);
+
+    let target = record.target.as_ref().filter(|_| work.is_none_or(Work::is_upgrade));
+    let target = target.map(|version| format!(" to {version}"));
     format!("{procedure}{} ({who})", target.unwrap_or_default())
 }
 

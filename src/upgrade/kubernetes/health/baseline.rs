@@ -1,0 +1,267 @@
+//! The baseline in the cluster: what worked before an upgrade. All runs of that upgrade compare with it, on any machine. It stores
+//! what worked, not what broke, because that can be written before anything fails.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{Read, Write};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
+use futures::future::try_join;
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+
+use super::damage::{self, Damage};
+use super::{Demands, Health, Revisions, Survey, Unhealthy, checks};
+use crate::data_format::{self, FORMAT_ANNOTATION};
+use crate::fingerprint::Fingerprint;
+use crate::versions::Versions;
+use crate::{Api, ApiError, Node, ObjectPath};
+use kup_host::version::Version;
+
+const NAME: &str = "kup-play-baseline";
+static RECORD: ObjectPath =
+    ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kup-play-baseline");
+const KEY: &str = "baseline.json.gz";
+/// Number of bytes that are unpacked at most.
+const LARGEST: u64 = 1 << 26;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Baseline {
+    /// None if only another procedure, such as a maintenance, has seen objects break.
+    pub upgrade: Option<Upgrade>,
+    /// It has no reasons, which can quote anything.
+    pub(super) health: Health,
+    /// Objects that were broken when the last run ended. They are demanded also without an open upgrade.
+    pub(super) seen_broken: BTreeSet<String>,
+    /// The workloads that were not broken then. Empty while an upgrade runs, and after a kill.
+    revisions: Revisions,
+    /// The record of release 0.4.0.
+    #[serde(skip)]
+    pub(super) damage: Damage,
+    /// The record that is written for that release.
+    #[serde(skip)]
+    copy: Damage,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Upgrade {
+    pub from: Version,
+    /// After a rollback, the version that it has restored.
+    pub to: Version,
+    pub opened: Timestamp,
+    /// Time at which all nodes had the version, and the comparison passed.
+    pub closed: Option<Timestamp>,
+    /// The last upgrade of a fleet that the cluster has taken part in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fleet: Option<FleetPlan>,
+}
+
+/// The versions that `upgrade --clusters` has set out to install.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FleetPlan {
+    pub began: Timestamp,
+    /// By the name of the cluster; none if that did not answer.
+    pub versions: BTreeMap<String, Option<Version>>,
+}
+
+impl Upgrade {
+    /// Returns whether all kubelets have its version, and the cluster has a later one or is to get one.
+    pub(super) fn is_outdated(&self, nodes: &[Node], target: Option<Version>) -> bool {
+        let oldest = nodes.iter().filter_map(Node::kubelet).min();
+        oldest >= Some(self.to) && oldest.max(target) > Some(self.to)
+    }
+}
+
+/// Returns whether a ConfigMap in `kube-system` describes the health of its own cluster, and so must not be copied or restored.
+pub fn is_record(name: &str) -> bool {
+    [NAME, damage::NAME].contains(&name)
+}
+
+impl Baseline {
+    /// Returns the baseline of an upgrade that an earlier release has begun, which stored the health on the hosts.
+    pub fn from_earlier_release(health: Health, versions: Versions) -> Self {
+        let opened = health.at.parse().unwrap_or_default();
+        let (from, to) = (versions.oldest, versions.newest);
+        let upgrade = Upgrade { from, to, opened, closed: None, fleet: None };
+        Self { upgrade: Some(upgrade), health, ..Self::default() }
+    }
+
+    /// Adds the record of release 0.4.0 that another baseline has.
+    #[must_use]
+    pub fn with_damage_of(self, other: Option<Self>) -> Self {
+        Self { damage: other.unwrap_or_default().damage, ..self }
+    }
+
+    pub fn open_upgrade(&self) -> Option<&Upgrade> {
+        self.upgrade.as_ref().filter(|upgrade| upgrade.closed.is_none())
+    }
+
+    /// Returns whether an unhealthy object can fail a run.
+    pub fn has_demands(&self) -> bool {
+        self.open_upgrade().is_some() || !self.seen_broken.is_empty() || !self.damage.is_empty()
+    }
+
+    /// Returns whether an earlier run has waited for the object already.
+    pub fn has_seen_broken(&self, one: &Unhealthy) -> bool {
+        self.seen_broken.contains(&one.object) || self.damage.demands(one)
+    }
+
+    /// Returns a time at which the demanded objects worked.
+    pub fn since(&self) -> Option<Timestamp> {
+        let opened = self.open_upgrade().map(|upgrade| upgrade.opened);
+        opened.or(self.damage.since()).or_else(|| self.health.at.parse().ok())
+    }
+
+    pub(super) fn is_redeployed(&self, now: &Unhealthy) -> bool {
+        let has_changed =
+            |(name, revision)| self.revisions.get(name).is_some_and(|then| then != revision);
+        !now.revisions.is_empty() && now.revisions.iter().all(has_changed)
+    }
+
+    /// Lets a closed upgrade demand its objects again, for the clusters that follow it in a fleet.
+    #[must_use]
+    pub fn reopened(mut self) -> Self {
+        self.upgrade.iter_mut().for_each(|upgrade| upgrade.closed = None);
+        self
+    }
+
+    /// Returns the baseline for the first change of a run that installs `demands.target`. `reference` is that of `now`.
+    pub fn opened(
+        demands: &Demands,
+        now: &Survey,
+        reference: Health,
+        versions: Versions,
+        fleet: Option<FleetPlan>,
+    ) -> Self {
+        let stored = demands.stored.as_ref();
+        let continued = stored.and_then(Self::open_upgrade);
+        let continued =
+            continued.filter(|upgrade| !upgrade.is_outdated(&now.nodes, demands.target));
+        let upgrade = Upgrade {
+            from: continued.map_or(versions.oldest, |upgrade| upgrade.from),
+            to: demands.target.unwrap_or(versions.newest),
+            opened: continued.map_or_else(Timestamp::now, |upgrade| upgrade.opened),
+            closed: None,
+            fleet: fleet.or_else(|| stored?.upgrade.as_ref()?.fleet.clone()),
+        };
+
+        // A resumed run can be in the middle of a drain, and the upgrade changes pod templates itself.
+        let is_settled = |one: &Unhealthy| stored.is_some_and(|stored| stored.has_seen_broken(one));
+        let renewed = Self::renewed(demands, now, reference, is_settled);
+        Self { upgrade: Some(upgrade), revisions: Revisions::new(), ..renewed }
+    }
+
+    /// Returns a baseline that demands all that works now, and all that is broken. No demand is lowered without an excuse. `is_settled`
+    /// tells whether a broken object has had its time to recover.
+    pub fn renewed(
+        demands: &Demands,
+        now: &Survey,
+        mut health: Health,
+        is_settled: impl Fn(&Unhealthy) -> bool,
+    ) -> Self {
+        let mut broken = demands.broken_since_start(now);
+        if let Some(start) = &demands.start {
+            health.keep_demands(start, now, &broken);
+        }
+        if let Some(stored) = &demands.stored {
+            let earlier = demands.broken_since_stored(now);
+            if stored.has_demands() {
+                health.keep_demands(&stored.health, now, &earlier);
+            }
+            for one in earlier.iter().filter(|one| stored.damage.demands(one)) {
+                health.unhealthy.retain(|then| then.object != one.object);
+                health.unhealthy.extend(stored.damage.state_before(&one.object));
+            }
+            broken.extend(earlier);
+        }
+        health.unhealthy.iter_mut().for_each(|one| one.reason.clear());
+
+        let mut revisions = checks::revisions(&now.objects.workloads);
+        for one in broken.iter().filter(|one| one.pods.is_some()) {
+            revisions.remove(&Fingerprint::new(&one.short_name()));
+        }
+        broken.retain(is_settled);
+        Self {
+            upgrade: demands.stored.as_ref().and_then(|stored| stored.upgrade.clone()),
+            seen_broken: broken.iter().map(|one| one.object.clone()).collect(),
+            revisions,
+            damage: Damage::default(),
+            copy: Damage::new(broken.iter(), &health),
+            health,
+        }
+    }
+
+    /// Returns the stored baseline with the record of release 0.4.0, unless the cluster has neither.
+    pub async fn read(api: &Api) -> Result<Option<Self>, ApiError> {
+        let (record, damage) = try_join(api.get_opt(&RECORD), Damage::read(api)).await?;
+        let Some(record) = record else {
+            return Ok((!damage.is_empty()).then(|| Self { damage, ..Self::default() }));
+        };
+
+        data_format::check(&record)?;
+        let baseline = Self::from_object(&record).map_err(|error| {
+            ApiError::Other(format!(
+                "cannot read the ConfigMap kube-system/{NAME}: {error}\nhint: delete it"
+            ))
+        })?;
+        Ok(Some(Self { damage, ..baseline }))
+    }
+
+    pub async fn write(&self, api: &Api) -> Result<(), ApiError> {
+        if self.upgrade.is_none() && self.seen_broken.is_empty() {
+            return Self::delete(api).await;
+        }
+
+        let object = self.to_object().map_err(|error| ApiError::Other(error.to_string()))?;
+        api.apply(&RECORD, &object, false).await?;
+        self.copy.write(api).await
+    }
+
+    pub async fn delete(api: &Api) -> Result<(), ApiError> {
+        api.delete(&RECORD, &json!({})).await?;
+        Damage::default().write(api).await
+    }
+
+    pub(super) fn from_object(record: &Json) -> std::io::Result<Self> {
+        let packed = record["binaryData"][KEY].as_str().unwrap_or_default();
+        let packed = STANDARD.decode(packed).map_err(std::io::Error::other)?;
+
+        let mut text = Vec::new();
+        GzDecoder::new(&packed[..]).take(LARGEST).read_to_end(&mut text)?;
+        Ok(serde_json::from_slice(&text)?)
+    }
+
+    pub(super) fn to_object(&self) -> std::io::Result<Json> {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+        encoder.write_all(&serde_json::to_vec(self)?)?;
+
+        let annotations = json!({FORMAT_ANNOTATION: data_format::version()});
+        Ok(json!({"apiVersion": "v1", "kind": "ConfigMap",
+            "metadata": {"name": NAME, "namespace": "kube-system", "annotations": annotations},
+            "binaryData": {KEY: STANDARD.encode(encoder.finish()?)}}))
+    }
+}
+
+impl Health {
+    /// Gives the broken objects the state that they had at an earlier time, so that this health demands them too.
+    fn keep_demands(&mut self, before: &Self, now: &Survey, broken: &[Unhealthy]) {
+        let names: BTreeSet<_> = broken.iter().map(|one| &one.object).collect();
+        self.unhealthy.retain(|one| !names.contains(&one.object));
+        self.unhealthy
+            .extend(before.unhealthy.iter().filter(|one| names.contains(&one.object)).cloned());
+
+        let Some((census, earlier)) = self.census.as_mut().zip(before.census.as_ref()) else {
+            return;
+        };
+        census.keep_assignments(earlier, now, broken);
+
+        // The upgrade can be the reason why pods keep crashing now.
+        self.unstable.retain(|workload, _| !earlier.has_workload(workload));
+        self.unstable.extend(before.unstable.clone());
+    }
+}

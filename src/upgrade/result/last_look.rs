@@ -1,0 +1,191 @@
+//! The last look at the cluster: its versions, and its health compared with the baseline, which it then renews or closes.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+use serde::Deserialize;
+
+use super::ProcedureRun;
+use crate::actions::Session;
+use crate::events::Event;
+use crate::journal::Access;
+use crate::kubernetes::health::{Baseline, Comparison, Demands, Survey, Unhealthy, recovery};
+use crate::kubernetes::run_result::Verdict;
+use crate::kubernetes::versions::{NodeVersions, Versions};
+use crate::kubernetes::{Api, ApiError};
+use crate::template::{self, Scope};
+use crate::upgrade::cluster::procedure::{Procedure, Purpose};
+use crate::upgrade::cluster::{Clusters, baseline};
+use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
+use crate::upgrade::precheck::{Id, Ignore};
+use crate::upgrade::report::Look;
+use crate::upgrade::verify::health::failure;
+use kup_host::module_utils::args::{Flag, Number, TextList};
+
+/// Time for a look that only informs.
+const BRIEF: Duration = Duration::from_secs(20);
+
+/// The part that the look takes in its run.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Role {
+    /// Whether the tasks have succeeded.
+    pub has_succeeded: bool,
+    /// Whether the run fails unless everything works. The look then gives objects time to recover.
+    pub decides: bool,
+    /// Whether the run can be the cause of what has broken since its start.
+    pub has_disturbed: bool,
+    pub has_rolled_back: bool,
+    /// Whether the run may write the baseline. Otherwise another one can be at work.
+    pub stores: bool,
+}
+
+#[derive(Default)]
+pub(super) struct LastLook {
+    /// None if the cluster has not answered.
+    pub look: Option<Look>,
+    /// Reason why the run must not succeed.
+    pub failure: Option<String>,
+}
+
+/// The settings of the playbooks that the look obeys.
+#[derive(Default, Deserialize)]
+struct Settings {
+    ignored: TextList,
+    findings: TextList,
+    timeout: Number,
+    extends: Flag,
+}
+
+const SETTINGS: &str = "{'ignored': health_ignore, 'findings': precheck_ignore, 'timeout': ready_timeout, \
+    'extends': 'ready_timeout' in kup_play_defaults}";
+
+pub(super) async fn take(run: &ProcedureRun, session: &Session, role: Role) -> LastLook {
+    let clusters = Clusters::from_session(session);
+    let look = async {
+        let api = clusters.known_api().await;
+        let api = api.ok_or_else(|| ApiError::Other("no task has connected to it".to_owned()))?;
+        if role.decides {
+            return look(run, session, &api, role).await;
+        }
+        api.ready().await?;
+        look(run, session, &api.with_end(Instant::now() + BRIEF), role).await
+    };
+    if !role.decides && !role.stores {
+        return LastLook::default();
+    }
+
+    look.await.unwrap_or_else(|error| {
+        tracing::debug!(%error, "cannot take the last look");
+        let failure = format!(
+            "the cluster is not verified: {error}\nhint: run kup-play verify when its API answers"
+        );
+        LastLook { look: None, failure: role.decides.then_some(failure) }
+    })
+}
+
+async fn look(
+    run: &ProcedureRun,
+    session: &Session,
+    api: &Api,
+    role: Role,
+) -> Result<LastLook, ApiError> {
+    let clusters = Clusters::from_session(session);
+    let settings = settings(run, session).unwrap_or_default();
+    let mut demands = clusters.demands(api).await?;
+    demands.start.take_if(|_| !role.has_disturbed);
+    demands.ignored.extend(settings.ignored.0);
+    let findings = Ignore::from_names(&settings.findings.0).unwrap_or_default();
+    demands.accepted.extend(Ignore::patterns(&findings, Id::StillBroken));
+
+    let options = recovery::Options {
+        timeout: if role.decides { settings.timeout.seconds() } else { Duration::ZERO },
+        extends: role.decides && settings.extends.0,
+        accepts_rollouts: matches!(
+            run.purpose(),
+            Purpose::Upgrade { upgrades_kubelets: false, .. }
+        ),
+        awaits_earlier: true,
+    };
+    let progress = |message| {
+        session.events.emit(Event::Progress { host: first_host(session), message, verbosity: 1 });
+    };
+    let (survey, comparison) = Box::pin(recovery::wait(api, &demands, options, progress)).await?;
+    let nodes = listed_nodes(session, api, &survey).await?;
+
+    if role.stores {
+        let stored = renew(api, &demands, &survey, &comparison, nodes.range(), role).await;
+        baseline::warn_unless_stored(session, stored);
+    }
+    let broken = comparison.broken.iter().chain(&comparison.still_broken);
+    let broken: Vec<_> = broken.map(Unhealthy::line).collect();
+    let health = match broken.is_empty() {
+        false => Verdict::Broken(broken),
+        true if demands.start.is_some() || role.decides => Verdict::Verified,
+        true => Verdict::NotVerified,
+    };
+    Ok(LastLook {
+        look: Some(Look { nodes, health }),
+        failure: failure(&comparison, &demands).filter(|_| role.decides),
+    })
+}
+
+fn first_host(session: &Session) -> String {
+    session.hosts.group(CONTROL_PLANES).into_iter().next().unwrap_or_default()
+}
+
+fn settings(run: &ProcedureRun, session: &Session) -> Option<Settings> {
+    let scope: std::sync::Arc<dyn Scope> =
+        std::sync::Arc::new(run.variables.host_scope(&first_host(session))?);
+    let values = run.variables.templar().evaluate(SETTINGS, None, &scope).ok()?;
+    serde_json::from_value(template::to_json(&values).ok()?).ok()
+}
+
+/// Returns the versions of the inventory's hosts. Other nodes, such as those with Windows, are not a part of any run.
+async fn listed_nodes(
+    session: &Session,
+    api: &Api,
+    survey: &Survey,
+) -> Result<NodeVersions, ApiError> {
+    let names =
+        Clusters::from_session(session).node_names.get(&Access::default()).unwrap_or_default();
+    let groups = [CONTROL_PLANES, WORKERS].map(|group| session.hosts.group(group));
+    let hosts: BTreeSet<_> = groups.into_iter().flatten().collect();
+
+    let NodeVersions(nodes) = NodeVersions::read(api, &survey.nodes).await?;
+    let named = nodes.into_iter().map(|(node, versions)| (names.host(&node).to_owned(), versions));
+    Ok(NodeVersions(named.filter(|(host, _)| hosts.contains(host)).collect()))
+}
+
+/// Stores what is broken and what works now, and closes the upgrade if it is complete.
+async fn renew(
+    api: &Api,
+    demands: &Demands,
+    now: &Survey,
+    comparison: &Comparison,
+    versions: Option<Versions>,
+    role: Role,
+) -> Result<(), ApiError> {
+    let Comparison { broken, still_broken, .. } = comparison;
+    if broken.is_empty() && !demands.stored.as_ref().is_some_and(Baseline::has_demands) {
+        return Ok(());
+    }
+
+    // The comparison lacks the rollouts that the run has accepted.
+    let failed: BTreeSet<_> = broken.iter().chain(still_broken).map(|one| &one.object).collect();
+    let reference = now.reference(api).await?;
+    let mut baseline =
+        Baseline::renewed(demands, now, reference, |one| failed.contains(&one.object));
+
+    let open = baseline.upgrade.as_mut().filter(|upgrade| upgrade.closed.is_none());
+    if let Some((upgrade, versions)) = open.zip(versions) {
+        if role.has_rolled_back {
+            upgrade.to = upgrade.to.min(versions.newest);
+        }
+        let has_finished = role.has_succeeded || role.has_rolled_back;
+        if has_finished && failed.is_empty() && versions.oldest >= upgrade.to {
+            upgrade.closed = Some(Timestamp::now());
+        }
+    }
+    baseline.write(api).await
+}
