@@ -73,3 +73,23 @@ fn playbooks_of_the_guides_load() {
         user().file("site.yml", playbook).args("site.yml -i hosts --syntax-check").run();
     }
 }
+
+#[test]
+fn files_of_both_directories_are_used_and_a_hidden_one_is_named() {
+    let user = with_own_step();
+    let (soak, step) = ("tasks/soak.yml", STEP.replace("My own", "The cluster's"));
+    user.args("init --only").arg(soak).run();
+    user.file("prod/hosts", user.read("hosts"))
+        .file(&format!("prod/{soak}"), user.read(soak) + &step)
+        .file(&format!("prod/{FILE}"), user.read(FILE).replace("My own", "A hidden"));
+    std::fs::remove_file(user.path(soak)).expect("a file");
+
+    let output = user.args("upgrade.yml -i prod/hosts --list-tasks").run();
+
+    assert!(output.contains("My own step") && output.contains("The cluster's step"), "{output}");
+    assert!(
+        !output.contains("A hidden step")
+            && output.contains("prod/kubeadm/kubelet.yml is not used"),
+        "{output}"
+    );
+}

@@ -1,5 +1,6 @@
 //! Directories with only those files of the playbooks that their owner has changed.
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -18,19 +19,23 @@ const ORIGINAL: &str = "# original: ";
 /// A file of the user that has the path and the mark of a built-in one.
 pub(crate) struct Replacement {
     pub built_in: &'static File,
+    directory: PathBuf,
     pub path: PathBuf,
     pub text: String,
 }
 
-/// The replacements in a directory.
+/// The replacements in one or more directories.
 #[derive(Default)]
 pub(crate) struct Replacements {
+    /// The first directory.
     pub directory: PathBuf,
     pub files: Vec<Replacement>,
     /// Whether the directory has a copy that needs no built-in file. It then replaces none.
     pub is_full_copy: bool,
     /// Files that are probably meant as replacements, but lack their mark.
-    unmarked: Vec<&'static str>,
+    unmarked: Vec<(&'static str, PathBuf)>,
+    /// Files of a later directory that an earlier one has too.
+    hidden: Vec<Replacement>,
 }
 
 impl Replacement {
@@ -57,19 +62,30 @@ impl Replacement {
 }
 
 impl Replacements {
-    /// Reads the first of these directories that has marked files.
+    /// Takes each file from the first of these directories that has it. A full copy counts only if it comes first.
     pub(crate) fn find(
         directories: impl IntoIterator<Item = PathBuf>,
     ) -> Result<Self, source::Error> {
         let mut found = Self::default();
+        let mut seen = HashSet::new();
         for directory in directories {
+            let path = absolute(&directory);
+            if !seen.insert(path.canonicalize().unwrap_or(path)) {
+                continue;
+            }
+
             let next = Self::read(&directory)?;
-            if next.is_full_copy || !next.files.is_empty() {
-                return Ok(next);
+            if found.files.is_empty() {
+                if next.is_full_copy {
+                    return Ok(next);
+                }
+                found.directory = next.directory;
             }
-            if found.unmarked.is_empty() {
-                found = next;
-            }
+            let (hidden, new): (Vec<_>, Vec<_>) =
+                next.files.into_iter().partition(|file| found.get(&file.built_in.path).is_some());
+            found.files.extend(new);
+            found.hidden.extend(hidden);
+            found.unmarked.extend(next.unmarked);
         }
         Ok(found)
     }
@@ -86,9 +102,10 @@ impl Replacements {
             let is_meant = built_in.path.starts_with("kubeadm/");
             match source::read(&path).map(|text| encoding::plain(&text).into_owned()) {
                 Ok(text) if marks_in(&text).next() == Some(&built_in.path) => {
-                    found.files.push(Replacement { built_in, path, text });
+                    let directory = found.directory.clone();
+                    found.files.push(Replacement { built_in, directory, path, text });
                 }
-                Ok(_) if is_meant => found.unmarked.push(&built_in.path),
+                Ok(_) if is_meant => found.unmarked.push((&built_in.path, found.directory.clone())),
                 Err(error) if is_meant => return Err(error),
                 _ => {}
             }
@@ -107,9 +124,9 @@ impl Replacements {
 
     /// Returns the text of the directory's file for the packages, also in a full copy.
     pub(crate) fn packages(&self) -> Option<String> {
-        let is_used = self.get(packages::FILE).is_some()
-            || self.is_full_copy && self.directory.join(packages::STEPS).is_file();
-        is_used.then(|| source::read(&self.directory.join(packages::FILE)).ok())?
+        let is_copied = self.is_full_copy && self.directory.join(packages::STEPS).is_file();
+        let copied = is_copied.then(|| self.directory.join(packages::FILE));
+        source::read(&self.get(packages::FILE).map(|file| file.path.clone()).or(copied)?).ok()
     }
 
     /// Returns the text that takes the place of that of a built-in file.
@@ -127,20 +144,21 @@ impl Replacements {
         // For `init --diff` after the next update, also on a colleague's machine.
         self.files.iter().try_for_each(|file| keep_original(file.built_in))?;
 
-        let files = self.files.iter().map(|file| PathBuf::from(&*file.built_in.path)).collect();
+        let name = |file: &Replacement| PathBuf::from(&*file.built_in.path);
+        let elsewhere = self.files.iter().filter(|file| file.directory != self.directory);
         Ok(Some(Overlay {
             base: absolute(&builtin::directory()?),
             directory: self.directory.clone(),
-            files,
+            files: self.files.iter().map(name).collect(),
+            elsewhere: elsewhere.map(|file| (name(file), file.directory.clone())).collect(),
         }))
     }
 
     /// Returns the lines with which a run begins.
     pub(crate) fn notices(&self) -> Vec<String> {
-        let directory = self.directory.display();
         let mut lines = Vec::new();
         for file in &self.files {
-            let name = &file.built_in.path;
+            let (name, directory) = (&file.built_in.path, file.directory.display());
             lines.push(format!("Using your {name} in {directory}"));
             if file.is_outdated() {
                 lines.push(format!(
@@ -149,7 +167,15 @@ impl Replacements {
                 ));
             }
         }
-        lines.extend(self.unmarked.iter().map(|name| {
+        lines.extend(self.hidden.iter().map(|file| {
+            format!(
+                "[WARNING]: {} is not used: an earlier directory has that file too",
+                file.path.display()
+            )
+        }));
+        let unmarked = self.unmarked.iter().filter(|(name, _)| self.get(name).is_none());
+        lines.extend(unmarked.map(|(name, directory)| {
+            let directory = directory.display();
             format!(
                 "[WARNING]: using the built-in {name}: the file in {directory} has no mark\n\
                  hint: begin it with the line '# kup-play: {name}'"
