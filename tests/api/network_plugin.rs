@@ -77,3 +77,15 @@ fn run_without_a_prompt_only_warns() {
     assert!(!output.contains("the run stops until"), "{output}");
     assert_eq!(hosts.kubelets(), vec![last; 3]);
 }
+
+#[test]
+fn fleet_stops_too_if_a_person_has_confirmed_it() {
+    let (_cluster, hosts, user) = start();
+    user.file("fleet/only.ini", user.read("inventory"))
+        .file("fleet/group_vars/all.yml", user.read("group_vars/all.yml"));
+
+    let fleet = user.without_env("ANSIBLE_INVENTORY").args("upgrade --clusters fleet --to");
+    fleet.arg(after_next()).code(99).run_on_terminal(&CONFIRM).assert_message("stopped");
+
+    assert_eq!(format!("v{}", hosts.host("cp1").components["kube-apiserver"]), new());
+}

@@ -223,9 +223,10 @@ pub(crate) async fn read_file(
 
 pub(crate) async fn admin_conf(remote: &Remote) -> Result<Secret, Error> {
     read_file(remote, ADMIN_CONF).await?.map(Secret::new).map_err(|why| {
-        Error::failed(format!(
-            "cannot read {ADMIN_CONF} on {}: {why}\nhint: use become, or set kubeconfig",
-            remote.host
-        ))
+        let hint = match why.contains("not found") {
+            true => "if the control plane is lost, run kup-play recover BACKUP; otherwise check the inventory",
+            false => "use become, or set kubeconfig",
+        };
+        Error::failed(format!("cannot read {ADMIN_CONF} on {}: {why}\nhint: {hint}", remote.host))
     })
 }

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
+use crate::api::unless_hidden;
 use crate::fingerprint::Fingerprint;
-use crate::{Api, ApiError, CollectionPath, Node, Pod, Query, placement};
+use crate::{Api, ApiError, CollectionPath, Node, ObjectPath, Pod, Query, placement, versions};
+use kup_host::version::Version;
 
 static ALL: CollectionPath = CollectionPath::fixed("/apis/apps/v1/daemonsets");
 
@@ -40,6 +42,16 @@ struct Spec {
 /// Returns the pod that each DaemonSet would create.
 pub async fn templates(api: &Api) -> Result<Vec<Pod>, ApiError> {
     Ok(DaemonSets::read(api).await?.0.into_values().map(|set| set.spec.template).collect())
+}
+
+/// Returns the version in the image of kube-proxy, unless the cluster has none, or hides it.
+pub async fn proxy_version(api: &Api) -> Result<Option<Version>, ApiError> {
+    static PROXY: ObjectPath =
+        ObjectPath::fixed("/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy");
+
+    let set =
+        unless_hidden(api.get_opt(&PROXY).await)?.and_then(|set| DaemonSet::deserialize(set).ok());
+    Ok(set.and_then(|set| versions::image_version(&set.spec.template)))
 }
 
 /// The present relation of a DaemonSet to a node on which it has run.

@@ -6,8 +6,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::backup::{self, SavedHost};
-use super::data::Data;
+use super::data::{BACKUP, Data};
 use super::plan::{Refusal, World};
+use crate::upgrade::options::quoted;
 pub(super) use crate::upgrade::rollback::packages::Packages;
 use kup_host::version::Version;
 use kup_node::layout::{API_SERVER, KUBELET};
@@ -174,6 +175,31 @@ impl<'a> Host<'a> {
         };
         (plan, parts.join("; "))
     }
+}
+
+/// Refuses the data of a member that has lost its files, if they are of a later minor version than all files that the control plane gets.
+pub(super) fn newer_data(world: &World, data: &Data) -> Option<Refusal> {
+    let (source, written) = data.source.zip(data.contents.version)?;
+    let planes = world.hosts().filter(|host| host.is_control_plane);
+    let files = planes.filter_map(|host| host.profile(data).version()).max()?;
+    if files.minor >= written.minor {
+        return None;
+    }
+
+    let later = match &world.newer_backup {
+        Some(path) => {
+            format!(": kup-play recover {}{}", quoted(&path.display().to_string()), world.options)
+        }
+        None => String::new(),
+    };
+    let reason = format!(
+        "the data on {source} are of {written}, but the backup has the control plane of {files}"
+    );
+    let refusal =
+        Refusal::new([reason]).with_hint(format!("use a backup from after the upgrade{later}"));
+    Some(refusal.with_hint(format!(
+        "or add --from {BACKUP} to return to {files}, and lose all later writes"
+    )))
 }
 
 /// Returns a sentence about a backup that an earlier release has made during a soak: it has the files from before that.

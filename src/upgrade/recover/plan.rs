@@ -236,6 +236,8 @@ impl Recovery {
         let version = source.and_then(|host| host.survey.own.version());
         let of_hosts = world.hosts().flat_map(|host| host.refusals(world, &data, version));
         let outdated = hosts::outdated_files(world).filter(|_| data.source.is_none());
+        let outdated =
+            outdated.or_else(|| hosts::newer_data(world, &data).filter(|_| version.is_none()));
         let of_members = world.check_gone(&data).into_iter().chain(world.check_members(&data));
         Refusal::unless_empty(of_members.chain(of_hosts).chain(outdated))?;
 

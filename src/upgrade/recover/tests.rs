@@ -48,6 +48,7 @@ pub(super) fn data(revision: i64) -> Contents {
         nodes: HOSTS.map(str::to_owned).into(),
         pods: ["old".to_owned()].into(),
         is_corrupt: false,
+        version: None,
     }
 }
 
@@ -283,4 +284,19 @@ fn host_with_a_new_key_is_not_taken_for_gone() {
     let refusal = world.refusal();
 
     assert!(refusal.contains("ssh-keygen -R") && !refusal.contains("--gone"), "{refusal}");
+}
+
+#[test]
+fn data_of_a_later_minor_version_need_a_later_backup() {
+    let with_data_of = |version: &str| {
+        let mut world = World { newer_backup: Some("after".into()), ..World::lost() };
+        let version = kup_host::version::Version::parse(version);
+        world.survey("cp1").data = Some(Ok(Contents { version, ..data(150) }));
+        world
+    };
+
+    let refusal = Recovery::new(&with_data_of("1.33.4")).expect_err("a refusal").to_string();
+    assert!(refusal.contains("are of 1.33.4") && refusal.contains("recover after"), "{refusal}");
+    assert_eq!(World { from: "backup".to_owned(), ..with_data_of("1.33.4") }.plan().source, None);
+    assert_eq!(with_data_of("1.32.9").plan().source.as_deref(), Some("cp1"));
 }

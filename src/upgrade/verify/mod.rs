@@ -5,6 +5,7 @@ pub(crate) mod cluster_test;
 pub(crate) mod health;
 pub(crate) mod node_ready;
 pub(super) mod part;
+mod proxy_skew;
 pub(crate) mod services;
 pub(crate) mod status;
 pub(crate) mod verify_versions;

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::node_ready::obstacle;
+use super::proxy_skew::{self, Skew};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Repeat,
 };
@@ -29,8 +30,8 @@ use kup_node::layout::{COMPONENTS, STATIC_PODS};
 const PAUSE: Duration = Duration::from_secs(3);
 static PODS: CollectionPath = CollectionPath::fixed("/api/v1/namespaces/kube-system/pods");
 
-/// Checks that the nodes of the inventory and all control plane components have the expected version and are Ready, and that
-/// no run has left a node cordoned. Nodes that `--limit` leaves out do not count. In check mode, checks nothing.
+/// Checks that the nodes of the inventory and all control plane components have the expected version and are Ready, that kube-proxy
+/// is not newer than the API servers, and that no run has left a node cordoned. Nodes that `--limit` leaves out do not count. In check mode, checks nothing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct VerifyVersions {
@@ -143,9 +144,14 @@ impl Action for VerifyVersions {
             if self.configuration.0 {
                 problems.extend(reverted(&cluster_configuration(&api).await?, version));
             }
+            let mut warnings = Vec::new();
+            match Box::pin(proxy_skew::check(&api)).await? {
+                Some(Skew::TooNew(text)) => problems.push(Problem { text, may_heal: false }),
+                Some(Skew::TooOld(text)) => warnings.push(text),
+                None => {}
+            }
             if problems.is_empty() || context.check {
-                let warnings = nodes.iter().filter_map(left_cordoned).map(|problem| problem.text);
-                let warnings: Vec<_> = warnings.collect();
+                warnings.extend(nodes.iter().filter_map(left_cordoned).map(|problem| problem.text));
                 let evidence = Box::pin(super::versions::evidence(&api)).await;
                 let outcome = Outcome::from_output(&Verified { version, emulates })
                     .with_milestones([evidence])

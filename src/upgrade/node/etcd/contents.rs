@@ -47,6 +47,9 @@ pub struct Contents {
     /// UIDs of the pods, unless they are encrypted.
     #[serde(default)]
     pub pods: BTreeSet<String>,
+    /// Newest version among the mirror pods of the API servers, unless they are encrypted.
+    #[serde(default)]
+    pub version: Option<Version>,
 }
 
 impl Contents {
@@ -68,6 +71,7 @@ impl Contents {
         Ok(Self {
             keys: reader.encrypted.into_values().collect(),
             pods: reader.pods.into_values().collect(),
+            version: reader.api_servers.into_values().flatten().max(),
             ..reader.contents
         })
     }
@@ -104,6 +108,8 @@ struct Reader {
     encrypted: HashMap<Vec<u8>, String>,
     /// The UID of each pod, by its key.
     pods: HashMap<Vec<u8>, String>,
+    /// The version of each API server's mirror pod, by its key.
+    api_servers: HashMap<Vec<u8>, Option<Version>>,
     is_damaged: bool,
 }
 
@@ -156,8 +162,16 @@ impl Reader {
     fn add_object(&mut self, key: &[u8], value: &[u8]) {
         // Number and length of the field in `ObjectMeta`.
         static UID: LazyLock<Regex> = LazyLock::new(|| pattern(r"\x2a\x24[0-9a-f-]{36}"));
+        static IMAGE: LazyLock<Regex> =
+            LazyLock::new(|| pattern(r"kube-apiserver(-[a-z0-9]+)?:v[0-9]+\.[0-9]+\.[0-9]+"));
 
-        match String::from_utf8_lossy(key).split('/').collect::<Vec<_>>()[..] {
+        let path = String::from_utf8_lossy(key);
+        if path.contains("/pods/kube-system/kube-apiserver-") {
+            let version =
+                find(&IMAGE, value).and_then(|image| Version::parse(image.rsplit(':').next()?));
+            self.api_servers.insert(key.to_vec(), version);
+        }
+        match path.split('/').collect::<Vec<_>>()[..] {
             [.., "pods", _, _] => match find(&UID, value) {
                 Some(field) => drop(self.pods.insert(key.to_vec(), field[2..].to_owned())),
                 None => drop(self.pods.remove(key)),
