@@ -162,6 +162,7 @@
         other_cluster: true
         placeholder_image: "{{ rehearse_image }}"
         real: "{{ rehearse_real }}"
+        nodes: "{{ kup.rehearsal.nodes }}"
 
     - name: Restore CoreDNS and kube-proxy with their edits
       k8s_restore:

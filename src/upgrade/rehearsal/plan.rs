@@ -1,5 +1,6 @@
 //! Module `rehearsal_plan`: tells what a rehearsal deletes, creates and leaves out.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use schemars::JsonSchema;
@@ -11,7 +12,7 @@ use super::configuration::Configuration;
 use super::flags::{OF_HOSTS, OUTSIDE};
 use super::kubelet::Kubelet;
 use super::occupants::{self, Occupant};
-use super::original::Original;
+use super::original::{Original, OriginalNode};
 use super::{LeftOut, addons, labels};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Repeat, output,
@@ -21,7 +22,11 @@ use crate::upgrade::cluster::{self, Roles};
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::args::{Flag, Text, TextList};
+use kup_host::module_utils::packages::fetched;
+use kup_host::module_utils::programs::Source;
 use kup_host::module_utils::{SchemaOf, Topic, schema_of};
+use kup_host::version::Version;
+use kup_node::kube_versions::KubeVersions;
 use kup_node::layout;
 
 const NO_HOST: &str = "the rehearsal has no host for the edits of these nodes";
@@ -43,6 +48,10 @@ pub(crate) struct RehearsalPlan {
     /// Patterns (`COMPONENT:NAME`) of flags and edits to leave out. Default: none.
     #[serde(default)]
     drop_edits: TextList,
+    /// Package repositories of later minor versions, as `address` of `kube_repository`. Default: the version is not looked for.
+    repository: Option<Text>,
+    /// Source of the programs on hosts without packages of Kubernetes, as in `kube_packages`.
+    programs: Option<Source>,
 }
 
 /// The plan of a rehearsal.
@@ -62,6 +71,9 @@ pub(crate) struct Rehearsal {
     components: Vec<Json>,
     /// Objects of CoreDNS and kube-proxy that are restored with their edits.
     addons: Vec<String>,
+    /// The original's nodes, each with the host that gets the pods which are pinned to it.
+    #[serde(default)]
+    nodes: BTreeMap<String, String>,
 }
 
 impl Action for RehearsalPlan {
@@ -77,6 +89,7 @@ impl Action for RehearsalPlan {
         let hosts = super::hosts(context);
         let all: Vec<_> = hosts.control_planes.iter().chain(&hosts.workers).collect();
         self.check(context, &original, &hosts)?;
+        self.check_offer(context, &original, &hosts).await?;
 
         let occupants = occupants::find(context, &all).await?;
         occupants.iter().try_for_each(|occupant| self.check_deletion(&original, occupant))?;
@@ -149,6 +162,43 @@ impl RehearsalPlan {
         }
     }
 
+    /// Fails if the repositories lack the target. If they cannot be read yet, the upgrade of the rehearsal tells.
+    async fn check_offer(
+        &self,
+        context: &Context,
+        original: &Original,
+        hosts: &Roles,
+    ) -> Result<(), Error> {
+        let current = original.version.minor;
+        let (minor, exact) = match TargetVersion::parse(&self.version.0) {
+            Some(TargetVersion::Exact(version)) => (version.minor, Some(version)),
+            Some(TargetVersion::Minor(minor)) => (minor, None),
+            Some(TargetVersion::NextMinor) => (current + 1, None),
+            Some(TargetVersion::Patch) | None => return Ok(()),
+        };
+        let repository = self
+            .repository
+            .clone()
+            .filter(|_| !context.environment.contains_key(fetched::VARIABLE));
+        let Some((host, repository)) = hosts.control_planes.first().zip(repository) else {
+            return Ok(());
+        };
+
+        let call = KubeVersions::call(current..=minor, repository, self.programs.clone());
+        let found = context.call(host, call).await.map(|found| found.versions).unwrap_or_default();
+        let offered: Vec<_> = found.iter().filter_map(|text| Version::parse(text)).collect();
+        let is_target = |version: &Version| {
+            version.minor == minor && exact.is_none_or(|exact| exact == *version)
+        };
+        match offered.iter().max().filter(|_| !offered.iter().any(is_target)) {
+            None => Ok(()),
+            Some(newest) => Err(Error::failed(format!(
+                "cannot rehearse: the package repositories of {host} have no version {}\nhint: choose another one; the newest is {newest}",
+                exact.map_or_else(|| format!("1.{minor}"), |version| version.to_string())
+            ))),
+        }
+    }
+
     fn check_deletion(&self, original: &Original, occupant: &Occupant) -> Result<(), Error> {
         if occupant.is_original(original) {
             return match self.replaces_original.0 {
@@ -202,8 +252,23 @@ impl Rehearsal {
             configuration: cluster,
             components,
             addons,
+            nodes: stand_ins(original, hosts),
         })
     }
+}
+
+/// Gives each node the host whose model it is, or else one of its role.
+fn stand_ins(original: &Original, hosts: &Roles) -> BTreeMap<String, String> {
+    let models = original.models(hosts);
+    let stand_in = |(index, one): (usize, &OriginalNode)| {
+        let name = one.node.name();
+        let own = models.iter().find(|(_, model)| model.node.name() == name).map(|(host, _)| *host);
+        let is_plane = one.node.is_control_plane() || hosts.workers.is_empty();
+        let of_role = if is_plane { &hosts.control_planes } else { &hosts.workers };
+        let host = own.or_else(|| of_role.iter().cycle().nth(index).map(String::as_str))?;
+        Some((name.to_owned(), host.to_owned()))
+    };
+    original.nodes.iter().enumerate().filter_map(stand_in).collect()
 }
 
 /// Notes the user's static pods, and the nodes whose own settings no host gets.
