@@ -14,6 +14,8 @@ use crate::upgrade::options::OPERATOR_RUN;
 
 /// Directory of the volume, with the journals, backups and playbooks of this upgrade.
 const WORK: &str = "/work";
+/// Argument with which a container only creates a directory.
+pub(super) const CREATE_DIRECTORY: &str = "--create-directory";
 const FILES: &str = "/etc/kup-play";
 /// Time for which the Jobs, and with them the logs, are kept.
 const KEPT: u32 = 14 * 24 * 3600;
@@ -142,6 +144,18 @@ fn object(upgrade: &ClusterUpgrade, run: &UpgradeRun, image: &str, upgraded: &[S
             );
         }
     }
+    let restricted = json!({
+        "allowPrivilegeEscalation": false,
+        "capabilities": {"drop": ["ALL"]},
+        "seccompProfile": {"type": "RuntimeDefault"},
+    });
+    let resources = json!({"requests": {"cpu": "100m", "memory": "128Mi"}});
+    // The kubelet would create the `subPath` as root.
+    let preparation = (!spec.run_as_root).then(|| {
+        json!({"name": "directory", "image": image, "securityContext": restricted, "resources": resources,
+            "args": ["operator", "start", "--", CREATE_DIRECTORY, format!("{WORK}/{}", upgrade.name_any())],
+            "volumeMounts": [{"name": "work", "mountPath": WORK}]})
+    });
     json!({
         "apiVersion": "batch/v1",
         "kind": "Job",
@@ -169,6 +183,7 @@ fn object(upgrade: &ClusterUpgrade, run: &UpgradeRun, image: &str, upgraded: &[S
                         {"key": "node-role.kubernetes.io/master", "operator": "Exists"},
                     ],
                     "affinity": {"nodeAffinity": affinity(run, upgraded)},
+                    "initContainers": Vec::from_iter(preparation),
                     "containers": [{
                         "name": "kup-play",
                         "image": image,
@@ -177,12 +192,8 @@ fn object(upgrade: &ClusterUpgrade, run: &UpgradeRun, image: &str, upgraded: &[S
                         "volumeMounts": mounts,
                         "workingDir": WORK,
                         "terminationMessagePolicy": "FallbackToLogsOnError",
-                        "securityContext": {
-                            "allowPrivilegeEscalation": false,
-                            "capabilities": {"drop": ["ALL"]},
-                            "seccompProfile": {"type": "RuntimeDefault"},
-                        },
-                        "resources": {"requests": {"cpu": "100m", "memory": "128Mi"}},
+                        "securityContext": restricted,
+                        "resources": resources,
                     }],
                     "volumes": volumes,
                 },

@@ -15,7 +15,7 @@ use rustix::process::{Pid, Signal, geteuid, kill_process};
 use serde_json::Value as Json;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::job::is_marked;
+use super::job::{CREATE_DIRECTORY, is_marked};
 use crate::exit_code;
 use crate::journal::{State, Store, Summary};
 use crate::kubernetes::run_result::Verdict;
@@ -36,6 +36,14 @@ const REST: Duration = Duration::from_secs(1);
 
 /// Runs the Job's work, and returns its exit status.
 pub(crate) fn run(arguments: Vec<OsString>) -> Result<u8> {
+    if let [option, directory] = &arguments[..]
+        && option == CREATE_DIRECTORY
+    {
+        // The next container reports a volume that it cannot use.
+        let _ = fs::create_dir(directory);
+        return Ok(0);
+    }
+
     let run = std::env::var("KUP_PLAY_RUN").unwrap_or_default();
     let state = std::env::var_os("KUP_PLAY_STATE_DIR").map(PathBuf::from);
     if let Some(reason) = state.as_deref().and_then(volume_problem) {

@@ -277,6 +277,10 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: run kup-play on another machine.
     OwnHostReboot,
+    /// The node of the [operator's](../guides/operator.md) pod, if no other node can take that pod during the drain.
+    /// Severity: error.
+    /// Fix: run kup-play outside of the cluster, or add a node.
+    OwnNodeOnly,
     /// [Before a reboot](../guides/maintenance.md#before-a-reboot): swap that a boot would switch on, for a kubelet that refuses it.
     /// Severity: error; warning if it does not exist, or a script may switch it off.
     /// Fix: the command in the finding.

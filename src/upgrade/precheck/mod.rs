@@ -96,6 +96,7 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
                 kubeadm::check,
                 runtime::check,
                 drains::check,
+                drains::own_node::check,
                 removed_apis::check,
                 removed_settings::check,
                 version_changes::check,

@@ -10,6 +10,7 @@ mod neighbours;
 mod node_data;
 mod node_managers;
 pub(super) mod outages;
+pub(super) mod own_node;
 pub(super) mod owner;
 mod pinning;
 mod pods;
