@@ -2,10 +2,13 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{App, Cluster, Hold, Kind};
+use crate::cluster::{App, Cluster, Hold, Hosts, Kind};
 use crate::support::test::Test;
 
 const CRON_JOB: Kind = Kind("batch/v1", "CronJob");
+const JOB: Kind = Kind("batch/v1", "Job");
+const RBAC: &str = "rbac.authorization.k8s.io/v1";
+const LEFTOVERS: &str = include_str!("../data/leftovers.yaml");
 const LAST_START: &str = "2026-12-22T00:00:00Z";
 const OVERWRITTEN: &str = "will be overwritten in green: default/deployments.apps/app";
 
@@ -33,7 +36,9 @@ fn traffic_and_cron_jobs_move_only_to_a_complete_cluster() {
         [(); 2].map(|()| Cluster::with_hosts(&["cp1", "w1"]));
     let owners = [blue_hosts.user(&blue), green_hosts.user(&green)];
     blue.apply_yaml(include_str!("../lab/moved.yaml"));
+    blue.apply_yaml(LEFTOVERS);
     blue.deploy(App::new("app"));
+    blue.wait_for(JOB, "letters", |job| job["status"]["startTime"].is_string());
     blue.patch_status(CRON_JOB, "invoices", json!({"lastScheduleTime": LAST_START}));
     let user = owners[0].without_env("K8S_AUTH_KUBECONFIG");
     user.file("inventory", group("blue", &owners[0]) + &group("green", &owners[1]))
@@ -50,6 +55,10 @@ fn traffic_and_cron_jobs_move_only_to_a_complete_cluster() {
         "kube-system/deployments.apps/ingress-controller",
         "default/secrets/certificate",
         "default/deployments.apps/app: 0 of 1",
+        "unless bluegreen_include names them: default/jobs.batch/letters",
+        "copies Secrets: default/secrets/named-by-a-flag",
+        "bluegreen_secrets copies them: default/shop",
+        "lacks these lines: rewrite name db db.example",
     ] {
         output.assert_message(gap);
     }
@@ -58,11 +67,18 @@ fn traffic_and_cron_jobs_move_only_to_a_complete_cluster() {
         (String::new(), json!([false, true]), json!([true, true]))
     );
 
+    assert!(green.get(JOB, "letters").is_null());
+    assert!(green.get(Kind(RBAC, "Role"), "kube-system/leader").is_object());
+    assert!(green.get(Kind(RBAC, "RoleBinding"), "kube-system/leader").is_object());
+
     green.release("app");
+    blue.delete(Kind::CONFIG_MAP, "obsolete");
     green
         .apply(&json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "certificate"}}));
     let command = command.args("-e bluegreen_accept=kube-system/*/ingress-controller");
-    command.arg("--yes").start().exits_with(0).assert_message("traffic goes to green");
+    let switched = command.arg("--yes").start().exits_with(0);
+    switched.assert_message("traffic goes to green");
+    switched.assert_message("unless they are needed: default/configmaps/obsolete");
     assert_eq!([suspended(&blue), suspended(&green)], [json!([true, true]), json!([false, true])]);
     assert_eq!(green.get(CRON_JOB, "invoices")["status"]["lastScheduleTime"], LAST_START);
     assert!(green.get(Kind::DEPLOYMENT, "kube-prometheus-stack/grafana").is_object());
@@ -81,12 +97,26 @@ fn traffic_and_cron_jobs_move_only_to_a_complete_cluster() {
         .assert_message("something in blue has resumed them");
     blue.patch(CRON_JOB, "invoices", json!({"spec": {"suspend": true}}));
 
+    assert_switch_back_from_dead_cluster_is_incomplete(&green_hosts, &command);
     command.arg("--back").start().exits_with(0).assert_message("traffic goes to blue");
     assert_eq!([suspended(&blue), suspended(&green)], [json!([false, true]), json!([true, true])]);
     let unconfirmed = command.start().exits_with(2);
     unconfirmed.assert_message("not confirmed");
     unconfirmed.assert_message(OVERWRITTEN);
-    assert_eq!(user.read("switched"), "green\ngreen\nblue\n");
+    assert_eq!(user.read("switched"), "green\ngreen\nblue\nblue\nblue\n");
+}
+
+/// Also the second try has to say so, which finds blue's CronJobs resumed.
+fn assert_switch_back_from_dead_cluster_is_incomplete(green: &Hosts, command: &Test) {
+    green.cut_at("cp1", "slurp");
+    for _ in 0..2 {
+        let output = command.arg("--back").start().exits_with(2);
+        output.assert_message("traffic goes to blue");
+        output.assert_message(
+            "Not complete: the traffic is back in the old cluster, but CronJobs can run in both",
+        );
+    }
+    green.heal();
 }
 
 /// Repeats the switch after the clusters have drifted apart.

@@ -81,3 +81,24 @@ fn wait_for_shop(cluster: &Cluster) {
     cluster.wait_for(Kind::DEPLOYMENT, "shop/web", |web| web["status"]["availableReplicas"] == 2);
     cluster.wait_for(Kind::CLAIM, "shop/data", |claim| claim["status"]["phase"] == "Bound");
 }
+
+#[test]
+fn restore_of_a_namespace_creates_it_and_binds_its_retained_volume() {
+    const VOLUME: Kind = Kind("v1", "PersistentVolume");
+    let cluster = Cluster::start();
+    let patterns = json!({"restore_include": ["shop/*"], "restore_confirm": true});
+    let restore = export_shop(&cluster).arg("-e").arg(patterns.to_string());
+    let delete = |kind, name| {
+        cluster.delete(kind, name);
+        cluster.wait_for(VOLUME, "vol", |volume| volume["status"]["phase"] == "Released");
+    };
+
+    delete(Kind("v1", "Namespace"), "shop");
+    restore.run();
+    wait_for_shop(&cluster);
+
+    // The volume's last claim is now another one than that of the export.
+    delete(Kind("v1", "Namespace"), "shop");
+    restore.run().assert_message("its volume vol has been used by the claim shop/data since");
+    assert_eq!(cluster.get(VOLUME, "vol")["status"]["phase"], "Released");
+}

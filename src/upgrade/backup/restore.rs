@@ -29,7 +29,7 @@ const EXAMPLES: usize = 3;
 /// kinds and namespaces, then workloads, and webhooks last. Objects that the cluster creates itself
 /// are skipped. What the cluster writes into an object stays: its status, the state of controllers, the
 /// replicas that a HorizontalPodAutoscaler sets. The result `kept` names the other fields that are not as they
-/// were saved.
+/// were saved. The missing namespace of a selected object is created, and a retained volume is bound to its restored claim.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct K8sRestore {
@@ -72,6 +72,9 @@ pub(crate) struct K8sRestore {
     /// Default: none.
     #[serde(default)]
     real: TextList,
+    /// With `other_cluster`, the names of its nodes, each with the node of this cluster to which programs are pinned instead. Default: none.
+    #[serde(default)]
+    nodes: BTreeMap<String, String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -118,6 +121,8 @@ impl Action for K8sRestore {
         };
         let options = Options {
             wanted: &|name| patterns.selects(name),
+            is_excluded: &|name| matches(patterns.exclude, name),
+            nodes: &self.nodes,
             is_real: &|name| matches(real, name),
             is_named: &|name| names(include, name) || names(real, name),
             suspends_cron_jobs: self.suspend_cron_jobs.0,
@@ -158,7 +163,7 @@ fn outcome(put: &[ObjectResult], shows: bool) -> Result<Outcome, Error> {
     let mut overwritten = Vec::new();
     let mut failed = Vec::new();
     let mut kept = BTreeMap::new();
-    for ObjectResult { name, done, kept: fields } in put {
+    for ObjectResult { name, done, kept: fields, .. } in put {
         if !fields.is_empty() {
             kept.insert(name, fields);
         }
@@ -179,9 +184,9 @@ fn outcome(put: &[ObjectResult], shows: bool) -> Result<Outcome, Error> {
     }
     outcome.changed = !changed.is_empty();
     let mut outcome = outcome.with("msg", summary(changed.len(), unchanged, &left_out));
-    if !kept.is_empty() {
-        outcome = outcome.with("warnings", json!([differences(&kept)]));
-    }
+    let warnings = put.iter().filter_map(|object| object.warning.clone());
+    let differences = (!kept.is_empty()).then(|| differences(&kept));
+    outcome = outcome.with_warnings(differences.into_iter().chain(warnings).collect());
     let outcome = outcome.with_output(&Restored {
         restored: changed,
         overwritten,
@@ -258,6 +263,7 @@ mod tests {
             name: "a/secrets/s".to_owned(),
             done,
             kept: vec!["data.new".to_owned()],
+            warning: None,
         };
         let shown = outcome(&[put(Done::Changed(None, Some(secret)))], true).expect("an outcome");
         assert!(shown.changed && !shown.diff[0].after.to_string().contains("aHVudGVy"));
@@ -274,6 +280,7 @@ mod tests {
             name: format!("a/jobs.batch/import-{number}"),
             done: Done::Skipped("it has finished"),
             kept: Vec::new(),
+            warning: None,
         };
         let done: Vec<_> = (1..6).map(job).collect();
         let message = outcome(&done, false).expect("an outcome").result["msg"].clone();

@@ -6,13 +6,16 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::{Transfer, api_within_patience};
+use super::{PATIENCE, Transfer, api_within_patience};
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Repeat,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
+    Repeat,
 };
-use crate::kubernetes::Api;
+use crate::events::UNHEALTHY;
 use crate::kubernetes::cron_jobs::{self, CronJob, CronJobs, State};
 use crate::kubernetes::poll::Poll;
+use crate::kubernetes::restore::traffic;
+use crate::kubernetes::{Api, availability};
 use crate::upgrade::cluster::api_of_group;
 use crate::upgrade::precheck::few;
 use kup_host::module_utils::Traffic;
@@ -52,6 +55,7 @@ impl Action for BluegreenCronJobs {
             Handover { task: &self, api, own, has_changed: false, lines: Vec::new() };
 
         let other = handover.suspend(context).await?;
+        let may_run_twice = self.back.0 && handover.may_run_twice(other.is_some()).await?;
         let is_complete = handover.resume(context, other).await?;
 
         let Handover { api, has_changed, mut lines, .. } = handover;
@@ -64,10 +68,28 @@ impl Action for BluegreenCronJobs {
             (running.clone().count() > 0).then(|| format!("{} running in {to}", running.count())),
         );
 
-        let traffic =
-            Traffic::HandedOver { to: to.to_owned(), is_back: self.back.0, cron_jobs: lines };
-        Ok(Outcome::changed(has_changed)
-            .with_milestones(is_complete.then_some(Milestone::Traffic(traffic))))
+        let traffic = Traffic::HandedOver {
+            to: to.to_owned(),
+            is_back: self.back.0,
+            may_run_twice,
+            cron_jobs: lines,
+        };
+        let mut outcome = Outcome::changed(has_changed)
+            .with_milestones(is_complete.then_some(Milestone::Traffic(traffic)));
+        if self.back.0 {
+            outcome = outcome.with(UNHEALTHY, self.services_without_pods(&api).await);
+        }
+        if !may_run_twice {
+            return Ok(outcome);
+        }
+
+        let (from, _) = self.groups();
+        let Outcome { changed, result, milestones, .. } = outcome;
+        let msg = format!(
+            "cannot suspend the CronJobs in {from}, so they can run in both clusters\n\
+             hint: switch back again when {from} answers, or make sure that it stays off"
+        );
+        Err(Failure { msg, changed, result, milestones: milestones.into() }.into())
     }
 }
 
@@ -76,6 +98,15 @@ impl BluegreenCronJobs {
     fn groups(&self) -> (&str, &str) {
         let Transfer { from, to, .. } = &self.transfer;
         if self.back.0 { (to, from) } else { (from, to) }
+    }
+
+    /// Describes the Services of the applications that cannot answer. Nothing must delay a switch back, so a failure lists none.
+    async fn services_without_pods(&self, api: &Api) -> Vec<String> {
+        let down = availability::without_ready_pod(&api.clone().with_patience(PATIENCE)).await;
+        let names =
+            down.unwrap_or_default().into_iter().map(|name| name.replacen('/', "/services/", 1));
+        let own = names.filter(|name| self.transfer.patterns().selects(name));
+        own.map(|name| format!("{name}: it has no ready pod in {}", self.transfer.from)).collect()
     }
 
     /// Returns whether a CronJob belongs to the applications, and not to its cluster.
@@ -123,6 +154,19 @@ impl Handover<'_> {
             }
             suspended => suspended.map(Some),
         }
+    }
+
+    /// Returns whether the new cluster can still run CronJobs that were handed over to it. The old cluster remembers that for the next
+    /// switch back, which finds its own CronJobs resumed.
+    async fn may_run_twice(&self, has_suspended: bool) -> Result<bool, Error> {
+        let was_open = traffic::has_open_handover(&self.api).await?;
+        let was_handed_over = self.own.values().any(|job| job.state == State::Standby);
+
+        let is_open = !has_suspended && (was_open || was_handed_over);
+        if is_open != was_open {
+            traffic::set_open_handover(&self.api, is_open).await?;
+        }
+        Ok(is_open)
     }
 
     async fn read_other(&self, context: &Context) -> Result<Other, Error> {

@@ -6,6 +6,7 @@ pub(crate) mod plan;
 pub(crate) mod readiness;
 pub(crate) mod traffic;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -14,8 +15,8 @@ use serde_json::json;
 
 use crate::actions::{Context, Error};
 use crate::kubernetes::Api;
-use crate::kubernetes::restore::Options;
 use crate::kubernetes::restore::gaps::{Gap, Kind, Needs};
+use crate::kubernetes::restore::{Export, Options};
 use crate::upgrade::cluster::api_of_group;
 use crate::upgrade::cluster::object_patterns::{self, ObjectPatterns};
 use crate::upgrade::options::quoted;
@@ -52,9 +53,12 @@ impl Transfer {
         }
     }
 
-    async fn needs(&self, old: &Api) -> Result<Needs, Error> {
+    /// Reads the export as the copy selects it.
+    fn export(&self) -> Result<Export, Error> {
         let options = Options {
             wanted: &|name| self.patterns().selects(name),
+            is_excluded: &|name| object_patterns::matches(&self.exclude.0, name),
+            nodes: &BTreeMap::new(),
             is_named: &|name| object_patterns::names(&self.include.0, name),
             is_real: &|_| false,
             replace: false,
@@ -64,7 +68,11 @@ impl Transfer {
             suspends_cron_jobs: true,
             dry: true,
         };
-        Ok(Needs::read(old, &paths::expand_home(&self.src), &options).await?)
+        Ok(Export::read(&paths::expand_home(&self.src), &options)?)
+    }
+
+    async fn needs(&self, old: &Api) -> Result<Needs, Error> {
+        Ok(Needs::read(old, &self.export()?).await?)
     }
 
     /// Returns whether the user has accepted the lack of an object, or has excluded it by its name.

@@ -10,7 +10,8 @@ use crate::actions::{
 use crate::events::Event;
 use crate::kubernetes::cluster::Cluster;
 use crate::kubernetes::cron_jobs::{self, CronJobs, State};
-use crate::kubernetes::restore::gaps::Gap;
+use crate::kubernetes::restore::gaps::{Gap, Needs};
+use crate::kubernetes::restore::leftovers::Leftovers;
 use crate::kubernetes::restore::traffic;
 use crate::upgrade::cluster::object_patterns;
 use crate::upgrade::precheck::few;
@@ -67,7 +68,8 @@ impl Action for BluegreenPlan {
             )));
         }
 
-        let needs = self.transfer.needs(&old_api).await?;
+        let export = self.transfer.export()?;
+        let needs = Needs::read(&old_api, &export).await?;
         let gaps = needs.future_gaps(&new_api).await?;
         self.warn_about_slips(context, &gaps);
         let (accepted, lacking): (Vec<_>, Vec<_>) =
@@ -93,6 +95,9 @@ impl Action for BluegreenPlan {
             lines.extend((!gaps.is_empty()).then_some(title));
             lines.extend(gaps.iter().map(|gap| format!("  {}", describe(gap))));
         }
+        let is_wanted = |name: &str| self.transfer.patterns().selects(name);
+        let leftovers = Box::pin(Leftovers::read(&old_api, &new_api, &export, is_wanted)).await?;
+        lines.extend(self.leftover_lines(leftovers, &gaps, is_repeated));
 
         let question = match self.switches.0 {
             true if lacking.is_empty() => {
@@ -130,6 +135,42 @@ impl BluegreenPlan {
             lines.extend(self.overwritten.0.iter().map(|name| format!("  {name}")));
         }
         lines
+    }
+
+    fn leftover_lines(&self, leftovers: Leftovers, gaps: &[Gap], is_repeated: bool) -> Vec<String> {
+        let Transfer { from, to, .. } = &self.transfer;
+        let Leftovers { jobs, mut secrets, releases, corefile, stale } = leftovers;
+        secrets.retain(|name| gaps.iter().all(|gap| gap.name != *name));
+
+        let stale_fate = if is_repeated { "" } else { "; delete them unless they are needed" };
+        let sections = [
+            (
+                format!(
+                    "These Jobs have started, and stay in {from} unless bluegreen_include names them:"
+                ),
+                jobs,
+            ),
+            (
+                format!("These other Secrets stay in {from}; bluegreen_secrets copies Secrets:"),
+                secrets,
+            ),
+            (
+                format!(
+                    "Helm will not know these releases in {to}; bluegreen_secrets copies them:"
+                ),
+                Vec::from_iter(releases),
+            ),
+            (format!("The Corefile of {to} lacks these lines:"), corefile),
+            (
+                format!("{to} has these copies of objects that {from} no longer has{stale_fate}:"),
+                stale,
+            ),
+        ];
+        let sections = sections.into_iter().filter(|(_, lines)| !lines.is_empty());
+        let lines = sections.flat_map(|(title, lines)| {
+            std::iter::once(title).chain(lines.into_iter().map(|line| format!("  {line}")))
+        });
+        lines.collect()
     }
 
     fn cron_job_lines(&self, all: &CronJobs) -> Vec<String> {

@@ -112,8 +112,11 @@ impl BluegreenReadiness {
 
     fn refusal(&self, open: &BTreeMap<String, String>) -> Error {
         let lines: String = open.values().flat_map(|line| ["\n  ", line]).collect();
+        let has_secret = open.keys().any(|name| name.contains("/secrets/"));
+        let secrets =
+            if has_secret { " (-e bluegreen_secrets=true copies the Secrets)" } else { "" };
         Error::failed(format!(
-            "cannot switch to {}: it is not complete:{lines}\nhint: provide these, or accept them by running the command again with\n  {}",
+            "cannot switch to {}: it is not complete:{lines}\nhint: provide these{secrets}, or accept them by running the command again with\n  {}",
             self.transfer.to,
             self.transfer.accepting(open.keys())
         ))

@@ -185,8 +185,8 @@ pub async fn follow(api: Api, report: impl Fn(Observation)) -> Infallible {
     }
 }
 
-/// Returns the Services that have no ready pod now, unless they are scaled to zero.
-pub async fn down(api: &Api) -> Result<Vec<String>, ApiError> {
+/// Returns the Services without a ready pod, as `NAMESPACE/NAME`.
+pub async fn without_ready_pod(api: &Api) -> Result<BTreeSet<String>, ApiError> {
     let slices: Vec<Slice> = api.list_as(&slices(api).await?, &Query::default()).await?;
     let of_services = slices.iter().filter(|slice| !slice.metadata.labels.service.is_empty());
     let mut candidates: BTreeSet<_> = of_services.map(Slice::service).collect();
@@ -196,9 +196,13 @@ pub async fn down(api: &Api) -> Result<Vec<String>, ApiError> {
             candidates.remove(&slice.service());
         }
     }
+    Ok(candidates)
+}
 
+/// Returns the Services that have no ready pod now, unless they are scaled to zero.
+pub async fn down(api: &Api) -> Result<Vec<String>, ApiError> {
     let mut down = Vec::new();
-    for service in candidates {
+    for service in without_ready_pod(api).await? {
         if !health::wants_no_pods(api, &service).await? {
             down.push(service);
         }

@@ -56,7 +56,8 @@ pub fn is_ready(object: &Json) -> bool {
 /// Returns the reason why a pod does not run.
 pub fn obstacle(pod: &Json) -> Option<String> {
     let text = |object: &Json, key: &str| object.get(key)?.as_str().map(str::to_owned);
-    let waiting = pod.pointer("/status/containerStatuses/0/state/waiting");
+    let waiting = pod.pointer("/status/initContainerStatuses/0/state/waiting");
+    let waiting = waiting.or_else(|| pod.pointer("/status/containerStatuses/0/state/waiting"));
     condition(pod, "PodScheduled")
         .and_then(|scheduled| text(scheduled, "message"))
         .or_else(|| text(waiting?, "message").or_else(|| text(waiting?, "reason")))

@@ -156,7 +156,14 @@ pub enum Traffic {
     /// It goes to this cluster, which does not have the CronJobs yet.
     Switched { to: String, is_back: bool },
     /// The CronJobs have followed it. The lines tell how many, and which have not.
-    HandedOver { to: String, is_back: bool, cron_jobs: Vec<String> },
+    HandedOver {
+        to: String,
+        is_back: bool,
+        /// Whether they could not be suspended in the other cluster.
+        #[serde(default)]
+        may_run_twice: bool,
+        cron_jobs: Vec<String>,
+    },
 }
 
 /// Subject of [`Milestone::Evidence`], in the order of reports.

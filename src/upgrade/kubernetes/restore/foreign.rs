@@ -1,6 +1,6 @@
 //! Objects of another cluster: those that belong to it are left out, and the others are adapted.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use kup_host::module_utils::glob;
 use serde_json::{Value as Json, json};
@@ -46,6 +46,7 @@ const ADDRESSES: &str = "it is an address range of the other cluster";
 const ANNOUNCES: &str = "it announces addresses of the other cluster";
 const CREATED: &str = "it is created by the cluster";
 const NODES: &str = "it belongs to the nodes of the other cluster";
+pub(super) const STARTED: &str = "it has started in the other cluster, and would run a second time";
 const SERVERS: &str = "it manages servers of the other cluster";
 
 /// Access modes of volumes that several nodes, and therefore several clusters, can use.
@@ -127,6 +128,7 @@ impl<'a> Transfer<'a> {
                 let is_shared = modes.into_iter().any(|mode| SHARED.contains(&mode));
                 (!is_shared).then_some("only one cluster can use it at a time")
             }
+            "Job" if self.options.suspends_cron_jobs && has_started(object) => Some(STARTED),
             "Service" if self.without_program.contains(&full_name(object)) => {
                 Some("its workload is left out")
             }
@@ -178,6 +180,7 @@ impl<'a> Transfer<'a> {
             metadata.shift_remove("finalizers");
         }
         remove_api_server(object);
+        rename_nodes(object, self.options.nodes);
         match text(object, "/kind") {
             "Service" => remove_addresses(object),
             // Otherwise the data of both clusters would be deleted with the claim.
@@ -188,6 +191,38 @@ impl<'a> Transfer<'a> {
                 remove_volume(object);
             }
             _ => {}
+        }
+    }
+}
+
+fn has_started(job: &Json) -> bool {
+    !text(job, "/status/startTime").is_empty()
+}
+
+/// Replaces the names of the nodes to which a program is pinned.
+fn rename_nodes(object: &mut Json, nodes: &BTreeMap<String, String>) {
+    const HOSTNAME: &str = "kubernetes.io/hostname";
+
+    fn rename(value: &mut Json, nodes: &BTreeMap<String, String>) {
+        if let Some(new) = value.as_str().and_then(|old| nodes.get(old)) {
+            *value = json!(new);
+        }
+    }
+
+    for pointer in programs::PODS {
+        let Some(pod) = object.pointer_mut(pointer) else { continue };
+        for field in ["/nodeName", "/nodeSelector/kubernetes.io~1hostname"] {
+            pod.pointer_mut(field).into_iter().for_each(|name| rename(name, nodes));
+        }
+
+        let required = "/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution/nodeSelectorTerms";
+        let terms = pod.pointer_mut(required).and_then(Json::as_array_mut).into_iter().flatten();
+        let lists = terms.filter_map(Json::as_object_mut).flat_map(|term| term.values_mut());
+        for rule in lists.filter_map(Json::as_array_mut).flatten() {
+            let is_pin = [HOSTNAME, "metadata.name"].contains(&text(rule, "/key"))
+                && text(rule, "/operator") == "In";
+            let names = rule.get_mut("values").and_then(Json::as_array_mut).filter(|_| is_pin);
+            names.into_iter().flatten().for_each(|name| rename(name, nodes));
         }
     }
 }

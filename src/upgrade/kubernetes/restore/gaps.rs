@@ -1,12 +1,11 @@
 //! The workloads, Secrets and data of an exported cluster that a copy to another one leaves behind.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 use serde_json::{Value as Json, json};
 
-use super::saved_object::{self, SavedObject};
-use super::{Options, Selection, exclusions, foreign, kind_in, programs, secrets, text};
+use super::saved_object::SavedObject;
+use super::{Export, exclusions, foreign, kind_in, programs, secrets, text};
 use crate::pod::Writable;
 use crate::{Api, ApiError, CollectionPath, Pod, Query, discovery};
 
@@ -70,25 +69,20 @@ impl Need {
 }
 
 impl Needs {
-    /// Reads an export, which may lack the Secrets, and asks its cluster for their names.
-    pub async fn read(
-        original: &Api,
-        directory: &Path,
-        options: &Options<'_>,
-    ) -> Result<Self, ApiError> {
-        let secrets = existing(original, &["secrets".to_owned()].into()).await?;
-        Ok(Self::new(&saved_object::all(directory)?, options, &secrets))
+    /// Examines an export, which may lack the Secrets, and asks its cluster for their names.
+    pub async fn read(original: &Api, export: &Export) -> Result<Self, ApiError> {
+        Ok(Self::new(export, &existing(original, &["secrets".to_owned()].into()).await?))
     }
 
-    fn new(saved: &[SavedObject], options: &Options<'_>, secrets: &BTreeSet<String>) -> Self {
-        let selection = Selection::new(saved.to_vec(), options);
+    fn new(selection: &Export, secrets: &BTreeSet<String>) -> Self {
+        let saved = &selection.saved;
         let copied: BTreeSet<_> = selection.taken.iter().map(|one| one.name.clone()).collect();
         let is_running =
             |one: &&SavedObject| one.object["status"]["numberReady"].as_i64() > Some(0);
 
-        let mut needs = workloads(saved, &selection, &copied);
-        needs.extend(services(saved, &selection, &copied));
-        needs.extend(referenced_secrets(&selection, &copied, secrets));
+        let mut needs = workloads(saved, selection, &copied);
+        needs.extend(services(saved, selection, &copied));
+        needs.extend(referenced_secrets(selection, &copied, secrets));
         needs.extend(claims(saved, &copied));
         needs.extend(selection.taken.iter().flat_map(directories));
         let daemon_sets = saved.iter().filter(|one| text(&one.object, "/kind") == "DaemonSet");
@@ -138,7 +132,10 @@ async fn unmet(api: &Api, needs: Vec<&Need>) -> Result<Vec<Gap>, ApiError> {
 }
 
 /// Lists the names of the objects of some kinds, each given as `KIND.GROUP`.
-async fn existing(api: &Api, kinds: &BTreeSet<String>) -> Result<BTreeSet<String>, ApiError> {
+pub(super) async fn existing(
+    api: &Api,
+    kinds: &BTreeSet<String>,
+) -> Result<BTreeSet<String>, ApiError> {
     let mut names = BTreeSet::new();
     for resource in discovery::all(api).await?.iter().filter(|one| kinds.contains(&one.full_name()))
     {
@@ -151,14 +148,15 @@ async fn existing(api: &Api, kinds: &BTreeSet<String>) -> Result<BTreeSet<String
     Ok(names)
 }
 
-fn workloads(saved: &[SavedObject], selection: &Selection, copied: &BTreeSet<String>) -> Vec<Need> {
+fn workloads(saved: &[SavedObject], selection: &Export, copied: &BTreeSet<String>) -> Vec<Need> {
     let copied_ids: BTreeSet<_> =
         selection.taken.iter().map(|one| text(&one.object, "/metadata/uid")).collect();
     let need = |SavedObject { name, object }: &SavedObject| {
         programs::pod(object)?;
         let owner = exclusions::controller(object);
         let is_part = owner.is_some() && PARTS.contains(&text(object, "/kind"));
-        if is_part || exclusions::is_obsolete(object) {
+        if is_part || exclusions::is_obsolete(object) || selection.reason(name) == foreign::STARTED
+        {
             return None;
         }
         Some(match owner {
@@ -174,7 +172,7 @@ fn workloads(saved: &[SavedObject], selection: &Selection, copied: &BTreeSet<Str
 }
 
 /// Returns the Services that are left out, although their workloads are copied.
-fn services(saved: &[SavedObject], selection: &Selection, copied: &BTreeSet<String>) -> Vec<Need> {
+fn services(saved: &[SavedObject], selection: &Export, copied: &BTreeSet<String>) -> Vec<Need> {
     let workloads: Vec<_> =
         selection.taken.iter().filter(|one| programs::pod(&one.object).is_some()).collect();
     let need = |SavedObject { name, object }: &SavedObject| {
@@ -192,7 +190,7 @@ fn services(saved: &[SavedObject], selection: &Selection, copied: &BTreeSet<Stri
 }
 
 fn referenced_secrets(
-    selection: &Selection,
+    selection: &Export,
     copied: &BTreeSet<String>,
     existing: &BTreeSet<String>,
 ) -> Vec<Need> {

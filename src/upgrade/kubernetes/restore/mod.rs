@@ -1,9 +1,11 @@
 //! Restores the objects of an export, in the order of their dependencies.
 
+mod companions;
 mod difference;
 mod exclusions;
 mod foreign;
 pub mod gaps;
+pub mod leftovers;
 pub mod order;
 mod placeholder;
 mod programs;
@@ -13,8 +15,9 @@ mod secrets;
 #[cfg(test)]
 mod tests;
 pub mod traffic;
+mod volumes;
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::Path;
 use std::time::Duration;
 
@@ -43,6 +46,10 @@ const ESTABLISHED: Duration = Duration::from_secs(30);
 pub struct Options<'a> {
     /// Selects objects by their name in the export (`NAMESPACE/KIND.GROUP/NAME`).
     pub wanted: &'a (dyn Fn(&str) -> bool + Sync),
+    /// Returns whether the user has excluded an object. Others can follow a selected one that needs them.
+    pub is_excluded: &'a (dyn Fn(&str) -> bool + Sync),
+    /// Names of the other cluster's nodes, each with the node that takes its place.
+    pub nodes: &'a BTreeMap<String, String>,
     /// Replace objects with the saved version; otherwise fields that others have added are kept.
     pub replace: bool,
     /// Delete selected objects that are not in the export.
@@ -69,11 +76,12 @@ pub struct ObjectResult {
     pub done: Done,
     /// Fields that are not as they were saved: others have added them, or they cannot be changed.
     pub kept: Vec<String>,
+    pub warning: Option<String>,
 }
 
 impl ObjectResult {
     fn new(name: String, done: Done) -> Self {
-        Self { name, done, kept: Vec::new() }
+        Self { name, done, kept: Vec::new(), warning: None }
     }
 }
 
@@ -111,14 +119,22 @@ struct Selection<'a> {
     taken: Vec<SavedObject>,
     /// Selected objects that are not restored, each with the reason.
     skipped: BTreeMap<String, &'static str>,
+    /// Namespaces among `taken` that were not selected. They are only created.
+    namespaces: BTreeSet<String>,
     services: WithoutSelector,
     transfer: Option<Transfer<'a>>,
 }
 
 impl<'a> Selection<'a> {
-    fn new(mut saved: Vec<SavedObject>, options: &'a Options<'a>) -> Self {
+    fn new(saved: Vec<SavedObject>, options: &'a Options<'a>) -> Self {
         let services = WithoutSelector::from_objects(saved.iter().map(|saved| &saved.object));
-        saved.retain(|saved| (options.wanted)(&saved.name));
+        let (mut saved, mut others): (Vec<_>, Vec<_>) =
+            saved.into_iter().partition(|saved| (options.wanted)(&saved.name));
+        others.retain(|other| !(options.is_excluded)(&other.name));
+        if options.suspends_cron_jobs {
+            let rights = companions::rights(&saved, &others);
+            saved.extend(others.extract_if(.., |other| rights.contains(&other.name)));
+        }
         let is_transfer = options.is_foreign || options.placeholder.is_some();
         let transfer = is_transfer.then(|| Transfer::new(&saved, options));
 
@@ -129,7 +145,28 @@ impl<'a> Selection<'a> {
             skipped.extend(reason.map(|reason| (saved.name.clone(), reason)));
             reason.is_none()
         });
-        Self { taken: saved, skipped, services, transfer }
+
+        let needed = companions::namespaces(&saved);
+        others.retain(|other| needed.contains(&other.name));
+        let namespaces = others.iter().map(|other| other.name.clone()).collect();
+        saved.extend(others);
+        Self { taken: saved, skipped, namespaces, services, transfer }
+    }
+}
+
+/// An export, with the objects that some options select.
+pub struct Export {
+    saved: Vec<SavedObject>,
+    taken: Vec<SavedObject>,
+    /// Selected objects that are not restored, each with the reason.
+    skipped: BTreeMap<String, &'static str>,
+}
+
+impl Export {
+    pub fn read(directory: &Path, options: &Options<'_>) -> Result<Self, ApiError> {
+        let saved = saved_object::all(directory)?;
+        let Selection { taken, skipped, .. } = Selection::new(saved.clone(), options);
+        Ok(Self { saved, taken, skipped })
     }
 
     /// Returns the reason why a cluster may lack an object.
@@ -148,13 +185,17 @@ pub async fn restore(
     let saved = saved_object::all(directory)?;
     let has_traffic = options.suspends_cron_jobs && traffic::is_switched_from(api, &saved).await?;
     let kinds: HashSet<_> = saved.iter().filter_map(|saved| kind_in(&saved.name)).collect();
-    let Selection { taken, skipped, services, transfer } = Selection::new(saved, options);
+    let Selection { taken, skipped, namespaces, services, transfer } =
+        Selection::new(saved, options);
     let names = taken.iter().map(|saved| &saved.name).chain(skipped.keys());
     let names: HashSet<_> = names.cloned().collect();
     let defined: HashSet<_> = taken.iter().filter_map(|saved| defines(&saved.object)).collect();
     let skipped =
         skipped.into_iter().map(|(name, why)| ObjectResult::new(name, Done::Skipped(why)));
     let mut done: Vec<_> = skipped.collect();
+    let is_claim = |saved: &&SavedObject| text(&saved.object, "/kind") == "PersistentVolumeClaim";
+    let claims: Vec<_> =
+        taken.iter().filter(is_claim).filter(|_| transfer.is_none()).cloned().collect();
     let mut groups: BTreeMap<usize, Vec<SavedObject>> = BTreeMap::new();
     for saved in taken {
         groups.entry(order::rank(&saved.object)).or_default().push(saved);
@@ -168,7 +209,8 @@ pub async fn restore(
             if let Some(transfer) = &transfer {
                 transfer.adapt(&saved, &mut wanted);
             }
-            let only_creates = has_traffic && !(options.is_named)(&saved.name);
+            let only_creates =
+                has_traffic && !(options.is_named)(&saved.name) || namespaces.contains(&saved.name);
             let target = Target { api, resources, autoscaled: &autoscaled, options, only_creates };
             async move {
                 let (done, kept) = match target.put(&saved.object, &wanted).await {
@@ -180,7 +222,7 @@ pub async fn restore(
                         put.unwrap_or_else(|error| (Done::Failed(error.to_string()), Vec::new()))
                     }
                 };
-                ObjectResult { name: saved.name, done, kept }
+                ObjectResult { kept, ..ObjectResult::new(saved.name, done) }
             }
         };
         let put: Vec<_> =
@@ -190,6 +232,18 @@ pub async fn restore(
             resources = discovery::all(api).await?;
         }
         done.extend(put);
+    }
+    done.retain(|put| !namespaces.contains(&put.name) || !matches!(put.done, Done::Skipped(_)));
+    for claim in &claims {
+        let volume =
+            volumes::release_for(api, claim, |name| names.contains(name), options.dry).await;
+        let failed = |error: ApiError| {
+            Some(ObjectResult::new(claim.name.clone(), Done::Failed(error.to_string())))
+        };
+        if let Some(volume) = volume.unwrap_or_else(failed) {
+            done.retain(|put| put.name != volume.name);
+            done.push(volume);
+        }
     }
     if options.prune {
         resources.retain(|resource| kinds.contains(&resource.full_name()));

@@ -56,8 +56,11 @@ impl Fixture {
     }
 
     async fn restore(&self, change: impl FnOnce(&mut Options)) -> BTreeMap<String, ObjectResult> {
+        let nodes = BTreeMap::new();
         let mut options = Options {
             wanted: &|_| true,
+            is_excluded: &|_| false,
+            nodes: &nodes,
             replace: true,
             prune: false,
             is_foreign: false,

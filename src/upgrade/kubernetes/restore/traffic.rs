@@ -13,6 +13,7 @@ use crate::{Api, ApiError, ObjectPath, cron_jobs};
 
 pub(super) const NAME: &str = "kup-play-traffic";
 const EXPORTED: &str = "kube-system/configmaps/kup-play-traffic";
+const OPEN_HANDOVER: &str = "kup-play.dev/open-handover";
 static RECORD: ObjectPath =
     ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/kup-play-traffic");
 
@@ -34,6 +35,21 @@ pub async fn record(api: &Api) -> Result<(), ApiError> {
         "metadata": {"name": NAME, "namespace": "kube-system", "annotations": annotations},
     });
     api.apply(&RECORD, &record, false).await.map(drop)
+}
+
+/// Returns whether a switch back to this cluster could not suspend the CronJobs in the other one.
+pub async fn has_open_handover(api: &Api) -> Result<bool, ApiError> {
+    let record = api.get_opt(&RECORD).await?.unwrap_or_default();
+    Ok(record["metadata"]["annotations"][OPEN_HANDOVER].is_string())
+}
+
+pub async fn set_open_handover(api: &Api, is_open: bool) -> Result<(), ApiError> {
+    let patch = json!({"metadata": {"annotations": {OPEN_HANDOVER: is_open.then_some("true")}}});
+    match api.merge(&RECORD, &patch).await {
+        // The switch has warned that it could not write the record.
+        Err(error) if error.is_not_found() => Ok(()),
+        merged => merged.map(drop),
+    }
 }
 
 /// Returns whether a cluster has taken the traffic over from the one whose export is in this directory.

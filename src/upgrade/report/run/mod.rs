@@ -387,7 +387,7 @@ impl RunReport {
         Some(match self.result {
             State::Running => return None,
             State::Finished => RunProgress::Complete,
-            _ if self.damage.is_some() => RunProgress::HalfDone,
+            _ if self.damage.is_some() || self.may_run_cron_jobs_twice() => RunProgress::HalfDone,
             _ if !self.has_changes => RunProgress::NothingChanged,
             _ if self.is_restored => RunProgress::Restored,
             _ if self.kind == Kind::Upgrade && !self.has_begun && self.nodes.is_empty() => {

@@ -17,7 +17,7 @@ impl RunReport {
             State::Running => return Vec::new(),
             // The operator continues its runs itself.
             _ if self.is_of_operator => Vec::new(),
-            _ if self.has_switched_back() => return Vec::new(),
+            _ if self.has_switched_back() => return Vec::from_iter(back),
             _ if self.has_taken_back() && self.has_reconfigured_others() => {
                 return Vec::from_iter(self.settings_step());
             }

@@ -29,9 +29,14 @@ impl RunReport {
     /// Returns the command that switches back, unless the old cluster has the traffic and the CronJobs.
     pub(super) fn switch_back_step(&self) -> Option<NextStep> {
         match self.traffic.as_ref()? {
-            Traffic::Untouched | Traffic::HandedOver { is_back: true, .. } => None,
+            Traffic::Untouched
+            | Traffic::HandedOver { is_back: true, may_run_twice: false, .. } => None,
             _ => Some(self.step("bluegreen --back", "switches the traffic and the CronJobs back")),
         }
+    }
+
+    pub(super) fn may_run_cron_jobs_twice(&self) -> bool {
+        matches!(self.traffic, Some(Traffic::HandedOver { may_run_twice: true, .. }))
     }
 
     /// Returns whether the run has given up the new cluster, so that there is nothing to resume.

@@ -7,7 +7,7 @@ use crate::events::Status;
 use crate::journal::State;
 use crate::kubernetes::run_result::{End, RunResult, Verdict, Work};
 use crate::report::duration;
-use crate::upgrade::procedures::REHEARSE;
+use crate::upgrade::procedures::{BLUEGREEN, REHEARSE};
 use crate::upgrade::report::log::FAILED;
 
 /// Number of nodes and failures that are listed.
@@ -209,6 +209,9 @@ impl RunReport {
                 "Nothing was upgraded: there are only backups and downloads".to_owned()
             }
             RunProgress::Restored => "The previous version is restored".to_owned(),
+            RunProgress::HalfDone if self.may_run_cron_jobs_twice() => {
+                "Not complete: the traffic is back in the old cluster, but CronJobs can run in both".to_owned()
+            }
             RunProgress::HalfDone if self.has_switched_back() => {
                 "The traffic is back in the old cluster; the new one keeps its copies".to_owned()
             }
@@ -337,7 +340,12 @@ impl RunReport {
             None if self.noun.is_empty() => "run",
             None => &self.noun,
         };
-        let cluster = self.cluster.iter().map(|name| format!(" of cluster {name}"));
+        // The inventory of a switch has two clusters.
+        let cluster = self
+            .cluster
+            .iter()
+            .filter(|_| self.noun != BLUEGREEN.noun)
+            .map(|name| format!(" of cluster {name}"));
         format!("{what}{}{}", cluster.collect::<String>(), self.versions())
     }
 

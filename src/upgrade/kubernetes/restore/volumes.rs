@@ -1,0 +1,100 @@
+//! The volume of a restored claim. A retained volume still refers to the deleted claim by its UID, and so does not accept the new one.
+
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+
+use super::saved_object::SavedObject;
+use super::{Done, ObjectResult};
+use crate::{Api, ApiError, CollectionPath};
+
+static VOLUMES: CollectionPath = CollectionPath::fixed("/api/v1/persistentvolumes");
+
+/// A claim or a volume.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Object {
+    metadata: Reference,
+    spec: Spec,
+    status: Status,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Spec {
+    volume_name: String,
+    claim_ref: Reference,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Reference {
+    namespace: String,
+    name: String,
+    uid: String,
+    resource_version: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Status {
+    phase: String,
+}
+
+fn read(object: &Json) -> Object {
+    Object::deserialize(object).unwrap_or_default()
+}
+
+/// Lets the volume of a saved claim accept the restored one. `is_coming` tells whether the restore creates a volume. Returns a result for
+/// the volume if it has changed, or cannot be used.
+pub(super) async fn release_for(
+    api: &Api,
+    claim: &SavedObject,
+    is_coming: impl Fn(&str) -> bool,
+    dry: bool,
+) -> Result<Option<ObjectResult>, ApiError> {
+    let Object { metadata: saved, spec, status } = read(&claim.object);
+    if status.phase != "Bound" {
+        return Ok(None);
+    }
+    let claims = CollectionPath::new("v1", Some(&saved.namespace), "persistentvolumeclaims")?;
+    let live = claims.object(&saved.name)?;
+    let live = api.get_opt(&live).await?.as_ref().map(read);
+    if live.as_ref().is_some_and(|live| live.status.phase == "Bound") {
+        return Ok(None);
+    }
+
+    let (name, path) = (
+        format!("_cluster/persistentvolumes/{}", spec.volume_name),
+        VOLUMES.object(&spec.volume_name)?,
+    );
+    let warning = |reason: &str| {
+        let text = format!(
+            "{} stays without its data: its volume {} {reason}",
+            claim.name, spec.volume_name
+        );
+        Some(ObjectResult {
+            warning: Some(text),
+            ..ObjectResult::new(name.clone(), Done::Unchanged)
+        })
+    };
+    let Some(before) = api.get_opt(&path).await? else {
+        return Ok(warning("no longer exists").filter(|_| !is_coming(&name)));
+    };
+
+    let volume = read(&before);
+    let holder = &volume.spec.claim_ref;
+    let has_name = (&holder.namespace, &holder.name) == (&saved.namespace, &saved.name);
+    let is_restored = live.is_some_and(|live| live.metadata.uid == holder.uid);
+    if holder.name.is_empty() || has_name && holder.uid.is_empty() || is_restored {
+        return Ok(None);
+    }
+    if holder.uid != saved.uid {
+        let other = format!("{}/{}", holder.namespace, holder.name);
+        return Ok(warning(&format!("has been used by the claim {other} since")));
+    }
+
+    let patch = json!({"metadata": {"resourceVersion": volume.metadata.resource_version},
+        "spec": {"claimRef": {"uid": null, "resourceVersion": null}}});
+    let after = if dry { before.clone() } else { api.merge(&path, &patch).await? };
+    Ok(Some(ObjectResult::new(name, Done::Changed(Some(before), Some(after)))))
+}
