@@ -33,6 +33,10 @@
       register: kup_backup_place
       when: kup.has_work
 
+    - name: Have the files encrypted also if the backup fails
+      backup_encryption: {state: guarded, path: "{{ backup_dir }}"}
+      when: kup.has_work and backup_encrypt
+
     # upgrade.yml has done that already.
     - name: Record what works unless that is known
       include_tasks: tasks/baseline.yml

@@ -63,3 +63,26 @@ fn break_conversion(cluster: &Cluster) {
     cluster.patch(Kind::DEFINITION, "profiles.example.com", json!({"spec": spec}));
     cluster.wait_for_discovery(Kind("example.com/v1", "Profile"), true);
 }
+
+#[test]
+fn failed_backup_is_encrypted_and_can_be_resumed() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1"]);
+    let user = hosts.user(&cluster).file("password", "fish\n");
+    let password = "--vault-password-file password";
+    hosts.fail(Call::first("cp1", "etcd_snapshot"));
+    let files = || {
+        let entries = fs::read_dir(&backups(&user)[0]).expect("a backup").flatten();
+        let mut names: Vec<_> = entries.map(|entry| entry.file_name()).collect();
+        names.sort();
+        names
+    };
+
+    user.args("backup -e backup_encrypt=true").args(password).code(2).run();
+    assert_eq!(files(), ["backup-begun", "incomplete.tar.gz.vault"]);
+
+    user.arg("resume").args(password).run();
+    assert_eq!(
+        files(),
+        ["backup.tar.gz.vault", "cluster.json", "etcd-snapshot.db.sha256", "rollback-plan.md"]
+    );
+}

@@ -9,10 +9,11 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use kup_host::paths;
-use kup_node::deletion::{FINAL_BACKUP, MISSING_HOSTS, Stored};
+use kup_node::deletion::{BACKUP_BEGUN, FINAL_BACKUP, INCOMPLETE_ARCHIVE, MISSING_HOSTS, Stored};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tar::{Archive, Builder};
+use tempfile::NamedTempFile;
 
 use super::SNAPSHOT_SUM;
 use crate::actions::{
@@ -49,6 +50,8 @@ enum State {
     /// Fail if the run has no vault password.
     Checked,
     Encrypted,
+    /// Encrypt what the directory has at the end of the run, unless the backup is complete then. A resumed run gets these files back.
+    Guarded,
     /// Decrypt the backup in its directory. An unencrypted backup remains as it is.
     Decrypted,
     /// Decrypt a copy, which only the current user can read, and which is deleted when the run ends. The result
@@ -85,7 +88,7 @@ impl Action for BackupEncryption {
     fn repeat(&self) -> Repeat {
         match self.state {
             // A resumed run needs a copy of its own.
-            State::Opened => Repeat::InRun,
+            State::Opened | State::Guarded => Repeat::InRun,
             _ => Self::DECLARATION.repeat,
         }
     }
@@ -103,6 +106,9 @@ impl Action for BackupEncryption {
             (_, Some(path)) => paths::expand_home(path),
             (_, None) => return Err(Error::failed("path is required, the directory of a backup")),
         };
+        if matches!(self.state, State::Guarded) {
+            return guard(context, path, password?).await;
+        }
         let is_encrypted = path.join(ARCHIVE).is_file();
         // Everything in the directory is replaced, so it must be nothing else.
         let is_backup = is_encrypted || path.join("resources").join(CLUSTER).is_file();
@@ -138,6 +144,44 @@ impl Action for BackupEncryption {
         let decrypted = matches!(self.state, State::Decrypted) && was_encrypted;
         Ok(Outcome::changed(changes).with_output(&Readable { path: None, decrypted }))
     }
+}
+
+/// Unpacks the files of an incomplete backup, and has them packed again if the run ends before the backup is encrypted.
+async fn guard(
+    context: &Context,
+    path: PathBuf,
+    (id, password): (&str, &Secret),
+) -> Result<Outcome, Error> {
+    if context.check {
+        return Ok(Outcome::default());
+    }
+    let (incomplete, backup) = (path.join(INCOMPLETE_ARCHIVE), path.clone());
+    let unpacked = tokio::task::spawn_blocking(move || match incomplete.is_file() {
+        true => open(&incomplete)?.unpack(backup).and_then(|()| fs::remove_file(&incomplete)),
+        false => Ok(()),
+    });
+    unpacked.await.map_err(io::Error::other).flatten().map_err(|error| {
+        Error::failed(format!("cannot decrypt the incomplete backup {}: {error}", path.display()))
+    })?;
+
+    let what = format!("the unencrypted files in {}", path.display());
+    let (id, password) = (id.to_owned(), password.clone());
+    let pack = move || {
+        let mut entries = plain_entries(&path)?;
+        entries.retain(|file| !file.ends_with(BACKUP_BEGUN));
+        if entries.is_empty() || path.join(ARCHIVE).exists() {
+            return Ok(());
+        }
+        write_archive(&path, &entries, &id, &password)?.persist(path.join(INCOMPLETE_ARCHIVE))?;
+        remove_files(&path, &entries)
+    };
+    context.session.undo.register_temporary(what, move || {
+        Box::pin(async move {
+            let packed = tokio::task::spawn_blocking(pack).await;
+            packed.map_err(io::Error::other).flatten().map_err(|error| error.to_string())
+        })
+    });
+    Ok(Outcome::default())
 }
 
 /// Decrypts a copy of a backup. If an earlier restore has decrypted the backup itself and was interrupted, it is
@@ -208,33 +252,49 @@ fn encrypt(directory: &Path, id: &str, password: &Secret) -> io::Result<()> {
     // A complete archive next to other files: an earlier run was interrupted while it deleted them, or
     // while it decrypted the archive.
     if !archive.exists() {
-        let output = tempfile::NamedTempFile::new_in(directory)?;
-        let sealer = Sealer::new(BufWriter::new(output.reopen()?), password, Some(id))?;
-        let mut builder = Builder::new(GzEncoder::new(sealer, Compression::default()));
-        builder.follow_symlinks(false);
-        for path in &entries {
-            let name = path.strip_prefix(directory).unwrap_or(path);
-            let added = builder.append_path_with_name(path, name);
-            added.map_err(|error| with_path(&error, path))?;
-        }
-        let mut file = builder.into_inner()?.finish()?.finish()?;
-        file.flush()?;
-        file.get_ref().sync_all()?;
-        // The originals are deleted only if the archive can be read.
-        for entry in open(output.path())?.entries()? {
-            io::copy(&mut entry?, &mut io::sink())?;
-        }
+        let output = write_archive(directory, &entries, id, password)?;
         let cluster = directory.join("resources").join(CLUSTER);
         if cluster.exists() {
             fs::copy(cluster, directory.join(CLUSTER))?;
         }
         output.persist(&archive)?;
-        File::open(directory)?.sync_all()?;
     }
+    remove_files(directory, &entries)
+}
+
+/// Writes files of a directory to a temporary archive in it, and proves that it can be read.
+fn write_archive(
+    directory: &Path,
+    entries: &[PathBuf],
+    id: &str,
+    password: &Secret,
+) -> io::Result<NamedTempFile> {
+    let output = NamedTempFile::new_in(directory)?;
+    let sealer = Sealer::new(BufWriter::new(output.reopen()?), password, Some(id))?;
+    let mut builder = Builder::new(GzEncoder::new(sealer, Compression::default()));
+    builder.follow_symlinks(false);
+    for path in entries {
+        let name = path.strip_prefix(directory).unwrap_or(path);
+        let added = builder.append_path_with_name(path, name);
+        added.map_err(|error| with_path(&error, path))?;
+    }
+    let mut file = builder.into_inner()?.finish()?.finish()?;
+    file.flush()?;
+    file.get_ref().sync_all()?;
+
+    for entry in open(output.path())?.entries()? {
+        io::copy(&mut entry?, &mut io::sink())?;
+    }
+    Ok(output)
+}
+
+/// Removes the files that an archive in the same directory has, once its name is on disk.
+fn remove_files(directory: &Path, entries: &[PathBuf]) -> io::Result<()> {
+    File::open(directory)?.sync_all()?;
     let below = |path: &&Path| *path != directory && path.starts_with(directory);
     let parents = entries.iter().flat_map(|path| path.ancestors().skip(1).take_while(below));
     let parents: BTreeSet<_> = parents.map(Path::to_owned).collect();
-    for path in &entries {
+    for path in entries {
         fs::remove_file(path)?;
     }
     for path in parents.iter().rev() {

@@ -13,6 +13,8 @@ use kup_host::version::Version;
 
 /// Marks a backup that is not complete yet, or no longer.
 pub const BACKUP_BEGUN: &str = "backup-begun";
+/// The encrypted files of a backup that has failed.
+pub const INCOMPLETE_ARCHIVE: &str = "incomplete.tar.gz.vault";
 /// Lists the hosts whose files a backup lacks.
 pub const MISSING_HOSTS: &str = "missing-hosts";
 /// Directory within the backup of an upgrade that has a backup of its result.
@@ -73,6 +75,7 @@ impl Stored {
                 let known = [
                     BACKUP_BEGUN,
                     CLUSTER,
+                    INCOMPLETE_ARCHIVE,
                     MISSING_HOSTS,
                     "backup.tar.gz.vault",
                     "etcd-snapshot.db",
