@@ -28,7 +28,19 @@
   become: true
   gather_facts: false
   tags: always
+  vars: &phases
+    kup_phases: "{{ (['upgrade-cp', 'upgrade-worker', 'verify'] if 'all' in ansible_run_tags else ansible_run_tags) | difference(ansible_skip_tags) }}"
   tasks:
+    # The tags have left out the precheck, which asks otherwise.
+    - name: Ask before an upgrade without the precheck
+      confirm:
+        question: "The cluster{{ ' ' ~ kup_play_cluster if kup_play_cluster else '' }} will be upgraded to {{ kube_version }} without the precheck."
+        variable: upgrade_confirm
+        optional: true
+      when:
+        - kup.plan is none and not (upgrade_confirm or 'upgrade_confirm' in kup.confirmed)
+        - "'upgrade-cp' in kup_phases or 'upgrade-worker' in kup_phases"
+
     # Before the baseline and the backup, so that both have the new plugin. A hook gets its chance first.
     - import_tasks: tasks/network-plugin.yml
       vars: {moment: before_upgrade}
@@ -154,8 +166,7 @@
     # this one if it is verified, or if the tags have left no node out.
     - name: Run this playbook again
       meta: repeat_playbook
-      vars:
-        kup_phases: "{{ (['upgrade-cp', 'upgrade-worker', 'verify'] if 'all' in ansible_run_tags else ansible_run_tags) | difference(ansible_skip_tags) }}"
+      vars: *phases
       when:
         - kup.path.steps | default([]) | length > 1 and not ansible_check_mode
         - "'verify' in kup_phases or 'upgrade-cp' in kup_phases and 'upgrade-worker' in kup_phases"

@@ -48,6 +48,7 @@ argument_specs:
         default: switch
         feeds:
           - upgrade_path.repository
+          - rehearsal_plan.repository
           - precheck.repository
           - trial.repository
           - rollback_trial.repository
@@ -70,6 +71,7 @@ argument_specs:
         default: {}
         feeds:
           - upgrade_path.programs
+          - rehearsal_plan.programs
           - precheck.programs
           - trial.programs
           - keep_edits.programs

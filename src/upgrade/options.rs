@@ -11,6 +11,12 @@ pub(crate) const CONFIRMED_BY_YES: &str = "confirmed_by_yes";
 /// Variable that is set if a person has confirmed the plan of a fleet. Its clusters get `--yes`, but still stop for a network plugin.
 pub(crate) const ATTENDED: &str = "kup_play_attended";
 
+/// Variable that is set if a command has no argument at all.
+pub(crate) const BARE: &str = "kup_play_bare";
+
+/// Variable with the findings of `--ignore`, which are added to `precheck_ignore`.
+pub(crate) const IGNORED: &str = "kup_play_ignored";
+
 /// Options with their places among the common ones.
 const REPEATED: [(&str, &str); 17] = [
     ("-i", "/inventory"),

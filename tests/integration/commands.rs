@@ -203,6 +203,7 @@ fn clean_deletes_old_journals_and_keeps_unfinished_runs() {
     test.args("site.yml -i a, -c local --journal").run();
     test.file("site.yml", "- hosts: all\n  gather_facts: false\n  tasks: [command: 'false']\n");
     test.args("site.yml -i a, -c local --journal").code(2).run();
+    test.args("clean --older-than 0 --backups --yes").code(5).stderr_contains("add -i").run();
     test.args("clean --older-than 0 --check").stdout_contains("would delete 1 journals").run();
     test.args("clean --older-than 0").stdout_contains("deleted 1 journals").run();
     let runs = test.args("runs").run().stdout;

@@ -49,9 +49,11 @@
 
     - name: Leave time for Ctrl-C
       confirm:
-        question: The maintenance will start.
+        question: "The maintenance{{ ' of cluster ' ~ kup_play_cluster if kup_play_cluster else '' }} will start."
         confirmed: "{{ maintenance_confirm or kup_planned | length == 0 }}"
-        countdown: 10
+        # A command without any argument has found its cluster by itself, so it asks.
+        countdown: "{{ omit if kup_play_bare | default(false) else 10 }}"
+        optional: true
 
     - import_tasks: ../../tasks/download-updates.yml
       any_errors_fatal: true

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Parser;
 
-use crate::cli::error::CommandResult;
+use crate::cli::error::{CommandError, CommandResult};
 use crate::cli::journals;
 use crate::cli::options::common::Common;
 use crate::cli::options::playbook::{self, LockOptions};
@@ -34,6 +34,12 @@ pub(super) struct Options {
 }
 
 pub(super) fn run(options: Options) -> CommandResult {
+    if options.backups && options.common.inventory.is_empty() {
+        let error = CommandError::from_options(
+            "cannot delete the backups on the hosts: no inventory is given",
+        );
+        return Err(error.with_hint("add -i INVENTORY; clean does not take the one in ansible.cfg"));
+    }
     if !options.common.is_listing() {
         clean_here(options.older_than, options.common.check)?;
     }

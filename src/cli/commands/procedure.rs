@@ -7,6 +7,7 @@ use crate::cli::options::playbook::LockOptions;
 use crate::cli::options::repair::FormatOptions;
 use crate::cli::options::target::IgnoreOptions;
 use crate::cli::runner::procedure::{Assignment, Invocation};
+use crate::upgrade::options::BARE;
 use crate::upgrade::procedures::Procedure;
 
 const TO: &str = "to";
@@ -53,6 +54,9 @@ pub(crate) fn parse(
     let mut invocation =
         Invocation::from_procedure(procedure, to.map(String::as_str), yes, common, lock)
             .with_format(FormatOptions::from_arg_matches(matches)?.format, procedure.plan);
+    if procedure.confirmation.is_some() && !procedure.prompts && !matches.args_present() {
+        invocation.assignments.push(Assignment::new(procedure.name, BARE, true));
+    }
     if procedure.has_drains && matches.get_flag(ASK) {
         invocation.assignments.push(Assignment::new(
             "--ask-before-batch",

@@ -7,6 +7,7 @@ use clap::{Arg, Args, Command, ValueEnum};
 use serde_json::{Value as Json, json};
 
 use super::trimmed_parser::TrimmedParser;
+use crate::upgrade::options::IGNORED;
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::precheck::{Id, Ignore};
 use kup_node::emulation::Step;
@@ -82,7 +83,7 @@ impl HostOptions {
 
 impl IgnoreOptions {
     pub(crate) fn variable(&self) -> Option<(&'static str, Json)> {
-        (!self.ignore.is_empty()).then(|| ("precheck_ignore", json!(self.ignore)))
+        (!self.ignore.is_empty()).then(|| (IGNORED, json!(self.ignore)))
     }
 }
 

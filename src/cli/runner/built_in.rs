@@ -52,7 +52,7 @@ pub(super) fn resolve(options: &mut Options) -> Result<Vec<String>> {
     Ok(texts)
 }
 
-/// Looks in a directory, and then next to the inventory, where the hooks are too.
+/// Looks in a directory, and next to the inventory, where the hooks are too.
 pub(super) fn find_replacements(directory: &Path, common: &Common) -> Result<Replacements> {
     // Invalid settings are reported when the playbook is loaded.
     let config = Config::load().unwrap_or_default();

@@ -28,6 +28,9 @@ pub(super) struct Confirm {
     variable: Option<String>,
     /// Instead of asking, leave the user this many seconds for Ctrl-C; without a terminal, continue at once. Default: ask.
     countdown: Option<Number>,
+    /// Continue at once if there is no terminal to ask on. Default: false.
+    #[serde(default)]
+    optional: Flag,
 }
 
 impl Action for Confirm {
@@ -44,6 +47,7 @@ impl Action for Confirm {
         let unreadable = |error| Error::failed(format!("cannot read from the terminal: {error}"));
         let reason = match (Keyboard::acquire().await.map_err(unreadable)?, self.countdown) {
             (None, Some(_)) => return Ok(confirmed),
+            (None, None) if self.optional.0 => return Ok(confirmed),
             (None, None) => ", because there is no terminal to ask on",
             (Some(mut keyboard), Some(Number(seconds))) => {
                 context.ask(format!(

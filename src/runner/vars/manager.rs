@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, PoisonError, RwLock};
 
 use serde_json::{Map, Value as Json};
 
@@ -31,7 +31,7 @@ pub struct Manager {
     declarations: Option<&'static Declarations>,
     state: Option<Arc<dyn StateVariable>>,
     /// Values that the caller has put in place of the user's for the whole run.
-    imposed: OnceLock<Arc<Layer>>,
+    imposed: RwLock<Option<Arc<Layer>>>,
     /// Values that tasks have chosen for extra variables.
     chosen: RwLock<Arc<Layer>>,
     hosts: RwLock<HashMap<String, HostVariables>>,
@@ -94,7 +94,7 @@ impl Manager {
             extra: Arc::new(extra),
             declarations: None,
             state: None,
-            imposed: OnceLock::new(),
+            imposed: RwLock::default(),
             chosen: RwLock::default(),
             hosts: RwLock::default(),
             changes: AtomicUsize::new(0),
@@ -156,9 +156,10 @@ impl Manager {
         &self.extra
     }
 
-    /// Replaces variables for the whole run, also extra ones. Only the first call has an effect.
+    /// Replaces variables for the whole run, also extra ones.
     pub fn impose(&self, variables: &Map<String, Json>) {
-        self.imposed.get_or_init(|| Arc::new(as_data(variables).collect()));
+        let mut imposed = self.imposed.write().unwrap_or_else(PoisonError::into_inner);
+        Arc::make_mut(imposed.get_or_insert_default()).extend(as_data(variables));
     }
 
     /// Replaces extra variables until the playbook is repeated.
@@ -251,7 +252,7 @@ impl Manager {
         let role = layers.role.as_ref();
         let chosen = self.chosen.read().unwrap_or_else(PoisonError::into_inner).clone();
         let mut stack = vec![chosen];
-        stack.extend(self.imposed.get().cloned());
+        stack.extend(self.imposed.read().unwrap_or_else(PoisonError::into_inner).clone());
         stack.push(self.extra.clone());
         stack.extend(layers.include.iter().cloned());
         stack.extend(role.iter().flat_map(|role| role.parameter_layers()));

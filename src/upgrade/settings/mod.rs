@@ -23,6 +23,7 @@ use crate::playbook::Play;
 use crate::source::{Error, Node, Yaml};
 use crate::template::{self, Layer, Scope, Templar, Variable};
 use crate::upgrade::declarations;
+use crate::upgrade::options::IGNORED;
 use crate::upgrade::playbooks::copies::Copy;
 use crate::vars::{BatchVars, TaskLayers, error_at, node_of};
 
@@ -66,9 +67,24 @@ pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), 
     warnings.extend(settings.conflicts());
     let checked = settings.check_all(used, copy, &mut warnings);
     checked.map_err(|error| LoadError::from(error).with_code(exit_code::OPTIONS))?;
+    add_ignored(&settings);
     // A template is checked for each host.
     prepared.warnings.extend(warnings.into_iter().collect::<IndexSet<_>>());
     Ok(())
+}
+
+/// Adds the findings of `--ignore` to `precheck_ignore`, as the first host has it.
+fn add_ignored(settings: &Settings<'_>) {
+    let manager = &settings.prepared.manager;
+    let scope = settings.hosts.first().and_then(|host| manager.host_scope(host));
+    let Some(scope) = scope.filter(|_| manager.extra().get(IGNORED).is_some()) else { return };
+
+    let scope: Arc<dyn Scope> = Arc::new(scope);
+    let all = manager.templar().evaluate(&format!("precheck_ignore + {IGNORED}"), None, &scope);
+    // The first task that reads an invalid setting reports it.
+    if let Ok(Ok(all)) = all.as_ref().map(template::to_json) {
+        manager.impose(&[("precheck_ignore".to_owned(), all)].into_iter().collect());
+    }
 }
 
 /// Lists the settings that do not have their default, each with its source.
