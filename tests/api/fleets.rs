@@ -5,9 +5,10 @@ use std::path::PathBuf;
 
 use serde_json::{Value as Json, json};
 
-use crate::cluster::{Cluster, Hosts, Kind};
+use crate::cluster::{App, Cluster, Hold, Hosts, Kind};
+use crate::hooks::closed_window;
 use crate::support::run::Output;
-use crate::support::test::Test;
+use crate::support::test::{Test, binary};
 use crate::support::versions::{minor, new, number, old};
 
 const NAMES: [&str; 2] = ["berlin", "oslo"];
@@ -51,6 +52,7 @@ fn later_wave_waits_until_the_first_is_upgraded_and_healthy() {
     let clusters = NAMES.map(|_| Cluster::with_hosts(&["cp1"]));
     let [(_, berlin), (first, oslo)] = &clusters;
     let (user, _owners) = fleet(&clusters);
+    first.deploy(App::new("app").with_spec(json!({"tolerations": [{"operator": "Exists"}]})));
     for (name, settings) in [("berlin", "wave=2\nwave_delay=1h"), ("oslo", "wave=1")] {
         let file = format!("clusters/{name}.ini");
         user.file(&file, format!("{}\n[all:vars]\n{settings}\n", user.read(&file)));
@@ -62,22 +64,40 @@ fn later_wave_waits_until_the_first_is_upgraded_and_healthy() {
     declined.assert_message(&format!("1 {} 2 {}", row("oslo"), row("berlin")));
     oslo.assert_version(old());
 
+    // A closed terminal must not stop the fleet, whose signals are handled from its first cluster on.
+    let nohup = user.program("nohup").arg(binary()).args("upgrade --yes --clusters clusters --to");
+    let mut run = nohup.arg(minor(new())).start();
+    run.wait_for_message("upgrading oslo");
+    run.signal("HUP");
+    run.wait_for_message("wave 2 starts at");
+    run.signal("INT");
+    let first_try = run.exits_with(99);
+    first_try.assert_message(&format!("{} upgraded", row("oslo")));
+    first_try.assert_message(&format!("--clusters clusters --to {}", number(new())));
+    berlin.assert_version(old());
+
+    // Neither the window nor the delay of a finished wave begins anew.
+    let window = closed_window().trim_start_matches("-e ").trim_matches('\'').to_owned();
+    user.file("clusters/host_vars/cp1.yml", &window);
     let mut run = upgrade.arg("--yes").start();
     run.wait_for_message("wave 2 starts at");
     run.signal("INT");
-    run.exits_with(99).assert_message(&format!("{} upgraded", row("oslo")));
-    berlin.assert_version(old());
+    let start = |output: &Output| {
+        output.stdout.lines().find(|line| line.contains("starts at")).map(str::to_owned)
+    };
+    assert_eq!(start(&run.exits_with(99)), start(&first_try));
+    user.file("clusters/host_vars/cp1.yml", "");
 
     let upgrade = upgrade.args("-e wave_delay=1");
-    first.apply(&json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "broken"},
-        "spec": {"selector": {"app": "none"}, "ports": [{"port": 80}]}}));
+    first.hold("app", Hold::Unready);
+    first.wait_for(Kind::DEPLOYMENT, "app", |app| app["status"]["availableReplicas"].is_null());
     upgrade
         .arg("--yes")
         .start()
         .exits_with(2)
-        .assert_message("oslo is not healthy: default/services/broken");
+        .assert_message("oslo is not healthy: default/deployments.apps/app");
     upgrade
-        .args("--yes -e health_ignore=*/broken")
+        .args("--yes -e health_ignore=*/app")
         .start()
         .exits_with(0)
         .assert_message(&format!("{} upgraded", row("berlin")));

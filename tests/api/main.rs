@@ -47,6 +47,8 @@ mod restore;
 mod reverts;
 mod rollbacks;
 mod scheduling;
+mod second_runs;
+mod sequences;
 mod services;
 mod stateful_sets;
 mod steering;

@@ -21,7 +21,7 @@ const SAMPLE: [u64; 2] = [89, 135];
 fn maintenance_is_never_worse_than_kubectl() {
     let mut verdicts = Vec::new();
     let mut failed = Vec::new();
-    for seed in seeds() {
+    for seed in seeds(&SAMPLE) {
         let blueprint = generator::generate(seed);
         print!("\nseed {seed}\n{blueprint}");
         let began = Instant::now();
@@ -70,8 +70,8 @@ fn sample_leaves_nothing_to_luck() {
 }
 
 /// Reads `KUP_SEEDS`, such as `7,100-149`.
-fn seeds() -> Vec<u64> {
-    let Ok(text) = env::var("KUP_SEEDS") else { return SAMPLE.into() };
+pub(crate) fn seeds(sample: &[u64]) -> Vec<u64> {
+    let Ok(text) = env::var("KUP_SEEDS") else { return sample.into() };
     let ranges = text.split(',').map(|range| range.split_once('-').unwrap_or((range, range)));
     ranges.flat_map(|(first, last)| number(first)..=number(last)).collect()
 }

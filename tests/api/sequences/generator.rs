@@ -1,0 +1,143 @@
+//! The commands that a seed chooses, and what happens during and between them.
+
+use rand::prelude::*;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Command {
+    Upgrade,
+    /// `upgrade-cp.yml`
+    ControlPlanePlaybook,
+    /// `upgrade-worker.yml`
+    WorkerPlaybook,
+    ControlPlaneTags,
+    WithoutVerification,
+    /// An upgrade with `--limit`.
+    Part,
+    Fleet,
+    FleetBackup,
+    Backup,
+    BackupTag,
+    Verify,
+    VerifyPlaybook,
+    Maintenance,
+    Rollback,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum App {
+    /// A Deployment with a Service, which breaks when its pods stop being ready.
+    Shop,
+    /// A DaemonSet, which breaks when its node loses a label.
+    Agent,
+}
+
+/// The way in which a run goes on after the first node that it has upgraded.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Ending {
+    Continues,
+    HookFails,
+    Stopped,
+    Interrupted,
+    Killed,
+    /// The second cluster of a fleet fails.
+    OtherFails,
+}
+
+/// What the owners do with their broken apps before a command.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Reaction {
+    Nothing,
+    Repair,
+    Delete,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Step {
+    pub before: Reaction,
+    pub command: Command,
+    /// Whether a colleague runs it, with another directory and without the journals.
+    pub is_elsewhere: bool,
+    pub breaks: Option<App>,
+    pub ending: Ending,
+    /// Whether it is run again if it succeeds.
+    pub is_repeated: bool,
+}
+
+impl Command {
+    pub(super) fn upgrades(self) -> bool {
+        matches!(
+            self,
+            Self::Upgrade
+                | Self::ControlPlanePlaybook
+                | Self::WorkerPlaybook
+                | Self::ControlPlaneTags
+                | Self::WithoutVerification
+                | Self::Part
+                | Self::Fleet
+        )
+    }
+
+    pub(super) fn verifies(self) -> bool {
+        matches!(self, Self::Verify | Self::VerifyPlaybook)
+    }
+
+    pub(super) fn is_of_fleet(self) -> bool {
+        matches!(self, Self::Fleet | Self::FleetBackup)
+    }
+}
+
+impl Step {
+    pub(super) fn new(command: Command) -> Self {
+        Self {
+            before: Reaction::Nothing,
+            command,
+            is_elsewhere: false,
+            breaks: None,
+            ending: Ending::Continues,
+            is_repeated: false,
+        }
+    }
+
+    pub(super) fn with_fault(self, breaks: Option<App>, ending: Ending) -> Self {
+        Self { breaks, ending, ..self }
+    }
+}
+
+pub(super) fn generate(seed: u64) -> Vec<Step> {
+    use Command::{
+        Backup, BackupTag, ControlPlanePlaybook, ControlPlaneTags, Fleet, FleetBackup, Maintenance,
+        Part, Rollback, Upgrade, Verify, VerifyPlaybook, WithoutVerification, WorkerPlaybook,
+    };
+    use Ending::{Continues, HookFails, Interrupted, Killed, OtherFails, Stopped};
+
+    let mut random = StdRng::seed_from_u64(seed);
+    let first = [Upgrade, ControlPlanePlaybook, ControlPlaneTags, WithoutVerification, Part, Fleet];
+    let others = [WorkerPlaybook, Verify, VerifyPlaybook, Rollback];
+    let later =
+        [&first[..], &others, &others, &[FleetBackup, Backup, BackupTag, Maintenance]].concat();
+
+    let length = random.random_range(2..=4);
+    let step = |index| {
+        let command = pick(&mut random, if index == 0 { &first } else { &later });
+        let endings: &[_] = match command {
+            Fleet => &[Continues, HookFails, OtherFails],
+            _ => &[Continues, Continues, Continues, HookFails, Stopped, Interrupted, Killed],
+        };
+        Step {
+            before: pick(
+                &mut random,
+                &[Reaction::Nothing, Reaction::Nothing, Reaction::Repair, Reaction::Delete],
+            ),
+            command,
+            is_elsewhere: random.random(),
+            breaks: pick(&mut random, &[None, Some(App::Shop), Some(App::Agent)]),
+            ending: pick(&mut random, endings),
+            is_repeated: random.random_ratio(1, 3),
+        }
+    };
+    (0..length).map(step).collect()
+}
+
+fn pick<T: Copy>(random: &mut StdRng, all: &[T]) -> T {
+    *all.choose(random).expect("a choice")
+}

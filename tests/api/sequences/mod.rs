@@ -1,0 +1,257 @@
+//! Generated sequences of commands with faults, on scripted hosts: docs/testing.md. The test's own model says what each has to report.
+
+mod generator;
+mod world;
+
+use serde_json::Value as Json;
+
+use crate::cluster::number;
+use crate::generated::seeds;
+use crate::support::test::Test;
+use crate::support::versions::new;
+use generator::{App, Command, Ending, Reaction, Step};
+use world::{Ended, World};
+
+const SAMPLE: [u64; 1] = [1];
+
+/// Returns an error with the name of a rule unless a condition holds.
+macro_rules! require {
+    ($rule:literal, $condition:expr, $($evidence:tt)+) => {
+        if !$condition {
+            return Err(format!("{}: {}", $rule, format!($($evidence)+)));
+        }
+    };
+}
+
+#[test]
+fn each_run_tells_the_truth() {
+    let mut failed = Vec::new();
+    for seed in seeds(&SAMPLE) {
+        println!("\nseed {seed}");
+        match check(&generator::generate(seed)) {
+            Ok(()) => println!("seed {seed} passes"),
+            Err(violation) => {
+                println!("seed {seed} violates the rule {violation}");
+                failed.push(seed);
+            }
+        }
+    }
+    assert!(failed.is_empty(), "these seeds fail: {failed:?}");
+}
+
+#[test]
+fn single_playbooks_fail_for_an_app_that_they_have_broken() {
+    assert_holds(&[
+        Step::new(Command::ControlPlanePlaybook),
+        Step::new(Command::WorkerPlaybook).with_fault(Some(App::Agent), Ending::Continues),
+        Step { is_elsewhere: true, ..Step::new(Command::VerifyPlaybook) },
+    ]);
+}
+
+#[test]
+fn second_try_fails_after_a_hook_has_left_an_app_broken() {
+    assert_holds(&[
+        Step::new(Command::Upgrade).with_fault(Some(App::Shop), Ending::HookFails),
+        Step { is_elsewhere: true, ..Step::new(Command::Upgrade) },
+    ]);
+}
+
+#[test]
+fn repeated_fleet_completes_its_upgrade() {
+    assert_holds(&[
+        Step::new(Command::FleetBackup),
+        Step::new(Command::Fleet).with_fault(None, Ending::OtherFails),
+        Step::new(Command::Fleet),
+    ]);
+}
+
+#[track_caller]
+fn assert_holds(steps: &[Step]) {
+    check(steps).unwrap_or_else(|violation| panic!("{violation}"));
+}
+
+fn check(steps: &[Step]) -> Result<(), String> {
+    let mut world = World::start(steps.iter().any(|step| step.command.is_of_fleet()));
+    // The last upgrade, unless it has succeeded or was rolled back.
+    let mut unfinished = None;
+    for step in steps {
+        world.react(step.before);
+        let step = Step { command: possible(&world, step.command), ..*step };
+        println!("{step:?}");
+
+        let ended = run(&mut world, step)?;
+        if step.is_repeated && step.command.upgrades() && ended.output.is_success() {
+            check_repetition(&mut world, step)?;
+        }
+        if step.command.upgrades() || step.command == Command::Rollback {
+            unfinished = (!ended.output.is_success()).then_some((step, ended));
+        }
+    }
+
+    let Some((step, ended)) = unfinished else { return Ok(()) };
+    world.react(Reaction::Repair);
+    check_advice(&mut world, step, &ended, steps.len().is_multiple_of(2))
+}
+
+/// Returns the command, or another one if a person would not give it now.
+fn possible(world: &World, command: Command) -> Command {
+    let has_control_plane = world.hosts.host("cp1").kubelet == number(new());
+    match command {
+        Command::WorkerPlaybook if !has_control_plane => Command::ControlPlanePlaybook,
+        Command::Rollback if world.is_untouched() || !world.has_backup => Command::Backup,
+        command => command,
+    }
+}
+
+fn run(world: &mut World, step: Step) -> Result<Ended, String> {
+    let command = step.command;
+    let was_untouched = world.is_untouched();
+    let ended = world.run(step);
+
+    let is_single = matches!(command, Command::ControlPlanePlaybook | Command::WorkerPlaybook);
+    if was_untouched && !world.is_untouched() {
+        world.has_backup = !is_single;
+        world.counts_to_new &= command == Command::Fleet;
+    }
+    world.counts_to_new &= !(world.is_fleet_upgraded() && ended.output.is_success());
+
+    check_exit(world, command, &ended)?;
+    match command.is_of_fleet() {
+        true => check_table(world, command, &ended)?,
+        false => check_readers(world, &ended)?,
+    }
+    let violations = world.hosts.take_violations();
+    require!("safe steps", violations.is_empty() || is_single, "{violations:?}");
+    Ok(ended)
+}
+
+/// No upgrade or verification succeeds while an app is broken, and nothing fails without a reason.
+fn check_exit(world: &World, command: Command, ended: &Ended) -> Result<(), String> {
+    let Ended { output, ending, .. } = ended;
+    let has_to_fail = !world.broken.is_empty() && (command.upgrades() || command.verifies())
+        || matches!(ending, Ending::HookFails | Ending::Killed | Ending::OtherFails);
+    // A request to stop has no effect after the last batch.
+    let may_fail = *ending != Ending::Continues
+        || command.verifies() && !world.is_untouched() && !world.is_upgraded();
+
+    match output.is_success() {
+        true => require!("true success", !has_to_fail, "broken: {:?}\n{output}", world.broken),
+        false => require!("true failure", has_to_fail || may_fail, "{output}"),
+    }
+    Ok(())
+}
+
+/// The report, the summary, the notification and `status` agree with the exit status and with the hosts.
+fn check_readers(world: &World, ended: &Ended) -> Result<(), String> {
+    let Ended { user, output, ending } = ended;
+    let (oldest, newest) = world.range();
+    let status = World::status(user);
+    require!("readers", status["version"] == newest, "{status:#}");
+    let is_listed = status["broken"].as_array().is_some_and(|broken| !broken.is_empty());
+    require!("readers", is_listed != world.broken.is_empty(), "{:?}\n{status:#}", world.broken);
+    if *ending == Ending::Killed {
+        return Ok(());
+    }
+
+    let report = user.args("report --format json").run().json();
+    let result = &report["outcome"];
+    let end = result["end"].as_str().unwrap_or_default();
+    let is_success = ["complete", "part", "nothing_to_do"].contains(&end);
+    require!("readers", is_success == output.is_success(), "{result:#}\n{output}");
+    let says_success =
+        [" finished", "Nothing to upgrade"].iter().any(|word| output.stderr.contains(word));
+    require!("readers", says_success == is_success, "{output}");
+
+    let reached = &result["reached"];
+    require!("readers", reached.is_null() || reached["oldest"] == oldest, "{oldest}: {result:#}");
+    if is_success && result["work"] == "upgrade" {
+        let is_whole = end == "complete" || end == "nothing_to_do" && result["left"][0].is_null();
+        require!("readers", is_whole == world.is_upgraded(), "{oldest}: {result:#}");
+        require!("readers", result["health"] == "verified", "{result:#}");
+    }
+
+    let notified: Json = serde_json::from_str(&user.read("notified")).unwrap_or_default();
+    require!("readers", notified["outcome"] == *result, "{notified:#}\n{result:#}");
+    let last = &status["last_run"];
+    if last["holder"]
+        .as_str()
+        .zip(report["id"].as_str())
+        .is_some_and(|(holder, id)| holder.contains(id))
+    {
+        require!("readers", last["result"]["end"] == end, "{last:#}\n{result:#}");
+    }
+    Ok(())
+}
+
+fn check_table(world: &World, command: Command, ended: &Ended) -> Result<(), String> {
+    let output = &ended.output;
+    let row = output.stdout.lines().rfind(|line| line.split_whitespace().nth(1) == Some("main"));
+    let row = row.unwrap_or_default();
+    match command {
+        Command::FleetBackup => {
+            require!("readers", output.stdout.matches("backed up").count() == 4, "{output}");
+        }
+        _ => require!("readers", !row.contains("upgraded") || world.is_upgraded(), "{output}"),
+    }
+    let is_whole = command == Command::FleetBackup || world.is_fleet_upgraded();
+    require!("readers", is_whole || !output.is_success(), "{output}");
+    Ok(())
+}
+
+/// A finished command, repeated with the same exact version, changes no node and no app.
+fn check_repetition(world: &mut World, step: Step) -> Result<(), String> {
+    let before = world.fingerprint();
+    let ended = run(world, Step { is_elsewhere: !step.is_elsewhere, ..Step::new(step.command) })?;
+
+    require!("repetition", world.fingerprint() == before, "{before:?}\n{}", ended.output);
+    Ok(())
+}
+
+/// Once the cause is removed, the commands that the summary or `status` prints lead to the end.
+fn check_advice(
+    world: &mut World,
+    step: Step,
+    ended: &Ended,
+    asks_status: bool,
+) -> Result<(), String> {
+    if step.command.is_of_fleet() {
+        let advice = ended.output.stdout.lines().find_map(|line| line.strip_prefix("next: "));
+        let user = ended.user.without_env("K8S_AUTH_KUBECONFIG").without_env("ANSIBLE_INVENTORY");
+        follow(&user, advice.and_then(|line| line.split("  #").next()).unwrap_or_default())?;
+        require!("advice", world.is_fleet_upgraded(), "{advice:?}");
+        return Ok(());
+    }
+
+    let user = &ended.user;
+    for turn in 0..3 {
+        let status = World::status(user);
+        let report = user.args("report --format json").run().json();
+        let is_open = ["failed", "stopped", "interrupted"]
+            .map(Json::from)
+            .contains(&status["last_upgrade"]["result"]["end"]);
+        if world.is_upgraded() && !is_open && (turn > 0 || status["run"].is_null()) {
+            return Ok(());
+        }
+
+        // A later command of this user, or of the colleague, can have left no advice about the upgrade.
+        let holder = status["last_upgrade"]["holder"].as_str();
+        let is_last =
+            holder.zip(report["id"].as_str()).is_some_and(|(holder, id)| holder.contains(id));
+        let of_report = report["next"][0]["command"].as_str().filter(|_| is_last && !asks_status);
+        follow(user, of_report.or(status["next"]["command"].as_str()).unwrap_or_default())?;
+    }
+    require!("advice", world.is_upgraded(), "three commands have not completed the upgrade");
+    Ok(())
+}
+
+fn follow(user: &Test, command: &str) -> Result<(), String> {
+    println!("next: {command}");
+    let words = command.strip_prefix("kup-play ").unwrap_or_default().replace(" --no-hosts", "");
+    // The limit of a run that had to fail is in its journal.
+    let output = user.args(&words).args("-e ready_timeout=300");
+    let output = if words.starts_with("upgrade ") { output.arg("--yes") } else { output };
+
+    let output = output.start().end();
+    require!("advice", output.is_success(), "{command}\n{output}");
+    Ok(())
+}
