@@ -1,4 +1,4 @@
-//! What later runs know about an unfinished upgrade, apart from the cases that `sequences` generates.
+//! Later runs of an unfinished upgrade, apart from the cases that `sequences` generates.
 
 use serde_json::json;
 
@@ -7,7 +7,7 @@ use crate::support::test::Test;
 use crate::support::versions::{after_next, new};
 
 const BASELINE: &str = "kube-system/kup-play-baseline";
-const AT_ONCE: &str = "-e ready_timeout=0 -e precheck_settle=0";
+const AT_ONCE: &str = "-e ready_timeout=0 -e guard_timeout=0 -e precheck_settle=0";
 
 /// Starts a cluster with the app `shop`.
 fn start(nodes: &[&str]) -> (Cluster, Hosts, Test) {

@@ -191,7 +191,8 @@ fn precheck_of_several_clusters_prints_one_table() {
     upgrade.code(5).stderr_contains("add --yes").run();
     let output = upgrade.arg("--yes").code(4).run().stdout;
     assert!(
-        output.contains("berlin failed") && output.ends_with("not started: oslo\n"),
+        output.contains("berlin failed")
+            && output.contains("not started: oslo\nnext: kup-play upgrade"),
         "{output}"
     );
 }

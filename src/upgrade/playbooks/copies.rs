@@ -114,6 +114,9 @@ impl Files for Overlay {
 /// A playbook with the files that it names: their paths and contents.
 struct Playbook(Vec<(PathBuf, Cow<'static, str>)>);
 
+/// The task that asks only if tags have left out an upgrade's own question.
+const SECOND_QUESTION: &str = "Ask before an upgrade without the precheck";
+
 impl Playbook {
     fn read(path: &Path, files: &dyn Files) -> Self {
         Self::read_following(path, files, |_| true)
@@ -424,7 +427,10 @@ pub(super) fn is_copy_of(path: &Path, name: &str, question: Option<&str>) -> boo
     let is_unmarked_copy =
         || playbook.is_copy() && (playbook.marks().next().is_none() || playbook.has_play_of(name));
     (playbook.marks().any(|mark| mark == name) || is_unmarked_copy())
-        && question.is_none_or(|question| playbook.words(false).contains(question))
+        && question.is_none_or(|question| {
+            let mut texts = playbook.texts().filter(|text| !text.contains(SECOND_QUESTION));
+            texts.any(|text| words_in(text, false).contains(question))
+        })
 }
 
 /// Returns the names of the plays and tasks in a file.

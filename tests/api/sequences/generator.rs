@@ -43,7 +43,7 @@ pub(super) enum Ending {
     OtherFails,
 }
 
-/// What the owners do with their broken apps before a command.
+/// The reaction of the owners to their broken apps, before a command.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Reaction {
     Nothing,

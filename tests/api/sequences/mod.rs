@@ -248,7 +248,7 @@ fn follow(user: &Test, command: &str) -> Result<(), String> {
     println!("next: {command}");
     let words = command.strip_prefix("kup-play ").unwrap_or_default().replace(" --no-hosts", "");
     // The limit of a run that had to fail is in its journal.
-    let output = user.args(&words).args("-e ready_timeout=300");
+    let output = user.args(&words).args("-e ready_timeout=300 -e guard_timeout=300");
     let output = if words.starts_with("upgrade ") { output.arg("--yes") } else { output };
 
     let output = output.start().end();

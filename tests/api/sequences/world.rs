@@ -20,7 +20,7 @@ const HOOK: &str = "
     - shell: cd CONTROL; mv armed reached; while [ -e reached ] && kill -0 $PPID; do sleep 0.1; done; ! rm fail
       delegate_to: localhost
       become: false
-    - {set_fact: {ready_timeout: 0}, delegate_to: '{{ item }}', delegate_facts: true, loop: '{{ groups.all }}', when: \"'CONTROL/broken' is file\"}
+    - {set_fact: {ready_timeout: 0, guard_timeout: 0}, delegate_to: '{{ item }}', delegate_facts: true, loop: '{{ groups.all }}', when: \"'CONTROL/broken' is file\"}
 ";
 
 pub(super) struct World {
@@ -239,8 +239,11 @@ impl World {
         };
         // A run that has to fail need not wait for that.
         let is_doomed = !self.broken.is_empty() && (command.upgrades() || command.verifies());
-        let test =
-            if is_doomed { test.args("-e ready_timeout=0 -e precheck_settle=0") } else { test };
+        let test = if is_doomed {
+            test.args("-e ready_timeout=0 -e guard_timeout=0 -e precheck_settle=0")
+        } else {
+            test
+        };
         if self.has_stale_lock { test.arg("--break-lock=always") } else { test }
     }
 

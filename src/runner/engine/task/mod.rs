@@ -390,8 +390,8 @@ impl HostTask<'_> {
         let mut context = self.context(dynamic, outcome)?;
         if let Invocation::Action { rendered, .. } = &invocation {
             context.rendered = rendered.clone();
-            context.span = Some(self.task.span.clone());
         }
+        context.span = Some(self.task.span.clone());
         context.is_of_user = self.directory.is_some();
         extension::prepare_task(&mut invocation, &mut context).await?;
         self.ask_supervisor(&invocation, &context, scope)?;

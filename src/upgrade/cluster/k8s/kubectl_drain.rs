@@ -231,7 +231,11 @@ impl Action for KubectlDrain {
         let api = cluster::persistent_api(context).await?;
         let cluster = match context.check || self.is_unlocked {
             true => String::new(),
-            false => lock::enter(context).await?,
+            false => {
+                let cluster = lock::enter(context).await?;
+                cluster::baseline::open_before(&Self::DECLARATION, context).await;
+                cluster
+            }
         };
         let name = match self.name.as_deref() {
             Some(name) if name != context.host => name.to_owned(),

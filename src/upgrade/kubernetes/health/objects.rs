@@ -195,7 +195,11 @@ async fn list<T: DeserializeOwned>(
     path: Option<CollectionPath>,
 ) -> Result<Vec<T>, ApiError> {
     let Some(path) = path else { return Ok(Vec::new()) };
-    Box::pin(api.list_as(&path, &Query::default())).await
+    match Box::pin(api.list_as(&path, &Query::default())).await {
+        // The cluster does not serve this kind.
+        Err(error) if error.is_not_found() => Ok(Vec::new()),
+        listed => listed,
+    }
 }
 
 pub(super) async fn list_workloads(

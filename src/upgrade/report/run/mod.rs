@@ -47,7 +47,7 @@ pub(crate) struct RunReport {
     pub id: String,
     pub result: State,
     pub exit_code: Option<u8>,
-    /// What the run has achieved; `None` while it is active.
+    /// The result of the run; `None` while it is active.
     pub outcome: Option<RunResult>,
     /// Whether the run has stated that itself.
     #[serde(skip)]

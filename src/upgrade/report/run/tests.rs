@@ -438,7 +438,10 @@ fn journal_of_first_release_gives_the_same_report() {
     let report = RunReport::new(&run, &history.expect("a history"));
     assert_eq!(report.text(), read("report.txt"));
     let expected: Json = serde_json::from_str(&read("report.json")).expect("a report");
-    assert_eq!(serde_json::to_value(&report).expect("a report"), expected);
+    let mut fields = serde_json::to_value(&report).expect("a report");
+    let outcome = fields.as_object_mut().and_then(|fields| fields.shift_remove("outcome"));
+    assert_eq!(outcome.expect("an outcome")["end"], "failed");
+    assert_eq!(fields, expected);
 }
 
 #[test]
