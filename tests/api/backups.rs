@@ -80,7 +80,7 @@ fn failed_backup_is_encrypted_and_can_be_resumed() {
     user.args("backup -e backup_encrypt=true").args(password).code(2).run();
     assert_eq!(files(), ["backup-begun", "incomplete.tar.gz.vault"]);
 
-    user.arg("resume").args(password).run();
+    user.arg("resume").run();
     assert_eq!(
         files(),
         ["backup.tar.gz.vault", "cluster.json", "etcd-snapshot.db.sha256", "rollback-plan.md"]

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::cluster::{App, Cluster, Hold, Hosts, Kind};
 use crate::hooks::closed_window;
 use crate::support::run::Output;
-use crate::support::test::{Test, binary};
+use crate::support::test::Test;
 use crate::support::versions::{minor, new, number, old};
 
 const NAMES: [&str; 2] = ["berlin", "oslo"];
@@ -65,8 +65,7 @@ fn later_wave_waits_until_the_first_is_upgraded_and_healthy() {
     oslo.assert_version(old());
 
     // A closed terminal must not stop the fleet, whose signals are handled from its first cluster on.
-    let nohup = user.program("nohup").arg(binary()).args("upgrade --yes --clusters clusters --to");
-    let mut run = nohup.arg(minor(new())).start();
+    let mut run = upgrade.arg("--yes").under("nohup").start();
     run.wait_for_message("upgrading oslo");
     run.signal("HUP");
     run.wait_for_message("wave 2 starts at");

@@ -34,7 +34,7 @@ fn app_that_breaks_between_two_parts_stops_later_runs_until_the_baseline_is_dele
     user.upgrade().args(AT_ONCE).code(2).run().assert_message("still-broken");
     let history = cluster.history(Kind::NODE);
     let maintenance = user.maintenance("- debug:").args("--limit kube_node -e worker_serial=1");
-    maintenance.args(AT_ONCE).code(2).run().assert_message("still-broken");
+    maintenance.args("-e guard_timeout=10").code(2).run().assert_message("still-broken");
     assert_eq!(history.cordons().len(), 1, "a maintenance can be the repair of one node");
     cluster.assert_status(&["maintenance", "last upgrade", "broken default/deployments.apps/shop"]);
 

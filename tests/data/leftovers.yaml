@@ -30,6 +30,7 @@ metadata: {name: sh.helm.release.v1.shop.v1}
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: obsolete}
+data: {key: value}
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -140,6 +140,14 @@ impl Test {
         self.with(|test| test.program = program.into())
     }
 
+    /// Lets a program such as `nohup` start the command.
+    pub(crate) fn under(&self, program: &str) -> Self {
+        self.with(|test| {
+            let inner = std::mem::replace(&mut test.program, program.into());
+            test.arguments.insert(0, inner.into());
+        })
+    }
+
     /// Adds arguments, which are split and unquoted as in a shell.
     pub(crate) fn args(&self, line: &str) -> Self {
         let words = shlex::split(line).unwrap_or_else(|| panic!("a quote is not closed: {line}"));
