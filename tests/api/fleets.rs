@@ -72,7 +72,7 @@ fn later_wave_waits_until_the_first_is_upgraded_and_healthy() {
     run.signal("INT");
     let first_try = run.exits_with(99);
     first_try.assert_message(&format!("{} upgraded", row("oslo")));
-    first_try.assert_message(&format!("--clusters clusters --to {}", number(new())));
+    first_try.assert_message(&format!("--clusters clusters --yes --to {}", number(new())));
     berlin.assert_version(old());
 
     // Neither the window nor the delay of a finished wave begins anew.

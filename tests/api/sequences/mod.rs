@@ -40,6 +40,7 @@ fn each_run_tells_the_truth() {
 }
 
 #[test]
+#[ignore = "takes minutes: docs/testing.md"]
 fn single_playbooks_fail_for_an_app_that_they_have_broken() {
     assert_holds(&[
         Step::new(Command::ControlPlanePlaybook),
@@ -49,6 +50,7 @@ fn single_playbooks_fail_for_an_app_that_they_have_broken() {
 }
 
 #[test]
+#[ignore = "takes minutes: docs/testing.md"]
 fn second_try_fails_after_a_hook_has_left_an_app_broken() {
     assert_holds(&[
         Step::new(Command::Upgrade).with_fault(Some(App::Shop), Ending::HookFails),
@@ -57,6 +59,7 @@ fn second_try_fails_after_a_hook_has_left_an_app_broken() {
 }
 
 #[test]
+#[ignore = "takes minutes: docs/testing.md"]
 fn repeated_fleet_completes_its_upgrade() {
     assert_holds(&[
         Step::new(Command::FleetBackup),

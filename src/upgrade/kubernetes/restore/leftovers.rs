@@ -1,6 +1,7 @@
 //! The differences between two clusters that do not stop a blue-green switch, and that its plan lists.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use serde::Deserialize;
@@ -11,6 +12,7 @@ use super::{CONCURRENCY, Export, foreign, gaps, text};
 use crate::api::MANAGER;
 use crate::{Api, ApiError, ObjectPath, Query, Resource, discovery};
 
+const PATIENCE: Duration = Duration::from_secs(30);
 const COREDNS: &str = "kube-system/configmaps/coredns";
 static LIVE_COREDNS: ObjectPath =
     ObjectPath::fixed("/api/v1/namespaces/kube-system/configmaps/coredns");
@@ -116,7 +118,7 @@ async fn copies(api: &Api) -> Result<Vec<String>, ApiError> {
     let of_kind = async |resource: Resource| {
         let Ok(path) = resource.collection(None) else { return Vec::new() };
         // An API that does not answer has got no copies either.
-        let objects = api.clone().with_patience(std::time::Duration::ZERO);
+        let objects = api.clone().with_patience(PATIENCE);
         let objects = objects.list_as::<Object>(&path, &Query::default()).await.unwrap_or_default();
 
         let is_copy = |one: &Manager| one.manager == MANAGER && one.operation == "Apply";
