@@ -108,7 +108,12 @@ fn traffic_and_cron_jobs_move_only_to_a_complete_cluster() {
 
 /// Also the second try has to say so, which finds blue's CronJobs resumed.
 fn assert_switch_back_from_dead_cluster_is_incomplete(green: &Hosts, command: &Test) {
-    green.cut_at("cp1", "slurp");
+    let set_dead = |is_dead| {
+        for name in ["cp1", "w1"] {
+            green.change(name, |host| host.has_no_api_server = is_dead);
+        }
+    };
+    set_dead(true);
     for _ in 0..2 {
         let output = command.arg("--back").start().exits_with(2);
         output.assert_message("traffic goes to blue");
@@ -116,7 +121,7 @@ fn assert_switch_back_from_dead_cluster_is_incomplete(green: &Hosts, command: &T
             "Not complete: the traffic is back in the old cluster, but CronJobs can run in both",
         );
     }
-    green.heal();
+    set_dead(false);
 }
 
 /// Repeats the switch after the clusters have drifted apart.

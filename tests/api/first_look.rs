@@ -159,7 +159,7 @@ fn status_leads_on_after_a_node_has_failed_its_test() {
     let user = impatient(hosts.user(&cluster));
     user.upgrade().code(2).run();
 
-    let next = cluster.assert_status(&["ended unfinished", "w1: has failed its test"]);
+    let next = cluster.assert_status(&["failed at", "w1: has failed its test"]);
     hosts.cut_pods(|_, _| false);
     user.args(&next).arg("--yes").run();
 
