@@ -97,6 +97,15 @@ impl RunRecord {
         self.changes_versions() && !only_confirms
     }
 
+    /// A run that had nothing to do leaves the backup of the same upgrade as the last one.
+    fn with_backup_of(&self, upgrade: Option<&Self>) -> Self {
+        let is_idle =
+            self.result.as_ref().is_some_and(|own| own.end == run_result::End::NothingToDo);
+        let same = upgrade.filter(|upgrade| is_idle && upgrade.target == self.target);
+        let backup = self.backup.clone().or_else(|| same?.backup.clone());
+        Self { backup, ..self.clone() }
+    }
+
     pub async fn announce(&self, api: &Api) -> Result<(), ApiError> {
         let patch = json!({"metadata": {"annotations": {ANNOTATION: json!(self).to_string()}}});
         api.merge(&CLUSTER_LOCK.path, &patch).await.map(drop)
@@ -105,8 +114,8 @@ impl RunRecord {
     pub async fn store(&self, api: &Api) -> Result<(), ApiError> {
         // A record in a later format stays as it is.
         let last = LastRuns::read(api).await?;
-        let mut annotations =
-            json!({ANNOTATION: json!(self).to_string(), FORMAT_ANNOTATION: data_format::version()});
+        let record = self.with_backup_of(last.upgrade.as_ref());
+        let mut annotations = json!({ANNOTATION: json!(record).to_string(), FORMAT_ANNOTATION: data_format::version()});
         if let Some(upgrade) = last.upgrade.filter(|upgrade| !self.replaces(upgrade)) {
             annotations[LAST_UPGRADE] = json!(upgrade).to_string().into();
         }
