@@ -24,7 +24,6 @@ fn break_shop(cluster: &Cluster) {
 }
 
 #[test]
-#[ignore = "exceeds the budget: docs/testing.md"]
 fn app_that_breaks_between_two_parts_stops_later_runs_until_the_baseline_is_deleted() {
     let (cluster, _hosts, user) = start(&["cp1", "w1", "w2"]);
     user.args("upgrade --yes --tags backup --to").arg(new()).run();

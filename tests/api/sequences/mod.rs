@@ -28,19 +28,20 @@ fn each_run_tells_the_truth() {
     let mut failed = Vec::new();
     for seed in seeds(&SAMPLE) {
         println!("\nseed {seed}");
-        match check(&generator::generate(seed)) {
-            Ok(()) => println!("seed {seed} passes"),
-            Err(violation) => {
-                println!("seed {seed} violates the rule {violation}");
-                failed.push(seed);
-            }
+        let violations = check(&generator::generate(seed));
+        for violation in &violations {
+            println!("seed {seed} violates the rule {violation}");
+        }
+        if violations.is_empty() {
+            println!("seed {seed} passes");
+        } else {
+            failed.push(seed);
         }
     }
     assert!(failed.is_empty(), "these seeds fail: {failed:?}");
 }
 
 #[test]
-#[ignore = "takes minutes: docs/testing.md"]
 fn single_playbooks_fail_for_an_app_that_they_have_broken() {
     assert_holds(&[
         Step::new(Command::ControlPlanePlaybook),
@@ -50,7 +51,6 @@ fn single_playbooks_fail_for_an_app_that_they_have_broken() {
 }
 
 #[test]
-#[ignore = "takes minutes: docs/testing.md"]
 fn second_try_fails_after_a_hook_has_left_an_app_broken() {
     assert_holds(&[
         Step::new(Command::Upgrade).with_fault(Some(App::Shop), Ending::HookFails),
@@ -59,7 +59,6 @@ fn second_try_fails_after_a_hook_has_left_an_app_broken() {
 }
 
 #[test]
-#[ignore = "takes minutes: docs/testing.md"]
 fn repeated_fleet_completes_its_upgrade() {
     assert_holds(&[
         Step::new(Command::FleetBackup),
@@ -70,11 +69,14 @@ fn repeated_fleet_completes_its_upgrade() {
 
 #[track_caller]
 fn assert_holds(steps: &[Step]) {
-    check(steps).unwrap_or_else(|violation| panic!("{violation}"));
+    let violations = check(steps);
+    assert!(violations.is_empty(), "violates the rule {}", violations.join("\nviolates the rule "));
 }
 
-fn check(steps: &[Step]) -> Result<(), String> {
+/// Returns all violations, because one about a reader could hide a wrong exit status of a later command.
+fn check(steps: &[Step]) -> Vec<String> {
     let mut world = World::start(steps.iter().any(|step| step.command.is_of_fleet()));
+    let mut violations = Vec::new();
     // The last upgrade, unless it has succeeded or was rolled back.
     let mut unfinished = None;
     for step in steps {
@@ -82,18 +84,22 @@ fn check(steps: &[Step]) -> Result<(), String> {
         let step = Step { command: possible(&world, step.command), ..*step };
         println!("{step:?}");
 
-        let ended = run(&mut world, step)?;
+        let ended = run(&mut world, step, &mut violations);
         if step.is_repeated && step.command.upgrades() && ended.output.is_success() {
-            check_repetition(&mut world, step)?;
+            let repetition = check_repetition(&mut world, step, &mut violations);
+            violations.extend(repetition.err());
         }
         if step.command.upgrades() || step.command == Command::Rollback {
             unfinished = (!ended.output.is_success()).then_some((step, ended));
         }
     }
 
-    let Some((step, ended)) = unfinished else { return Ok(()) };
-    world.react(Reaction::Repair);
-    check_advice(&mut world, step, &ended, steps.len().is_multiple_of(2))
+    if let Some((step, ended)) = unfinished.filter(|_| violations.is_empty()) {
+        world.react(Reaction::Repair);
+        let asks_status = steps.len().is_multiple_of(2);
+        violations.extend(check_advice(&mut world, step, &ended, asks_status).err());
+    }
+    violations
 }
 
 /// Returns the command, or another one if a person would not give it now.
@@ -106,7 +112,7 @@ fn possible(world: &World, command: Command) -> Command {
     }
 }
 
-fn run(world: &mut World, step: Step) -> Result<Ended, String> {
+fn run(world: &mut World, step: Step, violations: &mut Vec<String>) -> Ended {
     let command = step.command;
     let was_untouched = world.is_untouched();
     let ended = world.run(step);
@@ -118,14 +124,16 @@ fn run(world: &mut World, step: Step) -> Result<Ended, String> {
     }
     world.counts_to_new &= !(world.is_fleet_upgraded() && ended.output.is_success());
 
-    check_exit(world, command, &ended)?;
-    match command.is_of_fleet() {
-        true => check_table(world, command, &ended)?,
-        false => check_readers(world, &ended)?,
+    let readers = match command.is_of_fleet() {
+        true => check_table(world, command, &ended),
+        false => check_readers(world, &ended),
+    };
+    violations.extend(check_exit(world, command, &ended).err().into_iter().chain(readers.err()));
+    let unsafe_steps = world.hosts.take_violations();
+    if !unsafe_steps.is_empty() && !is_single {
+        violations.push(format!("safe steps: {unsafe_steps:?}"));
     }
-    let violations = world.hosts.take_violations();
-    require!("safe steps", violations.is_empty() || is_single, "{violations:?}");
-    Ok(ended)
+    ended
 }
 
 /// No upgrade or verification succeeds while an app is broken, and nothing fails without a reason.
@@ -202,9 +210,14 @@ fn check_table(world: &World, command: Command, ended: &Ended) -> Result<(), Str
 }
 
 /// A finished command, repeated with the same exact version, changes no node and no app.
-fn check_repetition(world: &mut World, step: Step) -> Result<(), String> {
+fn check_repetition(
+    world: &mut World,
+    step: Step,
+    violations: &mut Vec<String>,
+) -> Result<(), String> {
     let before = world.fingerprint();
-    let ended = run(world, Step { is_elsewhere: !step.is_elsewhere, ..Step::new(step.command) })?;
+    let again = Step { is_elsewhere: !step.is_elsewhere, ..Step::new(step.command) };
+    let ended = run(world, again, violations);
 
     require!("repetition", world.fingerprint() == before, "{before:?}\n{}", ended.output);
     Ok(())

@@ -15,11 +15,12 @@ pub(super) const NODES: [&str; 3] = ["cp1", "w1", "w2"];
 
 /// Holds a run after a node if the test has asked for that. With a broken app, the run then waits no longer for anything.
 const HOOK: &str = "
-- when: kup.is_upgrading and kup_play_cluster != 'other' and 'CONTROL/armed' is file
+- when: kup.is_upgrading and kup_play_cluster != 'other'
   block:
     - shell: cd CONTROL; mv armed reached; while [ -e reached ] && kill -0 $PPID; do sleep 0.1; done; ! rm fail
       delegate_to: localhost
       become: false
+      when: \"'CONTROL/armed' is file\"
     - {set_fact: {ready_timeout: 0, guard_timeout: 0}, delegate_to: '{{ item }}', delegate_facts: true, loop: '{{ groups.all }}', when: \"'CONTROL/broken' is file\"}
 ";
 
@@ -113,9 +114,14 @@ impl World {
     }
 
     /// Returns what a run that changes nothing leaves as it is.
-    pub(super) fn fingerprint(&self) -> (Vec<String>, Vec<String>) {
+    pub(super) fn fingerprint(&self) -> Vec<String> {
+        let nodes = NODES.map(|name| {
+            let host = self.hosts.host(name);
+            format!("{name}: {:?} {:?} {}", host.components, host.packages, host.kubelet)
+        });
         let pods = ["shop", "agent"].into_iter().flat_map(|app| self.cluster.pods(app));
-        (self.hosts.callers("kubeadm"), pods.map(|pod| pod.uid).collect())
+        let restarts = self.hosts.callers("systemd");
+        nodes.into_iter().chain(pods.map(|pod| pod.uid)).chain(restarts).collect()
     }
 
     pub(super) fn react(&mut self, reaction: Reaction) {
