@@ -14,10 +14,12 @@ pub(crate) mod component;
 pub(crate) mod downgrade;
 pub(crate) mod downtime;
 pub(crate) mod endpoint;
+mod etcd_watch;
 mod kube_vip;
 pub(crate) mod logs;
 mod manifest;
 pub(crate) mod outage;
+mod process;
 mod readiness;
 pub(crate) mod revival;
 

@@ -26,8 +26,10 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use super::etcd_watch::{EtcdWatch, Kubelet};
+use super::process::Pod;
 use super::readiness::{Probe, TIME_TO_START};
-use super::{Manifest, downtime, endpoint};
+use super::{downtime, endpoint};
 use crate::kubeconfig::Kubeconfig;
 use crate::layout::{self, API_SERVER, ETCD, Root};
 use crate::wait::{self, Limit};
@@ -35,13 +37,6 @@ use crate::{kubelet, signal};
 use kup_host::module_utils::{Milestone, connections, processes};
 
 const PAUSE: Duration = Duration::from_millis(100);
-/// Each further end would double the time after which the kubelet starts the API server again.
-const ENDS_WITHOUT_ETCD: usize = 2;
-/// Without an etcd that starts, the kubelet needs its connections to report that.
-const RELEASES: usize = 6;
-
-/// Time for a restarted kubelet to start a pod.
-const TIME_TO_RESTART: Duration = Duration::from_secs(10);
 
 /// Runs an upgrade, with shorter outages if `shorten` is set. Also returns how long the API server was away.
 pub(crate) fn follow<T>(shorten: bool, upgrade: impl FnOnce() -> T) -> (T, Option<Milestone>) {
@@ -167,7 +162,14 @@ impl Host<'_> {
 
     /// Follows the replacement of etcd, and then that of the API server, until the channel closes.
     fn watch(&self, etcd: Option<Pod>, api_server: &Pod, end: &Receiver<()>) {
-        let mut watch = etcd.map(|etcd| EtcdWatch::new(self, etcd, api_server));
+        let kubelet = Kubelet {
+            root: self.root,
+            time_to_ask: self.time_to_ask,
+            delays_pods: self.delays_pods,
+            hurry: &|| self.hurry_kubelet(),
+            release: &|| self.release_kubelet(),
+        };
+        let mut watch = etcd.map(|etcd| EtcdWatch::new(&kubelet, etcd, api_server));
         while pause(end) {
             if api_server.is_replaced() {
                 let etcd = watch.as_ref().map(|watch| &watch.etcd);
@@ -266,144 +268,12 @@ fn pause(end: &Receiver<()>) -> bool {
     end.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout)
 }
 
-/// Keeps the kubelet from waiting for an API server that has lost its etcd.
-struct EtcdWatch<'a> {
-    host: &'a Host<'a>,
-    api_server: &'a Pod,
-    /// The latest etcd that was seen running.
-    etcd: Pod,
-    /// Whether a restart of the kubelet would start the next etcd earlier. That is tried once.
-    can_hurry_kubelet: bool,
-    /// Time from which the kubelet counts as waiting for an answer. After its restart, this is in the future.
-    waiting_since: Instant,
-    /// Number of times that the kubelet's connections were closed.
-    releases: usize,
-    /// Processes of the API server that were killed.
-    killed: Vec<u32>,
-}
-
-impl<'a> EtcdWatch<'a> {
-    fn new(host: &'a Host<'a>, etcd: Pod, api_server: &'a Pod) -> Self {
-        Self {
-            host,
-            api_server,
-            etcd,
-            can_hurry_kubelet: host.delays_pods,
-            waiting_since: Instant::now(),
-            releases: 0,
-            killed: Vec::new(),
-        }
-    }
-
-    /// Looks at etcd once, and reacts to its state.
-    fn step(&mut self) {
-        if self.etcd.is_running() {
-            self.waiting_since = Instant::now();
-            self.let_etcd_stop();
-        } else if let Some(next) = Pod::read(self.host.root, ETCD) {
-            self.etcd = next;
-        } else if self.can_hurry_kubelet && self.etcd.is_replaced() {
-            self.start_next_etcd();
-        } else if self.releases < RELEASES && self.waiting_since.elapsed() >= self.host.time_to_ask
-        {
-            self.end_kubelets_requests();
-            self.waiting_since = Instant::now();
-        }
-    }
-
-    /// Kills the API server once if etcd is stopping, which would wait for this client.
-    fn let_etcd_stop(&mut self) {
-        if self.can_hurry_kubelet && self.killed.is_empty() && self.etcd.is_stopping_etcd() {
-            self.killed.extend(self.api_server.kill());
-        }
-    }
-
-    /// Kills the API server, which would name the old mirror pod, and hurries the kubelet.
-    fn start_next_etcd(&mut self) {
-        self.killed.extend(self.api_server.kill());
-        let is_restarted = self.host.hurry_kubelet();
-
-        self.can_hurry_kubelet = false;
-        self.waiting_since = Instant::now();
-        if is_restarted {
-            self.waiting_since += TIME_TO_RESTART;
-        }
-    }
-
-    /// Closes the kubelet's connections, or else kills the API server at their other end.
-    fn end_kubelets_requests(&mut self) {
-        if self.host.release_kubelet() {
-            self.releases += 1;
-        } else if self.killed.len() < ENDS_WITHOUT_ETCD
-            && let Some(process) = self.api_server.current_process()
-            && !self.killed.contains(&process)
-        {
-            signal::kill(process);
-            self.killed.push(process);
-        }
-    }
-}
-
-/// A static pod that ran when its manifest was read.
-struct Pod {
-    path: PathBuf,
-    text: String,
-    manifest: Manifest,
-    command: Vec<String>,
-    process: u32,
-}
-
-impl Pod {
-    fn read(root: Root, name: &str) -> Option<Self> {
-        let path = root.path(&layout::manifest(name));
-        let text = fs::read_to_string(&path).ok()?;
-        let manifest = Manifest::parse(name, &text);
-        let command = manifest.command();
-        Some(Self { process: processes::by_command(&command)?, path, text, manifest, command })
-    }
-
-    /// Returns whether the process from that time still exists.
-    fn is_running(&self) -> bool {
-        signal::exists(self.process)
-    }
-
-    /// Returns the process with the pod's command line, which the kubelet may have started again.
-    fn current_process(&self) -> Option<u32> {
-        processes::by_command(&self.command)
-    }
-
-    fn is_replaced(&self) -> bool {
-        fs::read_to_string(&self.path).is_ok_and(|new| new != self.text)
-    }
-
-    /// Returns whether this is an etcd that was replaced, and accepts no more clients.
-    fn is_stopping_etcd(&self) -> bool {
-        let urls = self.manifest.flag("listen-client-urls");
-        let port = urls.and_then(|urls| urls.rsplit(':').next()?.parse().ok());
-        self.is_replaced() && port.is_some_and(|port| !connections::is_listening(port))
-    }
-
-    /// Returns whether this is an API server with several etcd members.
-    fn has_other_etcd(&self) -> bool {
-        self.manifest.flag("etcd-servers").is_some_and(|servers| servers.contains(','))
-    }
-
-    /// Kills the pod's current process, and returns it.
-    fn kill(&self) -> Option<u32> {
-        self.current_process().inspect(|process| signal::kill(*process))
-    }
-
-    fn port(&self) -> u16 {
-        let port = self.manifest.flag("secure-port");
-        port.and_then(|port| port.parse().ok()).unwrap_or(6443)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::net::TcpListener;
 
     use super::*;
+    use crate::static_pod::etcd_watch::ENDS_WITHOUT_ETCD;
     use crate::testing::{ClosedPort, FakeNode, is_killed};
 
     fn node(port: u16) -> FakeNode {
