@@ -1,5 +1,6 @@
 //! `kubeadm`: runs kubeadm 1.20 to 1.36 and parses its results.
 
+mod addons;
 mod apply;
 mod certs;
 mod components;
@@ -15,6 +16,7 @@ mod mark;
 mod node;
 mod plan;
 mod preflight_host;
+mod previous;
 mod progress;
 mod results;
 mod safeguard;

@@ -7,50 +7,25 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use jiff::{SignedDuration, Timestamp};
-use serde::{Deserialize, Serialize};
-
+use super::addons::Addons;
 use super::mark::{Mark, Problem};
+use super::previous::Previous;
 use super::{Kubeadm, components};
+use crate::edits::Edit;
 use crate::edits::patches::Directory;
-use crate::edits::record::{self, APPLIED, FORMAT, PLANNED, PREVIOUS, Record};
+use crate::edits::record::{self, APPLIED, PLANNED, PREVIOUS, Record};
 use crate::edits::render::{self, Configuration, Renderer, Texts};
-use crate::edits::{Edit, addons, file};
 use crate::kubectl::Kubectl;
 use crate::kubelet::{self, flags_file};
-use crate::layout::{self, API_SERVER, ETCD, KUBELET, Root};
-use crate::proxy::Proxy;
-use crate::static_pod::{Manifest, outage};
+use crate::layout::{self, API_SERVER, KUBELET, Root};
 use crate::{tree, upgrade_process};
-use kup_host::format::Format;
-use kup_host::module_utils::files::write_private;
 use kup_host::module_utils::{Context, Failure, Milestone, commands};
 use kup_host::version::Version;
 
-/// Time for which the files from before an interrupted run are restored. Later, the cluster has lived on with the new ones.
-const RESUMABLE: SignedDuration = SignedDuration::from_hours(1);
 /// Time for a new component to be healthy, as in its startup probe.
 const TIME_TO_WORK: Duration = Duration::from_mins(4);
 /// Time to tell which component has failed.
 const TIME_TO_TELL: Duration = Duration::from_secs(10);
-
-/// The host before kubeadm runs. It is stored, so that the checks also follow a run that was interrupted.
-#[derive(Debug, Serialize, Deserialize)]
-struct Previous {
-    format: Format,
-    version: String,
-    began: Timestamp,
-    files: Texts,
-    /// Content of kubeadm-flags.env.
-    kubelet_flags: String,
-    #[serde(deserialize_with = "Edit::read_all")]
-    expected: Vec<Edit>,
-    /// Value of the mark, if one could be written.
-    mark: Option<String>,
-    /// Components that worked.
-    #[serde(default)]
-    working: Vec<String>,
-}
 
 /// The files and the processes of the host on which kubeadm runs.
 #[derive(Clone, Copy)]
@@ -91,42 +66,19 @@ impl<'a> Safeguard<'a> {
         module: &'a Kubeadm,
         target: Version,
     ) -> Result<Self, Failure> {
-        let live = render::live(host.root);
-        let is_interrupted = |previous: &Previous| {
-            let is_new =
-                |name: &String| render::image(&previous.files, name) != render::image(&live, name);
-            previous.version == target.to_string()
-                && Timestamp::now().duration_since(previous.began) < RESUMABLE
-                && previous.files.keys().any(is_new)
-        };
-        let mut previous = record::read(host.root, PREVIOUS)?.filter(is_interrupted);
         let record = Record::latest(host.root, target)?;
-        if let (Some(previous), Some(record)) = (&mut previous, &record)
-            && record.files != previous.files
-        {
-            // A later run has compared the files again.
-            previous.expected = record.expected_in(&live)?;
-        }
+        let previous = Previous::from_interrupted_run(host.root, target, record.as_ref())?;
         Ok(Self { host, context, module, target, record, previous, warning: None })
     }
 
     /// Returns the phases to skip. The add-ons are left to [`Self::finish`], which checks the new components first.
     pub(super) fn skipped_phases(&self) -> Vec<&'static str> {
-        Vec::from_iter(self.skips_phases().then_some("addon"))
+        Vec::from_iter(self.addons().are_deferred().then_some("addon"))
     }
 
-    fn skips_phases(&self) -> bool {
-        self.target.minor >= addons::PHASES_SINCE && self.module.config.is_none()
-    }
-
-    /// kubeadm must not replace an edited kube-proxy, even for a moment, or give it the variables of a proxy.
-    fn skips_proxy(&self) -> bool {
-        let would_change = |record: &Record| {
-            let is_managed = record.configuration.cluster.has_proxy();
-            record.has_edited_proxy()
-                || is_managed && Proxy::read(self.context, self.host.root).is_passed()
-        };
-        self.skips_phases() && self.record.as_ref().is_some_and(would_change)
+    fn addons(&self) -> Addons<'_> {
+        let Self { context, module, target, .. } = *self;
+        Addons { root: self.host.root, context, module, target, record: self.record.as_ref() }
     }
 
     /// Runs kubeadm between the checks. Ends it as soon as the cluster has lost its data.
@@ -189,19 +141,7 @@ impl<'a> Safeguard<'a> {
                 }
             }
         }
-        let (version, kubelet_flags) = (self.target.to_string(), flags_file::read(self.host.root));
-        let previous = Previous {
-            format: FORMAT,
-            version,
-            began: Timestamp::now(),
-            files,
-            kubelet_flags,
-            expected,
-            mark,
-            working: components::working(self.host.root),
-        };
-        record::write(self.host.root, PREVIOUS, &previous)?;
-        self.previous = Some(previous);
+        self.previous = Some(Previous::store(self.host.root, self.target, files, expected, mark)?);
         Ok(())
     }
 
@@ -289,7 +229,7 @@ impl<'a> Safeguard<'a> {
             flags_file::restore(self.host.root, &previous.kubelet_flags)?;
         }
         if files.contains_key(API_SERVER) && self.module.upgrades_addons() {
-            changed = self.finish_addons()?;
+            changed = self.addons().finish(Previous::is_stored(self.host.root, self.target)?)?;
         }
         if let Some(record) = &self.record {
             record::write(self.host.root, APPLIED, record)?;
@@ -297,46 +237,6 @@ impl<'a> Safeguard<'a> {
         }
         self.forget()?;
         Ok(changed)
-    }
-
-    /// Upgrades the add-ons that kubeadm has skipped, and keeps their edits. Returns whether one has changed.
-    ///
-    /// CoreDNS comes when kube-proxy is rolled out. Before, a node's kube-proxy can be missing, or not yet connected to the
-    /// restarted API server, and would send lookups to pods that have ended.
-    fn finish_addons(&self) -> Result<bool, Failure> {
-        let kubectl = Kubectl::new(self.context, &self.module.kubeconfig);
-        let edits = self.record.as_ref().map_or(&[][..], |record| &record.addons);
-        let mut changed = addons::restore(&kubectl, edits)?;
-        changed |= self.skips_proxy() && addons::upgrade_proxy(&kubectl, self.target)?;
-        // The stored state also shows a run that was interrupted too long ago to be undone.
-        let stored = record::read::<Previous>(self.host.root, PREVIOUS)?;
-        let is_due = stored.is_some_and(|it| it.version == self.target.to_string());
-        if self.skips_phases() && is_due && !self.skips_proxy() {
-            self.upgrade_addon("kube-proxy")?;
-            changed |= addons::restore(&kubectl, edits)?;
-        }
-        if self.skips_phases() && is_due && !self.module.leaves_coredns {
-            self.context.progress.report("waiting for the new kube-proxy on all nodes");
-            addons::await_proxy(&kubectl);
-            self.context.progress.report("upgrading CoreDNS");
-            self.upgrade_addon("coredns")?;
-            changed |= addons::restore(&kubectl, edits)?;
-        }
-        Ok(changed)
-    }
-
-    fn upgrade_addon(&self, name: &str) -> Result<(), Failure> {
-        let mut words = ["upgrade", "node", "phase", "addon", name].map(str::to_owned).to_vec();
-        words.push(format!("--kubeconfig={}", self.module.kubeconfig));
-        // The phase of kube-proxy refuses the flag up to 1.36.
-        if let Some(patches) = &self.module.patches
-            && self.module.has_flag(self.context, &words, "--patches")?
-        {
-            words.push(format!("--patches={patches}"));
-        }
-
-        let process = self.module.process(self.context, &words).uninterrupted();
-        self.module.must(process, &format!("upgrade of {name}")).map(drop)
     }
 
     /// Removes the stored state before the mark, which it would miss. So an interrupted run can leave a mark without a state.
@@ -373,33 +273,13 @@ impl<'a> Safeguard<'a> {
     /// Restores the previous files, and returns the failure of the task. `seen` is when the data were last there.
     fn undo(&self, problem: &str, seen: Option<Instant>) -> Failure {
         let Some(previous) = &self.previous else { return Failure::new(problem) };
-        let (live, began) = (render::live(self.host.root), Instant::now());
-        let [before, after] = [&previous.files, &live].map(data_directory);
-        let mut text = format!("stopped the upgrade to v{} on this node: {problem}", self.target);
-        if before != after {
-            text += &format!(
-                "\nkubeadm has changed the directory of etcd from {before} to {after}; both are kept"
-            );
-        }
-        // An etcd of a later minor version has converted the data that it has opened.
-        let minor = |files| render::version(files, ETCD).map(|it| (it.major, it.minor));
-        let keeps_etcd = before == after && minor(&previous.files) != minor(&live);
-        if keeps_etcd {
-            text += "\nonly etcd keeps its new version, because it may have converted its data";
-        }
-        let begun = keeps_etcd.then_some(Milestone::Begun);
+        let began = Instant::now();
+        let difference = previous.difference(self.host.root);
+        let mut text =
+            format!("stopped the upgrade to v{} on this node: {problem}{difference}", self.target);
+        let begun = difference.keeps_etcd.then_some(Milestone::Begun);
 
-        let files = previous.files.iter().filter(|(name, _)| !(keeps_etcd && *name == ETCD));
-        let write = |(name, text): (&String, &String)| {
-            write_private(&self.host.root.path(&file(name)), &mut text.as_bytes())
-        };
-        let restore = || files.clone().try_for_each(write);
-        let restored = match previous.files.contains_key(API_SERVER) {
-            true => {
-                outage::restart_control_plane(self.host.root, self.host.restart_kubelet, restore)
-            }
-            false => restore(),
-        };
+        let restored = previous.restore(self.host.root, self.host.restart_kubelet, &difference);
         let recovered = restored.map_err(|failure| failure.msg).and_then(|()| {
             self.mark()
                 .map_or(Ok(()), |mark| mark.wait(true).map_err(|problem| problem.to_string()))
@@ -423,8 +303,8 @@ impl<'a> Safeguard<'a> {
                     "\nthe previous manifests are restored, and the data can be read again; this lasted {time} \
                      {seconds} seconds"
                 );
-                if before != after {
-                    text += &format!(", and what was written in that time is only in {after}");
+                if let Some((_, new)) = &difference.directories {
+                    text += &format!(", and what was written in that time is only in {new}");
                 }
             }
             (Ok(()), None) => text += "\nthe previous files are restored",
@@ -452,19 +332,19 @@ fn missing(expected: &[Edit], files: &Texts) -> Result<Option<String>, Failure> 
     Ok((!lost.is_empty()).then(|| lost.join(", ")))
 }
 
-fn data_directory(files: &Texts) -> String {
-    let path = files.get(ETCD).and_then(|text| Manifest::parse(ETCD, text).host_path("data-dir"));
-    path.unwrap_or_default().display().to_string()
-}
-
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
     use std::time::Duration;
 
+    use jiff::SignedDuration;
     use serde_json::{Value as Json, json};
 
     use super::*;
+    use crate::edits::file;
+    use crate::edits::record::FORMAT;
+    use crate::kubeadm::previous::RESUMABLE;
+    use crate::layout::ETCD;
     use crate::testing::{FakeNode, is_killed};
 
     const TARGET: Version = Version { major: 1, minor: 33, patch: 4 };
@@ -738,7 +618,7 @@ mod tests {
             let upgrade = Upgrade::new(json!({"command": "apply", "patches": "/patches"}));
             upgrade.node.write("help-kube-proxy", &format!("Flags:\n      {flag}   Text\n"));
 
-            assert_eq!(upgrade.safeguard().upgrade_addon("kube-proxy"), Ok(()));
+            assert_eq!(upgrade.safeguard().addons().upgrade("kube-proxy"), Ok(()));
 
             let phase = upgrade.node.commands().pop().expect("a command");
             assert_eq!(phase.contains("--patches=/patches"), is_passed, "{phase}");
