@@ -89,7 +89,7 @@ static ACTIONS: &[Spec<OnController>] = &[
     spec::<path::UpgradePath>(),
     spec::<path::outdated_nodes::OutdatedNodes>(),
     spec::<plan::action::UpgradePlan>(),
-    spec::<precheck::action::Precheck>(),
+    spec::<precheck::arguments::Precheck>(),
     spec::<precheck::convert::K8sConvert>(),
     spec::<precheck::drain_plan::DrainPlan>(),
     spec::<precheck::host_work::PlanHostWork>(),

@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use serde_json::Value as Json;
 
 use super::drains::webhooks::{self, Webhook};
-use super::input::{Cluster, list, text};
+use super::input::{Cluster, World, list, text};
 use super::releases::apis::{self, Removal};
 use super::removed_apis::{self, HELM_SELECTOR, Written};
+use super::{drains, kubeadm};
+use crate::actions::{Context, Error};
 use crate::kubernetes::drain::budget;
 use crate::kubernetes::drain::replacement::{self, Deployment};
 use crate::kubernetes::service::Services;
@@ -16,6 +18,8 @@ use crate::kubernetes::{
     Api, ApiError, ApiPath, CollectionPath, ObjectPath, Query, cron_jobs, emulation, node, pod,
     volume,
 };
+use crate::upgrade::cluster::{self, ClusterContext};
+use crate::upgrade::edits::{self, edit_plan};
 use crate::upgrade::plan::cluster_configuration;
 use kup_host::version::Version;
 use kup_node::precheck_host::feature_gate_option;
@@ -38,6 +42,64 @@ static COMPONENTS: [(&str, ObjectPath, &str); 2] = [
         "/data/kubelet",
     ),
 ];
+
+/// Reads the cluster, and the edits of these hosts.
+pub(super) async fn with_edits(
+    context: &Context,
+    target: Version,
+    edits: Option<(&[String], &edits::Settings)>,
+) -> (Result<Cluster, String>, Option<Result<edits::Plan, String>>) {
+    let read = async {
+        let api = cluster::api(context).await?;
+        let plan = async {
+            let (hosts, settings) = edits.filter(|_| !context.clusters().setup.is_api_only)?;
+            let hosts: Vec<_> = context.known_node_names().hosts(hosts);
+            Some(edit_plan::create(context, &api, &hosts, target, settings.clone(), None).await)
+        };
+        let (cluster, plan) = join(collect(&api, target.minor), Box::pin(plan)).await;
+
+        let mut cluster = cluster?;
+        if let Some(Err(error)) = &plan {
+            cluster.unread.push(format!("kubeadm's configuration and add-ons ({error})"));
+        }
+        Ok::<_, Error>((cluster, plan.and_then(Result::ok)))
+    };
+    read.await
+        .map_or_else(|error| (Err(error.message()), None), |(cluster, edits)| (Ok(cluster), edits))
+}
+
+/// Examines the planned drains, the damage of earlier runs, and whether kubeadm's own pod would start.
+pub(super) async fn examine_workloads(context: &Context, world: &mut World) {
+    let reached: Vec<_> = world.facts().map(|(host, _)| host.to_owned()).collect();
+    if world.cluster.is_ok()
+        && let Ok(api) = cluster::api(context).await
+    {
+        drains::collect(context, &api, world, &reached).await;
+        let setup = &context.clusters().setup;
+        let foreign = world
+            .cluster
+            .iter()
+            .filter(|_| setup.is_api_only)
+            .find_map(super::question::without_kubeadm);
+        if foreign.is_none() {
+            kubeadm::collect(&api, world).await;
+        }
+        let other_run =
+            if setup.is_question { super::question::other_run(&api).await } else { None };
+        let damage = Box::pin(super::damage::examine(&api, world)).await;
+        if let Ok(cluster) = &mut world.cluster {
+            cluster.unread.extend(
+                damage
+                    .as_ref()
+                    .err()
+                    .map(|error| format!("the baseline of earlier runs ({error})")),
+            );
+            cluster.found.extend(foreign.into_iter().chain(other_run));
+            cluster.damage = damage.unwrap_or_default();
+            cluster.add_unread(context.requests().take_unread());
+        }
+    }
+}
 
 /// Reads the cluster's data. Resources that cannot be read are recorded in `unread`; the function
 /// fails only if data that every check needs is missing.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::action::containerd_version;
+use super::arguments::containerd_version;
 use super::finding::{Finding, Id, few};
 use super::{boot, disk, runtime};
 use crate::actions::{

@@ -1,16 +1,40 @@
 //! The precheck's requests to hosts: for their facts, and to pull images.
 
+use std::collections::BTreeMap;
+
 use jiff::Timestamp;
 
 use super::{Host, Id, Report, World, missing_images};
 use crate::actions::call::{on_hosts, parse_response};
 use crate::actions::{Context, Error};
+use crate::upgrade::cluster::ClusterContext;
 use kup_host::module_utils::Call;
 use kup_node::image_pull::{ImagePull, Pulled};
 use kup_node::precheck_host::Facts;
 
+/// Queries the hosts in parallel, unless the run has only the API.
+pub(super) async fn ask_all(
+    context: &Context,
+    names: &[String],
+    call: Call<Facts>,
+) -> BTreeMap<String, Host> {
+    if context.clusters().setup.is_api_only {
+        return names.iter().map(|name| (name.clone(), Host::NotAsked)).collect();
+    }
+
+    let asked = names.iter().cloned().map(|host| {
+        let call = call.clone();
+        async move {
+            let asked = ask(context, &host, call).await;
+            let unreachable = |error: Error| Host::Unreachable(error.message());
+            (host, asked.unwrap_or_else(unreachable))
+        }
+    });
+    on_hosts(asked.collect()).await.into_iter().collect()
+}
+
 /// Queries a host, and records the controller's clock before and after.
-pub(super) async fn ask(context: &Context, host: &str, call: Call<Facts>) -> Result<Host, Error> {
+async fn ask(context: &Context, host: &str, call: Call<Facts>) -> Result<Host, Error> {
     let remote = context.other_host(host)?;
     let request = context.request_for(call);
     // Connect before reading the clock.

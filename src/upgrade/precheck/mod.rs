@@ -1,9 +1,10 @@
 //! Checks that find problems before an upgrade changes anything. Each check is a function of the
 //! known state of the cluster and its hosts.
 
-pub(super) mod action;
+mod action;
 mod addons;
 mod alerts;
+pub(super) mod arguments;
 pub(crate) mod boot;
 mod certificates;
 mod collect;

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::drain_plan::Drains;
-use super::{FINDINGS_WIDTH, Report};
+use super::{FINDINGS_WIDTH, Finding, Report, World, missing_images};
 use crate::actions::{Error, Failure, Milestone, Outcome, output};
 use crate::events::EXPLANATION;
 use crate::upgrade::plan;
@@ -42,6 +42,23 @@ pub(crate) struct Checked {
 }
 
 impl Output {
+    pub(super) fn new(world: &World, report: &Report) -> Self {
+        let names = &world.plan.names;
+        let missing = world
+            .facts()
+            .map(|(node, facts)| (names.host(node).to_owned(), missing_images(world, node, facts)));
+        Self {
+            lines: report.findings.iter().map(Finding::line).collect(),
+            plan: report.plan(),
+            missing_images: missing.collect(),
+            upgrade: world.upgrade(),
+            serial: world.plan.serial(),
+            workers: names.hosts(&world.plan.workers),
+            absent: world.absent(),
+            lost: report.lost(world),
+        }
+    }
+
     fn proofs(&self) -> impl Iterator<Item = Proof> {
         let checked =
             Checked { findings: self.lines.clone(), missing_images: self.missing_images.clone() };

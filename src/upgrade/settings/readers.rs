@@ -32,7 +32,7 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
         }
         "containerd_version" => |value| match text(value) {
             "" => Ok(Vec::new()),
-            text => precheck::action::containerd_version(text).map(|_| Vec::new()),
+            text => precheck::arguments::containerd_version(text).map(|_| Vec::new()),
         },
         "drain_budget_policies" => budget_policies,
         "drain_order" => |value| pod_groups("order", value),
