@@ -45,6 +45,8 @@ fn each_run_tells_the_truth() {
 fn single_playbooks_fail_for_an_app_that_they_have_broken() {
     assert_holds(&[
         Step::new(Command::ControlPlanePlaybook),
+        // The app then breaks after the last node, so that no gate follows.
+        Step::new(Command::WorkerPlaybook).with_fault(None, Ending::HookFails),
         Step::new(Command::WorkerPlaybook).with_fault(Some(App::Agent), Ending::Continues),
         Step { is_elsewhere: true, ..Step::new(Command::VerifyPlaybook) },
     ]);
@@ -265,7 +267,8 @@ fn follow(user: &Test, command: &str) -> Result<(), String> {
     let words = command.strip_prefix("kup-play ").unwrap_or_default().replace(" --no-hosts", "");
     // The limit of a run that had to fail is in its journal.
     let output = user.args(&words).args("-e ready_timeout=300 -e guard_timeout=300");
-    let output = if words.starts_with("upgrade ") { output.arg("--yes") } else { output };
+    let asks = words.starts_with("upgrade ") && !words.contains("--yes");
+    let output = if asks { output.arg("--yes") } else { output };
 
     let output = output.start().end();
     require!("advice", output.is_success(), "{command}\n{output}");

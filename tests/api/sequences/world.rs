@@ -250,7 +250,9 @@ impl World {
         } else {
             test
         };
-        if self.has_stale_lock { test.arg("--break-lock=always") } else { test }
+        // That command takes no lock.
+        let breaks_lock = self.has_stale_lock && command != Command::Verify;
+        if breaks_lock { test.arg("--break-lock=always") } else { test }
     }
 
     pub(super) fn status(user: &Test) -> Json {
