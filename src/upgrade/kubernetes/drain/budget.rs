@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use crate::api::unless_hidden;
 use crate::discovery::has_version;
@@ -33,6 +33,9 @@ pub struct Budget {
     /// True if it has `maxUnavailable` or a percentage, so that it depends on the scale of the pods' controllers.
     #[serde(skip)]
     pub is_relative: bool,
+    /// True if it requires all pods, however many there are.
+    #[serde(skip)]
+    pub requires_all: bool,
     /// Reason why Kubernetes cannot evaluate it. Its numbers are outdated then.
     #[serde(skip)]
     pub failure: Option<String>,
@@ -188,6 +191,8 @@ pub fn read(object: &Json) -> Option<Budget> {
         owners: (object["metadata"]["ownerReferences"].as_array().into_iter().flatten())
             .filter_map(|owner| Some(owner["kind"].as_str()?.to_owned()))
             .collect(),
+        requires_all: [json!(0), json!("0%")].contains(&object["spec"]["maxUnavailable"])
+            || object["spec"]["minAvailable"] == "100%",
         is_relative: !object["spec"]["minAvailable"].is_number(),
     })
 }

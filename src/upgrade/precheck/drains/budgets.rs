@@ -189,6 +189,12 @@ impl BlockingBudget<'_> {
             "the cluster has no other node, so these pods are down during the drain; to accept that, add \
              -e drain_budget_policy=force -e drain_budget_timeout=0"
                 .to_owned()
+        } else if budget.requires_all {
+            format!(
+                "the budget requires all pods, however many there are; change it to allow a disruption: \
+                 kubectl -n {} edit pdb {}",
+                budget.namespace, budget.name
+            )
         } else if self.lost > 0
             && self.pods.iter().any(|pod| pod.required_spreads().next().is_some())
         {
@@ -274,6 +280,24 @@ mod tests {
 
     fn found(cluster: &Cluster) -> Vec<Finding> {
         check(&world("1.21.2", &["cp1"], &["w1", "w2"]), cluster)
+    }
+
+    #[test]
+    fn replica_is_advised_only_if_it_helps() {
+        for (field, value, helps) in [
+            ("minAvailable", json!(3), true),
+            ("minAvailable", json!("100%"), false),
+            ("maxUnavailable", json!(0), false),
+            ("maxUnavailable", json!("0%"), false),
+        ] {
+            let object = json!({
+                "metadata": {"namespace": "default", "name": "app"},
+                "spec": {field: value, "selector": {"matchLabels": {"app": "app"}}},
+                "status": {"disruptionsAllowed": 0, "currentHealthy": 3, "desiredHealthy": 3},
+            });
+            let found = found(&three_nodes(Vec::from_iter(budget::read(&object))));
+            assert_eq!(found[0].fix.contains("one replica more"), helps, "{}", found[0].fix);
+        }
     }
 
     #[test]
