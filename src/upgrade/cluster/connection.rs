@@ -8,7 +8,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value as Json, json};
 
-use super::control_planes;
 use super::tunnels::Tunnels;
 use crate::actions::{Context, Error, Remote};
 use crate::journal::Access;
@@ -179,19 +178,6 @@ pub(super) fn members(context: &Context, groups: &[&str]) -> Result<Vec<Remote>,
     })?;
     names.sort_by_key(|name| context.clusters().silent_hosts.contains(name));
     names.iter().map(|name| context.other_host(name)).collect()
-}
-
-/// Returns a client for the API server on one control plane node, which bypasses load balancers.
-pub(crate) async fn apiserver(
-    context: &Context,
-    host: &str,
-    address: &str,
-    port: u16,
-) -> Result<Api, Error> {
-    let (_, kubeconfig) = control_planes::first_working(context).await?;
-    let remote = context.other_host(host)?;
-    let address = remote.forward(address, port).await?;
-    Ok(connect(&Source::Tunnel { kubeconfig, address }).await?)
 }
 
 /// Returns the hosts in a magic variable such as `ansible_play_batch`.

@@ -2,6 +2,7 @@
 
 pub(crate) mod activity;
 pub(crate) mod alerts;
+pub(crate) mod api_servers;
 pub(crate) mod baseline;
 pub(crate) mod cluster_choice;
 mod connection;
@@ -32,9 +33,8 @@ use connection::{
     persistent_api_for,
 };
 pub(crate) use connection::{
-    admin_conf, api, api_of_group, api_through, apiserver, control_plane_group,
-    control_plane_names, hosts_in, is_known, is_up, kubeconfig_file, persistent_api, read_file,
-    server_in, worker_group,
+    admin_conf, api, api_of_group, api_through, control_plane_group, control_plane_names, hosts_in,
+    is_known, is_up, kubeconfig_file, persistent_api, read_file, server_in, worker_group,
 };
 pub(crate) use context::ClusterContext;
 pub(crate) use extension::{Clusters, Setup};

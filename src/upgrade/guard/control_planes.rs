@@ -2,17 +2,16 @@
 
 use serde_json::Value as Json;
 
-use crate::actions::{Context, Error, Failure};
+use crate::actions::{Context, Error};
 use crate::kubernetes::pod;
 use crate::kubernetes::{Api, emulation};
-use crate::upgrade::cluster::{self, ClusterContext};
+use crate::upgrade::cluster::ClusterContext;
+use crate::upgrade::cluster::api_servers::{self, Answer};
 use crate::upgrade::precheck;
 use kup_host::version::Version;
 use kup_node::etcd_status::Etcd;
 use kup_node::etcd_status::EtcdStatus;
 use kup_node::image::Image;
-
-const ADDRESS: &str = "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 
 /// Returns the state of etcd as seen by this node's member, or the reason why it is unknown.
 pub(super) async fn etcd(context: &Context, plane: &str) -> Result<Option<Etcd>, String> {
@@ -80,25 +79,19 @@ pub(super) async fn apiservers(
     api: &Api,
     needed: impl Iterator<Item = &String>,
 ) -> Vec<String> {
-    let pods = match pods(api).await {
-        Ok(pods) => pods,
-        Err(why) => return vec![why],
+    let answers = match api_servers::ask(context, api, |_| true).await {
+        Ok(answers) => answers,
+        Err(error) => return vec![format!("cannot list the API servers: {error}")],
     };
-    let nodes: Vec<_> = pods.iter().filter_map(node_of).collect();
-    let mut reasons: Vec<_> = needed
-        .filter(|host| !nodes.contains(&host.as_str()))
-        .map(|host| format!("no API server is running on {host}"))
-        .collect();
-    let asked = pods.iter().map(|pod| async move {
-        let node = node_of(pod).unwrap_or("an unknown node");
-        let Some((address, port)) = address(pod) else {
-            return Some(format!("cannot determine the address of the API server on {node}"));
-        };
-        let why = ready(context, node, &address, port).await.err()?;
-        Some(format!("the API server on {node} is not ready: {why}"))
+
+    let missing = needed.filter(|host| answers.iter().all(|(node, _)| node != *host));
+    let missing = missing.map(|host| format!("no API server is running on {host}"));
+    let unready = answers.iter().filter_map(|(node, answer)| match answer {
+        Answer::Ready => None,
+        Answer::Unready(why) => Some(format!("the API server on {node} is not ready: {why}")),
+        Answer::NotAsked(why) => Some(format!("cannot ask the API server on {node}: {why}")),
     });
-    reasons.extend(futures::future::join_all(asked).await.into_iter().flatten());
-    reasons
+    missing.chain(unready).collect()
 }
 
 async fn pods(api: &Api) -> Result<Vec<Json>, String> {
@@ -134,23 +127,6 @@ fn is_older(pod: &Json, kubelet: Version) -> Option<String> {
     Some(format!("the API server on {node} runs {version}, and a kubelet must not be newer"))
 }
 
-async fn ready(context: &Context, node: &str, address: &str, port: u16) -> Result<(), String> {
-    let api =
-        cluster::apiserver(context, node, address, port).await.map_err(|error| match error {
-            Error::Failed(Failure { msg, .. }) | Error::Unreachable(msg) => msg,
-        })?;
-    api.ready().await.map_err(|error| error.to_string())
-}
-
-/// Returns the address of an API server from its static pod.
-fn address(pod: &Json) -> Option<(String, u16)> {
-    let named = pod.pointer("/metadata/annotations").and_then(|all| all.get(ADDRESS)?.as_str());
-    match named.and_then(|named| named.rsplit_once(':')) {
-        Some((host, port)) => Some((host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?)),
-        None => Some((pod.pointer("/status/hostIP")?.as_str()?.to_owned(), 6443)),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -179,14 +155,6 @@ mod tests {
             "{warning}"
         );
         assert_eq!(slow_etcd("cp2", &Etcd::default()), None);
-    }
-
-    #[test]
-    fn apiserver_address_comes_from_its_pod() {
-        let pod = json!({"metadata": {"annotations": {ADDRESS: "[fd00::1]:8443"}}, "spec": {"nodeName": "cp1"}});
-        assert_eq!(address(&pod), Some(("fd00::1".to_owned(), 8443)));
-        let plain = json!({"spec": {"nodeName": "cp1"}, "status": {"hostIP": "10.0.0.1"}});
-        assert_eq!(address(&plain), Some(("10.0.0.1".to_owned(), 6443)));
     }
 
     #[test]

@@ -64,6 +64,13 @@ pub async fn connect(source: &Source) -> Result<Api, ApiError> {
     })
 }
 
+/// Creates an API client that expects this name in the server's certificate, instead of the one in the kubeconfig.
+pub async fn connect_as(source: &Source, name: &str) -> Result<Api, ApiError> {
+    let mut config = config(source).await?;
+    config.tls_server_name = Some(name.to_owned());
+    Ok(Api::new(client_of(config)?))
+}
+
 /// Creates the underlying client.
 pub async fn client(source: &Source) -> Result<Client, ApiError> {
     client_of(config(source).await?)

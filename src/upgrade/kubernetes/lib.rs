@@ -1,6 +1,7 @@
 //! Client for the Kubernetes API. Objects are plain JSON, so that every version from 1.20 on is
 //! supported; the `kube` crate handles kubeconfig files, TLS and authentication.
 
+pub mod admission;
 mod api;
 pub mod availability;
 pub mod catalog;
@@ -56,7 +57,7 @@ mod watch;
 pub mod workloads;
 
 pub use api::{Api, ApiError, MANAGER, Observer, Reconnect};
-pub use connect::{Source, client, connect, first_hop, server_of, server_url};
+pub use connect::{Source, client, connect, connect_as, first_hop, server_of, server_url};
 pub use discovery::Resource;
 pub use kubeconfig::read_kubeconfig;
 pub use node::Node;

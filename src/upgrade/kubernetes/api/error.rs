@@ -70,6 +70,11 @@ impl ApiError {
         matches!(self, Self::Unreachable(reason) if reason.contains("UnknownIssuer") || reason.contains("BadSignature"))
     }
 
+    /// Returns true if the certificate of the server lacks the name that the client expects.
+    pub fn is_of_other_name(&self) -> bool {
+        matches!(self, Self::Unreachable(reason) if reason.contains("not valid for name") || reason.contains("NotValidForName"))
+    }
+
     /// Returns true if the server has refused to create an object, or a webhook that decides about that does not respond.
     pub(crate) fn is_of_admission(&self) -> bool {
         matches!(self.code(), Some(400 | 403 | 422)) || self.is_of_webhook()

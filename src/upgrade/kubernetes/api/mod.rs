@@ -279,6 +279,17 @@ impl Api {
         self.once(&Method::POST, &path, Some(("application/json", object))).await
     }
 
+    /// Sends a strategic merge patch once, as a dry run.
+    pub(crate) async fn patch_dry(
+        &self,
+        path: &ObjectPath,
+        patch: &Json,
+    ) -> Result<Json, ApiError> {
+        let path = change(MANAGER, true).on(path);
+        self.once(&Method::PATCH, &path, Some(("application/strategic-merge-patch+json", patch)))
+            .await
+    }
+
     /// Deletes an object; returns false if it does not exist.
     pub async fn delete(&self, path: &ObjectPath, options: &Json) -> Result<bool, ApiError> {
         Ok(self.delete_with_answer(path, options).await?.is_some())
@@ -330,6 +341,10 @@ impl Api {
         let mut request = Request::builder().method(method.clone()).uri(path);
         if let Some(user) = &self.impersonated {
             request = request.header("Impersonate-User", user);
+            // The API server derives the groups of a service account, but not that of a node.
+            if user.starts_with("system:node:") {
+                request = request.header("Impersonate-Group", "system:nodes");
+            }
         }
         let mut bytes = Vec::new();
         if let Some((kind, object)) = body {

@@ -31,7 +31,7 @@ pub(super) async fn ask(api: &Api, controller: &Controller) -> Admission {
     }
 }
 
-async fn ask_as(api: &Api, controller: &Controller) -> Admission {
+pub(super) async fn ask_as(api: &Api, controller: &Controller) -> Admission {
     let Ok(path) = CollectionPath::new("v1", Some(&controller.namespace), "pods") else {
         return Admission::Unknown;
     };
@@ -43,9 +43,12 @@ async fn ask_as(api: &Api, controller: &Controller) -> Admission {
     }
 }
 
-pub(super) fn interpret(error: &ApiError, controller: &Controller) -> Admission {
-    const ABOUT_OTHER_THINGS: [&str; 6] = [
+/// Returns whether an error is the decision of admission about an object, and not about the account or the request.
+pub(crate) fn is_refusal(error: &ApiError) -> bool {
+    const ABOUT_OTHER_THINGS: [&str; 8] = [
         "cannot create resource",
+        "cannot get resource",
+        "cannot patch resource",
         "cannot impersonate",
         "does not support dry run",
         "being terminated",
@@ -53,10 +56,15 @@ pub(super) fn interpret(error: &ApiError, controller: &Controller) -> Admission 
         "not yet ready to handle request",
     ];
     let message = error.to_string();
-    if !error.is_of_admission() || ABOUT_OTHER_THINGS.iter().any(|words| message.contains(words)) {
+    error.is_of_admission() && !ABOUT_OTHER_THINGS.iter().any(|words| message.contains(words))
+}
+
+pub(super) fn interpret(error: &ApiError, controller: &Controller) -> Admission {
+    if !is_refusal(error) {
         return Admission::Unknown;
     }
 
+    let message = error.to_string();
     // The name of the pod is random.
     let cause = message.split_once(" is forbidden: ").map_or(&*message, |(_, cause)| cause);
     let is_certain = match () {

@@ -67,16 +67,17 @@ impl Controller {
         Ok(Some(Self { namespace, pod: next, is_exact, user, ready }))
     }
 
-    /// Takes a Job that does not exist yet.
-    pub(super) fn from_new_job(job: &Json) -> Self {
-        let metadata = &job["metadata"];
-        let reference = json!({"apiVersion": "batch/v1", "kind": "Job", "controller": true,
-            "name": metadata["name"], "uid": metadata["uid"]});
-        let mut pod = new_pod(&job["spec"]["template"], json!([reference]));
-        pod["metadata"]["generateName"] = metadata["generateName"].clone();
+    /// Takes the result of a dry run: a Job or a DaemonSet, whose pods this account creates.
+    pub(super) fn from_template(object: &Json, account: &str) -> Self {
+        let metadata = &object["metadata"];
+        let reference = json!({"apiVersion": object["apiVersion"], "kind": object["kind"],
+            "controller": true, "name": metadata["name"], "uid": metadata["uid"]});
+        let mut pod = new_pod(&object["spec"]["template"], json!([reference]));
+        let name = format!("{}-", metadata["name"].as_str().unwrap_or_default());
+        pod["metadata"]["generateName"] = metadata["generateName"].as_str().unwrap_or(&name).into();
 
         let namespace = metadata["namespace"].as_str().unwrap_or_default().to_owned();
-        Self { namespace, pod, is_exact: true, user: Some(user_of("job-controller")), ready: None }
+        Self { namespace, pod, is_exact: true, user: Some(user_of(account)), ready: None }
     }
 
     /// Takes the present pod for the next one.

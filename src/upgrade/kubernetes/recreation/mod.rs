@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use self::admission::Admission;
-pub(crate) use self::admission::refuses_for_quota;
+pub(crate) use self::admission::{is_refusal, refuses_for_quota};
 pub use self::controller::Controller;
 pub use self::references::Objects;
 use crate::{Api, ApiError, CollectionPath};
@@ -91,8 +91,12 @@ pub async fn refusal_of_job(api: &Api, job: &Json) -> Option<Hindrance> {
     let namespace = job["metadata"]["namespace"].as_str();
     let jobs = CollectionPath::new("batch/v1", namespace, "jobs").ok()?;
     let answer = match api.post_dry(&jobs, job).await {
-        Ok(admitted) => admission::ask(api, &Controller::from_new_job(&admitted)).await,
-        Err(error) => admission::interpret(&error, &Controller::from_new_job(job)),
+        Ok(admitted) => {
+            admission::ask(api, &Controller::from_template(&admitted, "job-controller")).await
+        }
+        Err(error) => {
+            admission::interpret(&error, &Controller::from_template(job, "job-controller"))
+        }
     };
 
     match answer {
@@ -102,6 +106,16 @@ pub async fn refusal_of_job(api: &Api, job: &Json) -> Option<Hindrance> {
             is_certain: true,
         }),
         Admission::Admitted(_) | Admission::Unknown => None,
+    }
+}
+
+/// Sends a pod of a DaemonSet through admission as a dry run. Returns the reason if it is refused.
+pub(crate) async fn refusal_of_daemon(api: &Api, set: &Json) -> Option<Hindrance> {
+    let controller = Controller::from_template(set, "daemon-set-controller");
+    let user = api.clone().impersonating(controller.user.as_deref()?);
+    match admission::ask_as(&user, &controller).await {
+        Admission::Refused(hindrance) => Some(hindrance),
+        Admission::Admitted(_) | Admission::QuotaFull | Admission::Unknown => None,
     }
 }
 
