@@ -186,6 +186,7 @@ impl Plan {
             words.contains(word.as_str()) || word.contains(':') && text.contains(word)
         };
         is_file(edit)
+            && !edit.is_member_address()
             && *kup_host::credentials::hide(&text) == text
             && nodes.iter().filter(is_concerned).all(|(name, _)| self.hosts.contains_key(name))
             && self.hosts.values().filter(has_component).all(|host| {

@@ -36,6 +36,9 @@ pub const KUBELET_PKI: &str = "/var/lib/kubelet/pki";
 /// Link to the kubelet's client certificate and its key.
 pub const KUBELET_CERTIFICATE: &str = "/var/lib/kubelet/pki/kubelet-client-current.pem";
 
+/// Annotation of etcd's pod with the URL at which kubeadm asks that member.
+pub const ETCD_ADDRESS: &str = "kubeadm.kubernetes.io/etcd.advertise-client-urls";
+
 pub const ETCD: &str = "etcd";
 pub const API_SERVER: &str = "kube-apiserver";
 pub const KUBELET: &str = "kubelet";

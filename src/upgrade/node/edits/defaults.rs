@@ -5,6 +5,7 @@ use serde_json::Value as Json;
 
 use super::{Edit, KUBELET, flags, section};
 use crate::image::Image;
+use crate::layout::ETCD_ADDRESS;
 
 /// Directories that kubeadm mounts if the host has them.
 pub(super) const CA_DIRECTORIES: [&str; 6] = [
@@ -92,7 +93,7 @@ pub(super) fn remove_noise(component: &str, document: &mut Json) {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         let is_empty = text == "{}";
         value.is_null()
-            || key.starts_with("kubeadm.kubernetes.io/")
+            || key.starts_with("kubeadm.kubernetes.io/") && key != ETCD_ADDRESS
             || match component {
                 // kubeadm writes these for unset fields.
                 KUBELET => {
@@ -171,7 +172,8 @@ pub(super) fn is_of_kubeadm(edit: &Edit, written: Option<&Json>) -> bool {
         Some(_) => false,
         None => match edit.keys().as_slice() {
             ["spec", "volumes", _] => single.is_some_and(|it| is_ca(&it["hostPath"]["path"])),
-            ["spec", "priority" | "securityContext"] => live.is_none(),
+            ["spec", "priority" | "securityContext"]
+            | ["metadata", "annotations", ETCD_ADDRESS] => live.is_none(),
             _ => false,
         },
     }

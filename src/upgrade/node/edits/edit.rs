@@ -160,6 +160,20 @@ impl Edit {
                 || self.path.iter().any(|key| key == "volumes" || key == "volumeMounts"))
     }
 
+    /// Returns whether the value is an address of one etcd member, which another member cannot share.
+    pub fn is_member_address(&self) -> bool {
+        const FLAGS: [&str; 4] = [
+            "advertise-client-urls",
+            "initial-advertise-peer-urls",
+            "listen-client-urls",
+            "listen-peer-urls",
+        ];
+        let is_everywhere = |urls: &str| urls.contains("//0.0.0.0:") || urls.contains("//[::]:");
+        self.component == ETCD
+            && self.flag().is_some_and(|flag| FLAGS.contains(&flag))
+            && !self.value.iter().flat_map(flags::values).any(is_everywhere)
+    }
+
     /// Returns the name by which users know the value, such as `--audit-log-path` or `resources.requests.cpu`.
     pub fn name(&self) -> String {
         if let Some(flag) = self.flag() {
