@@ -54,6 +54,7 @@ mod proxy;
 pub mod recovery_host;
 pub mod room;
 mod rpm_hold;
+mod search_path;
 mod served;
 pub mod settings_host;
 mod signal;

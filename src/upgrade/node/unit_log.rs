@@ -1,6 +1,7 @@
 //! Errors of the kubelet and of the container runtime in the system's journal. Both log many errors that mean nothing, so only
 //! those are taken that explain a failure.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
 use crate::layout::KUBELET;
@@ -53,6 +54,15 @@ pub(crate) fn start_error(component: &str, since: SystemTime) -> Option<String> 
     pod_error(&log, component)
 }
 
+/// Returns the kubelet's recent errors about the mirror pods of these components, by component.
+pub(crate) fn mirror_errors<'a>(components: &[&'a str]) -> BTreeMap<&'a str, String> {
+    if components.is_empty() {
+        return BTreeMap::new();
+    }
+    let log = read(KUBELET, SystemTime::now() - RECENT);
+    components.iter().filter_map(|name| Some((*name, mirror_error(&log, name)?))).collect()
+}
+
 fn read(unit: &str, since: SystemTime) -> String {
     let seconds = since.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
     let since = format!("--since=@{seconds}");
@@ -77,7 +87,9 @@ fn exit_reason(log: &str) -> Option<String> {
 }
 
 fn obstacle(log: &str) -> Option<String> {
-    last_error(log, |error| OBSTACLES.iter().any(|word| error.contains(word)))
+    last_error(log, |error| {
+        OBSTACLES.iter().any(|word| error.contains(word)) || is_of_mirror(error)
+    })
 }
 
 fn pod_error(log: &str, component: &str) -> Option<String> {
@@ -86,8 +98,24 @@ fn pod_error(log: &str, component: &str) -> Option<String> {
         let is_of_pod = error.contains(&pod) && error.contains("kube-system");
         is_of_pod && error.contains("Error syncing pod") && !error.contains("BackOff")
     })?;
+    Some(error_field(&error))
+}
+
+fn mirror_error(log: &str, component: &str) -> Option<String> {
+    let pod = format!("kube-system/{component}-");
+    Some(error_field(&last_error(log, |error| is_of_mirror(error) && error.contains(&pod))?))
+}
+
+/// Leaves out the errors of a kubelet that cannot reach the API, or that has restarted and finds its pod there.
+fn is_of_mirror(error: &str) -> bool {
+    const PASSING: [&str; 6] =
+        ["already exists", "dial tcp", "connection", "EOF", "imeout", "deadline exceeded"];
+    error.contains("mirror pod") && !PASSING.iter().any(|words| error.contains(words))
+}
+
+fn error_field(error: &str) -> String {
     let field = error.split_once(" err=\"").and_then(|(_, rest)| rest.split("\" pod=").next());
-    Some(field.unwrap_or(&error).to_owned())
+    field.unwrap_or(error).to_owned()
 }
 
 fn last_error(log: &str, is_related: impl Fn(&str) -> bool) -> Option<String> {
@@ -136,6 +164,23 @@ mod tests {
             Some(r#"msg="RunPodSandbox for web: no "bridge"""#)
         );
         assert_eq!((obstacle(UNRELATED), pod_error(UNRELATED, "etcd")), (None, None));
+    }
+
+    #[test]
+    fn mirror_pod_is_explained_by_a_refusal_only() {
+        let line = |error: &str| {
+            format!(
+                "E1230 k.go:1] \"Failed creating a mirror pod\" err=\"{error}\" pod=\"kube-system/etcd-cp1\"\n"
+            )
+        };
+        let passing = [line("dial tcp: connection refused"), line("it already exists")].concat();
+        let log = line("the policy denies it") + &passing;
+
+        assert_eq!(mirror_error(&log, "etcd").as_deref(), Some("the policy denies it"));
+        assert_eq!(
+            (mirror_error(&log, "kube-scheduler"), mirror_error(&passing, "etcd")),
+            (None, None)
+        );
     }
 
     #[test]

@@ -27,6 +27,12 @@ pub fn find(context: &Context, name: &str) -> Option<PathBuf> {
     find_in(&paths(context), name).or_else(|| find_elsewhere(name))
 }
 
+/// Returns all programs with a name, in the order in which [`find`] looks for them.
+pub fn find_all(context: &Context, name: &str) -> Vec<PathBuf> {
+    let directories = paths(context).into_iter().chain(super::search_path::others());
+    directories.map(|directory| directory.join(name)).filter(|path| is_program(path)).collect()
+}
+
 fn paths(context: &Context) -> Vec<PathBuf> {
     let mut paths = directories(&context.environment);
     for dir in SYSTEM.map(PathBuf::from) {

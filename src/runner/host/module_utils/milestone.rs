@@ -112,6 +112,9 @@ pub enum Milestone {
         /// Seconds without an API at the cluster's endpoint meanwhile, if that is another address.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         endpoint: Option<f64>,
+        /// Whether the host's server has never answered the probe, so that `seconds` says nothing.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_unmeasured: bool,
     },
     /// The host's API server does not answer after a failure.
     ApiDown,

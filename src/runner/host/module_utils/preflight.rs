@@ -69,6 +69,24 @@ pub fn findings(stderr: &str) -> Vec<Finding> {
     stderr.lines().zip(next_lines).filter_map(complete).collect()
 }
 
+/// Returns the lines of kubeadm's error, without the warnings and the log around it.
+pub fn error_lines(stderr: &str) -> Vec<&str> {
+    let is_noise = |line: &str| {
+        let is_log = line.starts_with(['W', 'I']) && line.contains(".go:");
+        let others =
+            ["[WARNING ", "To see the stack trace", r#"{"level":"warn""#, r#"{"level":"info""#];
+        line.is_empty() || is_log || others.iter().any(|start| line.starts_with(start))
+    };
+    let mut lines: Vec<_> = stderr.lines().map(str::trim).filter(|line| !is_noise(line)).collect();
+
+    // A warning can have further lines. Since 1.34, the failed checks come before the error.
+    let is_error = |line: &&str| {
+        line.starts_with("error") || line.starts_with("[ERROR ") || line.contains("] FATAL")
+    };
+    lines.drain(..lines.iter().position(is_error).unwrap_or(0));
+    lines
+}
+
 /// Returns whether version 1 of control groups is the only error.
 pub fn only_cgroup_v1(findings: &[Finding]) -> bool {
     all_errors(findings, |error| error.id == SYSTEM && error.message.starts_with("cgroups v1 "))

@@ -20,9 +20,14 @@ pub(super) fn find_in(directories: &[PathBuf], name: &str) -> Option<PathBuf> {
     directories.iter().map(|directory| directory.join(name)).find(|path| is_program(path))
 }
 
+/// Returns the directories that PATH may lack.
+pub(super) fn others() -> [PathBuf; 2] {
+    OTHERS.map(PathBuf::from)
+}
+
 /// Finds a program in the directories that PATH may lack.
 pub(super) fn find_elsewhere(name: &str) -> Option<PathBuf> {
-    find_in(&OTHERS.map(PathBuf::from), name)
+    find_in(&others(), name)
 }
 
 pub(super) fn is_program(path: &Path) -> bool {

@@ -23,6 +23,7 @@ use crate::static_pod::Manifest;
 use crate::{kubelet, tree};
 use kup_host::module_utils::files::cannot;
 use kup_host::module_utils::memo::Memo;
+use kup_host::module_utils::preflight;
 use kup_host::module_utils::process::{Output, Process};
 use kup_host::module_utils::{Context, Failure, programs, tasks};
 use kup_host::version::Version;
@@ -381,10 +382,7 @@ impl<'a> Renderer<'a> {
 
 /// Returns the error in kubeadm's messages, without its log.
 pub fn reason(stderr: &str) -> String {
-    let is_reason = |line: &&str| !line.is_empty() && !line.starts_with("To see the stack trace");
-    let is_log = |line: &&str| line.starts_with(['W', 'I']) && line.contains(".go:");
-    let lines = stderr.lines().map(str::trim).filter(is_reason).filter(|it| !is_log(it));
-    lines.collect::<Vec<_>>().join(" ")
+    preflight::error_lines(stderr).join(" ")
 }
 
 /// Returns the latest format of the configuration that a kubeadm reads.

@@ -8,7 +8,7 @@ use kup_host::module_utils::preflight;
 use kup_host::module_utils::process::Output;
 
 /// Number of lines of kubeadm's output in a message.
-const LAST_LINES: usize = 15;
+const LINES: usize = 15;
 
 /// Builds the failure of a kubeadm command. Its exit codes: 1 for any error, 2 for preflight
 /// checks, 3 for invalid arguments.
@@ -27,7 +27,7 @@ pub(super) fn explain(what: &str, output: &Output, timeout: i64) -> Failure {
     if let Some(pod) = &pod {
         msg += &format!(": the static pod {pod} did not come up");
     } else if errors.is_empty() {
-        msg += &format!(": {}", last_lines(output));
+        msg += &format!(": {}", error(output));
     } else {
         msg += &format!(
             " its preflight checks: {}\n\
@@ -49,10 +49,20 @@ pub(super) fn explain(what: &str, output: &Output, timeout: i64) -> Failure {
     failure
 }
 
-/// Adds the evidence about the static pod that has not come up.
+/// Adds the broken link of the static pod that has not come up, or else of the last one that kubeadm has waited for.
 pub(super) fn with_cause(mut failure: Failure, causes: &Causes) -> Failure {
-    let pod = failure.result.get("pod").and_then(|pod| pod.as_str());
-    let Some(cause) = pod.and_then(|pod| causes.get(pod)) else { return failure };
+    let Some(pod) = failure.result.get("pod").and_then(|pod| pod.as_str()) else {
+        for (pod, cause) in causes {
+            failure.msg += &format!("\nwhile kubeadm waited for the new {pod}: {}", cause.line);
+        }
+        return failure;
+    };
+    let Some(cause) = causes.get(pod) else {
+        let stderr = failure.result.get("stderr").and_then(|text| text.as_str());
+        let lines = preflight::error_lines(stderr.unwrap_or_default());
+        failure.msg += &lines.first().map(|line| format!(": {line}")).unwrap_or_default();
+        return failure;
+    };
 
     failure.msg += &format!(": {}", cause.line);
     if cause.log.len() > 1 {
@@ -61,13 +71,15 @@ pub(super) fn with_cause(mut failure: Failure, causes: &Causes) -> Failure {
     failure.with("log", cause.log.clone())
 }
 
-fn last_lines(output: &Output) -> String {
-    let text = if output.stderr.trim().is_empty() { &output.stdout } else { &output.stderr };
-    let lines: Vec<_> = text
-        .lines()
-        .filter(|line| !line.starts_with("To see the stack trace") && !line.trim().is_empty())
-        .collect();
-    lines.get(lines.len().saturating_sub(LAST_LINES)..).unwrap_or_default().join("\n")
+/// Returns kubeadm's error, or else the step at which its output ends.
+fn error(output: &Output) -> String {
+    let lines = preflight::error_lines(&output.stderr);
+    match output.stdout.lines().rfind(|line| !line.trim().is_empty()) {
+        Some(last) if lines.is_empty() => {
+            format!("it has printed no error; its last line is: {last}")
+        }
+        _ => lines[..lines.len().min(LINES)].join("\n"),
+    }
 }
 
 /// Returns the static pod for which kubeadm timed out, from its messages.
@@ -100,6 +112,7 @@ fn find_pod(output: &Output) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::static_pod::logs::Cause;
 
     fn output(stdout: &str, stderr: &str) -> Output {
         Output { rc: 1, stdout: stdout.to_owned(), stderr: stderr.to_owned(), timed_out: false }
@@ -158,6 +171,33 @@ mod tests {
         assert!(failure.msg.contains("CoreDNSMigration: CoreDNS will not be upgraded"));
         assert_eq!(failure.result["preflight"][0]["id"], "CoreDNSUnsupportedPlugins");
         assert!(!failure.result.contains_key("pod"));
+    }
+
+    #[test]
+    fn message_begins_with_the_error_and_not_with_a_warning() {
+        let noise = "W0103 10:00:00.1 7 version.go:1] cannot fetch a version\n\
+                     \t[WARNING SystemVerification]: cgroups v1 support is in maintenance mode:\nplease migrate\n\
+                     {\"level\":\"warn\",\"msg\":\"retrying\"}\n";
+        for error in ["error execution phase a: no", "error: no", "[upgrade/apply] FATAL: no"] {
+            let failure = explain("upgrade node", &output("", &format!("{noise}{error}\n")), 9);
+            assert_eq!(failure.msg, format!("kubeadm upgrade node failed: {error}"));
+        }
+
+        let silent = output("[upgrade] first\n[upgrade] last\n", "\t[WARNING Swap]: on\n");
+        assert!(explain("upgrade node", &silent, 9).msg.ends_with("last line is: [upgrade] last"));
+    }
+
+    #[test]
+    fn failure_has_the_broken_link_or_else_kubeadms_error() {
+        let stdout = "[upgrade/staticpods] Preparing for \"etcd\" upgrade";
+        let failure = |stderr| explain("upgrade apply", &output(stdout, stderr), 9);
+        let causes = Causes::from([("etcd", Cause::new("no mirror pod".to_owned()))]);
+
+        let timeout = "error: timed out waiting";
+        assert!(with_cause(failure(timeout), &causes).msg.ends_with("come up: no mirror pod"));
+        assert!(with_cause(failure(timeout), &Causes::new()).msg.ends_with(timeout));
+        let other = with_cause(failure("error: no client"), &causes).msg;
+        assert!(other.ends_with("no client\nwhile kubeadm waited for the new etcd: no mirror pod"));
     }
 
     #[test]

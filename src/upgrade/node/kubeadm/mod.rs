@@ -18,6 +18,7 @@ mod plan;
 mod preflight_host;
 mod previous;
 mod progress;
+mod repetition;
 mod results;
 mod safeguard;
 mod state;

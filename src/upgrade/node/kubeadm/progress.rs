@@ -6,22 +6,26 @@ use std::thread;
 use std::time::{Duration, Instant, SystemTime};
 
 use crate::edits::render::{self, Texts};
+use crate::kubectl::Kubectl;
 use crate::layout::{Root, STATIC_PODS};
-use crate::static_pod::{self, logs};
+use crate::static_pod::{self, chain, logs};
 use kup_host::module_utils::Progress;
 
 /// Interval at which the manifests are read.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// Interval at which the logs of a pod are read while kubeadm waits for it.
-const LOG_INTERVAL: Duration = Duration::from_secs(30);
+/// Interval at which a pod is examined while kubeadm waits for it.
+const EXAMINATION: Duration = Duration::from_secs(30);
+/// Time after which a new pod that runs is usually ready, and in the API.
+const USUAL: Duration = Duration::from_secs(75);
 
-/// The last evidence about each new pod that has taken long. When kubeadm has failed, the previous pods run again.
+/// The last broken link of each new pod that has one. When kubeadm has failed, the previous pods run again.
 pub(super) type Causes = BTreeMap<&'static str, logs::Cause>;
 
 /// Runs an upgrade, and reports each manifest that it replaces.
 pub(super) fn follow<T>(
     root: Root,
     progress: &Progress,
+    kubectl: &Kubectl,
     upgrade: impl FnOnce() -> T,
 ) -> (T, Causes) {
     let before = render::live(root);
@@ -32,14 +36,20 @@ pub(super) fn follow<T>(
     progress.report("waiting for kubeadm's checks");
     thread::scope(|scope| {
         let (is_running, end) = mpsc::channel();
-        let watcher = scope.spawn(move || watch(root, &before, progress, &end));
+        let watcher = scope.spawn(move || watch(root, &before, progress, kubectl, &end));
         let result = upgrade();
         drop(is_running);
         (result, watcher.join().unwrap_or_default())
     })
 }
 
-fn watch(root: Root, before: &Texts, progress: &Progress, end: &Receiver<()>) -> Causes {
+fn watch(
+    root: Root,
+    before: &Texts,
+    progress: &Progress,
+    kubectl: &Kubectl,
+    end: &Receiver<()>,
+) -> Causes {
     let mut pending = STATIC_PODS.to_vec();
     let mut causes = Causes::new();
     let mut awaited = None;
@@ -51,22 +61,33 @@ fn watch(root: Root, before: &Texts, progress: &Progress, end: &Receiver<()>) ->
         };
         for name in pending.extract_if(.., |name| is_new(name)) {
             progress.report(&format!("waiting for the new {name} to be ready"));
+            // kubeadm has got past the earlier pods.
+            causes.clear();
             awaited = Some((name, SystemTime::now() - INTERVAL));
             looked = Instant::now();
         }
 
         let Some((name, since)) =
-            awaited.filter(|(name, _)| is_new(name) && looked.elapsed() >= LOG_INTERVAL)
+            awaited.filter(|(name, _)| is_new(name) && looked.elapsed() >= EXAMINATION)
         else {
             continue;
         };
         looked = Instant::now();
-        if let Some(cause) = logs::cause(name, since) {
-            if !static_pod::is_running(name) {
-                progress.report(&format!("the new {name} does not run: {}", cause.line));
+        let Some(cause) = chain::first_break(root, name, since, kubectl) else {
+            if causes.remove(name).is_some() {
+                progress.report(&format!("the new {name} is ready; waiting for kubeadm"));
             }
-            causes.insert(name, cause);
+            continue;
+        };
+        // kubeadm may have restored the previous manifest meanwhile.
+        if render::live(root).get(name) != now.get(name) {
+            continue;
         }
+
+        if !static_pod::is_running(name) || since.elapsed().is_ok_and(|time| time >= USUAL) {
+            progress.report(&format!("waiting for the new {name}: {}", cause.line));
+        }
+        causes.insert(name, cause);
     }
     causes
 }
@@ -77,6 +98,7 @@ mod tests {
 
     use super::*;
     use crate::layout::{self, API_SERVER, ETCD};
+    use kup_host::module_utils::Context;
 
     #[test]
     fn each_replaced_manifest_is_reported_once() {
@@ -93,7 +115,7 @@ mod tests {
         let progress = Progress::new(move |message| drop(sender.send(message.to_owned())));
         let next = || messages.recv_timeout(Duration::from_secs(60)).expect("a message");
 
-        follow(root, &progress, || {
+        follow(root, &progress, &Kubectl::new(&Context::default(), "admin.conf"), || {
             assert_eq!(next(), "waiting for kubeadm's checks");
             for name in [ETCD, API_SERVER] {
                 write(name, "new");

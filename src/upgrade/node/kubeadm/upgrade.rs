@@ -6,14 +6,14 @@ use serde_json::json;
 
 use super::results::{Checks, DryRun, Manifests, Printed};
 use super::state::{self, ControlPlane};
-use super::{Kubeadm, Safeguard, dry_run, failure, progress};
+use super::{Kubeadm, Safeguard, dry_run, failure, progress, repetition};
 use crate::kubectl::Kubectl;
 use crate::layout::Root;
 use crate::static_pod::{outage, revival};
-use crate::{changes, kubelet};
+use crate::{changes, kubelet, search_path};
 use kup_host::module_utils::preflight;
 use kup_host::module_utils::process::{Output, Process};
-use kup_host::module_utils::{Context, Diff, Failure, Milestone, Outcome};
+use kup_host::module_utils::{Context, Diff, Failure, Milestone, Outcome, programs};
 use kup_host::version::Version;
 
 impl Kubeadm {
@@ -33,10 +33,7 @@ impl Kubeadm {
                 let msg = format!("{msg}; it would be upgraded first");
                 return Ok(Outcome::changed(true).with("msg", msg));
             }
-            return Err(Failure::new(format!(
-                "{msg}\n\
-                 hint: install the kubeadm package of v{target} first"
-            )));
+            return Err(Failure::new(format!("{msg}{}", explain_old_program(context, target))));
         }
         let before = state::files();
         if context.check {
@@ -57,22 +54,26 @@ impl Kubeadm {
         if state::is_control_plane() && !skipped.is_empty() {
             words.push(format!("--skip-phases={}", skipped.join(",")));
         }
-        let (output, outage, has_changed_addons) = changes::files::record(target, || {
+        let mut outage = None;
+        let upgraded = changes::files::record(target, || {
             kubelet::runtime::store_for(program)?;
             let kubectl = Kubectl::new(context, &self.kubeconfig);
-            let (output, outage) = revival::after_failure(&kubectl, || {
+            let output = revival::after_failure(&kubectl, || {
                 safeguard.run(|| {
-                    let ((output, outage), causes) =
-                        progress::follow(Root::HOST, &context.progress, || {
+                    let ((output, measured), causes) =
+                        progress::follow(Root::HOST, &context.progress, &kubectl, || {
                             outage::follow(self.shorten_outages.0, || {
                                 self.run_upgrade(context, &words, what, process)
                             })
                         });
-                    Ok((output.map_err(|error| failure::with_cause(error, &causes))?, outage))
+                    outage = measured;
+                    output.map_err(|error| failure::with_cause(error, &causes))
                 })
             })?;
-            Ok((output, outage, safeguard.finish()?))
-        })?;
+            Ok((output, safeguard.finish()?))
+        });
+        let (output, has_changed_addons) =
+            upgraded.map_err(|failure: Failure| failure.with_milestones(outage.clone()))?;
         let after = state::files();
         let begun = (before != after).then_some(Milestone::Begun);
         let mut outcome = Outcome::changed(before != after || has_changed_addons)
@@ -106,13 +107,32 @@ impl Kubeadm {
         what: &str,
         process: impl Fn(&[String]) -> Process,
     ) -> Result<Output, Failure> {
-        let output = self.run_checked(context, &process(words))?;
-        let findings = preflight::findings(&output.stderr);
-        if !output.success() && preflight::only_cgroup_v1(&findings) && !kubelet::fail_cgroup_v1() {
+        let kubeadm = || {
+            let output = self.run_checked(context, &process(words))?;
+            let is_refused = preflight::only_cgroup_v1(&preflight::findings(&output.stderr));
+            if output.success() || !is_refused || kubelet::fail_cgroup_v1() {
+                return Ok(output);
+            }
             let ignored = format!("--ignore-preflight-errors={}", preflight::SYSTEM);
-            return self.must(process(&[words, &[ignored]].concat()), what);
+            process(&[words, &[ignored]].concat()).run()
+        };
+
+        let kubectl = Kubectl::new(context, &self.kubeconfig);
+        self.judge(repetition::run(&kubectl, &context.progress, kubeadm)?, what)
+    }
+}
+
+/// Returns the end of the message about a kubeadm that is older than the target: its path, and the remedy.
+fn explain_old_program(context: &Context, target: Version) -> String {
+    let mut all = search_path::copies(context, "kubeadm").into_iter();
+    let Some(first) = all.next() else { return String::new() };
+    let first = first.display();
+
+    match all.find(|other| programs::version(context, "kubeadm", other) >= Some(target)) {
+        Some(new) => {
+            format!(" ({first})\nhint: remove {first}, which hides the new {}", new.display())
         }
-        self.judge(output, what)
+        None => format!(" ({first})\nhint: install the kubeadm package of v{target} first"),
     }
 }
 

@@ -104,7 +104,10 @@ pub(crate) fn host_name() -> String {
 
 /// Returns the version of the installed kubelet, which need not be the one that runs.
 pub(crate) fn version(context: &Context) -> Result<Option<Version>, Failure> {
-    Ok(programs::version(context, "kubelet", &commands::program(context, "kubelet")?))
+    // Another one can come first in the path.
+    let program = programs::kubelet_of_unit(context);
+    let program = program.map_or_else(|| commands::program(context, "kubelet"), Ok)?;
+    Ok(programs::version(context, "kubelet", &program))
 }
 
 /// Returns whether a restart lets the kubelet start a replaced static pod earlier.

@@ -8,6 +8,8 @@ use crate::etcd::Etcd;
 use crate::images::crio::ShortNames;
 use crate::pki::Certificate;
 use crate::room::Disk;
+use crate::search_path::Hiding;
+use crate::static_pod::chain::Links;
 
 /// The state of a host. Lists that could not be read are empty, with the reasons in `unread`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -47,6 +49,10 @@ pub struct Facts {
     /// Address of the container runtime.
     pub runtime_endpoint: Option<String>,
     pub manifests: Vec<Manifest>,
+    /// State of the control plane's static pods, by component.
+    pub components: BTreeMap<String, Links>,
+    /// Programs that hide those which the upgrade replaces.
+    pub hiding: Vec<Hiding>,
     pub packages: Option<Packages>,
     pub versions: Option<crate::host_state::Versions>,
     /// Status of the etcd cluster, if this host has a member.

@@ -17,7 +17,8 @@ use super::kubelet::{self, options};
 use super::pki;
 use crate::layout::{self, Root};
 use crate::room::{self, Disk, Watched};
-use crate::{etcd, images};
+use crate::static_pod::chain;
+use crate::{etcd, images, search_path};
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::programs::{Settings, Source};
 use kup_host::module_utils::{
@@ -28,6 +29,8 @@ use kup_host::module_utils::{
 pub use super::kubelet::options::feature_gate_option;
 pub use super::pki::Certificate;
 pub use crate::images::crio::ShortNames;
+pub use crate::search_path::Hiding;
+pub use crate::static_pod::chain::Links;
 pub use facts::{Facts, Manifest, Packages};
 
 /// Default data directory of etcd.
@@ -60,11 +63,12 @@ impl Module for PrecheckHost {
         let version = &self.package_version.0;
         let (programs, folder) = (self.programs.clone(), Some(self.backup_folder.as_path()));
         let context = &Settings::in_context(context, programs, folder, version);
-        let (packages, (etcd, versions)) = tasks::join(
+        let (packages, (etcd, components, versions)) = tasks::join(
             || packages::collect(context, version, repository, &self.backup_folder),
             || {
                 (
                     etcd::status(context, Root::HOST),
+                    chain::links(Root::HOST),
                     super::host_state::versions(&self.backup_folder, context),
                 )
             },
@@ -100,6 +104,8 @@ impl Module for PrecheckHost {
             read_only: self.read_only(context),
             runtime_endpoint: Some(kubelet::runtime::endpoint_or_default()),
             manifests: system::manifests(),
+            components,
+            hiding: search_path::hiding(context),
             etcd_image: crate::static_pod::images(Root::HOST).remove(crate::layout::ETCD),
             packages,
             etcd,

@@ -4,11 +4,11 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 
-use super::{Manifest, Probe, logs};
+use super::{Manifest, Probe, chain, logs, readiness};
 use crate::layout::{self, API_SERVER, Root};
 use crate::wait::{self, Attempt, Limit};
-use kup_host::module_utils::http::{self, Request};
-use kup_host::module_utils::{Context, Failure, processes};
+use kup_host::module_utils::http::Request;
+use kup_host::module_utils::{Failure, processes};
 
 const PAUSE: Duration = Duration::from_millis(200);
 /// Time for which a component has to stay healthy.
@@ -46,21 +46,22 @@ impl Component {
         self.process().is_some() && self.is_healthy()
     }
 
-    /// Asks the component as the kubelet does. Without a probe, it counts as healthy.
     fn is_healthy(&self) -> bool {
-        let is_local = |address| matches!(address, "0.0.0.0" | "::");
-        if self.name == API_SERVER && self.manifest.flag("bind-address").is_none_or(is_local) {
-            return Probe::new(|name| self.manifest.flag(name)).is_ready();
+        self.unreadiness().is_none()
+    }
+
+    /// Asks the component as the kubelet does, and returns the answer unless it is ready. Without a probe, it counts as ready.
+    pub(super) fn unreadiness(&self) -> Option<String> {
+        if self.name == API_SERVER {
+            return Probe::new(|name| self.manifest.flag(name)).unreadiness();
         }
 
-        self.manifest.probe_url().is_none_or(|url| {
-            let request = Request {
-                validate_certs: false,
-                use_proxy: false,
-                use_netrc: false,
-                ..Request::get(&url)
-            };
-            http::fetch(&request, &Context::default()).status == Some(200)
+        let url = self.manifest.probe_url()?;
+        readiness::refusal(&Request {
+            validate_certs: false,
+            use_proxy: false,
+            use_netrc: false,
+            ..Request::get(&url)
         })
     }
 
@@ -80,7 +81,7 @@ impl Component {
     }
 
     /// An image can have a wrapper that changes the arguments. The program's name is then enough, if a probe can confirm it.
-    fn process_of_new_image(&self, since: SystemTime) -> Option<u32> {
+    pub(super) fn process_of_new_image(&self, since: SystemTime) -> Option<u32> {
         self.process_since(since).or_else(|| {
             self.manifest.probe_url()?;
             super::running(self.name).into_iter().find(|process| !is_older(*process, since))
@@ -115,13 +116,10 @@ impl Component {
     }
 
     fn failure(&self, reason: &str, since: SystemTime) -> Failure {
-        match logs::cause(self.name, since) {
-            Some(cause) => Failure::new(format!("{} {reason}: {}", self.name, cause.line))
-                .with("log", cause.log),
-            None => {
-                Failure::new(format!("{} {reason}", self.name)).with("log", Vec::<String>::new())
-            }
-        }
+        let cause = chain::broken_container(self, since);
+        let line = cause.as_ref().map(|cause| format!(": {}", cause.line)).unwrap_or_default();
+        Failure::new(format!("{} {reason}{line}", self.name))
+            .with("log", cause.map(|cause| cause.log).unwrap_or_default())
     }
 }
 

@@ -29,6 +29,7 @@ pub(super) fn measure_with<T>(
     endpoint: Option<Probe>,
     work: impl FnOnce() -> T,
 ) -> (T, Option<Milestone>) {
+    let has_server = own.is_some();
     thread::scope(|scope| {
         let watches = [own, endpoint].map(|probe| {
             let (is_working, end) = mpsc::channel();
@@ -43,7 +44,7 @@ pub(super) fn measure_with<T>(
             drop(is_working);
             watch.join().ok().flatten()
         });
-        (result, milestone(own.unwrap_or_default(), endpoint))
+        (result, milestone(own, endpoint).filter(|_| has_server))
     })
 }
 
@@ -52,15 +53,16 @@ pub(super) fn measure_with<T>(
 pub(crate) fn await_api_server(time: Duration) -> Option<Milestone> {
     let probe = Probe::from_manifest(&fs::read_to_string(layout::manifest(API_SERVER)).ok()?)?;
     let earliest = Instant::now() + time;
-    milestone(wait(|| probe.is_ready(), earliest, earliest + TIME_TO_START), None)
+    milestone(Some(wait(|| probe.is_ready(), earliest, earliest + TIME_TO_START)), None)
 }
 
-fn milestone(own: Duration, endpoint: Option<Duration>) -> Option<Milestone> {
-    (!own.is_zero() || endpoint.is_some_and(|outage| !outage.is_zero())).then(|| {
-        Milestone::ApiOutage {
-            seconds: own.as_secs_f64(),
-            endpoint: endpoint.as_ref().map(Duration::as_secs_f64),
-        }
+/// `own` is None if the API server of this host has never answered its probe.
+pub(super) fn milestone(own: Option<Duration>, endpoint: Option<Duration>) -> Option<Milestone> {
+    let has_news = own != Some(Duration::ZERO) || endpoint.is_some_and(|outage| !outage.is_zero());
+    has_news.then(|| Milestone::ApiOutage {
+        seconds: own.unwrap_or_default().as_secs_f64(),
+        endpoint: endpoint.as_ref().map(Duration::as_secs_f64),
+        is_unmeasured: own.is_none(),
     })
 }
 

@@ -21,10 +21,33 @@ pub(crate) struct Cause {
     pub log: Vec<String>,
 }
 
+impl Cause {
+    pub(crate) fn new(line: String) -> Self {
+        Self { line, log: Vec::new() }
+    }
+}
+
+/// Returns the last error of a container that still runs. Its other lines explain nothing.
+pub(super) fn last_error(component: &str, since: SystemTime) -> Option<String> {
+    last_lines(&directory(), component, since).into_iter().rfind(|line| is_error(line))
+}
+
+/// Returns whether a line has the level of an error, in the format of klog, etcd, cobra or Go.
+fn is_error(line: &str) -> bool {
+    let is_klog = line.starts_with(['E', 'F'])
+        && line.get(1..5).is_some_and(|date| date.bytes().all(|byte| byte.is_ascii_digit()));
+    let levels = [r#""level":"error""#, r#""level":"fatal""#, r#""level":"panic""#];
+    is_klog
+        || levels.iter().any(|level| line.contains(level))
+        || ["Error:", "panic:"].iter().any(|start| line.starts_with(start))
+}
+
 /// Returns the evidence about the containers of a component that were created after a time.
 pub(crate) fn cause(component: &str, since: SystemTime) -> Option<Cause> {
     let log = last_lines(&directory(), component, since);
-    let error = log.iter().rev().find(|line| line.to_lowercase().contains("err"));
+    let mentions_error = |line: &&String| line.to_lowercase().contains("err");
+    let error =
+        log.iter().rfind(|line| is_error(line)).or_else(|| log.iter().rfind(mentions_error));
     let line = error.or(log.last()).cloned().or_else(|| unit_log::start_error(component, since))?;
     Some(Cause { line, log })
 }
@@ -34,7 +57,7 @@ pub(crate) fn restarts(component: &str) -> Option<u32> {
     logs(&directory(), component, SystemTime::UNIX_EPOCH).pop()?.file_stem()?.to_str()?.parse().ok()
 }
 
-fn directory() -> PathBuf {
+pub(super) fn directory() -> PathBuf {
     kubelet::configuration()["podLogsDir"].as_str().unwrap_or(PODS).into()
 }
 
@@ -106,6 +129,12 @@ fn without_prefix(line: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_level_makes_a_line_an_error() {
+        assert!(is_error("E0103 10:00:00.1 1 run.go:72] no") && is_error(r#"{"level":"fatal"}"#));
+        assert!(!is_error(r#"{"level":"info","error":"none"}"#) && !is_error("Elected: no error"));
+    }
 
     #[test]
     fn latest_log_of_the_component_is_read() {

@@ -14,6 +14,7 @@ pub struct Manifest {
     volumes: Json,
     container: Json,
     flags: Map<String, Json>,
+    annotations: Json,
 }
 
 /// A file or directory of the host in the container.
@@ -32,7 +33,8 @@ impl Manifest {
     pub fn new(component: &str, pod: &Json) -> Self {
         let container = pod["spec"]["containers"][Self::container_index(component, pod)].clone();
         let flags = flags::parse(&flags::command_line(&container)).1;
-        Self { volumes: pod["spec"]["volumes"].clone(), container, flags }
+        let annotations = pod["metadata"]["annotations"].clone();
+        Self { volumes: pod["spec"]["volumes"].clone(), container, flags, annotations }
     }
 
     /// Returns the position of the container with the name of the component, or else that of the first.
@@ -51,6 +53,10 @@ impl Manifest {
 
     pub(crate) fn image(&self) -> Option<&str> {
         self.container["image"].as_str()
+    }
+
+    pub(crate) fn annotation(&self, name: &str) -> Option<&str> {
+        self.annotations[name].as_str()
     }
 
     pub(crate) fn command(&self) -> Vec<String> {

@@ -9,7 +9,9 @@
 //! | replace a manifest, or let kubeadm do that | [`outage`] |
 //! | measure how long the API is away | [`downtime`] |
 //! | wait until a new process is healthy | [`Component::wait`] |
+//! | find out why a new pod does not come up | [`chain`] |
 
+pub(crate) mod chain;
 pub(crate) mod component;
 pub(crate) mod downgrade;
 pub(crate) mod downtime;

@@ -1,6 +1,7 @@
 //! Readiness of an API server on this host.
 
-use std::net::Ipv4Addr;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -26,15 +27,18 @@ impl Probe {
     pub(crate) fn new<'a>(flag: impl Fn(&str) -> Option<&'a str>) -> Self {
         let port = flag("secure-port").and_then(|port| port.parse().ok()).unwrap_or(PORT);
         let file = |name: &str| flag(name).map(PathBuf::from);
+        let address = flag("bind-address").and_then(|address| address.parse::<IpAddr>().ok());
+        let address = address.filter(|address| !address.is_unspecified());
+        let address = SocketAddr::new(address.unwrap_or(Ipv4Addr::LOCALHOST.into()), port);
         let request = Request {
             client_cert: file("kubelet-client-certificate"),
             client_key: file("kubelet-client-key"),
-            // The certificate of the server has no name for this address.
+            // The certificate of the server need not have this address.
             validate_certs: false,
             use_proxy: false,
             use_netrc: false,
             timeout: TIMEOUT,
-            ..Request::get(&format!("https://{}:{port}/readyz", Ipv4Addr::LOCALHOST))
+            ..Request::get(&format!("https://{address}/readyz"))
         };
         Self { port, request }
     }
@@ -46,7 +50,11 @@ impl Probe {
     }
 
     pub(crate) fn is_ready(&self) -> bool {
-        http::fetch(&self.request, &Context::default()).status == Some(200)
+        self.unreadiness().is_none()
+    }
+
+    pub(super) fn unreadiness(&self) -> Option<String> {
+        refusal(&self.request)
     }
 
     /// Returns the probe for the API at another URL.
@@ -60,5 +68,35 @@ impl Probe {
         let other = self.at(server);
         let began = Instant::now();
         (0..3).take_while(|_| began.elapsed() < 2 * TIMEOUT).any(|_| other.is_ready())
+    }
+}
+
+/// Returns the answer to a probe, unless it is a success.
+pub(super) fn refusal(request: &Request) -> Option<String> {
+    let answer = http::fetch(request, &Context::default());
+    if answer.status == Some(200) {
+        return None;
+    }
+
+    // Kubernetes' components list their checks.
+    let body = answer.body.and_then(|body| io::read_to_string(body).ok()).unwrap_or_default();
+    let failed = body.lines().filter_map(|line| line.strip_prefix("[-]"));
+    let failed: Vec<_> = failed.map(|line| line.trim_end_matches(": reason withheld")).collect();
+    let reason = if failed.is_empty() { answer.msg } else { failed.join(", ") };
+    Some(format!("{}: {reason}", request.url))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn probe_asks_the_address_on_which_the_server_listens() {
+        let url =
+            |address| Probe::new(|name| (name == "bind-address").then_some(address)).request.url;
+
+        assert_eq!(url("10.0.0.1"), "https://10.0.0.1:6443/readyz");
+        assert_eq!(url("fd00::1"), "https://[fd00::1]:6443/readyz");
+        assert_eq!([url("0.0.0.0"), url("::")], ["https://127.0.0.1:6443/readyz"; 2]);
     }
 }

@@ -2,11 +2,11 @@
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use super::readiness::Probe;
 use super::readiness::TIME_TO_START;
-use super::{Component, Manifest};
+use super::{Component, Manifest, downtime};
 use crate::kubectl::Kubectl;
 use crate::kubelet;
 use crate::layout::{self, API_SERVER, ETCD, Root};
@@ -27,7 +27,7 @@ pub(crate) fn after_failure<T>(
     let Ok(text) = fs::read_to_string(layout::manifest(API_SERVER)) else { return upgrade() };
     let manifest = Manifest::parse(API_SERVER, &text);
     let probe = Probe::new(|name| manifest.flag(name));
-    // The probe does not reach an API server that is bound to one address.
+    // An API server can refuse the probe's certificate.
     let can_probe = probe.is_ready();
     let answers =
         || if can_probe { probe.is_ready() } else { connections::is_listening(probe.port) };
@@ -78,6 +78,7 @@ fn revive(
         return failure;
     }
 
+    let down_since = (!answers()).then(Instant::now);
     let mut state = "The API server of this host answers again.";
     if !wait::until(Limit::new(limit / 2, PAUSE).uninterrupted(), &answers) {
         // That also ends the pause between the starts of an API server that has exited without its etcd.
@@ -89,6 +90,9 @@ fn revive(
             failure = failure.with_milestones([Milestone::ApiDown]);
         }
     }
+
+    let outage = down_since.and_then(|since| downtime::milestone(Some(since.elapsed()), None));
+    let failure = failure.with_milestones(outage);
 
     // A summary shows only the first lines.
     let mut lines: Vec<_> = failure.msg.split('\n').collect();

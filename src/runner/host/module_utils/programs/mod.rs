@@ -57,7 +57,7 @@ impl Programs {
         Some(Self { paths: NAMES.map(path).into() })
     }
 
-    fn path(&self, name: &str) -> Result<&Path, Failure> {
+    pub fn path(&self, name: &str) -> Result<&Path, Failure> {
         self.paths.get(name).map(PathBuf::as_path).ok_or_else(|| {
             Failure::new(format!("cannot install {name}: expected one of {}", NAMES.join(", ")))
         })
