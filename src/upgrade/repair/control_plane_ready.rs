@@ -14,6 +14,7 @@ use crate::kubernetes::path::field_is;
 use crate::kubernetes::poll::{Check, Poll};
 use crate::kubernetes::{Api, ApiError, CollectionPath, Pod, Query, ready};
 use crate::upgrade::cluster;
+use crate::upgrade::cluster::node_test::{LongWait, Tester};
 use kup_host::module_utils::args::{Number, Text, TextList};
 use kup_node::layout::STATIC_PODS;
 
@@ -73,6 +74,7 @@ impl ControlPlaneReady {
     async fn wait(&self, context: &Context, api: &Api, component: &str) -> Result<(), Error> {
         let pod = &format!("{component}-{}", self.node.0);
         let poll = Poll::new(self.timeout.seconds(), PAUSE);
+        let long_wait = LongWait::new(Tester::new(context, api, &self.node.0));
         let check = || async {
             // The API server that answers can be the one that is starting.
             let state = State::read(api, pod, self.images.get(component)).await;
@@ -85,7 +87,9 @@ impl ControlPlaneReady {
                         context.host
                     )))
                 }
-                State::Failed(reason) | State::Waiting(reason) => Ok(Check::Waiting(reason)),
+                State::Failed(reason) | State::Waiting(reason) => {
+                    Ok(Check::Waiting(long_wait.explain(&reason).await))
+                }
             }
         };
         let progress =

@@ -59,7 +59,7 @@ impl Action for ApiReady {
             if let Check::Waiting(reason) = wait(context, self.timeout).await? {
                 return Err(Error::failed(format!(
                     "the API is not ready after {} seconds: {reason}\n\
-                     hint: read the log of kube-apiserver in /var/log/pods, and check the load balancer",
+                     hint: the log of kube-apiserver is in /var/log/pods on each control plane node",
                     self.timeout.0
                 )));
             }

@@ -13,7 +13,7 @@ use crate::actions::{
 use crate::kubernetes::node_test::Verdicts;
 use crate::kubernetes::poll::{Check, Poll};
 use crate::kubernetes::{Api, ApiError, CollectionPath, Node, node};
-use crate::upgrade::cluster::node_test::Tester;
+use crate::upgrade::cluster::node_test::{LongWait, Tester};
 use crate::upgrade::cluster::{self, ClusterContext};
 use kup_host::module_utils::args::{Number, Text};
 
@@ -52,27 +52,33 @@ impl Action for NodeReady {
         let version = self.kubelet_version.0.trim_start_matches('v');
 
         let first_lease = OnceLock::new();
+        let tester = Tester::new(context, &api, name);
+        let long_wait = LongWait::new(tester.clone());
         let check = || async {
             // The API server of a control plane node restarts with it, so errors are reasons to wait too.
             let state = look(&api, name, version, &first_lease).await;
-            Ok::<_, Error>(state.unwrap_or_else(|error| Check::Waiting(error.to_string())))
+            let state = state.unwrap_or_else(|error| Check::Waiting(error.to_string()));
+            if let Check::Waiting(reason) = &state {
+                context.progress(format!(
+                    "waiting for node {name}: {}",
+                    long_wait.explain(reason).await
+                ));
+            }
+            Ok::<_, Error>(state)
         };
-        let progress =
-            |reason: &String| context.progress(format!("waiting for node {name}: {reason}"));
-        let Check::Waiting(reason) = poll.until(check, progress).await? else {
+        let Check::Waiting(reason) = poll.until(check, |_: &String| ()).await? else {
             let kubelet =
                 (!version.is_empty()).then(|| Milestone::Kubelet { version: version.to_owned() });
             return Ok(Outcome::default().with_milestones(kubelet));
         };
 
-        let tester = Tester::new(context, &api, name);
         // The Node has the last report of the previous kubelet.
         let reason =
             if tester.has_no_kubelet().await { "its kubelet does not run" } else { &reason };
         let reason = format!("{reason}\n{}", tester.explain(&Verdicts::default()).await);
         Err(Error::failed(format!(
             "node {name} is not back after {} seconds: {}\n\
-             hint: read 'journalctl -u kubelet' on the host",
+             hint: the whole log is in 'journalctl -u kubelet' on the host",
             self.timeout.0,
             reason.trim_end()
         )))

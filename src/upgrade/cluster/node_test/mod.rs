@@ -1,5 +1,6 @@
 //! Module `node_test`: a node proves that it works before it gets pods again.
 
+mod long_wait;
 mod network;
 pub(crate) mod release;
 mod surroundings;
@@ -10,6 +11,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::long_wait::LongWait;
 pub(crate) use self::surroundings::SurroundingsReader;
 use self::tester::not_checked;
 pub(crate) use self::tester::{Extent, Tester};

@@ -1,0 +1,36 @@
+//! Adds the errors of a node's kubelet and runtime to the messages of a wait that takes much longer than usual.
+
+use std::time::{Duration, Instant};
+
+use tokio::sync::Mutex;
+
+use super::Tester;
+use crate::kubernetes::node_test::Verdicts;
+
+/// Time after which a node, or its static pod, is usually back.
+const USUAL: Duration = Duration::from_secs(60);
+/// Interval at which its host is asked then.
+const INTERVAL: Duration = Duration::from_secs(30);
+
+pub(crate) struct LongWait {
+    tester: Tester,
+    /// Time of the next question, and the last answer.
+    state: Mutex<(Instant, String)>,
+}
+
+impl LongWait {
+    pub(crate) fn new(tester: Tester) -> Self {
+        Self { tester, state: Mutex::new((Instant::now() + USUAL, String::new())) }
+    }
+
+    /// Returns the reason for waiting, with what the host has last reported.
+    pub(crate) async fn explain(&self, reason: &str) -> String {
+        let mut state = self.state.lock().await;
+        if Instant::now() >= state.0 {
+            let errors = self.tester.explain(&Verdicts::default()).await;
+            *state = (Instant::now() + INTERVAL, errors);
+        }
+
+        std::iter::once(reason).chain(state.1.lines()).collect::<Vec<_>>().join("; ")
+    }
+}
