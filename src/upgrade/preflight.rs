@@ -5,6 +5,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::edits::edit_plan;
+use super::plan::cluster_configuration;
 use super::precheck::{self, FINDINGS_WIDTH, Finding, Id, Ignore, Report};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
@@ -101,6 +102,7 @@ impl Preflight {
         hosts: &[String],
     ) -> Result<(Vec<Finding>, Option<Milestone>), Error> {
         let manages_dns = edit_plan::manages_dns(api).await?;
+        let has_configuration = cluster_configuration(api).await?.version().is_some();
         let first = cluster::control_plane_names(context).into_iter().next();
         let call = |host: &String| {
             let module = PreflightHost {
@@ -118,7 +120,10 @@ impl Preflight {
             match answer {
                 Ok(checked) => {
                     findings.extend(
-                        checked.refusals.iter().map(|refusal| self.refused(&host, refusal)),
+                        checked
+                            .refusals
+                            .iter()
+                            .map(|refusal| self.refused(&host, refusal, has_configuration)),
                     );
                     checks.extend(checked.refusals.into_iter().filter_map(|refusal| refusal.check));
                 }
@@ -134,7 +139,22 @@ impl Preflight {
         Finding::warning(Id::KubeadmUnchecked, host, evidence)
     }
 
-    fn refused(&self, host: &str, Refusal { check, message }: &Refusal) -> Finding {
+    fn refused(
+        &self,
+        host: &str,
+        Refusal { check, message }: &Refusal,
+        has_configuration: bool,
+    ) -> Finding {
+        // kubeadm reports every object that is not found while it reads its configuration as this one.
+        if has_configuration
+            && message.contains(r#"ConfigMap "kubeadm-config""#)
+            && message.contains("not found")
+        {
+            let evidence = "kubeadm does not find its Node, whose name it takes from the certificate in kubelet.conf. \
+                            It blames the ConfigMap kubeadm-config, which exists";
+            let fix = "see the finding kubelet-identity of kup-play precheck; do not upload a new configuration";
+            return Finding::error(Id::KubeadmRefuses, host, evidence).fix(fix);
+        }
         let Some(check) = check else {
             return Finding::error(Id::KubeadmRefuses, host, message)
                 .fix("fix what kubeadm reports");

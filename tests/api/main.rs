@@ -40,6 +40,7 @@ mod parts;
 mod phases;
 mod pools;
 mod precheck;
+mod probes;
 mod progress;
 mod recreation;
 mod repairs;

@@ -118,7 +118,11 @@ pub(super) fn last_line(command: &str, report: &Report, common: &Common) -> Stri
         return String::new();
     }
     let command = format!("{command} --to {}", report.target);
-    question::without_hosts("packages, disks, certificates, etcd, edits", &command, common) + "\n"
+    question::without_hosts(
+        "packages, disks, certificates, etcd, edits, each API server",
+        &command,
+        common,
+    ) + "\n"
 }
 
 #[cfg(test)]

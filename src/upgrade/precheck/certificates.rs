@@ -31,7 +31,8 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
                         all.iter().filter_map(|one| check_validity(one, world, host, file)),
                     );
                     found.extend(all.iter().filter_map(|one| check_renewable(one, host, file)));
-                    found.extend(all.first().and_then(|one| check_identity(one, host, file)));
+                    found
+                        .extend(all.first().and_then(|one| check_identity(one, world, host, file)));
                 }
                 Err(why) => found.push(
                     Finding::warning(Id::CertificateUnreadable, object(host, file), why)
@@ -55,20 +56,22 @@ fn validities(file: &Certificate) -> Result<Vec<Parsed>, String> {
 }
 
 /// kubeadm takes the name of its node from this certificate.
-fn check_identity(one: &Parsed, host: &str, file: &Certificate) -> Option<Finding> {
+fn check_identity(one: &Parsed, world: &World, host: &str, file: &Certificate) -> Option<Finding> {
     if file.path != layout::KUBELET_CONF || one.common_name.starts_with("system:node:") {
         return None;
     }
 
+    let is_needed = world.cluster.iter().any(|cluster| world.replaces_components(cluster, host));
     let evidence = format!(
-        "it identifies the kubelet as {}, not as a node, so kubeadm may not find its node",
+        "it identifies the kubelet as {}, not as a node; kubeadm looks for a node of that name",
         one.common_name
     );
     let fix = format!(
         "replace the file with the output of this command on a control plane node, and restart the kubelet: \
          kubeadm kubeconfig user --org system:nodes --client-name system:node:{host}"
     );
-    Some(Finding::warning(Id::KubeletIdentity, object(host, file), evidence).fix(fix))
+    let finding = Finding::warning(Id::KubeletIdentity, object(host, file), evidence);
+    Some(finding.error_if(is_needed && one.common_name != host).fix(fix))
 }
 
 fn check_validity(one: &Parsed, world: &World, host: &str, file: &Certificate) -> Option<Finding> {
@@ -175,7 +178,12 @@ mod tests {
         let parsed = Parsed::from_pem(APISERVER.as_bytes()).expect("a certificate");
         let node = Parsed { common_name: "system:node:cp1".to_owned(), ..parsed };
         let file = Certificate { path: layout::KUBELET_CONF.to_owned(), ..apiserver() };
-        assert_eq!(check_identity(&node, "cp1", &file), None);
+        let world = crate::upgrade::precheck::testing::world("1.21.0", &["cp1"], &["w1"]);
+        assert_eq!(check_identity(&node, &world, "cp1", &file), None);
+
+        let admin = Parsed { common_name: "kubernetes-admin".to_owned(), ..node };
+        let stops = |host| check_identity(&admin, &world, host, &file).map(|found| found.stops());
+        assert_eq!([stops("cp1"), stops("w1")], [Some(true), Some(false)]);
     }
 
     #[test]

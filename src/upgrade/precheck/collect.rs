@@ -9,7 +9,7 @@ use super::drains::webhooks::{self, Webhook};
 use super::input::{Cluster, World, list, text};
 use super::releases::apis::{self, Removal};
 use super::removed_apis::{self, HELM_SELECTOR, Written};
-use super::{drains, kubeadm};
+use super::{drains, probes};
 use crate::actions::{Context, Error};
 use crate::kubernetes::drain::budget;
 use crate::kubernetes::drain::replacement::{self, Deployment};
@@ -68,7 +68,7 @@ pub(super) async fn with_edits(
         .map_or_else(|error| (Err(error.message()), None), |(cluster, edits)| (Ok(cluster), edits))
 }
 
-/// Examines the planned drains, the damage of earlier runs, and whether kubeadm's own pod would start.
+/// Examines the planned drains, the damage of earlier runs, and the run's own questions to the cluster.
 pub(super) async fn examine_workloads(context: &Context, world: &mut World) {
     let reached: Vec<_> = world.facts().map(|(host, _)| host.to_owned()).collect();
     if world.cluster.is_ok()
@@ -81,9 +81,10 @@ pub(super) async fn examine_workloads(context: &Context, world: &mut World) {
             .iter()
             .filter(|_| setup.is_api_only)
             .find_map(super::question::without_kubeadm);
-        if foreign.is_none() {
-            kubeadm::collect(&api, world).await;
-        }
+        let probed = match foreign {
+            None => Box::pin(probes::collect(context, &api, world)).await,
+            Some(_) => Vec::new(),
+        };
         let other_run =
             if setup.is_question { super::question::other_run(&api).await } else { None };
         let damage = Box::pin(super::damage::examine(&api, world)).await;
@@ -95,6 +96,7 @@ pub(super) async fn examine_workloads(context: &Context, world: &mut World) {
                     .map(|error| format!("the baseline of earlier runs ({error})")),
             );
             cluster.found.extend(foreign.into_iter().chain(other_run));
+            cluster.probed = probed;
             cluster.damage = damage.unwrap_or_default();
             cluster.add_unread(context.requests().take_unread());
         }

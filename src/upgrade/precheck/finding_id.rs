@@ -111,6 +111,14 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: the cause in the pod's log.
     ControlPlaneUnstable,
+    /// The readiness of each API server at its own address, as [the gate](guard.md#before-each-node-the-gate) asks for it.
+    /// Severity: error; warning for one that has been down for less than five minutes.
+    /// Fix: repair it, or its address or certificate.
+    ApiserverNotReady,
+    /// Manifests of the control plane whose pod the API lacks.
+    /// Severity: error if the kubelet has logged a refusal, otherwise warning.
+    /// Fix: the cause in the kubelet's message.
+    MirrorPodMissing,
     /// Programs that drain or reboot nodes by themselves, such as kured and Cluster Autoscaler.
     /// Severity: warning.
     /// Fix: pause them; the run takes [the lock of kured](guard.md#kured) itself.
@@ -125,6 +133,10 @@ pub(crate) enum Id {
     /// Fix: upgrade kubelets after all API servers, as `playbooks/upgrade-cp.yml` does, or put the node's own address
     /// into kubelet.conf.
     KubeletThroughBalancer,
+    /// Kubelets that connect to only one of several control plane nodes.
+    /// Severity: warning.
+    /// Fix: put the load balancer into kubelet.conf.
+    KubeletSingleServer,
     /// PodDisruptionBudgets, with the drains simulated in the order of the batches; owner and replicas are named. Not
     /// a single replica that is [replaced first](drains.md#the-last-pod-of-a-service).
     /// Severity: error; warning if the drain policy resolves it.
@@ -229,6 +241,10 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: a kubeconfig with more rights, or a repair of that API.
     ApiNotRead,
+    /// [Questions of the run](precheck.md#the-runs-own-questions) that the precheck could not ask, for lack of rights; a test
+    /// pod that admission refuses.
+    /// Severity: info.
+    NotChecked,
     /// Flags, feature gates, admission plugins and API versions that the target does not accept, feature gates that
     /// it locks to the other value, and removed flags of etcd: in kubeadm's `extraArgs`, in the ConfigMaps
     /// `kubelet-config` and `kube-proxy`, and in the files with the kubelet's settings; a ClusterConfiguration in
@@ -415,7 +431,7 @@ pub(crate) enum Id {
     /// Fix: look at the file.
     CertificateUnreadable,
     /// A `kubelet.conf` with the certificate of another client, such as a copy of `admin.conf`. kubeadm looks for a node of that name.
-    /// Severity: warning.
+    /// Severity: error on a control plane node that kubeadm has to upgrade, otherwise warning.
     /// Fix: `kubeadm kubeconfig user`.
     KubeletIdentity,
     /// Certificates that kubeadm renews but that have no extended key usage, as many made with openssl: kubeadm fails
@@ -457,6 +473,10 @@ pub(crate) enum Id {
     /// Severity: error.
     /// Fix: install them.
     PackageMissing,
+    /// A kubeadm, kubelet or kubectl that comes earlier in the path than the one that the upgrade replaces.
+    /// Severity: error for kubeadm, unless it is a script; otherwise warning.
+    /// Fix: remove it.
+    ProgramHidden,
     /// `apt-mark showhold`; with dnf and zypper, whether excludes or locks hide them.
     /// Severity: warning.
     /// Fix: hold them; `exclude=` in the repository's file, or a lock.
@@ -560,9 +580,8 @@ pub(crate) enum Id {
     /// Proxy variables of a control plane node that its components do not have, and do not get.
     /// Severity: info.
     HostProxy,
-    /// [kubeadm's own checks](precheck.md#the-checks-of-kubeadm): a dry run of the pod of its health check, and the annotation
-    /// with the runtime's address; after the download and in a trial, its preflight checks on each host and a dry run of
-    /// its CoreDNS.
+    /// [The run's own questions](precheck.md#the-runs-own-questions): dry runs of what kubeadm and the kubelets write, and the
+    /// addresses of the runtime and of etcd that kubeadm uses; after the download and in a trial, its preflight checks.
     /// Severity: error; warning if the refusal is not certain.
     /// Fix: what kubeadm says, or `kubeadm_ignore_preflight_errors`.
     KubeadmRefuses,

@@ -25,6 +25,8 @@ use crate::upgrade::plan::{self, Access, ApiView, Kubelets, Observed, Request};
 use kup_host::version::Version;
 use kup_node::cluster_configuration::ClusterConfiguration;
 use kup_node::emulation::Step;
+use kup_node::image::Image;
+use kup_node::layout;
 use kup_node::precheck_host::Facts;
 use kup_node::room::Disk;
 
@@ -171,6 +173,8 @@ pub(crate) struct Cluster {
     pub volumes: BTreeMap<(String, String), Volume>,
     /// Findings about the objects of operators, webhooks that refuse evictions, data on nodes, and pods that cannot come back.
     pub found: Vec<Finding>,
+    /// Answers to the run's own questions.
+    pub probed: Vec<Finding>,
     /// Findings about objects that an earlier run has seen break.
     pub damage: Vec<Finding>,
     /// Labels of the namespaces, by name.
@@ -213,6 +217,13 @@ impl Cluster {
     pub(super) fn add_unread(&mut self, mut errors: BTreeMap<String, String>) {
         errors.retain(|_, error| !self.unread.iter().any(|known| known.contains(error.as_str())));
         self.unread.extend(errors.iter().map(|(path, error)| format!("{path} ({error})")));
+    }
+
+    /// Returns the pod by which the API shows a static pod of the control plane.
+    pub(super) fn mirror_pod(&self, component: &str, node: &str) -> Option<&Pod> {
+        let name = format!("{component}-{node}");
+        let mut mirrors = self.pods.iter().filter(|pod| pod.is_mirror());
+        mirrors.find(|pod| pod.metadata.name == name && pod.metadata.namespace == "kube-system")
     }
 
     /// Returns the volumes of a pod's claims.
@@ -310,6 +321,26 @@ impl World {
         let absent =
             nodes.filter(|node| !node.is_ready() && self.plan.leaves_out_worker(node.name()));
         absent.map(|node| node.name().to_owned()).collect()
+    }
+
+    /// Returns whether kubeadm has yet to replace the static pods of a node.
+    pub(super) fn replaces_components(&self, cluster: &Cluster, node: &str) -> bool {
+        let is_old = |component: &&str| {
+            let container =
+                cluster.mirror_pod(component, node).and_then(|pod| pod.spec.containers.first());
+            let version = container.and_then(|container| Image::new(&container.image).version());
+            version.or_else(|| Version::parse(&cluster.version)) < Some(self.target)
+        };
+        self.plan.is_control_plane(node)
+            && !self.plan.unselected.contains(node)
+            && (self.plan.step == Step::Finish || layout::COMPONENTS.iter().any(is_old))
+    }
+
+    pub(super) fn facts_of(&self, host: &str) -> Option<&Facts> {
+        match self.hosts.get(host)? {
+            Host::Reached { facts, .. } => Some(facts),
+            Host::NotAsked | Host::Unreachable(_) => None,
+        }
     }
 
     /// Returns the facts of a host that responded.

@@ -1,4 +1,6 @@
-//! Kubelets of control plane nodes that connect to the API servers through a load balancer.
+//! The address at which kubelets reach several API servers: that of a load balancer, or of only one of them.
+
+use std::collections::BTreeMap;
 
 use super::finding::{Finding, Id, few};
 use super::input::{Cluster, World};
@@ -13,7 +15,9 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Option<Finding> {
         .facts()
         .filter(|(host, _)| world.plan.is_control_plane(host))
         .filter_map(|(host, facts)| Some((host, facts.kubelet_server.as_deref()?)))
-        .filter(|(host, server)| !is_own(cluster, host, server))
+        .filter(|(host, server)| {
+            !is_own(cluster, host, server) && plane_at(world, cluster, server).is_none()
+        })
         .collect();
     let (_, server) = through.first()?;
     let hosts = few(through.iter().map(|(host, _)| host));
@@ -26,6 +30,37 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Option<Finding> {
          `server` in /etc/kubernetes/kubelet.conf of each control plane node to its own address, as \
          kubeadm does from v1.33 on",
     ))
+}
+
+/// Reports kubelets that lose the API while one of several control plane nodes is upgraded.
+pub(super) fn single_servers(world: &World, cluster: &Cluster) -> Vec<Finding> {
+    if world.plan.control_planes.len() < 2 {
+        return Vec::new();
+    }
+    let mut by_server: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (host, facts) in world.facts() {
+        by_server.entry(facts.kubelet_server.as_deref()).or_default().push(host);
+    }
+
+    let findings = by_server.into_iter().filter_map(|(server, mut hosts)| {
+        let plane = plane_at(world, cluster, server?)?;
+        hosts.retain(|host| *host != plane);
+        let evidence = format!(
+            "the kubelets of {} connect only to the API server of this node, and have no API while it restarts",
+            few(&hosts)
+        );
+        let fix = "set `server` in their /etc/kubernetes/kubelet.conf to the load balancer, and restart them";
+        (!hosts.is_empty()).then(|| Finding::warning(Id::KubeletSingleServer, plane, evidence).fix(fix))
+    });
+    findings.collect()
+}
+
+/// Returns the control plane node that has the address of a server.
+fn plane_at<'a>(world: &World, cluster: &'a Cluster, server: &str) -> Option<&'a str> {
+    let uri = server.parse::<http::Uri>().ok()?;
+    let address = uri.host()?.trim_matches(['[', ']']);
+    let mut planes = cluster.nodes.iter().filter(|node| world.plan.is_control_plane(node.name()));
+    Some(planes.find(|node| node.has_address(address))?.name())
 }
 
 /// Returns true if the API server's address belongs to the node itself.
@@ -56,7 +91,8 @@ mod tests {
             node.status.addresses = vec![internal(&address)];
         }
         let [a, b, c] = servers.map(kubelet_facts);
-        check(&world_with("1.31.0", vec![("a", a), ("b", b), ("c", c)]), &cluster)
+        let world = world_with("1.31.0", vec![("a", a), ("b", b), ("c", c)]);
+        check(&world, &cluster).or(single_servers(&world, &cluster).pop())
     }
 
     const OWN: [&str; 3] =
@@ -72,6 +108,13 @@ mod tests {
         let found = three(["https://lb.example:6443", OWN[1], "https://lb.example:6443"]);
         let found = found.expect("a finding");
         assert!(found.evidence.contains("a, c connect to https://lb.example:6443"), "{found:?}");
+    }
+
+    #[test]
+    fn kubelets_with_another_nodes_address_depend_on_it() {
+        let found = three([OWN[0]; 3]).expect("a finding");
+        assert_eq!((found.id, found.object.as_str()), (Id::KubeletSingleServer, "a"));
+        assert!(found.evidence.contains("kubelets of b, c connect"), "{found:?}");
     }
 
     #[test]

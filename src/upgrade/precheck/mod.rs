@@ -31,7 +31,10 @@ pub(super) mod network_plugin;
 mod nodes;
 pub(super) mod output;
 mod packages;
+mod probes;
+mod programs;
 mod question;
+mod related;
 mod releases;
 mod removed_apis;
 mod removed_settings;
@@ -40,6 +43,7 @@ mod roles;
 mod route;
 mod runtime;
 mod split;
+mod static_pods;
 mod system;
 #[cfg(test)]
 mod testing;
@@ -95,6 +99,8 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
                 emulation::check,
                 nodes::check,
                 kubeadm::check,
+                static_pods::check,
+                load_balancer::single_servers,
                 runtime::check,
                 drains::check,
                 drains::own_node::check,
@@ -106,7 +112,7 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
             let found = checks.into_iter().flat_map(|check| check(world, cluster));
             found
                 .chain(load_balancer::check(world, cluster))
-                .chain(cluster.damage.clone())
+                .chain(cluster.probed.iter().chain(&cluster.damage).cloned())
                 .collect()
         }
         Err(why)
@@ -136,6 +142,7 @@ pub(crate) fn check(world: &World) -> Vec<Finding> {
         certificates::check,
         disk::check,
         packages::check,
+        programs::check,
         images::check,
     ];
     found.extend(checks.into_iter().flat_map(|check| check(world)));

@@ -72,7 +72,7 @@ impl ControlPlane {
              --advertise-address=127.0.0.1 --endpoint-reconciler-type=none
              --service-cluster-ip-range=127.96.0.0/24
              --tls-cert-file=tls.crt --tls-private-key-file=tls.key
-             --token-auth-file=tokens.csv --authorization-mode=RBAC
+             --token-auth-file=tokens.csv --authorization-mode=Node,RBAC
              --service-account-issuer=https://{api}
              --service-account-key-file=tls.crt --service-account-signing-key-file=tls.key
              --disable-admission-plugins=ServiceAccount,TaintNodesByCondition

@@ -39,6 +39,7 @@ mod recoveries;
 mod rehearsal;
 mod released;
 mod repairs;
+mod reports;
 mod requests;
 mod rollbacks;
 mod rpm;

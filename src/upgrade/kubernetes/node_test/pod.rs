@@ -3,6 +3,7 @@
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use crate::admission::Verdict;
 use crate::path::field_is;
 use crate::{Api, ApiError, CollectionPath, Node, Query, ready, selector};
 
@@ -60,6 +61,11 @@ impl TestPod {
             }
             Err(error) => Err(error),
         }
+    }
+
+    /// Sends the pod of a node through admission as a dry run.
+    pub async fn admission(api: &Api, node: &Node, image: &str) -> Verdict {
+        Verdict::from_answer(api.post_dry(&PODS, &manifest(NAME, node, image)).await)
     }
 
     pub async fn state(&self, api: &Api) -> Result<PodState, ApiError> {

@@ -22,6 +22,8 @@ pub(crate) const HASH: &str = "pod-template-hash";
 /// A container is unstable after this many restarts, until it has run for as long as the kubelet needs to forget them.
 const RESTARTS: u32 = 3;
 const STABLE: SignedDuration = SignedDuration::from_mins(10);
+/// Time that kubeadm's startup probes give a component, and a minute.
+const STARTUP: SignedDuration = SignedDuration::from_mins(5);
 /// Labels that GitLab's runner, Jenkins, Woodpecker, Airflow and Spark give the pods of their jobs.
 const JOB_LABELS: [&str; 6] = [
     "job.runner.gitlab.com/pod",
@@ -390,6 +392,12 @@ impl Pod {
 
     pub fn is_ready(&self) -> bool {
         self.status.conditions.is_ready
+    }
+
+    /// Returns whether it has not been ready for as long as a startup can take.
+    pub fn has_long_been_unready(&self, now: Timestamp) -> bool {
+        let since = self.status.conditions.since;
+        !self.is_ready() && since.is_some_and(|since| now.duration_since(since) > STARTUP)
     }
 
     pub fn has_readiness_probe(&self) -> bool {

@@ -27,7 +27,7 @@ use kup_node::join_host::Bundle;
 use kup_node::kubeadm::Checked;
 use kup_node::layout::ADMIN_CONF;
 use kup_node::node_probe::{Answers, Errors, Kernel, PauseImage, Pressure, Targets};
-use kup_node::precheck_host::{Facts, Manifest};
+use kup_node::precheck_host::{Facts, Links, Manifest};
 use kup_node::recovery_host::{Description, Packed};
 use kup_node::trial_host::Started;
 
@@ -333,5 +333,7 @@ fn facts(host: &Host) -> Facts {
     let manifest =
         |name: &String| Manifest { file: format!("{name}.yaml"), pod: Some(name.clone()) };
     let manifests = host.components.keys().map(manifest).collect();
-    Facts { clock, manifests, ..Facts::default() }
+    let links = Links { works: !host.has_no_api_server, ..Links::default() };
+    let components = host.components.keys().map(|name| (name.clone(), links.clone())).collect();
+    Facts { clock, manifests, components, ..Facts::default() }
 }
