@@ -28,6 +28,7 @@ use serde::{Deserialize, Serialize};
 use crate::events::Status;
 use crate::journal::{History, State, Summary};
 use crate::kubernetes::run_result::{RunResult, Work};
+use crate::upgrade::precheck::Finding;
 use crate::upgrade::procedures::REHEARSE;
 use evidence::Evidence;
 use extent::{Coverage, Selection};
@@ -187,6 +188,12 @@ pub(crate) struct RunReport {
     /// Seconds for which the API server of a control plane was away, by host.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub api_outages: BTreeMap<String, f64>,
+    /// Hosts whose API server was not measured during an attempt.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub api_unmeasured: BTreeSet<String>,
+    /// The findings of the last precheck.
+    #[serde(skip)]
+    findings: Vec<Finding>,
     /// Seconds without an API at the cluster's endpoint, if that is not the address of a server.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub endpoint_outage: Option<f64>,

@@ -16,7 +16,7 @@ use crate::events::UNHEALTHY;
 use crate::journal::{self, History, Interruption, Key, NotedFailure, Record, Start, State};
 use crate::upgrade::report::cause::Cause;
 use crate::upgrade::report::earlier;
-use kup_host::module_utils::{Milestone, Part};
+use kup_host::module_utils::{Milestone, Part, Topic};
 
 /// Key that only the result of a restored snapshot has.
 const BUMPED: &str = "bumped";
@@ -68,6 +68,10 @@ struct Open {
     module: String,
     part: Part,
     cause: Cause,
+    /// Whether its last attempt has a result.
+    has_ended: bool,
+    /// Whether an attempt was killed, and has left no measurements.
+    has_lost_attempt: bool,
 }
 
 impl Reader {
@@ -103,7 +107,10 @@ impl Reader {
             Record::Begun { at, key, name, module, .. } => {
                 let from = Some(self.clock.at(at));
                 let (name, module) = (name.clone(), module.clone());
-                let open = Open { from, name, module, ..Open::default() };
+                let earlier = self.open.get(&without_item(key));
+                let has_lost_attempt =
+                    earlier.is_some_and(|open| open.has_lost_attempt || !open.has_ended);
+                let open = Open { from, name, module, has_lost_attempt, ..Open::default() };
                 self.open.insert(without_item(key), open);
             }
             Record::Ended {
@@ -114,6 +121,8 @@ impl Reader {
                 open.name.clone_from(name);
                 open.module.clone_from(module);
                 open.part = *part;
+                open.has_ended = true;
+                let has_lost_attempt = open.has_lost_attempt;
                 if result.get("failed") == Some(&Json::Bool(true))
                     || result.contains_key("unreachable")
                 {
@@ -143,11 +152,21 @@ impl Reader {
                 for milestone in milestones.iter().flatten() {
                     self.nodes.milestone(&key.host, milestone);
                     self.rollback.milestone(&key.host, milestone);
-                    if let Milestone::ApiOutage { seconds, endpoint } = milestone {
-                        *self.report.api_outages.entry(key.host.clone()).or_default() += seconds;
+                    if let Milestone::ApiOutage { seconds, endpoint, is_unmeasured } = milestone {
+                        if !is_unmeasured {
+                            *self.report.api_outages.entry(key.host.clone()).or_default() +=
+                                seconds;
+                        }
+                        if *is_unmeasured || has_lost_attempt {
+                            self.report.api_unmeasured.insert(key.host.clone());
+                        }
                         if let Some(seconds) = endpoint {
                             *self.report.endpoint_outage.get_or_insert_default() += seconds;
                         }
+                    }
+                    if matches!(milestone, Milestone::Evidence { topic: Topic::Findings, .. }) {
+                        let findings = result.get("findings").map(serde::Deserialize::deserialize);
+                        self.report.findings = findings.and_then(Result::ok).unwrap_or_default();
                     }
                     self.milestone(&key.host, milestone);
                 }

@@ -214,6 +214,49 @@ fn summary_names_services_without_a_pod_and_the_unknown_time() {
 }
 
 #[test]
+fn summary_says_when_an_api_server_was_not_measured() {
+    let outage = |milestone: Json| {
+        let mut record = ended(30, "cp1", "Upgrade", "kubeadm", json!({"changed": true}));
+        record["milestones"] = json!([milestone]);
+        record
+    };
+    let mut begun = ended(20, "cp1", "Upgrade", "kubeadm", json!({}));
+    begun["record"] = json!("begun");
+    let measured = outage(json!({"milestone": "api_outage", "seconds": 12.0}));
+    let summary = |more: &[&Json]| {
+        let records: Vec<_> = upgrade().into_iter().chain(more.iter().copied().cloned()).collect();
+        report(&records, State::Finished).summary()
+    };
+
+    assert!(summary(&[&begun, &measured, &begun, &measured]).contains("unavailable for 24 s\n"));
+    let killed = summary(&[&begun, &begun, &measured]);
+    assert!(killed.contains("at least 12 s; not measured throughout on cp1"), "{killed}");
+    let silent = outage(json!({"milestone": "api_outage", "seconds": 0.0, "is_unmeasured": true}));
+    assert!(summary(&[&silent]).contains("not measured on cp1"));
+}
+
+#[test]
+fn failure_is_followed_by_the_warning_about_it() {
+    let warning = |id: &str| json!({"id": id, "severity": "warning", "object": "w1", "evidence": "seen", "fix": ""});
+    let findings =
+        json!({"findings": [warning("package-manager-busy"), warning("package-not-held")]});
+    let mut precheck = ended(11, "*", "Check", "precheck", findings);
+    precheck["milestones"] = json!([{"milestone": "evidence", "topic": "findings", "lines": []}]);
+    let failure = json!({"failed": true, "msg": "cannot get the lock of dpkg"});
+    let mut records = upgrade();
+    records.extend([
+        precheck,
+        ended(12, "w1", "Install", "apt_hold", failure),
+        task(12, "w1", "Install", "failed"),
+    ]);
+
+    let summary = report(&records, State::Failed).summary();
+
+    assert!(summary.contains("precheck  warning package-manager-busy w1: seen"), "{summary}");
+    assert!(!summary.contains("package-not-held"), "{summary}");
+}
+
+#[test]
 fn summary_has_the_longest_outage_of_an_api_server() {
     let outage = |second: u32, host: &str, seconds: f64| {
         let mut record = ended(second, host, "Upgrade", "kubeadm", json!({"changed": true}));

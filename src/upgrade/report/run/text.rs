@@ -7,6 +7,7 @@ use crate::events::Status;
 use crate::journal::State;
 use crate::kubernetes::run_result::{End, RunResult, Verdict, Work};
 use crate::report::duration;
+use crate::upgrade::precheck::few;
 use crate::upgrade::procedures::{BLUEGREEN, REHEARSE};
 use crate::upgrade::report::log::FAILED;
 
@@ -14,6 +15,8 @@ use crate::upgrade::report::log::FAILED;
 const SHOWN: usize = 5;
 /// Number of lines of a failure in a summary.
 const CAUSE: usize = 6;
+/// Number of the precheck's warnings that follow a failure.
+const RELATED: usize = 2;
 
 impl RunReport {
     /// Formats what matters after a run, in about ten lines. The last one says what state the cluster is in.
@@ -43,6 +46,12 @@ impl RunReport {
             if lines.len() > cause {
                 let more = lines.len() - cause;
                 line("", &format!("… {more} more lines: kup-play report {}", self.id));
+            }
+            let earlier = self.findings.iter().filter(|finding| !finding.stops());
+            for finding in
+                earlier.filter(|finding| finding.concerns(&task.host, &task.message)).take(RELATED)
+            {
+                line("precheck", &finding.line());
             }
         }
         if failures.len() > SHOWN {
@@ -149,6 +158,23 @@ impl RunReport {
 
     /// Describes how long API servers were away. Others respond while one of several is replaced.
     pub(super) fn api_outage(&self) -> Option<String> {
+        if self.api_unmeasured.is_empty() {
+            return self.measured_api_outage();
+        }
+
+        let hosts = few(&self.api_unmeasured);
+        Some(match self.api_outages.values().copied().reduce(f64::max) {
+            Some(longest) => {
+                format!(
+                    "unavailable for at least {}; not measured throughout on {hosts}",
+                    duration(longest)
+                )
+            }
+            None => format!("not measured on {hosts}"),
+        })
+    }
+
+    fn measured_api_outage(&self) -> Option<String> {
         let Some(longest) = self.api_outages.values().copied().reduce(f64::max) else {
             let unwatched = self
                 .services
