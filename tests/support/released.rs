@@ -8,6 +8,7 @@ use flate2::read::GzDecoder;
 use super::test::Test;
 
 /// Commits of releases. The playbooks of the last two are in `tests/data/released-playbooks`.
+pub(crate) const WITHOUT_BASELINE: &str = "68b7f110";
 pub(crate) const WITH_RUN_STATE: &str = "8c372a10";
 pub(crate) const WITH_SHARED_VARIABLES: &str = "93e528ce";
 pub(crate) const WITHOUT_MARKS: &str = "991a57b5";

@@ -2,7 +2,9 @@
 
 use crate::harness::losses::lose_and_recover;
 use crate::harness::{Lab, SERVE, assert_has, deployment, furniture};
-use crate::support::released::{self, WITH_RUN_STATE, WITH_SHARED_VARIABLES, WITHOUT_MARKS};
+use crate::support::released::{
+    self, WITH_RUN_STATE, WITH_SHARED_VARIABLES, WITHOUT_BASELINE, WITHOUT_MARKS,
+};
 use crate::support::test::Test;
 use crate::support::versions::{new, old};
 
@@ -60,6 +62,24 @@ fn resume_and_use_copy(lab: &Lab, program: &str) {
     lab.assert_version(new());
     run_copy(lab, &user, "verify", "verify.yml");
     run_copy(lab, &user, "maintenance --yes -e maintenance_packages=false", "maintenance.yml");
+}
+
+#[test]
+fn its_first_part_is_completed_and_rolled_back() {
+    let program = released::program(WITHOUT_BASELINE);
+    let lab = Lab::new(1, 1);
+    lab.start_service(deployment("app", 2, SERVE));
+    let before = lab.objects();
+    let user = Lab::user();
+    lab.upgrade(&user.program(&program)).args("--limit cp1").run();
+    assert_eq!(lab.versions(), [new(), old()]);
+
+    lab.upgrade(&user).run();
+    lab.assert_version(new());
+
+    lab.play(&user.args("rollback --yes")).run();
+    lab.assert_version(old());
+    lab.assert_objects(&before);
 }
 
 #[test]
