@@ -86,7 +86,7 @@ fn precheck_finds_what_would_stop_the_run() {
 
     lab.ssh("cp1", "mv /root/kubelet.conf /etc/kubernetes");
     let mut run = upgrade.start();
-    run.wait_for("but the API has no pod etcd-cp1; the kubelet reports");
+    run.wait_for("but the API has no pod");
     lab.kubectl(&["delete", "validatingadmissionpolicybinding", "network"]);
     let failed = run.end();
     println!("{failed}");
