@@ -36,7 +36,7 @@ impl Verdict {
         }
 
         // A webhook may be restarting, unless its Service is gone.
-        let is_certain = !error.is_of_webhook() || message.ends_with("not found");
+        let is_certain = !error.is_of_webhook() || message.contains("\" not found");
         let reason = message.split_once(" is forbidden: ").map_or(&*message, |(_, reason)| reason);
         Self::Refused(Hindrance { reason: reason.to_owned(), is_certain })
     }
