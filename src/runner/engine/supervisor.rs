@@ -22,8 +22,8 @@ pub trait Supervisor: StateVariable {
     /// Lets a file belong to the procedure, because one of its files imports it.
     fn adopt(&self, file: &Path);
 
-    /// Returns whether a task of the procedure is left out of the output where it is skipped.
-    fn is_bookkeeping(&self, task: &Task) -> bool;
+    /// Returns whether a task of the procedure is one of the built-in playbooks, and not one that a user has added.
+    fn is_built_in(&self, task: &Task) -> bool;
 
     /// Returns the arguments that a module gets unless its task has them.
     fn default_arguments(&self, module: &str) -> Option<Node>;

@@ -1,39 +1,44 @@
 //! Removal of secrets from data for the journal.
 
+use std::borrow::Cow;
+
 use serde_json::{Map, Value as Json};
 
-use crate::secret;
-use kup_host::{boolean, credentials};
+use crate::secret::{self, Search, may_be_secret, sounds_secret};
+use kup_host::credentials;
 
 const HIDDEN: &str = "(secret)";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// Keys of a result that repeat the arguments of its task. Later tasks do not need them.
-const ECHOES: [&str; 2] = ["cmd", "invocation"];
 /// Key of a result with the name of the variable that has the item of the loop.
 const LOOP_VARIABLE: &str = "ansible_loop_var";
 /// Form in which an encrypted variable is converted to JSON.
 const ENCRYPTED: &str = "<vault>";
 
-/// Removes known secrets, passwords in URLs, private keys, the data of Kubernetes Secrets, and arguments and
-/// items with the names of secrets; returns true if something was removed that later tasks may need.
-pub fn scrub(value: &mut Json) -> bool {
+/// Removes secrets, passwords in URLs, the data of Kubernetes Secrets, and items with the names of secrets; returns true
+/// if something was removed.
+pub fn scrub(value: &mut Json, search: Search) -> bool {
     match value {
-        Json::String(text) => hide(text),
-        Json::Array(items) => items.iter_mut().fold(false, |found, item| scrub(item) | found),
-        Json::Object(entries) => scrub_map(entries),
+        Json::String(text) => hide(text, search),
+        Json::Array(items) => {
+            items.iter_mut().fold(false, |found, item| scrub(item, search) | found)
+        }
+        Json::Object(entries) => scrub_map(entries, search),
         _ => false,
     }
 }
 
-fn hide(text: &mut String) -> bool {
+fn hide(text: &mut String, search: Search) -> bool {
     if secret::is_known_in(text) || has_private_key(text) {
         *text = HIDDEN.to_owned();
         return true;
     }
-    credentials::hide_in_text(text)
+    let has_url = credentials::hide_in_text(text);
+    let Cow::Owned(masked) = secret::mask(text, search) else { return has_url };
+    *text = masked;
+    true
 }
 
-fn scrub_map(entries: &mut Map<String, Json>) -> bool {
+fn scrub_map(entries: &mut Map<String, Json>, search: Search) -> bool {
     let mut found = false;
     if entries.get("kind").and_then(Json::as_str) == Some("Secret") {
         for key in ["data", "stringData"] {
@@ -45,15 +50,21 @@ fn scrub_map(entries: &mut Map<String, Json>) -> bool {
             found |= annotations.shift_remove(LAST_APPLIED).is_some();
         }
     }
+
     let item = entries.get(LOOP_VARIABLE).and_then(Json::as_str).map(str::to_owned);
+    let mut removed = Vec::new();
     for (key, value) in entries.iter_mut() {
-        let is_echo = ECHOES.contains(&key.as_str());
-        let is_named = (is_echo || item.as_ref() == Some(key)) && hide_named(value);
-        found |= (scrub(value) || is_named) && !is_echo;
+        let is_named = item.as_ref() == Some(key) && hide_named(value);
+        if scrub(value, search) || is_named {
+            found = true;
+            // A secret of several lines cannot be recognized in each of them.
+            removed.push(format!("{key}_lines"));
+        }
+        if secret::is_known_in(key) {
+            removed.push(key.clone());
+        }
     }
-    let secret_keys: Vec<_> =
-        entries.keys().filter(|key| secret::is_known_in(key)).cloned().collect();
-    for key in secret_keys {
+    for key in removed {
         found |= entries.shift_remove(&key).is_some();
     }
     found
@@ -84,7 +95,7 @@ pub fn scrubbed_variables(variables: Map<String, Json>) -> (Map<String, Json>, V
                 || looks_secret(&value)
                 || name == "notifications" && has_webhook(&value)
                 || hide_named(&mut value)
-                || scrub(&mut value);
+                || scrub(&mut value, Search::Probable);
             if is_secret {
                 withheld.push(name);
                 return None;
@@ -98,123 +109,6 @@ pub fn scrubbed_variables(variables: Map<String, Json>) -> (Map<String, Json>, V
 /// Returns whether a list of receivers has an address, whose path is usually a token.
 fn has_webhook(receivers: &Json) -> bool {
     receivers.as_array().into_iter().flatten().any(|receiver| receiver.get("url").is_some())
-}
-
-/// Returns false for values that only say whether something is used.
-fn may_be_secret(value: &Json) -> bool {
-    match value {
-        Json::Null | Json::Bool(_) => false,
-        Json::String(text) => {
-            !text.is_empty() && (text.len() == 1 || boolean::parse(text).is_none())
-        }
-        Json::Array(items) => !items.is_empty(),
-        Json::Object(entries) => !entries.is_empty(),
-        Json::Number(_) => true,
-    }
-}
-
-/// Returns whether a variable or argument with this name usually holds a secret: `db_password`, `chatWebhook`,
-/// `access_key`, but not `author`, `password_length` or `secret_name`.
-fn sounds_secret(name: &str) -> bool {
-    const WORDS: [&str; 12] = [
-        "auth",
-        "authorization",
-        "bearer",
-        "cred",
-        "creds",
-        "jwt",
-        "otp",
-        "pass",
-        "pw",
-        "pwd",
-        // The answers of the module `expect`, which mostly are passwords.
-        "responses",
-        "passphrase",
-    ];
-    const PARTS: [&str; 9] = [
-        "password",
-        "passwd",
-        "secret",
-        "token",
-        "credential",
-        "webhook",
-        "apikey",
-        "accesskey",
-        "privatekey",
-    ];
-    const KEYS: [&str; 9] = [
-        "access",
-        "account",
-        "api",
-        "auth",
-        "encryption",
-        "master",
-        "private",
-        "shared",
-        "signing",
-    ];
-    /// Last words of names for something about a secret.
-    const ABOUT: [&str; 28] = [
-        "age",
-        "algorithm",
-        "count",
-        "days",
-        "dir",
-        "directory",
-        "enabled",
-        "expires",
-        "expiry",
-        "file",
-        "length",
-        "max",
-        "method",
-        "min",
-        "mode",
-        "name",
-        "names",
-        "path",
-        "policy",
-        "required",
-        "seconds",
-        "size",
-        "timeout",
-        "ttl",
-        "type",
-        "user",
-        "username",
-        "version",
-    ];
-    let words = words(name);
-    if words.last().is_some_and(|last| ABOUT.contains(&last.as_str())) {
-        return false;
-    }
-    let is_secret = |word: &str| {
-        WORDS.contains(&word)
-            || PARTS.iter().any(|part| word.contains(part))
-            || word.ends_with("pwd")
-            || word.ends_with("pass") && !word.ends_with("bypass") && !word.ends_with("compass")
-    };
-    words.iter().any(|word| is_secret(word))
-        || words.windows(2).any(|pair| {
-            matches!(pair, [kind, key] if KEYS.contains(&kind.as_str()) && key.starts_with("key"))
-        })
-}
-
-/// Splits `db_password`, `db-password` and `dbPassword` into lowercase words.
-fn words(name: &str) -> Vec<String> {
-    let mut words = vec![String::new()];
-    let mut before = ' ';
-    for character in name.chars() {
-        if !character.is_alphanumeric() || before.is_lowercase() && character.is_uppercase() {
-            words.push(String::new());
-        }
-        if character.is_alphanumeric() {
-            words.last_mut().into_iter().for_each(|word| word.extend(character.to_lowercase()));
-        }
-        before = character;
-    }
-    words.retain(|word| !word.is_empty());
-    words
 }
 
 /// Returns whether a value has the form of a secret, whatever its name is.
@@ -261,19 +155,19 @@ mod tests {
     fn strings_with_secrets_are_hidden_at_any_depth() {
         let _secret = Secret::new("hunter2-of-the-journal");
         let mut value = json!({"a": ["x hunter2-of-the-journal y", 1], "b": "plain"});
-        assert!(scrub(&mut value));
+        assert!(scrub(&mut value, Search::Certain));
         assert_eq!(value, json!({"a": [HIDDEN, 1], "b": "plain"}));
-        assert!(!scrub(&mut json!({"b": "plain"})));
+        assert!(!scrub(&mut json!({"b": "plain"}), Search::Certain));
     }
 
     #[test]
     fn data_of_kubernetes_secrets_is_removed() {
         let mut value = json!({"resources": [{"kind": "Secret", "data": {"a": "eA=="}}]});
-        assert!(scrub(&mut value));
+        assert!(scrub(&mut value, Search::Certain));
         assert_eq!(value, json!({"resources": [{"kind": "Secret"}]}));
         let applied = json!({LAST_APPLIED: "{\"data\": {\"a\": \"eA==\"}}", "b": "c"});
         let mut value = json!({"kind": "Secret", "metadata": {"annotations": applied}});
-        assert!(scrub(&mut value));
+        assert!(scrub(&mut value, Search::Certain));
         assert_eq!(value["metadata"]["annotations"], json!({"b": "c"}));
     }
 
@@ -348,18 +242,9 @@ mod tests {
     }
 
     #[test]
-    fn arguments_are_hidden_and_the_result_is_not_withheld() {
-        let arguments = json!({"url": "http://u:pw@h", "url_password": "pw", "responses": {"PIN": "1"}, "a": "b"});
-        let mut result =
-            json!({"rc": 0, "cmd": "curl http://u:pw@h", "invocation": {"module_args": arguments}});
-        assert!(!scrub(&mut result));
-        let arguments = json!({"url": "http://u:********@h", "url_password": HIDDEN, "responses": HIDDEN, "a": "b"});
-        assert_eq!(
-            result,
-            json!({"rc": 0, "cmd": "curl http://u:********@h", "invocation": {"module_args": arguments}})
-        );
+    fn item_with_secret_name_is_hidden() {
         let mut item = json!({"ansible_loop_var": "one", "one": {"name": "a", "password": "b"}});
-        assert!(scrub(&mut item));
+        assert!(scrub(&mut item, Search::Certain));
         assert_eq!(item["one"], json!({"name": "a", "password": HIDDEN}));
     }
 

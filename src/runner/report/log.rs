@@ -8,6 +8,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use jiff::ZonedDateTime;
 
+use crate::secret::{self, Search};
+
 /// An open log file. Each message starts with the time, the process id and the user.
 #[derive(Clone, Debug)]
 pub struct Log {
@@ -44,10 +46,10 @@ impl Log {
         Ok(Self { file: Arc::new(Mutex::new(file)), user, verbosity })
     }
 
-    /// Writes a message without colours. Errors such as a full disk are ignored.
+    /// Writes a message without colours and secrets. Errors such as a full disk are ignored.
     pub fn write(&self, level: Level, text: &str) {
         let text = console::strip_ansi_codes(text);
-        let text = text.trim_matches('\n');
+        let text = secret::mask(text.trim_matches('\n'), Search::Probable);
         if text.is_empty() {
             return;
         }

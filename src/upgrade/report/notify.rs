@@ -16,7 +16,7 @@ use crate::events::{Event, Status};
 use crate::journal::{History, State, Store};
 use crate::kubernetes::run_result::End;
 use crate::report::Reporter;
-use crate::secret::Secret;
+use crate::secret::{self, Search, Secret};
 use kup_host::credentials;
 use kup_host::module_utils::http::{self, Payload, Request};
 use kup_host::module_utils::{Context, Milestone};
@@ -273,6 +273,9 @@ impl Notifier {
         if let (Some(message), Json::Object(details)) = (message.as_object_mut(), details) {
             message.extend(details);
         }
+        for key in ["text", "task", "msg", "cause", "output"] {
+            message.get_mut(key).into_iter().for_each(mask);
+        }
         for receiver in self.receivers.iter().filter(|receiver| receiver.target.wants(kind)) {
             // The thread ends only after the queue.
             let _ = receiver.queue.send(message.clone());
@@ -288,6 +291,15 @@ impl Notifier {
                 json!({ "phase": phase }),
             );
         }
+    }
+}
+
+/// Masks the secrets in a text or its lines, which may come from a task of the user.
+fn mask(value: &mut Json) {
+    match value {
+        Json::String(text) => *text = secret::mask(text, Search::Probable).into_owned(),
+        Json::Array(lines) => lines.iter_mut().for_each(mask),
+        _ => {}
     }
 }
 

@@ -168,7 +168,7 @@ impl Supervisor for RunSupervisor {
         self.files.add(file);
     }
 
-    fn is_bookkeeping(&self, task: &Task) -> bool {
+    fn is_built_in(&self, task: &Task) -> bool {
         task.name
             .as_ref()
             .and_then(Node::as_str)

@@ -2,6 +2,7 @@
 
 mod effects;
 mod recorder;
+mod stored;
 
 pub(super) use effects::recorded_effects;
 pub(super) use recorder::{Ended, Recorder, Repetition, Subject, scrubbed};

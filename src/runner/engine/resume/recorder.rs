@@ -5,17 +5,19 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::Deserialize;
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 
 use super::effects;
+use super::stored::Stored;
 use crate::actions::{BreakLock, RunStart};
 use crate::actions::{Effect, Failure};
-use crate::engine::result::{self, Result as TaskResult};
-use crate::events::{INTERRUPTION, PARTIAL, Status, TaskInfo};
+use crate::engine::result::Result as TaskResult;
+use crate::events::{INTERRUPTION, Status, TaskInfo};
 use crate::journal::{
     self, Done, History, Interruption, Journal, Key, NotedFailure, Progress, Record, Recording,
 };
 use crate::playbook::Task;
+use crate::secret::Search;
 use crate::source::Span;
 use kup_host::module_utils::{Milestone, Repeat};
 
@@ -35,6 +37,8 @@ pub(in crate::engine) struct Subject<'a> {
     pub task: &'a Task,
     pub info: &'a TaskInfo,
     pub no_log: bool,
+    /// `Certain` for the tasks of the built-in playbooks, which do not use the user's passwords.
+    pub search: Search,
 }
 
 /// Effects of running a task again.
@@ -133,31 +137,9 @@ impl Recorder {
             return;
         };
         let Ended { result, effects, milestones, delegated_to, status } = ended;
-        let mut stored = Json::Object(if subject.no_log {
-            result::censored(result)
-        } else {
-            let is_stored = |name: &str| name != "diff" && name != INTERRUPTION;
-            let shown = result.iter().filter(|(name, _)| is_stored(name));
-            shown.map(|(name, value)| (name.clone(), value.clone())).collect()
-        });
-        if let (Some(partial), Json::Object(stored)) = (result.get(PARTIAL), &mut stored) {
-            stored.insert(PARTIAL.to_owned(), partial.clone());
-        }
-        let mut variables = effects::variables(effects).map(Json::Object);
-        let mut facts = effects::facts(effects).map(Json::Object);
-        let mut withheld = subject.no_log || !effects::is_json(effects);
-        let mut state = effects::state(effects);
-        let parts = [Some(&mut stored), variables.as_mut(), facts.as_mut()].into_iter().flatten();
-        for part in parts.chain(&mut state) {
-            withheld |= journal::scrub(part);
-        }
         let task = subject.task;
-        let needed =
-            task.register.is_some() || !effects.is_empty() || result.contains_key("ansible_facts");
-        if subject.no_log {
-            (variables, facts) = (None, None);
-            state.clear();
-        }
+        // Also a task that is not stored may have a secret that later ones repeat.
+        let stored = Stored::new(subject, &ended);
         // A task that was skipped, or failed before it did anything, can be run again.
         let begun = self.running().remove(key);
         // With these arguments, its result is valid only in this process, such as a temporary directory.
@@ -171,7 +153,7 @@ impl Recorder {
             module: task.module.clone(),
             again: begun.is_none_or(|begun| begun.completed.is_harmless()),
             judged: true,
-            result: object(stored).unwrap_or_default(),
+            result: stored.result,
             part: task.declaration.part,
             milestones: Some(if subject.no_log {
                 Vec::new()
@@ -181,13 +163,13 @@ impl Recorder {
             interruption: result
                 .get(INTERRUPTION)
                 .and_then(|reason| Interruption::deserialize(reason).ok()),
-            variables: variables.and_then(object),
-            facts: facts.and_then(object),
+            variables: stored.variables,
+            facts: stored.facts,
             chosen: effects::chosen(effects),
-            state,
+            state: stored.state,
             delegated_to: delegated_to.cloned(),
-            withheld,
-            needed,
+            withheld: stored.is_withheld,
+            needed: stored.is_needed,
             survived: match status {
                 Status::FailedIgnored | Status::UnreachableIgnored => true,
                 Status::Failed => task.rescued,
@@ -238,7 +220,7 @@ impl Recorder {
         mut result: Option<Json>,
     ) {
         if let Some(journal) = &self.journal {
-            result.as_mut().map(journal::scrub);
+            result.as_mut().map(|result| journal::scrub(result, Search::Certain));
             journal.put(&Record::End {
                 at: journal::now(),
                 code,
@@ -258,19 +240,12 @@ impl Recorder {
 
 pub(in crate::engine) fn scrubbed(text: &str) -> String {
     let mut text = Json::from(text);
-    journal::scrub(&mut text);
+    journal::scrub(&mut text, Search::Probable);
     text.as_str().map(str::to_owned).unwrap_or_default()
 }
 
 fn scrubbed_milestones(milestones: &[Milestone]) -> Vec<Milestone> {
     let mut value = json!(milestones);
-    journal::scrub(&mut value);
+    journal::scrub(&mut value, Search::Certain);
     serde_json::from_value(value).unwrap_or_default()
-}
-
-fn object(value: Json) -> Option<Map<String, Json>> {
-    match value {
-        Json::Object(map) => Some(map),
-        _ => None,
-    }
 }

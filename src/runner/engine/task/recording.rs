@@ -11,6 +11,7 @@ use crate::engine::result;
 use crate::engine::resume::{Ended, Repetition, Subject, recorded_effects};
 use crate::journal::{Done, Key};
 use crate::playbook::Task;
+use crate::secret::Search;
 use crate::template::Scope;
 use crate::vars::TaskScope;
 use kup_host::module_utils::{ClusterEffect, Declaration, Repeat};
@@ -61,6 +62,13 @@ impl HostTask<'_> {
         outcome
     }
 
+    fn subject(&self, no_log: bool) -> Subject<'_> {
+        let supervisor = self.services.settings.supervisor_of(self.task.span.path());
+        let is_built_in = supervisor.is_some_and(|supervisor| supervisor.is_built_in(self.task));
+        let search = if is_built_in { Search::Certain } else { Search::Probable };
+        Subject { task: self.task, info: &self.info, no_log, search }
+    }
+
     /// Records the start of an item; returns when the record is on disk.
     pub(super) async fn record_begin(
         &self,
@@ -68,7 +76,7 @@ impl HostTask<'_> {
         invocation: &Invocation,
         no_log: bool,
     ) -> Result<(), Failure> {
-        let subject = Subject { task: self.task, info: &self.info, no_log };
+        let subject = self.subject(no_log);
         self.services.recorder.begin(key, &subject, self.repetition(invocation)).await
     }
 
@@ -81,7 +89,7 @@ impl HostTask<'_> {
         no_log: bool,
     ) {
         let no_log = no_log || result::is_secret(&outcome.result);
-        let subject = Subject { task: self.task, info: &self.info, no_log };
+        let subject = self.subject(no_log);
         let scope: Arc<dyn Scope> = Arc::new(scope.clone());
         let ended = Ended {
             result: &outcome.result,

@@ -12,6 +12,7 @@ use minijinja::value::{Enumerator, Object};
 use super::versions::comparison;
 use super::versions::origins::Written;
 use super::{Scope, Templar, TemplateError, Value, Variable, Version, fact_words, from_json};
+use crate::secret;
 use crate::source::{Node, Span, Yaml};
 
 /// Name under which filters find the context of a template.
@@ -27,6 +28,35 @@ const STACK: usize = 16 << 20;
 /// Runs a step of a recursion, on a new stack if the current one is nearly full.
 pub(super) fn with_enough_stack<T>(step: impl FnOnce() -> T) -> T {
     stacker::maybe_grow(STACK_LEFT, STACK, step)
+}
+
+/// Remembers the parts of a variable that have the name of a secret, so that journals can leave them out. It follows the
+/// variable as it is written, because a template may return all variables of all hosts.
+fn suspect_secrets(name: &str, node: &Node, value: &Value) {
+    match &node.value {
+        Yaml::Seq(items) => {
+            for (item, value) in items.iter().zip(value.try_iter().into_iter().flatten()) {
+                suspect_secrets(name, item, &value);
+            }
+        }
+        Yaml::Map(entries) => {
+            for (key, entry) in entries {
+                if let Some(key) = key.as_str()
+                    && let Ok(value) = value.get_attr(key)
+                {
+                    suspect_secrets(secret::name_of_entry(name, key), entry, &value);
+                }
+            }
+        }
+        Yaml::Int(number) if secret::sounds_secret(name) => secret::suspect(&number.to_string()),
+        _ => suspect_text(name, value),
+    }
+}
+
+fn suspect_text(name: &str, value: &Value) {
+    if let Some(text) = value.as_str().filter(|_| secret::sounds_secret(name)) {
+        secret::suspect(text);
+    }
 }
 
 /// An undefined variable or attribute.
@@ -163,12 +193,18 @@ impl Context {
                 found
             }
             None => match self.scope.lookup(name)? {
-                Variable::Data(value) => return Some(self.data(name, value)),
+                Variable::Data(value) => {
+                    suspect_text(name, &value);
+                    return Some(self.data(name, value));
+                }
                 Variable::Source(node) => {
                     let (found, differs) = comparison::noting(|| self.rendered(name, &node));
                     self.progress().has_differences |= differs;
                     let found = match found {
-                        Ok(value) => Ok(value),
+                        Ok(value) => {
+                            suspect_secrets(name, &node, &value);
+                            Ok(value)
+                        }
                         Err(mut error) if error.undefined => {
                             if let Some(text) =
                                 node.as_str().filter(|_| self.templar.settings().is_before_2_19())
