@@ -97,6 +97,9 @@ impl Cluster<'_> {
             _ if error.is_of_other_ca() => {
                 "copy the kubeconfig again: the server has another CA".to_owned()
             }
+            ApiError::Other(message) if message.contains("credentials come from") => {
+                format!("log in again: '{kubectl} get nodes' must work on this machine")
+            }
             ApiError::Unreachable(_) => {
                 format!(
                     "check the server's address: '{kubectl} get nodes' must work on this machine"
@@ -126,6 +129,9 @@ pub(super) fn read(reader: &mut Reader<'_>, cluster: &Cluster<'_>) -> Result<(),
     let nodes = nodes
         .unwrap_or_else(|_| Err(ApiError::Other("the request was interrupted".to_owned())))
         .map_err(|error| cluster.failed(&error))?;
+    if nodes.is_empty() {
+        reader.warnings.push("the cluster has no nodes: its API lists none".to_owned());
+    }
     reader.check_host_count(nodes.len()).map_err(Error::new)?;
     for group in [CONTROL_PLANES, WORKERS] {
         reader.inventory.declare_group(CLUSTER);

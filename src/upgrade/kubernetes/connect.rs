@@ -8,7 +8,7 @@ use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 
 use super::kubeconfig::{kubeconfig_error, parse, read_environment, read_kubeconfig, unwrap_lines};
-use super::{Api, ApiError};
+use super::{Api, ApiError, login};
 use kup_host::module_utils::http::proxies;
 use kup_language::secret::Secret;
 
@@ -56,7 +56,7 @@ impl Source {
 pub async fn connect(source: &Source) -> Result<Api, ApiError> {
     let config = config(source).await?;
     let address = config.cluster_url.to_string().trim_end_matches('/').to_owned();
-    let client = client_of(config)?;
+    let client = client_of(config).await?;
     Ok(match source {
         // The address is that of the tunnel.
         Source::Tunnel { .. } | Source::Complete { tunnel: Some(_), .. } => Api::new(client),
@@ -68,12 +68,12 @@ pub async fn connect(source: &Source) -> Result<Api, ApiError> {
 pub async fn connect_as(source: &Source, name: &str) -> Result<Api, ApiError> {
     let mut config = config(source).await?;
     config.tls_server_name = Some(name.to_owned());
-    Ok(Api::new(client_of(config)?))
+    Ok(Api::new(client_of(config).await?))
 }
 
 /// Creates the underlying client.
 pub async fn client(source: &Source) -> Result<Client, ApiError> {
-    client_of(config(source).await?)
+    client_of(config(source).await?).await
 }
 
 /// Returns the URL of the API server.
@@ -100,9 +100,7 @@ async fn config(source: &Source) -> Result<Config, ApiError> {
         }
         Source::Tunnel { kubeconfig, .. } => (parse(kubeconfig.expose(), "admin.conf")?, None),
     };
-    if let Some(name) = &context {
-        check_context(&kubeconfig, name)?;
-    }
+    check_context(&kubeconfig, context.as_deref())?;
     unwrap_lines(&mut kubeconfig);
     let own_proxy = proxy_in(&kubeconfig, context.as_deref());
     let options = KubeConfigOptions { context, ..KubeConfigOptions::default() };
@@ -176,18 +174,14 @@ fn through(url: &http::Uri, (host, port): &(String, u16)) -> Result<http::Uri, A
         .map_err(|error| ApiError::Other(format!("cannot use the address {host}:{port}: {error}")))
 }
 
-fn client_of(mut config: Config) -> Result<Client, ApiError> {
+async fn client_of(mut config: Config) -> Result<Client, ApiError> {
     config.connect_timeout = Some(CONNECT);
     config.read_timeout = Some(READ);
     config.write_timeout = Some(READ);
     // The client's own retries of 429 responses wait for minutes and hide the reason of a budget;
     // `Api` and the drain retry requests themselves.
     config.default_retry = false;
-    let program = config.auth_info.exec.as_ref().and_then(|exec| exec.command.as_ref());
-    let program =
-        program.map(|name| format!(", whose credentials come from {name}")).unwrap_or_default();
-    Client::try_from(config)
-        .map_err(|error| ApiError::Other(format!("cannot use the kubeconfig{program}: {error}")))
+    login::client(config).await
 }
 
 fn url_in(kubeconfig: &Secret) -> Result<http::Uri, ApiError> {
@@ -226,15 +220,15 @@ fn host_of(uri: &http::Uri) -> Option<&str> {
     Some(uri.host()?.trim_matches(['[', ']']))
 }
 
-fn check_context(kubeconfig: &Kubeconfig, wanted: &str) -> Result<(), ApiError> {
+fn check_context(kubeconfig: &Kubeconfig, chosen: Option<&str>) -> Result<(), ApiError> {
     let names: Vec<&str> = kubeconfig.contexts.iter().map(|known| known.name.as_str()).collect();
-    if names.contains(&wanted) {
-        return Ok(());
-    }
+    let missing = match chosen.or(kubeconfig.current_context.as_deref()) {
+        Some(wanted) if names.contains(&wanted) => return Ok(()),
+        Some(wanted) => format!("context '{wanted}'"),
+        None => "current context".to_owned(),
+    };
     let known = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
-    Err(ApiError::Other(format!(
-        "the kubeconfig has no context '{wanted}'; available contexts: {known}"
-    )))
+    Err(ApiError::Other(format!("the kubeconfig has no {missing}; available contexts: {known}")))
 }
 
 #[cfg(test)]

@@ -11,7 +11,13 @@ use kup_host::limits;
 /// Reads a kubeconfig, unless the file is too large to be one.
 pub fn read_kubeconfig(path: &Path) -> Result<Kubeconfig, KubeconfigError> {
     limits::check_file(path).map_err(|error| KubeconfigError::ReadConfig(error, path.into()))?;
-    Kubeconfig::read_from(path)
+    Kubeconfig::read_from(path).map(without_empty_context)
+}
+
+/// Takes an empty `current-context` for none, so that it does not hide that of the next file.
+fn without_empty_context(mut kubeconfig: Kubeconfig) -> Kubeconfig {
+    kubeconfig.current_context.take_if(|name| name.is_empty());
+    kubeconfig
 }
 
 /// Merges those files in `$KUBECONFIG` that exist, or reads the default one.
@@ -20,7 +26,7 @@ pub(crate) fn read_environment() -> Result<Kubeconfig, KubeconfigError> {
     let paths: Vec<_> =
         std::env::split_paths(&paths).filter(|path| path.try_exists().unwrap_or(true)).collect();
     if paths.is_empty() {
-        return Kubeconfig::read();
+        return Kubeconfig::read().map(without_empty_context);
     }
     paths
         .iter()

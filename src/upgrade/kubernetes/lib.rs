@@ -27,6 +27,7 @@ pub mod last_applied;
 pub mod leaders;
 pub mod lease;
 mod list;
+mod login;
 pub mod node;
 pub mod node_test;
 pub mod objects;
@@ -49,6 +50,7 @@ pub mod service;
 pub mod startup;
 #[cfg(feature = "testing")]
 pub mod testing;
+mod tls;
 pub mod versions;
 pub mod view;
 pub mod volume;

@@ -72,7 +72,7 @@ impl ControlPlane {
              --advertise-address=127.0.0.1 --endpoint-reconciler-type=none
              --service-cluster-ip-range=127.96.0.0/24
              --tls-cert-file=tls.crt --tls-private-key-file=tls.key
-             --token-auth-file=tokens.csv --authorization-mode=Node,RBAC
+             --client-ca-file=users.crt --token-auth-file=tokens.csv --authorization-mode=Node,RBAC
              --service-account-issuer=https://{api}
              --service-account-key-file=tls.crt --service-account-signing-key-file=tls.key
              --disable-admission-plugins=ServiceAccount,TaintNodesByCondition
@@ -112,18 +112,40 @@ impl ControlPlane {
         self.processes.push(Process::start("kube-scheduler", path, options));
     }
 
+    /// Returns an administrator's certificate without extensions, which OpenSSL 3.0 issues in version 1, and its key.
+    pub(super) fn issue_certificate(&self) -> [String; 2] {
+        let path = self.directory.path();
+        let request =
+            "req -config openssl.cnf -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes
+            -subj /O=system:masters/CN=ann -keyout ann.key -out ann.csr";
+        openssl(path, request);
+        openssl(
+            path,
+            "x509 -req -in ann.csr -CA users.crt -CAkey users.key -set_serial 2 -out ann.crt",
+        );
+        ["ann.crt", "ann.key"]
+            .map(|name| fs::read_to_string(path.join(name)).expect("cannot read a certificate"))
+    }
+
     /// Returns the directory that has `tls.crt` and `tls.key` for 127.0.0.1 and the Services in `default`.
     pub(super) fn directory(&self) -> &Path {
         self.directory.path()
     }
 }
 
-/// Creates a self-signed certificate. Its key also signs the tokens of service accounts.
+/// Creates a self-signed certificate, whose key also signs the tokens of service accounts, and a CA for clients.
 fn create_certificate(directory: &Path) {
     // The system's configuration would make it a CA, which rustls refuses for a server.
     write(directory, "openssl.cnf", "[req]\ndistinguished_name = name\n[name]\n");
     let options = "req -config openssl.cnf -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes
         -subj /CN=kubernetes -addext subjectAltName=IP:127.0.0.1,DNS:*.default.svc -keyout tls.key -out tls.crt";
+    openssl(directory, options);
+    let options = "req -config openssl.cnf -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes
+        -subj /CN=users -addext basicConstraints=CA:true -keyout users.key -out users.crt";
+    openssl(directory, options);
+}
+
+fn openssl(directory: &Path, options: &str) {
     let output =
         Command::new("openssl").args(options.split_whitespace()).current_dir(directory).output();
     let output = output.expect("cannot run openssl");

@@ -35,6 +35,11 @@ impl Cluster {
             .env("K8S_AUTH_KUBECONFIG", test.path("kubeconfig"))
     }
 
+    /// Returns a new certificate and key of an administrator.
+    pub(crate) fn issue_certificate(&self) -> [String; 2] {
+        self.control_plane.issue_certificate()
+    }
+
     /// Returns the real kubectl, for this cluster.
     pub(crate) fn kubectl(&self) -> Test {
         let test = Test::new().file("kubeconfig", &self.control_plane.kubeconfig);

@@ -382,6 +382,9 @@ impl Api {
                 Ok(response)
             }
             Err(error) => {
+                if let Some(failure) = crate::login::failure(&error) {
+                    return Err(failure);
+                }
                 // Reconnect for the next request; the caller decides whether this one is retried.
                 let _ = self.reconnect(way).await;
                 let mut causes = causes(&error);
