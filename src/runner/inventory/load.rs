@@ -122,7 +122,8 @@ impl Reader<'_> {
         if path.is_dir() {
             let mut any = false;
             for entry in sorted_entries(path)? {
-                if !self.reading.ignores(&entry) {
+                let cluster = self.reading.cluster_source;
+                if !self.reading.ignores(&entry) && !cluster.is_some_and(|own| own.is_own(&entry)) {
                     any |= self.path(&entry, false)?;
                 }
             }

@@ -16,6 +16,9 @@ pub trait ClusterSource: Debug + Sync {
     /// Reads a source; `None` unless it begins with [`CLUSTER`].
     fn read(&self, reader: &mut Reader<'_>, source: &str) -> Option<Result<(), Error>>;
 
+    /// Returns whether an entry in a directory of inventories belongs to the program, such as a backup.
+    fn is_own(&self, path: &Path) -> bool;
+
     /// Adds the groups that the built-in playbooks need.
     fn add_groups(&self, inventory: &mut Inventory, extra: &Layer) -> Result<(), Error>;
 

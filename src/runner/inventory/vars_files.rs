@@ -105,6 +105,12 @@ impl VarsDirectories {
 }
 
 impl Inventory {
+    /// Returns the variables in group_vars/ of a group that the inventory does not have, as far as they can be read.
+    pub fn variables_of_absent(&self, group: &str) -> Vec<Layer> {
+        let places = self.directories.inventory.iter().filter(|_| !self.contains_group(group));
+        places.filter_map(|place| read(&place.join("group_vars"), group, false).ok()).collect()
+    }
+
     /// Reads the variable files of all groups and hosts that have not been read yet.
     pub(crate) fn load_vars_files(&mut self) -> Result<(), Error> {
         self.load_vars_files_of(0..self.groups.len(), 0..self.hosts.len())?;

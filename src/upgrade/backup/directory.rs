@@ -4,29 +4,27 @@ use std::fs;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-use jiff::civil::DateTime;
-use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
 use kup_host::format::{Format, Newer};
 use kup_host::paths;
-use kup_node::deletion::{BACKUP_BEGUN, Stored};
+use kup_node::deletion::{BACKUP_BEGUN, FINAL_BACKUP, Stored};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, json};
 use tempfile::NamedTempFile;
 
+use super::git;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Effect, Error, Locking, Outcome, Repeat,
 };
 use crate::kubernetes::cluster::{CLUSTER, Cluster, FORMAT};
 use crate::upgrade::cluster::{self, ClusterContext, Roles, lock};
+use crate::upgrade::inventory::own_files::{BACKUP_NAME, time_of};
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
 use kup_host::module_utils::{SchemaOf, schema_of};
 
 /// Format version of the mark of an incomplete backup.
 const BEGUN_FORMAT: Format = Format(1);
-/// Name of a backup directory, as a time.
-const NAME: &str = "%Y%m%dT%H%M%SZ";
 /// Number of names that are tried.
 const NAMES: usize = 1000;
 
@@ -194,9 +192,7 @@ fn create(wanted: &Path, begun: &Begun, now: &Cluster, is_whole: bool) -> io::Re
             _ => continue,
         }
         fs::create_dir_all(&path)?;
-        if time_of(&path).is_some() {
-            keep_out_of_git(&path)?;
-        }
+        keep_out_of_git(&path)?;
         let mut mark = NamedTempFile::new_in(&path)?;
         mark.write_all(&serde_json::to_vec(begun)?)?;
         mark.as_file().sync_all()?;
@@ -210,14 +206,15 @@ fn create(wanted: &Path, begun: &Begun, now: &Cluster, is_whole: bool) -> io::Re
     Err(io::Error::other("too many directories with names like this one have a backup"))
 }
 
-/// Lets git ignore all backups next to this one: they have the cluster's private keys. The user's own file is kept.
 fn keep_out_of_git(backup: &Path) -> io::Result<()> {
-    let path = backup.with_file_name(".gitignore");
-    match fs::File::create_new(path) {
-        Ok(mut file) => file.write_all(b"*\n"),
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
-        Err(error) => Err(error),
+    let parent = backup.parent().unwrap_or(backup);
+    if time_of(backup).is_some() {
+        return git::ignore_dated(parent);
     }
+    // The backup of an upgrade is ignored with the one of its result, and is deleted with it.
+    let is_within =
+        backup.ends_with(FINAL_BACKUP) && !matches!(Backup::read(parent), Ok(Backup::None));
+    if is_within { Ok(()) } else { git::ignore_files(backup) }
 }
 
 /// Deletes a backup. If this is interrupted, the rest counts as incomplete.
@@ -234,17 +231,10 @@ fn names(wanted: &Path) -> impl Iterator<Item = PathBuf> {
         (0, _) => wanted.to_owned(),
         (_, Some(time)) => {
             let next = time.checked_add(count.seconds()).unwrap_or(time);
-            wanted.with_file_name(next.strftime(NAME).to_string())
+            wanted.with_file_name(next.strftime(BACKUP_NAME).to_string())
         }
         (_, None) => wanted.with_file_name(format!("{name}-{}", count + 1)),
     })
-}
-
-/// Returns the time that is the name of a backup directory.
-pub(crate) fn time_of(directory: &Path) -> Option<Timestamp> {
-    let name = directory.file_name()?.to_str()?;
-    let time = TimeZone::UTC.to_timestamp(DateTime::strptime(NAME, name).ok()?).ok()?;
-    (time.strftime(NAME).to_string() == name).then_some(time)
 }
 
 #[cfg(test)]
@@ -282,8 +272,6 @@ mod tests {
         let backups = Backups::new();
         assert_eq!(backups.create("20261231T235959Z", "a", "v1.35.6"), "20261231T235959Z");
         assert_eq!(backups.create("20261231T235959Z", "b", "v1.35.6"), "20270101T000000Z");
-        let ignored = fs::read_to_string(backups.0.path().join(".gitignore"));
-        assert_eq!(ignored.expect("a file for git"), "*\n");
         backups.complete("20261231T235959Z", "a", "v1.35.6");
         assert_eq!(backups.create("20261231T235959Z", "a", "v1.35.6"), "20270101T000001Z");
     }
@@ -300,7 +288,7 @@ mod tests {
         let left = fs::read_dir(backups.0.path().join("nightly")).expect("a directory");
         let mut left: Vec<_> = left.flatten().map(|entry| entry.file_name()).collect();
         left.sort();
-        assert_eq!(left, ["backup-begun", "notes"]);
+        assert_eq!(left, [".gitignore", "backup-begun", "notes"]);
     }
 
     #[test]

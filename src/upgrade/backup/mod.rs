@@ -7,6 +7,7 @@ pub(crate) mod encryption;
 pub(crate) mod etcd_snapshot;
 pub(crate) mod export;
 pub(crate) mod final_backup;
+mod git;
 pub(crate) mod host;
 pub(crate) mod identity;
 pub(crate) mod missing_hosts;

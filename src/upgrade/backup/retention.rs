@@ -10,12 +10,13 @@ use kup_host::paths;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::directory::{Backup, Begun, delete, time_of};
+use super::directory::{Backup, Begun, delete};
 use super::missing_hosts;
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat,
 };
 use crate::upgrade::cluster::lock;
+use crate::upgrade::inventory::own_files::time_of;
 
 /// Deletes the oldest backups of the cluster in a directory, and those that are incomplete or lack a host if they are older
 /// than those that are kept. Backups of other clusters, and those that do not tell their cluster, neither count nor are deleted.

@@ -3,7 +3,10 @@
 mod cluster;
 mod cluster_name;
 mod kube_groups;
+pub(crate) mod own_files;
 mod usual_groups;
+
+use std::path::Path;
 
 use crate::inventory::{ClusterSource, Inventory, Reader};
 use crate::source::Error;
@@ -18,6 +21,10 @@ pub(super) struct Nodes;
 impl ClusterSource for Nodes {
     fn read(&self, reader: &mut Reader<'_>, source: &str) -> Option<Result<(), Error>> {
         Some(cluster::read(reader, &cluster::from_source(source)?))
+    }
+
+    fn is_own(&self, path: &Path) -> bool {
+        own_files::is_own(path)
     }
 
     fn add_groups(&self, inventory: &mut Inventory, extra: &Layer) -> Result<(), Error> {

@@ -23,6 +23,21 @@ pub const FINAL_BACKUP: &str = "after-upgrade";
 pub const EXPORT_BEGUN: &str = "export-begun";
 /// Describes the cluster of a complete export or an encrypted backup.
 const CLUSTER: &str = "cluster.json";
+/// Files at the top of a backup.
+pub const BACKUP_FILES: [&str; 8] = [
+    BACKUP_BEGUN,
+    CLUSTER,
+    INCOMPLETE_ARCHIVE,
+    MISSING_HOSTS,
+    "backup.tar.gz.vault",
+    "etcd-snapshot.db",
+    "etcd-snapshot.db.sha256",
+    "rollback-plan.md",
+];
+/// Files in the directory of each host in a backup.
+pub const HOST_FILES: [&str; 3] = ["files.tar.gz", "host.json", "state.tar.gz"];
+/// Beginnings of the names of files that are not complete yet.
+pub const TEMPORARY: [&str; 2] = [".tmp", files::TEMPORARY];
 
 /// Content of a directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,22 +83,8 @@ impl Stored {
             (Self::Backup, ["resources", below @ ..], _) => {
                 Self::Export.contains(below, is_directory)
             }
-            (Self::Backup, [_, name], false) => {
-                ["files.tar.gz", "host.json", "state.tar.gz"].contains(name) || is_temporary(name)
-            }
-            (Self::Backup, [name], false) => {
-                let known = [
-                    BACKUP_BEGUN,
-                    CLUSTER,
-                    INCOMPLETE_ARCHIVE,
-                    MISSING_HOSTS,
-                    "backup.tar.gz.vault",
-                    "etcd-snapshot.db",
-                    "etcd-snapshot.db.sha256",
-                    "rollback-plan.md",
-                ];
-                known.contains(name) || is_temporary(name)
-            }
+            (Self::Backup, [_, name], false) => HOST_FILES.contains(name) || is_temporary(name),
+            (Self::Backup, [name], false) => BACKUP_FILES.contains(name) || is_temporary(name),
             (Self::Export, [_] | [_, _], true) => true,
             (Self::Export, [name], false) => [EXPORT_BEGUN, CLUSTER].contains(name),
             (Self::Export, [_, _, name], false) => name.ends_with(".yaml"),
@@ -208,7 +209,7 @@ fn is_version(name: &str) -> bool {
 
 /// Returns whether a name is that of a file that was being written.
 fn is_temporary(name: &str) -> bool {
-    [".tmp", files::TEMPORARY].iter().any(|start| name.starts_with(start))
+    TEMPORARY.iter().any(|start| name.starts_with(start))
 }
 
 fn with_path(error: &io::Error, path: &Path) -> io::Error {

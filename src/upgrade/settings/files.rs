@@ -12,19 +12,10 @@ use crate::engine::UsedSettings;
 use crate::kubernetes::read_kubeconfig;
 use crate::source::{self, Error, suggest};
 use crate::template::Variable;
+use crate::upgrade::inventory::own_files::MOMENTS;
 use crate::upgrade::repair::reconfigure;
 use crate::vars::error_at;
 use kup_host::paths;
-
-/// Moments at which hooks run.
-const MOMENTS: [&str; 6] = [
-    "before_upgrade",
-    "before_node",
-    "before_uncordon",
-    "after_node",
-    "after_upgrade",
-    "on_failure",
-];
 
 impl Settings<'_> {
     /// Checks the files of all hosts, each file once. Returns those with tasks.
