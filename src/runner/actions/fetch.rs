@@ -14,6 +14,7 @@ use super::{
     Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Outcome, Part, Quirks,
     Repeat,
 };
+use crate::template::normal_path;
 use crate::transport::{ConnectionKind, DownloadError};
 use kup_host::module_utils::args::Flag;
 use kup_host::module_utils::files::{checksum, digest_of};
@@ -59,7 +60,7 @@ impl Action for Fetch {
             Remote::Unfit(why) => return self.unfit(why),
         };
         self.src = src;
-        let dest = self.destination(context)?;
+        let dest = PathBuf::from(normal_path(&self.destination(context)?.to_string_lossy()));
         let fetched = |changed: bool, checksum: String| {
             let outcome = Outcome::changed(changed).with("dest", dest.display().to_string());
             let outcome = outcome.with("checksum", checksum);

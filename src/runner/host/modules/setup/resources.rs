@@ -59,12 +59,11 @@ pub(super) fn gather(facts: &mut Map<String, Json>) {
     let uptime = text("/proc/uptime");
     let seconds = uptime.split(['.', ' ']).next().and_then(|s| s.parse::<u64>().ok());
     add("uptime_seconds", json!(seconds.unwrap_or(0)));
-    add("mounts", mounts());
+    add("mounts", mounts(&text("/proc/self/mounts")));
 }
 
 /// Returns the mounts of block devices with their sizes.
-fn mounts() -> Json {
-    let table = text("/proc/self/mounts");
+fn mounts(table: &str) -> Json {
     table
         .lines()
         .filter_map(|line| {
@@ -72,7 +71,7 @@ fn mounts() -> Json {
             let [device, mount, fstype, options, dump, passno, ..] = fields.as_slice() else {
                 return None;
             };
-            let real = device.starts_with('/') || *fstype == "overlay" || device.contains(":/");
+            let real = device.starts_with('/') || device.contains(":/");
             real.then(|| {
                 let mut entry = entry(device, &mount.replace("\\040", " "), fstype, options);
                 entry["dump"] = json!(dump.parse::<u8>().unwrap_or(0));
@@ -108,4 +107,15 @@ fn device_uuid(device: &str) -> Option<String> {
         .filter(|link| std::fs::canonicalize(link.path()).is_ok_and(|target| target == device))
         .map(|link| link.file_name().to_string_lossy().into_owned())
         .next()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn mounts_of_containers_are_left_out() {
+        let found = mounts("/dev/vda / ext4 rw 0 1\noverlay /run/pod/rootfs overlay rw 0 0\n");
+        assert_eq!(found.as_array().map(Vec::len), Some(1), "{found}");
+    }
 }
