@@ -107,7 +107,7 @@
     - name: Add the node
       command: >-
         {{ kup_first.kup_join_command.stdout_lines | last }} --node-name {{ inventory_hostname }} {{ kup_patches | default('') }} {{ rehearse_options }}
-        {{ '--control-plane --certificate-key ' ~ kup_first.kup_certificate_key.stdout_lines | last ~ ' --apiserver-advertise-address ' ~ ansible_default_ipv4.address
+        {{ '--control-plane --certificate-key ' ~ kup_first.kup_certificate_key.stdout_lines | last ~ ' --apiserver-advertise-address ' ~ ansible_facts.default_ipv4.address
            if inventory_hostname in groups['kube_control_plane'] else '' }}
       vars:
         kup_first: "{{ hostvars[groups['kube_control_plane'][0]] }}"
@@ -130,7 +130,7 @@
       run_once: true
 
     - name: Edit the manifests and the settings of the kubelet
-      rehearsal_setup: {state: edited, path: "{{ kup.opened_backup }}", address: "{{ ansible_default_ipv4.address }}"}
+      rehearsal_setup: {state: edited, path: "{{ kup.opened_backup }}", address: "{{ ansible_facts.default_ipv4.address }}"}
       register: kup_edited
 
     - name: Restart the kubelet with its edits

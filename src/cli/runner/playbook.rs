@@ -1,6 +1,7 @@
 //! `kup-play PLAYBOOK…`: loads playbooks, and runs or lists them.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::{built_in, hosts, journal_start, list, notifications, start, summary};
@@ -12,7 +13,7 @@ use crate::cli::options::{extra_vars, is_ansible};
 use crate::engine::{self, Settings};
 use crate::journal::Recording;
 use crate::report::{Callback, OutputOptions};
-use crate::settings::Config;
+use crate::settings::{Config, Origin};
 use crate::source::suggest;
 use crate::upgrade;
 use crate::upgrade::playbooks::copies::{self, Copy};
@@ -111,6 +112,8 @@ pub(super) fn execute(
         };
         options.common.vault.install(&config, options.is_listing())?;
         let copy = Copy::read(&options.playbooks, options.overlay.as_ref());
+        let config =
+            if is_procedure(options, copy.as_ref()) { config.for_procedures() } else { config };
         let files = copy.as_ref().and_then(Copy::current_files);
         if let Some((files, overlay)) = files.as_ref().zip(options.overlay.as_ref()) {
             overlay.paths().for_each(|path| files.add(&path));
@@ -124,6 +127,10 @@ pub(super) fn execute(
         let is_rehearsal = copy.as_ref().is_some_and(Copy::is_rehearsal);
         let supervisor =
             files.map(|files| Arc::new(RunSupervisor::new(files, has_own_packages, is_rehearsal)));
+        if let Some(copy) = copy.as_ref().filter(|_| supervisor.is_none()) {
+            settings.copied_files =
+                copy.files().into_iter().filter(|path| !copies::is_unrelated(path)).collect();
+        }
         settings.supervisor = supervisor.clone().map(|supervisor| supervisor as _);
         let extra = extra_vars::parse(&options.common.extra_vars)?;
         let mut prepared = engine::Prepared::load(&options.playbooks, settings, extra)?;
@@ -177,14 +184,21 @@ pub(super) fn execute(
     Ok(Ended { code, id, supervisor })
 }
 
+/// Returns whether the run has only built-in playbooks and copies of them, and none of the user's own.
+fn is_procedure(options: &Options, copy: Option<&Copy>) -> bool {
+    let is_ours = |path: &PathBuf| builtin::contains(path) || !copies::is_unrelated(path);
+    options.of_command || copy.is_some() && options.playbooks.iter().all(is_ours)
+}
+
 /// Returns the options of the output. A command for a whole cluster has an output of its own, unless the user asks for
-/// Ansible's.
+/// Ansible's. A callback in `ansible.cfg` is meant for the project's playbooks, unless programs read it.
 fn output_options(options: &Options, config: &Config) -> Result<OutputOptions, String> {
     let mut output = OutputOptions::from_config(config)?;
-    let asks_for_tasks =
-        options.common.verbosity(config) > 0 || config.is_set("DEFAULT_STDOUT_CALLBACK");
+    let asks_for_tasks = options.common.verbosity(config) > 0
+        || matches!(config.origin("DEFAULT_STDOUT_CALLBACK"), Some(Origin::Environment(_)))
+        || output.callback == Callback::Json;
     if (options.of_command || options.short_output) && !asks_for_tasks {
-        output.callback = Callback::Own;
+        output.use_own_reporter();
     }
     Ok(output)
 }

@@ -105,7 +105,7 @@ pub(crate) fn watch(
     let mut common = common.clone();
     super::hosts::use_kubeconfig(&mut common);
     let common = &common;
-    let config = Config::load().map_err(LoadError::from_settings)?;
+    let config = Config::load().map_err(LoadError::from_settings)?.for_procedures();
     if common.is_api_only {
         name_cluster(common, &config);
     }

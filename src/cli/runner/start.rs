@@ -41,7 +41,7 @@ pub(crate) fn run(
     procedure: Option<ProcedureRun>,
 ) -> CommandResult<u8> {
     let mut config = config.clone();
-    config.warnings.extend(output.enabled.warnings.iter().cloned());
+    config.warnings.extend(output.warnings());
     config.warnings.extend(AGENT_WARNING.map(str::to_owned));
 
     let earlier = prepared.recording.as_ref().map(|recording| milestones(&recording.history));

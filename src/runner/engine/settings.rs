@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::supervisor::Supervisor;
 use crate::actions::{BreakLock, Registry, StartExtension};
 use crate::inventory::{ClusterSource, Pattern};
-use crate::playbook::{Overlay, Play};
+use crate::playbook::{Overlay, Play, Task};
 use crate::secret::Secret;
 use crate::settings::Config;
 use crate::vars::{Declarations, FactCache};
@@ -43,6 +43,8 @@ pub struct Settings {
     pub supervisor: Option<Arc<dyn Supervisor>>,
     /// Files with the user's own plays in a run that also has built-in ones or copies of them.
     pub unrelated_playbooks: BTreeSet<PathBuf>,
+    /// Files of a copy of the built-in playbooks that is too old to have a supervisor.
+    pub copied_files: BTreeSet<PathBuf>,
     /// The program was called by one of Ansible's names.
     pub is_ansible: bool,
     pub limit: Option<Pattern>,
@@ -158,9 +160,21 @@ impl Settings {
     /// Returns the directory in which the local tasks of a play run; `None` for the current one, from which the paths in
     /// the settings of the built-in playbooks start.
     pub(super) fn local_directory(&self, play: &Play) -> Option<PathBuf> {
-        let is_users =
-            self.used_settings.is_none() || self.unrelated_playbooks.contains(play.span.path());
-        is_users.then(|| play.directory())
+        self.is_users_play(play).then(|| play.directory())
+    }
+
+    /// Returns whether a play is neither built in nor a copy. Only such a play takes its strategy, and whether errors are
+    /// fatal, from the configuration.
+    pub(super) fn is_users_play(&self, play: &Play) -> bool {
+        self.used_settings.is_none() || self.unrelated_playbooks.contains(play.span.path())
+    }
+
+    /// Returns whether a task is from a playbook, a role or a hook of the user. Only such a task takes `no_log` and its
+    /// time limit from the configuration.
+    pub(super) fn is_users_task(&self, task: &Task) -> bool {
+        let file = task.span.path();
+        let is_ours = self.supervisor_of(file).is_some() || self.copied_files.contains(file);
+        !is_ours || self.unrelated_playbooks.contains(file)
     }
 }
 

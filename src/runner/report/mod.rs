@@ -65,7 +65,10 @@ impl Callback {
         let found = CALLBACKS.iter().find(|(name, _)| *name == short);
         found.map(|(_, callback)| *callback).ok_or_else(|| {
             let names: Vec<_> = CALLBACKS.iter().map(|(name, _)| *name).collect();
-            format!("unknown stdout callback '{name}': expected one of {}", names.join(", "))
+            format!(
+                "the stdout callback '{name}' is not built in, so the default one is used; kup-play has {}",
+                names.join(", ")
+            )
         })
     }
 }

@@ -2,7 +2,7 @@
 
 use super::Callback;
 use super::colour::Colours;
-use super::extra::ExtraCallbacks;
+use super::extra::{Extra, ExtraCallbacks};
 use crate::settings::Config;
 use kup_host::boolean;
 
@@ -18,6 +18,8 @@ pub enum Format {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OutputOptions {
     pub callback: Callback,
+    /// Reason why the configured callback is replaced by the default one.
+    pub callback_warning: Option<String>,
     /// Additional callbacks.
     pub enabled: ExtraCallbacks,
     pub format: Format,
@@ -42,17 +44,26 @@ impl OutputOptions {
     /// Reads the settings.
     ///
     /// # Errors
-    /// A setting has an unknown callback, format or colour.
+    /// A setting has an unknown format or colour.
     pub fn from_config(config: &Config) -> Result<Self, String> {
         Self::read(&config.list("CALLBACKS_ENABLED"), |name| config.text(name))
     }
 
+    /// Leaves the output to a reporter of the program, which lists no tasks that could be profiled.
+    pub fn use_own_reporter(&mut self) {
+        (self.callback, self.callback_warning) = (Callback::Own, None);
+        self.enabled.extras.retain(|extra| !matches!(extra, Extra::Profile(_)));
+    }
+
+    /// Returns the warnings about callbacks that are not built in.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        self.callback_warning.iter().chain(&self.enabled.warnings).cloned()
+    }
+
     fn read(enabled: &[String], setting: impl Fn(&str) -> Option<String>) -> Result<Self, String> {
         let flag = |name: &str| setting(name).and_then(|text| boolean::parse(&text));
-        let callback = match setting("DEFAULT_STDOUT_CALLBACK").filter(|name| !name.is_empty()) {
-            None => Callback::Default,
-            Some(name) => Callback::from_name(&name)?,
-        };
+        let name = setting("DEFAULT_STDOUT_CALLBACK").filter(|name| !name.is_empty());
+        let callback = name.as_deref().map_or(Ok(Callback::Default), Callback::from_name);
         let format = match setting("CALLBACK_RESULT_FORMAT").as_deref() {
             None | Some("" | "json") => Format::Json,
             Some("yaml") => Format::Yaml,
@@ -61,7 +72,8 @@ impl OutputOptions {
             }
         };
         Ok(Self {
-            callback,
+            callback: callback.clone().unwrap_or_default(),
+            callback_warning: callback.err(),
             enabled: ExtraCallbacks::read(enabled, &setting)?,
             format,
             pretty: flag("CALLBACK_FORMAT_PRETTY"),
@@ -109,9 +121,10 @@ mod tests {
     }
 
     #[test]
-    fn unknown_callback_is_an_error() {
-        let error = output(&[("DEFAULT_STDOUT_CALLBACK", "dense")]);
-        assert!(error.is_err_and(|text| text.contains("'dense'")));
+    fn unknown_callback_is_replaced_with_a_warning() {
+        let output = output(&[("DEFAULT_STDOUT_CALLBACK", "dense")]).expect("options");
+        assert_eq!(output.callback, Callback::Default);
+        assert!(output.warnings().any(|text| text.contains("'dense'")));
     }
 
     #[test]

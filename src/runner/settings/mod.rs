@@ -4,6 +4,7 @@
 mod entries;
 mod entry;
 mod ini;
+mod procedures;
 pub mod unused;
 
 use std::os::unix::fs::DirBuilderExt;

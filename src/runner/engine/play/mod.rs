@@ -150,7 +150,7 @@ fn is_left_out(run: &Run, play: &Play) -> bool {
     };
     let items = [&play.pre_tasks, &play.tasks, &play.post_tasks].into_iter().flatten();
     let tasks: Vec<_> = items.flat_map(|item| item.tasks(Tasks::All)).collect();
-    tasks.iter().any(|task| supervisor.is_bookkeeping(task))
+    tasks.iter().any(|task| supervisor.is_built_in(task))
         && !tasks.iter().any(|task| run.selects(play, task))
 }
 

@@ -240,7 +240,8 @@ impl Batch<'_> {
             .iter()
             .filter(|host| !was_unreachable(host) && !failures.failed.contains(host));
         let others: Vec<String> = others.cloned().collect();
-        let default = self.run.services.settings.any_errors_fatal;
+        let settings = &self.run.services.settings;
+        let default = settings.any_errors_fatal && settings.is_users_play(self.play);
         let fatal =
             run_once || self.boolean_keyword(ANY_ERRORS_FATAL, task, scope).unwrap_or(default);
         if fatal && self.boolean_keyword(IGNORE_ERRORS, task, scope) != Some(true) {

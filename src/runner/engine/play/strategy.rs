@@ -54,7 +54,8 @@ impl Strategy {
         let name = match &play.strategy {
             Some(node) => keywords::render_string(services.templar(), node, scope)
                 .map_err(|failure| Stop::from_keyword("strategy", node, &failure))?,
-            None => services.settings.strategy.clone(),
+            None if services.settings.is_users_play(play) => services.settings.strategy.clone(),
+            None => None,
         };
         let name = name.as_deref().unwrap_or("linear");
         match name.strip_prefix("ansible.builtin.").unwrap_or(name) {

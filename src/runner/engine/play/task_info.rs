@@ -28,9 +28,9 @@ pub(super) fn task_info(services: &Services, task: &Task, scope: &Arc<dyn Scope>
             && services
                 .settings
                 .supervisor_of(task.span.path())
-                .is_some_and(|supervisor| supervisor.is_bookkeeping(task)),
+                .is_some_and(|supervisor| supervisor.is_built_in(task)),
         path: format!("{}:{}", task.span.path().display(), task.span.line),
-        no_log: is_no_log(services, &task.keywords, scope),
+        no_log: is_no_log(services, task, scope),
         looped: task.loop_.is_some(),
         check: is_check_mode(services, &task.keywords, scope),
         diff: is_diff_mode(services, &task.keywords, scope),

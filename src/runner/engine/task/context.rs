@@ -85,7 +85,10 @@ impl HostTask<'_> {
         let diff = DIFF.value(templar, keywords, scope)?;
         let timeout = match &keywords.timeout {
             Some(node) => Some(render_number(templar, node, scope, "timeout")? as u64),
-            None => self.services.settings.task_timeout,
+            None => {
+                let settings = &self.services.settings;
+                settings.task_timeout.filter(|_| settings.is_users_task(self.task))
+            }
         };
         Ok(Flags {
             check: check.unwrap_or(self.services.settings.check),

@@ -6,7 +6,7 @@ use minijinja::value::ValueKind;
 
 use crate::actions::Failure;
 use crate::engine::services::Services;
-use crate::playbook::Keywords;
+use crate::playbook::{Keywords, Task};
 use crate::source::Node;
 use crate::template::{Scope, Templar, Value, python_text};
 use kup_host::boolean;
@@ -151,11 +151,12 @@ pub(in crate::engine) fn is_check_mode(
 /// rendered.
 pub(in crate::engine) fn is_no_log(
     services: &Services,
-    keywords: &Keywords,
+    task: &Task,
     scope: &Arc<dyn Scope>,
 ) -> bool {
-    let own = NO_LOG.value(services.templar(), keywords, scope);
-    own.map_or(true, |own| own.unwrap_or(services.settings.no_log))
+    let settings = &services.settings;
+    let own = NO_LOG.value(services.templar(), &task.keywords, scope);
+    own.map_or(true, |own| own.unwrap_or_else(|| settings.no_log && settings.is_users_task(task)))
 }
 
 /// Renders a string; None if it is null, omitted or empty.

@@ -208,7 +208,7 @@ impl HostTask<'_> {
     }
 
     pub(in crate::engine) fn no_log(&self, scope: &Arc<dyn Scope>) -> bool {
-        is_no_log(self.services, &self.task.keywords, scope)
+        is_no_log(self.services, self.task, scope)
     }
 
     /// Fails if a boolean keyword cannot be rendered or is not a boolean.
