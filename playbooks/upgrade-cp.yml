@@ -49,7 +49,8 @@
           when: maintenance_window | length > 0
 
         - name: Wait until this control plane node can be taken down
-          upgrade_guard:
+          # `kup-play doc upgrade_guard` lists the settings behind its other arguments.
+          upgrade_guard: {timeout: "{{ guard_timeout }}", health_ignore: "{{ health_ignore }}"}
 
         # kubectl must not be older than the API server by more than one minor version.
         - name: Install kubeadm
@@ -58,9 +59,12 @@
             kup_packages: {step: install, names: [kubeadm, kubectl], version: "{{ kube_version }}"}
 
         - name: Upgrade the control plane components
+          # `kup-play doc kubeadm` lists the settings behind its other arguments.
           kubeadm:
             command: "{{ 'apply' if kup.node.is_first_control_plane else 'node' }}"
             version: "{{ kube_version }}"
+            ignore_preflight_errors: "{{ kubeadm_ignore_preflight_errors }}"
+            shorten_outages: "{{ shorten_outages }}"
             # The drained node does that: kubeadm/control-plane-kubelet.yml.
             restart_kubelet: "{{ not (kup.upgrades_kubelets or upgrade_step == 'soak') }}"
             # kube-proxy must not be newer than a version that another API server still emulates.

@@ -6,6 +6,6 @@
   when: kup.node.has_host_steps
 
 - name: Upgrade the kubelet's configuration
-  kubeadm: {command: node, version: "{{ kube_version }}"}
+  kubeadm: {command: node, version: "{{ kube_version }}", ignore_preflight_errors: "{{ kubeadm_ignore_preflight_errors }}"}
 
 - import_tasks: kubelet.yml

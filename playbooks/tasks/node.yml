@@ -7,7 +7,12 @@
   when: maintenance_window | length > 0 and not kup.node.is_repair
 
 - name: Wait until these nodes can be taken down
-  upgrade_guard: {conditions: "{{ kup.node.gate }}", kubelet_version: "{{ kup.node.kubelet_version }}"}
+  # `kup-play doc upgrade_guard` lists the settings behind its other arguments.
+  upgrade_guard:
+    conditions: "{{ kup.node.gate }}"
+    kubelet_version: "{{ kup.node.kubelet_version }}"
+    timeout: "{{ guard_timeout }}"
+    max_unavailable: "{{ worker_max_unavailable }}"
   when: kup.node.has_api
 
 - name: Run your own tasks before the node is drained
@@ -22,8 +27,12 @@
 
 - block:
     - name: Drain the node
+      # `kup-play doc kubectl_drain` lists the settings behind its other arguments.
       kubectl_drain:
         state: drained
+        timeout: "{{ drain_timeout }}"
+        force: "{{ drain_force }}"
+        delete_emptydir_data: "{{ drain_delete_emptydir_data }}"
         restart_kubelet: true
         skip_accepted: true
         worked: "{{ kup_measured.worked | default(omit) }}"
@@ -44,7 +53,7 @@
           when: kup.node.has_drain
 
         - name: Wait until the node is Ready
-          node_ready: {kubelet_version: "{{ kup.node.kubelet_version }}"}
+          node_ready: {kubelet_version: "{{ kup.node.kubelet_version }}", timeout: "{{ ready_timeout }}"}
           when: kup.node.has_api
 
         - import_tasks: node-test.yml

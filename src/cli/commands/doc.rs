@@ -12,7 +12,7 @@ use crate::playbook::normalise;
 use crate::settings::Config;
 use crate::source::suggest;
 use crate::upgrade::MODULES;
-use crate::upgrade::declarations;
+use crate::upgrade::declarations::{self, feeds};
 use crate::upgrade::precheck::Id;
 /// Indent of a description below its name.
 const INDENT: &str = "      ";
@@ -224,6 +224,12 @@ fn module_page(name: &str) -> Option<String> {
             None => argument.kind.clone(),
         };
         text += &entry(&argument.names.join(", "), &kind, &argument.description);
+
+        let settings = argument.names.iter().flat_map(|name| feeds::settings(module.name, name));
+        for setting in settings {
+            text +=
+                &paragraph(&format!("In the built-in playbooks: the setting {setting}."), INDENT);
+        }
     }
 
     if !module.results.is_empty() {

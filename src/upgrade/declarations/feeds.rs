@@ -33,6 +33,15 @@ pub(crate) fn modules(setting: &Argument) -> impl Iterator<Item = &str> {
     targets.filter_map(|target| Some(target.split_once('.')?.0))
 }
 
+/// Returns the settings that feed an argument of a module, or keys within it.
+pub(crate) fn settings(module: &str, argument: &str) -> Vec<&'static str> {
+    let is_fed = |target: &String| target.split('.').take(2).eq([module, argument]);
+    let settings = super::get().settings();
+    let feeding = settings
+        .filter(|(_, setting)| setting.feeds.iter().chain(&setting.feeds_when_set).any(is_fed));
+    feeding.map(|(name, _)| -> &str { name }).collect()
+}
+
 /// Sets an argument, or with `ARGUMENT.KEY` a key within one.
 fn insert(arguments: &mut Map<String, Json>, path: &str, template: String) {
     match path.split_once('.') {
@@ -48,6 +57,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn settings_are_found_by_their_argument() {
+        assert_eq!(settings("kubectl_drain", "timeout"), ["drain_timeout"]);
+        assert_eq!(settings("kube_packages", "repository"), ["kube_version", "kube_repository"]);
+    }
 
     #[test]
     fn settings_feed_values_flags_and_keys() {

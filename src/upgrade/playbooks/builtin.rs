@@ -165,6 +165,7 @@ pub(super) fn write(path: &Path, text: &str) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::upgrade::declarations;
 
     #[test]
     fn copies_have_the_version_and_a_hash_as_their_name() {
@@ -177,6 +178,43 @@ mod tests {
     fn has_task(name: &str) -> bool {
         let lines = [format!(" name: {name}\n"), format!(" name: \"{name}\"\n")];
         FILES.iter().any(|file| lines.iter().any(|line| file.text.contains(line)))
+    }
+
+    /// Collects the arguments of modules that are nothing but a setting: the module, the argument and the value.
+    fn spelt_out(value: &serde_json::Value, found: &mut Vec<(String, String, String)>) {
+        let is_setting = |text: &&str| {
+            let name = text.strip_prefix("{{ ").and_then(|rest| rest.strip_suffix(" }}"));
+            name.is_some_and(|name| declarations::get().setting(name).is_some())
+        };
+
+        for (module, arguments) in value.as_object().into_iter().flatten() {
+            for (argument, given) in arguments.as_object().into_iter().flatten() {
+                let given = given.as_str().filter(is_setting);
+                found.extend(
+                    given.map(|given| (module.clone(), argument.clone(), given.to_owned())),
+                );
+            }
+            spelt_out(arguments, found);
+        }
+        value.as_array().into_iter().flatten().for_each(|item| spelt_out(item, found));
+    }
+
+    #[test]
+    fn arguments_that_tasks_spell_out_equal_their_feed() {
+        let fed = declarations::feeds::arguments();
+        let mut found = Vec::new();
+        for name in
+            ["tasks/node.yml", "tasks/precheck.yml", "upgrade-cp.yml", "kubeadm/worker-kubelet.yml"]
+        {
+            let file = FILES.iter().find(|file| file.path == name).expect("a file");
+            spelt_out(&serde_yaml::from_str(&file.text).expect("YAML"), &mut found);
+        }
+
+        assert!(found.iter().any(|(_, _, given)| given == "{{ drain_timeout }}"), "{found:?}");
+        for (module, argument, given) in found {
+            let feed = fed.get(&module).and_then(|arguments| arguments.get(&argument));
+            assert!(feed.is_none_or(|feed| *feed == given), "{module}.{argument}: {given}");
+        }
     }
 
     #[test]
