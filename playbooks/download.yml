@@ -25,7 +25,7 @@
           include_tasks: kubeadm/containerd-package.yml
           vars:
             kup_download_only: true
-          when: containerd_version | length > 0
+          when: kup.node.needs_containerd
 
         - import_tasks: tasks/download-updates.yml
 

@@ -18,7 +18,7 @@
 - name: "{{ 'Download' if kup_download_only else 'Install' }} containerd {{ containerd_version }}"
   kube_packages:
     packages: ["{{ kup_containerd_package }}"]
-    version: "{{ containerd_version }}[-~+.]*"
+    version: "{{ containerd_version | regex_search('[0-9.]+') }}[-~+.]*"
     state: "{{ 'downloaded' if kup_download_only else 'installed' }}"
     hold: false
     # It is not in the repository of Kubernetes.

@@ -100,7 +100,7 @@ argument_specs:
         feeds: [precheck.containerd_version, upgrade_plan.containerd_version, host_work.containerd_version]
         description: >-
           Version of containerd that each node gets while it is drained, such as `2.1.4`, or `2.1` for its newest patch
-          version. Empty: containerd is not changed. A rollback keeps the new version.
+          version. Empty: containerd is not changed, nor is a later one. A rollback keeps the new version.
 
   run:
     short_description: Start, time and notifications
@@ -234,7 +234,9 @@ argument_specs:
         type: str
         default: /etc/kubernetes/patches
         feeds: [precheck.patches, trial.patches, keep_edits.patches, control_plane_join.patches]
-        description: Directory on the hosts with patches for kubeadm. The patches that keep edits are added to it.
+        description: >-
+          Directory on the hosts with patches for kubeadm. The patches that keep edits are added to it. A list, as Kubespray has
+          it, stands for `kubeadm_patches_dir` or the default.
 
   checks:
     short_description: Checks

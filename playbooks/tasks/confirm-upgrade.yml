@@ -14,3 +14,4 @@
       The cluster will be upgraded to {{ kup.path.steps | default([kube_version]) | join(', then ') }}
       {{- ', and emulate ' ~ kup.path.emulates ~ ' until you finish the upgrade' if upgrade_step == 'soak'
           else '' if kup.upgrades_kubelets else '. Each node is drained once, for ' ~ kup.path.kubelet_steps | first }}.
+      {{- ' The nodes go from containerd ' ~ kup.plan.containerd_steps | join(', ') ~ '.' if kup.plan.containerd_steps else '' }}

@@ -39,7 +39,6 @@ fn value_that_its_reader_refuses_is_an_error_with_its_place() {
         ("maintenance_window: {start: 0010, end: 4}", "'0010'"),
         ("worker_max_unavailable: half", "a number or a percentage"),
         ("worker_max_unavailable: 0", "no worker could be drained"),
-        ("containerd_version: latest", "such as 2.1.4"),
         ("prometheus_url: prometheus:9090", "begins with http://"),
         ("drain_timeout: \"{{ 10 }}m\"", "must be a number of seconds"),
         ("rollback_case: c", "unknown variant"),
@@ -63,6 +62,9 @@ fn key_without_effect_is_a_warning_with_its_place() {
         ("drain_budget_policies: {'batch-*': {policy: force}}", "compared literally"),
         ("drain_budget_policies: {batch: {policy: wait, timeout: 5}}", "does not apply"),
         ("prometheus_query: up == 0", "prometheus_url is not set"),
+        ("containerd_version: latest", "-e containerd_version="),
+        ("containerd_version: 1.7.*", "containerd is left alone"),
+        ("kubeadm_ignore_preflight_errors: [all]", "switches off all"),
         ("hooks_dir: /none/hooks", "is not a directory"),
     ] {
         check(variables).stderr_contains(expected).stderr_contains("group_vars/all.yml:1:").run();

@@ -60,7 +60,7 @@ pub(super) fn run(options: Options) -> CommandResult {
             let plan = json!({"from": report.version, "to": report.target, "emulates": report.emulates, "steps": report.steps,
                 "edits": report.edits().collect::<Vec<_>>(), "renewed_keys": report.renewed_keys,
                 "outages": report.forecast.outages, "replaced": report.forecast.replaced,
-                "host_ports": report.host_ports(), "updates": report.updates, "left": report.left, "errors": report.errors, "partial": report.partial, "last_upgrade": last});
+                "host_ports": report.host_ports(), "containerd": report.containerd, "changes": report.changes, "updates": report.updates, "left": report.left, "errors": report.errors, "partial": report.partial, "last_upgrade": last});
             println!("{plan:#}");
         }
     }
@@ -104,12 +104,15 @@ fn text(report: &Report, last: Option<&RunReport>) -> String {
             let time = before.map(|known| {
                 format!(", out of service for {} last time", duration(known.seconds()))
             });
+            let containerd = report.containerd.get(&node.name);
+            let containerd = containerd.map(|versions| format!(", containerd {versions}"));
             let version = node.version.trim_start_matches('v');
             let _ = writeln!(
                 text,
-                "   {}: kubelet {version} to {}{}",
+                "   {}: kubelet {version} to {}{}{}",
                 node.name,
                 report.target,
+                containerd.unwrap_or_default(),
                 time.unwrap_or_default()
             );
             for pod in node.destinations.keys() {

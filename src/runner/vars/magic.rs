@@ -204,10 +204,15 @@ fn top_of_copy(playbook_dir: &str) -> &str {
 fn cluster_name(scope: &TaskScope) -> Option<Value> {
     let set = lazy(scope.manager(), scope.clone()).get_attr("cluster_name").ok();
     let set = set.filter(|name| name.as_str().is_some_and(|name| !name.trim().is_empty()));
-    set.or_else(|| {
-        let run = scope.manager().run();
-        run.cluster_source?.name(&run.inventory_sources).map(Value::from)
-    })
+    let run = scope.manager().run();
+    let of_inventory = || run.cluster_source?.name(&run.inventory_sources);
+    match set {
+        // For Kubespray, the variable is the DNS domain, which most clusters share.
+        Some(set) if set.as_str() == Some("cluster.local") => {
+            Some(of_inventory().map_or(set, |name| format!("{name} (cluster.local)").into()))
+        }
+        set => set.or_else(|| of_inventory().map(Value::from)),
+    }
 }
 
 /// Returns the value of a variable that only exists in the tasks of a role.

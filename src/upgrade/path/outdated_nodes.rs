@@ -8,7 +8,7 @@ use crate::actions::{
 };
 use crate::kubernetes::node;
 use crate::upgrade::cluster::{self, ClusterContext};
-use crate::upgrade::plan::{component_versions, is_other_containerd, system_pods};
+use crate::upgrade::plan::{component_versions, containerd::is_older, system_pods};
 use kup_host::module_utils::args::Text;
 use kup_host::module_utils::{SchemaOf, schema_of};
 use kup_host::version::Version;
@@ -52,7 +52,7 @@ impl Action for OutdatedNodes {
         let mut containerd = Vec::new();
         for node in node::all(&api).await? {
             let name = node.name();
-            let needs_containerd = is_other_containerd(node.runtime(), &self.containerd_version.0);
+            let needs_containerd = is_older(node.runtime(), &self.containerd_version.0);
             // The copies take a backup only if a node is outdated.
             let of_node = components.get(name).into_iter().flat_map(|own| own.values());
             let mut versions = of_node.copied().chain([node.kubelet()]);

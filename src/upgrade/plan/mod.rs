@@ -2,6 +2,7 @@
 //! it, and the playbooks follow it.
 
 pub(super) mod action;
+pub(crate) mod containerd;
 mod kubelets;
 mod observed;
 #[cfg(test)]
@@ -65,6 +66,9 @@ pub(crate) struct Plan {
     pub drained: BTreeSet<String>,
     /// Nodes that get `containerd_version`.
     pub containerd: BTreeSet<String>,
+    /// Versions of containerd that this version or a later one of the run replaces, such as `1.7.27 to 2.2.0`.
+    #[serde(default)]
+    pub containerd_steps: BTreeSet<String>,
     /// Control plane nodes that a rollback cannot restore, because somebody has begun to upgrade
     /// them without a backup.
     pub without_rollback: BTreeSet<String>,
@@ -106,6 +110,10 @@ impl Plan {
             hosts: names(hosts()),
             drained: names(hosts().filter(|node| needs_drain(node, request))),
             containerd: names(hosts().filter(|node| needs_containerd(node, request))),
+            containerd_steps: hosts()
+                .filter(|_| request.step != Step::Soak)
+                .filter_map(|node| containerd::step(&node.runtime, &request.containerd))
+                .collect(),
             without_rollback: names(
                 hosts().filter(|node| lacks_previous_state(observed, node, request.target)),
             ),
@@ -182,14 +190,7 @@ fn differs(installed: Option<Version>, target: Version) -> bool {
 }
 
 fn needs_containerd(node: &Node, request: &Request) -> bool {
-    request.upgrades_kubelets() && is_other_containerd(&node.runtime, &request.containerd)
-}
-
-/// Returns whether a runtime, as a Node reports it, is another containerd than the wanted one.
-pub(crate) fn is_other_containerd(runtime: &str, wanted: &str) -> bool {
-    let Some(installed) = runtime.strip_prefix("containerd://") else { return false };
-    let rest = installed.trim_start_matches('v').strip_prefix(wanted);
-    !wanted.is_empty() && rest.is_none_or(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
+    request.upgrades_kubelets() && containerd::is_older(&node.runtime, &request.containerd)
 }
 
 /// Returns whether kubeadm has to change the cluster's configuration or kube-proxy.
@@ -307,20 +308,5 @@ mod tests {
 
         assert_eq!(list(&plan.hosts), ["cp1", "cp2"]);
         assert!(plan.drained.is_empty() && !plan.upgrades_kubelets);
-    }
-
-    #[test]
-    fn containerd_is_compared_by_whole_numbers() {
-        for (runtime, wanted, expected) in [
-            ("containerd://2.1.4", "2.1", false),
-            ("containerd://v2.1.4", "2.1.4", false),
-            ("containerd://1.6.20~ds1", "1.6.20", false),
-            ("containerd://2.10.0", "2.1", true),
-            ("containerd://1.7.24", "2.1", true),
-            ("containerd://1.7.24", "", false),
-            ("cri-o://1.33.2", "2.1", false),
-        ] {
-            assert_eq!(is_other_containerd(runtime, wanted), expected, "{runtime} {wanted}");
-        }
     }
 }

@@ -91,7 +91,7 @@ impl Precheck {
         let ignore = Ignore::from_names(&self.ignore.0).map_err(Error::failed)?;
         let last = self.final_version.filter(|last| *last > self.version);
         let pools = pools::resolve(context, &*context.node_names().await, &self.pools)?;
-        let mut plan = Plan { pools, last, ..self.plan(context, self.containerd()?) };
+        let mut plan = Plan { pools, last, ..self.plan(context) };
         let edits = edit_plan::settings(
             self.keep_edits,
             &self.drop_edits,
@@ -171,7 +171,7 @@ impl Precheck {
             collect::with_edits(context, last, None),
         )
         .await;
-        let plan = Plan { stepwise: true, ..self.plan(context, next.plan.containerd) };
+        let plan = Plan { stepwise: true, package_version: String::new(), ..self.plan(context) };
         let world = World { target: last, plan, cluster, hosts, edits: None, now: next.now };
         precheck::check_last_version(&world, is_default)
     }

@@ -6,10 +6,11 @@ use std::path::Path;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::changes::Changes;
 use super::drains::settings::DrainSettings;
 use super::host_work::HostsWork;
 use super::{Addons, LeftOut, Plan, PoolSetting};
-use crate::actions::{Context, Error};
+use crate::actions::Context;
 use crate::kubernetes::conditions::Condition;
 use crate::kubernetes::drain::order::PodGroup;
 use crate::kubernetes::drain::policy::BudgetAction;
@@ -196,13 +197,6 @@ fn default_certificate_days() -> Number {
     Number(30)
 }
 
-/// Parses the version of containerd that an upgrade installs.
-pub(crate) fn containerd_version(text: &str) -> Result<Version, String> {
-    Version::parse(text).or_else(|| Version::parse(&format!("{text}.0"))).ok_or_else(|| {
-        format!("invalid containerd_version '{text}': expected a version such as 2.1.4 or 2.1")
-    })
-}
-
 impl Precheck {
     /// Returns the version of the packages.
     pub(super) fn package(&self, target: Version) -> String {
@@ -216,14 +210,7 @@ impl Precheck {
         PrecheckHost::call(Text(package), folder, repository, self.programs.clone())
     }
 
-    pub(super) fn containerd(&self) -> Result<Option<Version>, Error> {
-        match self.containerd_version.0.as_str() {
-            "" => Ok(None),
-            text => containerd_version(text).map(Some).map_err(Error::failed),
-        }
-    }
-
-    pub(super) fn plan(&self, context: &Context, containerd: Option<Version>) -> Plan {
+    pub(super) fn plan(&self, context: &Context) -> Plan {
         // Other groups than the default ones are chosen on purpose.
         let is_default = self.control_planes == cluster::control_plane_group()
             && self.workers == cluster::worker_group();
@@ -246,8 +233,9 @@ impl Precheck {
             }
         });
         Plan {
-            containerd,
-            containerd_text: self.containerd_version.0.clone(),
+            containerd: self.containerd_version.0.clone(),
+            package_version: self.package(self.version),
+            changes: Changes::from_context(context),
             addons: self.addons.clone(),
             addresses: control_planes.iter().chain(&workers).filter_map(with_address).collect(),
             groups: [self.control_planes.0.clone(), self.workers.0.clone()],

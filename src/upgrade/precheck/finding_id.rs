@@ -264,6 +264,10 @@ pub(crate) enum Id {
     /// Severity: warning.
     /// Fix: a version between them first.
     RuntimeStepUnsupported,
+    /// A `containerd_version` that the upgrade does not install: a node has a later version, or its containerd is not from a package.
+    /// Severity: warning; error without a package.
+    /// Fix: `-e containerd_version=`.
+    RuntimeKept,
     /// A new major version of containerd, from `containerd_version` or from the host's updates.
     /// Severity: warning.
     /// Fix: read its release notes, or leave it out with `maintenance_exclude`.

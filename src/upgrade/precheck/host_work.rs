@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::arguments::containerd_version;
 use super::finding::{Finding, Id, few};
 use super::{boot, disk, runtime};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Outcome, Repeat, output,
 };
 use crate::upgrade::cluster::own_machine;
+use crate::upgrade::plan::containerd;
 use kup_host::module_utils::args::{Flag, Text, TextList};
 use kup_host::module_utils::{SchemaOf, glob, schema_of};
 use kup_host::version::Version;
@@ -140,8 +140,8 @@ impl Action for PlanHostWork {
 impl PlanHostWork {
     async fn plan(&self, context: &Context) -> Result<HostWork, Error> {
         let host = &context.host;
-        let chosen =
-            Some(&*self.containerd_version.0).filter(|text| self.upgrade.0 && !text.is_empty());
+        let chosen = Some(&*self.containerd_version.0)
+            .filter(|text| self.upgrade.0 && containerd::wanted(text).is_some());
         let mut work = HostWork {
             is_enabled: self.update_hosts.0 || !self.upgrade.0,
             exclude: self.exclude.0.clone(),
@@ -157,9 +157,13 @@ impl PlanHostWork {
         let mut contents: Vec<_> =
             updates.kernel.iter().map(|kernel| format!("kernel {kernel}")).collect();
         let offered = updates.containerd.as_deref().and_then(Version::parse);
-        if let Some(new) = chosen.and_then(|text| containerd_version(text).ok()).or(offered) {
+        if let Some(new) = chosen.and_then(containerd::wanted).or(offered) {
             let usage = context.call(host, ContainerdChange::describe()).await?;
-            if let Some(old) = usage.version.as_deref().and_then(Version::parse) {
+            let old = usage.version.as_deref().and_then(Version::parse);
+            if let Some(old) = old.filter(|old| chosen.is_none() || *old < new) {
+                work.findings.extend(
+                    chosen.filter(|_| usage.is_unpackaged).map(|text| unpackaged(host, text)),
+                );
                 // `2.1` stands for the newest patch version.
                 let is_exact = chosen.is_none_or(|text| Version::parse(text).is_some());
                 work.changes_containerd = old != new;
@@ -242,6 +246,12 @@ impl PlanHostWork {
             updates => updates,
         }
     }
+}
+
+fn unpackaged(host: &str, version: &str) -> Finding {
+    let evidence =
+        format!("cannot install containerd {version}: the host's containerd is not from a package");
+    Finding::error(Id::RuntimeKept, host, evidence).fix("leave it alone: -e containerd_version=")
 }
 
 /// Returns the finding for a reboot of the task's host, on which this program runs.

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde_json::Value as Json;
 
 use super::addons::Addons;
+use super::changes::Changes;
 use super::drains::jobs::Job;
 use super::drains::owner::Controllers;
 use super::drains::pools::Pool;
@@ -75,10 +76,11 @@ pub(crate) struct Plan {
     pub drain: DrainSettings,
     /// The upgrade takes one minor version at a time by itself.
     pub stepwise: bool,
-    /// Version of containerd that the upgrade installs.
-    pub containerd: Option<Version>,
-    /// The same version as the user has written it; empty if there is none.
-    pub containerd_text: String,
+    /// The value of `containerd_version`; empty if there is none.
+    pub containerd: String,
+    /// The value of `kube_package_version`.
+    pub package_version: String,
+    pub changes: Changes,
     /// Additions to the known add-ons.
     pub addons: Addons,
     /// Nodes that are drained, if not those whose kubelet lacks the target version.
@@ -304,7 +306,7 @@ impl World {
             target: self.target,
             step: self.plan.step,
             kubelets: self.plan.kubelets,
-            containerd: self.plan.containerd_text.clone(),
+            containerd: self.plan.containerd.clone(),
             updated: self.plan.names.nodes(host_work::needing_drain(&self.plan.host_work)),
         }
     }

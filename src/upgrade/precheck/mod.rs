@@ -7,6 +7,7 @@ mod alerts;
 pub(super) mod arguments;
 pub(crate) mod boot;
 mod certificates;
+mod changes;
 mod collect;
 mod conditions;
 pub(super) mod convert;
@@ -52,6 +53,7 @@ mod version_changes;
 mod versions;
 
 pub(crate) use addons::{Addons, unmatched as unmatched_addons};
+pub(crate) use changes::Changes;
 pub(crate) use collect::collect;
 pub(crate) use drains::pools::PoolSetting;
 pub(crate) use drains::room::sort as sort_by_room;
@@ -63,6 +65,7 @@ pub(crate) use ignore::{Ignore, Tolerated};
 pub(crate) use images::missing as missing_images;
 pub(crate) use input::{Cluster, Host, LeftOut, Plan, World};
 pub(crate) use kubeadm::ignoring_check;
+pub(crate) use packages::{ANY_PACKAGE, contradicts};
 pub(crate) use removed_apis::{
     Outdated, Unread, check_manifest, find_manifests, find_references, list_files,
     removed_version_in,

@@ -12,7 +12,28 @@ use kup_host::module_utils::packages::{
 use kup_host::version::Version;
 use kup_node::precheck_host::Packages;
 
+/// Option that gives `kube_package_version` its default.
+pub(crate) const ANY_PACKAGE: &str = "-e 'kube_package_version={{kube_version}}-*'";
+
+/// Returns whether the numbers at the beginning of a package's version or pattern are those of another version than the
+/// target, which can be a minor version.
+pub(crate) fn contradicts(package: &str, target: &str) -> bool {
+    fn numbers(text: &str) -> impl Iterator<Item = u32> {
+        let without_epoch = text.rsplit(':').next().unwrap_or(text);
+        let version = without_epoch.trim().trim_start_matches('v').split(['-', '+', '~']).next();
+        version.unwrap_or_default().split('.').map_while(|number| number.parse().ok())
+    }
+    numbers(package).zip(numbers(target)).any(|(own, wanted)| own != wanted)
+}
+
 pub(super) fn check(world: &World) -> Vec<Finding> {
+    let (package, target) = (&world.plan.package_version, world.target);
+    if contradicts(package, &target.to_string()) {
+        let evidence = format!("it is {package}, which is not a package of {target}");
+        let finding = Finding::error(Id::PackageVersionMissing, "kube_package_version", evidence);
+        return vec![finding.fix(format!("remove the setting, or override it:\n{ANY_PACKAGE}"))];
+    }
+
     let mut packages = world.facts().filter_map(|(_, facts)| facts.packages.as_ref()).peekable();
     if packages.peek().is_some_and(|first| first.manager == packages::fetched::NAME) {
         return vec![unchecked(world.target, packages.all(|own| own.unfitting.is_empty()))];

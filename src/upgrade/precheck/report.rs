@@ -1,6 +1,6 @@
 //! Report with all findings of a precheck, sorted and counted.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -11,7 +11,7 @@ use super::finding::{Finding, Id, Severity, few};
 use super::ignore::Ignore;
 use super::input::World;
 use super::route::{self, Leg};
-use super::{host_work, packages};
+use super::{changes, host_work, packages};
 use crate::kubernetes::drain::replacement::Obstacle;
 use crate::terminal::lines_and_commands;
 use kup_host::module_utils::{self, PlannedStep};
@@ -63,6 +63,12 @@ pub(crate) struct Report {
     /// Effects of the drains on Services.
     #[serde(default)]
     pub forecast: Forecast,
+    /// Old and new version of containerd, for each node that gets one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub containerd: BTreeMap<String, String>,
+    /// Sentences about the settings that change more than the version of Kubernetes, each with its file.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<String>,
     /// Sentences about the updates of the hosts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub updates: Vec<String>,
@@ -86,7 +92,10 @@ impl Report {
             .collect();
         let report = Self::new(version, world.target.to_string(), hosts, findings, ignore);
         let steps = steps::from_world(world);
+        let containerd = changes::containerd(world, &steps);
         Self {
+            changes: changes::lines(&world.plan.changes, &containerd),
+            containerd,
             route: route::from_world(world, &steps, ignore),
             steps,
             is_later: !world.plan.kubelets,
@@ -133,6 +142,8 @@ impl Report {
             emulates: None,
             renewed_keys: Vec::new(),
             forecast: Forecast::default(),
+            containerd: BTreeMap::new(),
+            changes: Vec::new(),
             updates: Vec::new(),
             conditions: Vec::new(),
             left: BTreeSet::new(),
@@ -269,7 +280,7 @@ impl Report {
         let addons = addons.map(|finding| format!("{}: {}.", finding.object, finding.fix));
         let left =
             (!self.left.is_empty()).then(|| format!("Left for a later part: {}.", few(&self.left)));
-        let given = self.updates.iter().chain(&self.conditions).cloned();
+        let given = self.changes.iter().chain(&self.updates).chain(&self.conditions).cloned();
         let given = route::lines(&self.route).into_iter().chain(given);
         given.chain(self.host_ports()).chain(addons).chain(left).chain(self.no_rollback()).collect()
     }

@@ -9,6 +9,7 @@ use super::releases::containerd::{
     WITH_RUNTIME_CONFIG, WITHOUT_VERSION_1, is_supported_step,
 };
 use crate::kubernetes::Node;
+use crate::upgrade::plan::containerd::{installed, is_later, wanted};
 use kup_host::version::Version;
 use kup_node::containerd_change::Usage;
 use kup_node::image::Image;
@@ -26,8 +27,9 @@ const SOCKET: &str = "kubeadm.alpha.kubernetes.io/cri-socket";
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut found: Vec<_> = cluster.nodes.iter().flat_map(|node| runtime(node, world)).collect();
     found.extend(world.facts().filter_map(|(host, facts)| {
-        removed_settings(host, &facts.runtime_deprecations, world.plan.containerd?)
+        removed_settings(host, &facts.runtime_deprecations, wanted(&world.plan.containerd)?)
     }));
+    found.extend(kept_containerd(world, cluster));
     found.extend(short_names(world, cluster));
     if world.target.minor >= WITHOUT_CGROUP_V1 {
         let refused = world.facts().filter(|(_, facts)| facts.cgroup_v1 && facts.fail_cgroup_v1);
@@ -115,11 +117,30 @@ fn is_short(name: &str) -> bool {
         .is_none_or(|(first, _)| !first.contains(['.', ':']) && first != "localhost")
 }
 
+/// Reports the nodes whose containerd `containerd_version` leaves alone, although it has another version.
+fn kept_containerd(world: &World, cluster: &Cluster) -> Option<Finding> {
+    let text = &world.plan.containerd;
+    let versions =
+        cluster.nodes.iter().filter_map(|node| Some((node.name(), installed(node.runtime())?)));
+    let (nodes, versions): (Vec<_>, BTreeSet<_>) =
+        versions.filter(|(_, version)| is_later(*version, text)).unzip();
+
+    let versions: Vec<_> = versions.iter().map(Version::to_string).collect();
+    let evidence = format!(
+        "it is {text}{}, but containerd is later on {}: {}; the upgrade leaves it alone",
+        world.plan.changes.containerd_source(),
+        few(&nodes),
+        few(&versions)
+    );
+    let finding = Finding::warning(Id::RuntimeKept, "containerd_version", evidence);
+    (!nodes.is_empty()).then(|| finding.fix("set a later version, or none: -e containerd_version="))
+}
+
 fn containerd(node: &str, installed: Version, world: &World) -> Vec<Finding> {
     let mut found = Vec::new();
     let target = world.target;
     // The upgrade may replace it.
-    let version = world.plan.containerd.unwrap_or(installed);
+    let version = wanted(&world.plan.containerd).map_or(installed, |wanted| wanted.max(installed));
     found.extend(unsupported_step(node, installed, version));
     let needs = |needed: Version| {
         format!("the node runs containerd {installed}; v{target} needs {needed} or later")
@@ -276,11 +297,13 @@ mod tests {
         cluster.nodes = vec![node("w1", "v1.25.1")];
         cluster.nodes[0].status.node_info.container_runtime_version = "containerd://1.5.9".into();
         let mut world = world("1.26.1", &[], &["w1"]);
-        world.plan.containerd = Version::parse("1.6.20");
+        world.plan.containerd = "1.6.20".into();
         assert_eq!(check(&world, &cluster), [], "the upgrade replaces it");
-        world.plan.containerd = Version::parse("2.1.0");
+        world.plan.containerd = "2.1.0".into();
         let found = check(&world, &cluster);
         assert!(ids(&found) == [Id::RuntimeStepUnsupported] && !found[0].stops());
+        world.plan.containerd = "1.3.0".into();
+        assert_eq!(ids(&check(&world, &cluster)), [Id::RuntimeUnsupported, Id::RuntimeKept]);
     }
 
     #[test]
@@ -290,9 +313,9 @@ mod tests {
         let facts = Facts { runtime_deprecations: vec![message.to_owned()], ..Facts::default() };
         let mut world = world_with("1.34.9", vec![("w1", facts)]);
         assert_eq!(check(&world, &cluster()), []);
-        world.plan.containerd = Version::parse("1.7.28");
+        world.plan.containerd = "1.7.28".into();
         assert_eq!(check(&world, &cluster()), []);
-        world.plan.containerd = Version::parse("2.1.4");
+        world.plan.containerd = "2.1.4".into();
         let found = check(&world, &cluster());
         assert!(ids(&found) == [Id::SettingRemoved] && !found[0].stops());
         assert!(found[0].evidence.contains("Use `options.Root` instead."));

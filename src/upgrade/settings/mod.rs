@@ -1,8 +1,10 @@
 //! Checks the settings of the built-in playbooks before the run connects to a host.
 
 mod app_checks;
+mod changes;
 mod files;
 mod limit;
+mod project;
 mod readers;
 pub(crate) mod rehearsal;
 mod sources;
@@ -65,9 +67,13 @@ pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), 
     let Some(settings) = Settings::new(prepared) else { return Ok(()) };
     let mut warnings = settings.name_warnings();
     warnings.extend(settings.conflicts());
+    warnings.extend(settings.unapplied(used));
+    warnings.extend(settings.backup_in_inventory(used));
+    settings.replace_foreign(used);
     let checked = settings.check_all(used, copy, &mut warnings);
     checked.map_err(|error| LoadError::from(error).with_code(exit_code::OPTIONS))?;
     add_ignored(&settings);
+    settings.announce_changes(used);
     // A template is checked for each host.
     prepared.warnings.extend(warnings.into_iter().collect::<IndexSet<_>>());
     Ok(())
@@ -146,7 +152,9 @@ impl<'a> Settings<'a> {
     ) -> Result<(), Error> {
         self.check_limit()?;
         for user_setting in self.user_settings(used) {
-            warnings.extend(self.check(&user_setting)?.iter().map(ToString::to_string));
+            let checked = self.check(&user_setting);
+            let checked = checked.map_err(|error| sources::with_override(error, &user_setting))?;
+            warnings.extend(checked.iter().map(ToString::to_string));
         }
         let own_files = self.check_files(used, warnings)?;
 
@@ -158,6 +166,13 @@ impl<'a> Settings<'a> {
 
     /// Returns the values that take effect, each once.
     fn user_settings(&self, used: &UsedSettings) -> Vec<UserSetting> {
+        let mut settings = self.given_settings(used);
+        settings.retain(|setting| !project::is_foreign(setting));
+        settings
+    }
+
+    /// Returns the variables with the names of settings that take effect, each once.
+    fn given_settings(&self, used: &UsedSettings) -> Vec<UserSetting> {
         let mut known = HashSet::new();
         let mut user_settings = Vec::new();
         let hosts = self.hosts.iter().map(|host| (host.as_str(), false));

@@ -11,6 +11,7 @@ use crate::upgrade::declarations;
 use crate::upgrade::guard::gate;
 use crate::upgrade::guard::maintenance_window::MaintenanceWindow;
 use crate::upgrade::path::TargetVersion;
+use crate::upgrade::plan::containerd;
 use crate::upgrade::precheck::{self, Addons, Ignore, PoolSetting};
 use crate::upgrade::report::Target;
 use crate::vars::{Kind, error_at};
@@ -30,10 +31,7 @@ fn reader(name: &str) -> Option<fn(&Json) -> Verdict> {
         | "rehearse_real" | "restore_exclude" | "restore_include" | "rollback_objects" => {
             object_patterns
         }
-        "containerd_version" => |value| match text(value) {
-            "" => Ok(Vec::new()),
-            text => precheck::arguments::containerd_version(text).map(|_| Vec::new()),
-        },
+        "containerd_version" => containerd_version,
         "drain_budget_policies" => budget_policies,
         "drain_order" => |value| pod_groups("order", value),
         "drain_wait_for" => |value| pod_groups("wait_for", value),
@@ -119,6 +117,12 @@ fn accepts(module: &str, arguments: Json) -> Verdict {
 
 fn text(value: &Json) -> &str {
     value.as_str().unwrap_or_default().trim()
+}
+
+fn containerd_version(value: &Json) -> Verdict {
+    let is_pattern = !text(value).is_empty() && containerd::wanted(text(value)).is_none();
+    let reason = "it is not a version such as 2.1.4 or 2.1, so containerd is left alone, as with -e containerd_version=";
+    Ok(is_pattern.then(|| reason.to_owned()).into_iter().collect())
 }
 
 fn target(value: &Json) -> Verdict {

@@ -1,10 +1,13 @@
 //! The places in which the user has set the settings.
 
 use indexmap::IndexSet;
+use serde_json::{Value as Json, json};
 
 use super::{RUN, Settings, UserSetting};
 use crate::inventory::Level;
+use crate::source::{Error, Node};
 use crate::upgrade::declarations;
+use crate::upgrade::options::quoted;
 use crate::upgrade::procedures::Procedure;
 use crate::vars::node_of;
 
@@ -44,7 +47,8 @@ pub(super) fn line(UserSetting { name, value, .. }: &UserSetting) -> Option<Stri
     let setting = declarations::get().setting(name)?;
     let converted = setting.convert(name, value).ok().flatten();
     let json = converted.as_ref().unwrap_or(value).to_json();
-    if json == setting.default || Procedure::is_confirmation(name) || *name == "kube_version" {
+    let is_target = *name == "kube_version" && !is_from_file(value);
+    if json == setting.default || Procedure::is_confirmation(name) || is_target {
         return None;
     }
 
@@ -55,7 +59,31 @@ pub(super) fn line(UserSetting { name, value, .. }: &UserSetting) -> Option<Stri
         && text.len() <= SHOWN
         && !text.contains([':', ' ', '@']);
     let text = if is_plain { format!(": {text}") } else { String::new() };
-    let source =
-        if value.span.path().exists() { value.span.to_string() } else { "command line".to_owned() };
-    Some(format!("  {name}{text} ({source})\n"))
+    Some(format!("  {name}{text} ({})\n", place(value)))
+}
+
+/// Returns the file and line of a value, or `command line`.
+pub(super) fn place(value: &Node) -> String {
+    if is_from_file(value) { value.span.to_string() } else { "command line".to_owned() }
+}
+
+fn is_from_file(value: &Node) -> bool {
+    value.span.path().exists()
+}
+
+/// Adds the option that restores the default to the error about a value in a file, which other playbooks may need.
+pub(super) fn with_override(error: Error, UserSetting { name, value, .. }: &UserSetting) -> Error {
+    let help = error.help.as_deref().unwrap_or_default();
+    let setting =
+        declarations::get().setting(name).filter(|_| is_from_file(value) && !help.contains("-e "));
+    let Some(setting) = setting else { return error };
+
+    let option = match &setting.default {
+        Json::String(text) if !text.contains([' ', '{']) => format!("{name}={text}"),
+        default => quoted(&json!({ *name: default }).to_string()),
+    };
+    let gap = if help.is_empty() { "" } else { "\n" };
+    let help =
+        format!("{help}{gap}if the variable belongs to other playbooks, override it: -e {option}");
+    error.with_help(help)
 }

@@ -10,7 +10,7 @@ use crate::source::{Error, Node, suggest};
 use crate::upgrade::cluster::Roles;
 use crate::upgrade::declarations;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
-use crate::upgrade::precheck::PoolSetting;
+use crate::upgrade::precheck::{self, PoolSetting};
 use crate::vars::{Kind, error_at, node_of};
 
 /// Size of a batch with all workers, for people who want that.
@@ -32,6 +32,9 @@ impl Settings<'_> {
                     "the result of a template must be a number of seconds".to_owned(),
                     "write the duration without a template".to_owned(),
                 )),
+                "kube_package_version" if !super::is_template(given) => {
+                    self.check_package(&value, host)
+                }
                 "worker_canary" => self.check_canary(&value),
                 "worker_pools" => self.check_pools(&value),
                 "worker_serial" => self.check_serial(&value),
@@ -49,8 +52,7 @@ impl Settings<'_> {
         if matches!(*name, "wait_for_objects" | "stateful_operators") {
             self.check_expressions(given)?;
         }
-        let doubts =
-            self.rendered(given, host).map(|value| self.batch_doubts(name, &value.to_json()));
+        let doubts = self.rendered(given, host).map(|value| self.doubts(name, &value.to_json()));
         warnings.extend(doubts.into_iter().flatten().map(|text| error_at(&given.span, text)));
         if let Some(reason) = self.idle(user_setting) {
             warnings.push(error_at(&given.span, format!("'{name}' has no effect: {reason}")));
@@ -105,8 +107,8 @@ impl Settings<'_> {
         Roles::new(inventory.group_hosts(CONTROL_PLANES), inventory.group_hosts(WORKERS)).workers
     }
 
-    /// Returns warnings about pools without workers, and about batches whose size looks like a percentage.
-    fn batch_doubts(&self, name: &str, value: &Json) -> Vec<String> {
+    /// Returns warnings about values that are valid, but probably not meant.
+    fn doubts(&self, name: &str, value: &Json) -> Vec<String> {
         let forgotten_sign = |size: &String, workers: usize| {
             if size.strip_suffix('%').and_then(|share| share.parse::<u32>().ok()) > Some(100) {
                 return Some(format!("a batch of {size} is more than all workers"));
@@ -117,6 +119,13 @@ impl Settings<'_> {
             is_share.then(|| format!("a batch of {size} is more than the {workers} workers: did you mean \"{size}%\"?"))
         };
         match name {
+            "kubeadm_ignore_preflight_errors" => {
+                let names = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+                let warning = "'all' switches off all of kubeadm's checks before the upgrade too; \
+                               -e '{\"kubeadm_ignore_preflight_errors\":[]}' keeps them";
+                let is_all = names.iter().any(|name| text(name).eq_ignore_ascii_case("all"));
+                is_all.then(|| warning.to_owned()).into_iter().collect()
+            }
             "worker_serial" => {
                 let workers = self.workers().len();
                 value
@@ -147,6 +156,19 @@ impl Settings<'_> {
             }
             _ => Vec::new(),
         }
+    }
+
+    /// Checks that the packages are those of the target. Other installers have the installed version in this variable.
+    fn check_package(&self, value: &Node, host: &str) -> Result<(), (String, String)> {
+        let used = self.prepared.settings.used_settings.as_ref();
+        let is_upgrade = used.is_some_and(|used| used.contains("upgrade_step"));
+        let target = self.path("kube_version", host).filter(|_| is_upgrade).unwrap_or_default();
+        let package = text(&value.to_json());
+        if !precheck::contradicts(&package, &target) {
+            return Ok(());
+        }
+        let help = format!("remove it, or override it with {}", precheck::ANY_PACKAGE);
+        Err((format!("{package} is not a package of {target}"), help))
     }
 
     /// Checks that the canary is a worker.

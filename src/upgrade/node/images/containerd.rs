@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use kup_host::module_utils::{Context, commands, processes};
+use kup_host::module_utils::{Context, commands, packages, processes};
 
 pub(crate) const CONFIGURATION: &str = "/etc/containerd/config.toml";
 /// Settings that containerd 2 does not have.
@@ -37,13 +37,18 @@ pub struct Usage {
     /// Whether it has mirrors, and the host lacks the crictl that would test them.
     #[serde(default)]
     pub has_untested_mirrors: bool,
+    /// Whether no package has installed it.
+    #[serde(default)]
+    pub is_unpackaged: bool,
 }
 
 impl Usage {
     pub(crate) fn read(context: &Context) -> Self {
         // A dump also has the defaults, which change with the version.
         let own = Containerd(fs::read_to_string(CONFIGURATION).unwrap_or_default());
+        let program = commands::find(context, "containerd").zip(packages::of_host(context));
         Self {
+            is_unpackaged: program.is_some_and(|(path, manager)| !manager.owns(context, &path)),
             version: version(context),
             deprecations: deprecations(context),
             has_untested_mirrors: own.has_mirrors() && commands::find(context, "crictl").is_none(),
