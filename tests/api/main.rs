@@ -42,6 +42,7 @@ mod pools;
 mod precheck;
 mod probes;
 mod progress;
+mod projects;
 mod recreation;
 mod repairs;
 mod restore;

@@ -1,7 +1,8 @@
 //! Clusters that people have lived in: the traits of `tests/lab/traits`, and edits after an upgrade.
 
-use super::{Lab, Writer, assert_has, assert_unchanged};
+use super::{Lab, Writer, assert_has, assert_unchanged, project};
 use crate::support::hooks::of_nodes;
+use crate::support::test::Test;
 use crate::support::versions::{minor, new, old};
 
 pub(crate) const TRAITS: &str = "edits,expired-key,hardened,keepalived,moved-etcd,patches,registry";
@@ -67,18 +68,23 @@ pub(crate) fn upgrade_and_roll_back(lab: &Lab) {
     lab.configure("s/^    controllerManager: .*/    controllerManager: {extraArgs: [{name: kube-api-burst, value: \"77\"}]}/");
     let writer = Writer::start(lab);
 
-    upgrade(lab, new());
+    let user = project::user(lab);
+    upgrade(lab, &user, new());
     assert_has(&lab.system("pod/kube-controller-manager-cp1"), &["--kube-api-burst=77"]);
-    assert_unchanged(&lab.kup(&format!("upgrade --yes -v --to {}", new())).run(), &lab.hosts());
+    assert_unchanged(&user.args(&format!("upgrade --yes -v --to {}", new())).run(), &lab.hosts());
 
-    roll_back_after_edits(lab);
+    roll_back_after_edits(lab, &user);
     writer.assert_nothing_is_lost(lab);
 }
 
-fn upgrade(lab: &Lab, version: &str) {
-    let upgraded = lab.kup(&format!("upgrade --yes --to {}", minor(version))).run();
+fn upgrade(lab: &Lab, user: &Test, version: &str) {
+    let upgraded = user.args(&format!("upgrade --yes --to {}", minor(version))).run();
     println!("{upgraded}");
     assert!(upgraded.contains("Try the new version") && !upgraded.contains("trial-skipped"));
+    assert_has(
+        &upgraded,
+        &["runtime-kept", "inventory_ignore_patterns", "backup in", "prod (cluster.local)"],
+    );
     assert_eq!(lab.versions(), vec![version; lab.hosts().len()]);
     assert_has(&lab.system("daemonset/kube-proxy"), &[&format!("kube-proxy:{version}")]);
 
@@ -93,7 +99,7 @@ fn upgrade(lab: &Lab, version: &str) {
     lab.kubectl(&lookup.split_whitespace().collect::<Vec<_>>());
 }
 
-fn roll_back_after_edits(lab: &Lab) {
+fn roll_back_after_edits(lab: &Lab, user: &Test) {
     // The writer's custom kind gets a new storage version.
     let version = r#"{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object"}}}"#;
     let patch = format!(
@@ -104,12 +110,13 @@ fn roll_back_after_edits(lab: &Lab) {
     lab.edit_system("configmap/coredns", "s/ttl 30/ttl 31/");
     lab.add_flag("kube-scheduler", "--kube-api-qps=61");
 
-    let plan = lab.kup("rollback --yes --check").run();
+    let plan = user.args("rollback --yes --check").run();
+    assert!(!plan.contains("Unable to parse"), "{plan}");
     assert_has(&plan, &["case B", "kube-scheduler.yaml: --kube-api-qps", "coredns: data.Corefile"]);
     assert_eq!(lab.versions(), vec![new(); lab.hosts().len()]);
 
-    let user = Lab::user().with_hooks();
-    println!("{}", lab.play(&user.args("rollback --yes")).using_hooks().run());
+    let user = user.with_hooks();
+    println!("{}", user.args("rollback --yes").using_hooks().run());
     let hosts = lab.hosts();
     let order: Vec<_> = hosts.iter().rev().map(String::as_str).collect();
     assert_eq!(user.take_hooks(), of_nodes(&order));

@@ -9,6 +9,7 @@ mod lab;
 pub(crate) mod losses;
 mod operator;
 mod output;
+mod project;
 pub(crate) mod repairs;
 pub(crate) mod requests;
 pub(crate) mod rollbacks;
