@@ -48,11 +48,9 @@ pub(super) fn containerd(world: &World, steps: &[Step]) -> BTreeMap<String, Stri
     };
 
     let nodes = world.cluster.iter().flat_map(|cluster| &cluster.nodes);
-    let nodes = nodes
-        .filter(|node| containerd::is_older(node.runtime(), wanted) && is_changed(node.name()));
     let versions = nodes.filter_map(|node| {
-        let old = containerd::installed(node.runtime())?;
-        Some((node.name().to_owned(), format!("{old} to {wanted}")))
+        let step = containerd::step(node.runtime(), wanted).filter(|_| is_changed(node.name()))?;
+        Some((node.name().to_owned(), step))
     });
     versions.collect()
 }
