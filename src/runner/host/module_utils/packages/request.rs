@@ -182,11 +182,13 @@ fn no_match(name: &str, pattern: &str, available: &Available) -> Failure {
         None | Some([]) => "the repositories do not have the package".to_owned(),
         Some(versions) => format!("available versions: {}", versions.join(", ")),
     };
-    Failure::new(format!(
-        "no version of {name} matches {pattern}: {versions}\n\
-         hint: check that the repository of this minor version is configured, and update the package \
-         lists (update_cache)"
-    ))
+    let hint = match name.starts_with("containerd") {
+        true => "add a repository that has it, or leave containerd alone: -e containerd_version=",
+        false => {
+            "check that the repository of this minor version is configured, and update the package lists (update_cache)"
+        }
+    };
+    Failure::new(format!("no version of {name} matches {pattern}: {versions}\nhint: {hint}"))
 }
 
 #[cfg(test)]
