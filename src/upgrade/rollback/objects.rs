@@ -281,6 +281,14 @@ impl Recorded {
             change.before.insert(name.clone(), object.clone());
             change.after.insert(name.clone(), object.clone());
         }
+        // kubeadm cannot change the role of a binding, and neither can a rollback. A person has replaced such a binding.
+        for (name, object) in now {
+            let role = object.get("roleRef");
+            if change.before.get(name).is_some_and(|before| before.get("roleRef") != role) {
+                change.before.insert(name.clone(), object.clone());
+                change.after.insert(name.clone(), object.clone());
+            }
+        }
         change.undo(now, side)
     }
 }
@@ -392,6 +400,21 @@ mod tests {
         let found = ["configmaps", "services", "secrets"].map(|kind| namespace(&patterns, kind));
         assert_eq!(found, [Some(Some("kube-system")), Some(None), None]);
         assert_eq!(namespace(&["shop/*".to_owned()], "secrets"), Some(None));
+    }
+
+    #[test]
+    fn binding_that_was_replaced_during_the_upgrade_is_kept() {
+        let state = |role: &str| {
+            State::from([("a/binding".to_owned(), json!({"roleRef": {"name": role}}))])
+        };
+        let beginning = Beginning { patterns: vec!["*".to_owned()], ..Beginning::default() };
+        let change =
+            Change { after: state("right"), is_complete: true, ..Change::new(state("wrong")) };
+
+        let undone =
+            Recorded { beginning, change }.undo(&state("right"), &["*".to_owned()], Side::Previous);
+
+        assert_eq!(undone.state, state("right"));
     }
 
     #[test]
