@@ -25,23 +25,7 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
     let mut found = Vec::new();
     for (host, facts) in world.facts() {
         if let Some(Etcd { error: Some(error), lacks_client, .. }) = &facts.etcd {
-            let reason = error.split("\nhint: ").next().unwrap_or(error);
-            let fix = match lacks_client {
-                true => "install the package cri-tools, or etcdctl".to_owned(),
-                false => replacement(
-                    world,
-                    host,
-                    "read the log of its pod in /var/log/pods; if its data are lost or corrupt",
-                ),
-            };
-            found.push(
-                Finding::error(
-                    Id::EtcdUnreachable,
-                    host,
-                    format!("cannot query the etcd member: {reason}"),
-                )
-                .fix(fix),
-            );
+            found.push(unreachable(world, host, error, *lacks_client));
         }
     }
     found.extend(world.facts().filter_map(|(host, facts)| slow_disk(host, facts.etcd.as_ref()?)));
@@ -66,6 +50,31 @@ pub(super) fn check(world: &World) -> Vec<Finding> {
         }));
     }
     found
+}
+
+/// Reports a member that does not answer. After a timeout, it may only be slow.
+fn unreachable(world: &World, host: &str, error: &str, lacks_client: bool) -> Finding {
+    let reason = error.split("\nhint: ").next().unwrap_or(error);
+    let is_slow = reason.contains("deadline exceeded") && !reason.contains("connection refused");
+    // etcdctl logs its attempts as JSON.
+    let reason = match reason.split_once(r#"{"level""#) {
+        Some((before, log)) => format!(
+            "{before}{}",
+            log.rsplit_once("\"}").map_or(log, |(_, after)| after.trim_start())
+        ),
+        None => reason.to_owned(),
+    };
+
+    let first = if is_slow { "try again, as it may only be slow; then " } else { "" };
+    let log = format!("{first}read the log of its pod in /var/log/pods");
+    let fix = match lacks_client {
+        true => "install the package cri-tools, or etcdctl".to_owned(),
+        // No other member could give it the data.
+        false if world.plan.control_planes.len() == 1 => log,
+        false => replacement(world, host, &format!("{log}; if its data are lost or corrupt")),
+    };
+    Finding::error(Id::EtcdUnreachable, host, format!("cannot query the etcd member: {reason}"))
+        .fix(fix)
 }
 
 /// Returns the fix that replaces the member of a host under a condition, or that removes it if the host is not there.
