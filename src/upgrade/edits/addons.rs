@@ -3,6 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::Maps;
+use super::managers;
 
 /// An add-on of kubeadm.
 #[derive(Debug, PartialEq)]
@@ -87,7 +88,9 @@ impl Addon {
     }
 
     fn reason(&self, workload: &Json) -> Option<String> {
-        if let Some(manager) = super::managers::find(workload) {
+        if let Some(manager) =
+            managers::find(workload).filter(|_| !managers::only_patches(workload))
+        {
             Some(format!("is managed by {manager}"))
         } else if workload["spec"]["selector"] != json!({"matchLabels": {"k8s-app": self.label}}) {
             Some("has another selector than kubeadm's".to_owned())
