@@ -10,7 +10,7 @@ use super::Edit;
 use super::document::{self, Documents};
 use crate::kubectl::Kubectl;
 use crate::wait::{self, Limit};
-use kup_host::module_utils::Failure;
+use kup_host::module_utils::{Failure, Progress};
 use kup_host::version::Version;
 
 /// First minor version whose `kubeadm upgrade` has a phase for each add-on.
@@ -86,7 +86,7 @@ pub fn restore(kubectl: &Kubectl, edits: &[Edit]) -> Result<bool, Failure> {
 }
 
 /// Waits until kube-proxy is rolled out, or its rollout has stalled.
-pub fn await_proxy(kubectl: &Kubectl) {
+pub fn await_proxy(kubectl: &Kubectl, progress: &Progress) {
     let mut seen = HashSet::new();
     let mut progressed = Instant::now();
     wait::until(Limit::unlimited(Duration::from_secs(1)), || {
@@ -100,6 +100,11 @@ pub fn await_proxy(kubectl: &Kubectl) {
         let is_seen = proxy["status"]["observedGeneration"] == proxy["metadata"]["generation"];
         if seen.insert((is_seen, counts)) {
             progressed = Instant::now();
+            let (updated, all) =
+                (if is_seen { counts[0] } else { 0 }, count("desiredNumberScheduled"));
+            progress.report(&format!(
+                "waiting for the new kube-proxy: {updated} of {all} nodes have it"
+            ));
         }
 
         is_seen && counts == [count("desiredNumberScheduled"); 2]

@@ -50,8 +50,7 @@ impl Addons<'_> {
             changed |= addons::restore(&kubectl, edits)?;
         }
         if is_due && !self.module.leaves_coredns {
-            self.context.progress.report("waiting for the new kube-proxy on all nodes");
-            addons::await_proxy(&kubectl);
+            addons::await_proxy(&kubectl, &self.context.progress);
             self.context.progress.report("upgrading CoreDNS");
             self.upgrade("coredns")?;
             changed |= addons::restore(&kubectl, edits)?;
