@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::Mutex;
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -15,6 +14,7 @@ use tokio::sync::Notify;
 use super::cordons::{self, cordon, uncordon};
 pub(crate) use super::drain::K8sDrain;
 use super::drain_outcomes::{self, drained, undrained};
+use super::drain_progress::Reporter;
 use super::drain_results::{Completed, Evictions, Named, Preview, Remaining};
 use crate::actions::{
     Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Part, Repeat,
@@ -341,10 +341,10 @@ impl KubectlDrain {
             return Err(stop(context, reason));
         }
         let cordoned = cordon(api, name, cluster, context).await?;
-        let last = Mutex::new(String::new());
+        let reporter = Reporter::default();
         let late = Notify::new();
         let progress = |left: &BTreeMap<String, PodStatus>| {
-            report(context, name, left, &last);
+            reporter.report(context, name, left);
             if self.restart_kubelet.0 && waits_for_kubelet(left) {
                 late.notify_one();
             }
@@ -423,8 +423,9 @@ async fn without_released_pods(
 /// Returns whether the kubelet could end all remaining pods at once, and has not done so in time.
 fn waits_for_kubelet(left: &BTreeMap<String, PodStatus>) -> bool {
     let is_late = |status: &PodStatus| matches!(status, PodStatus::Unconfirmed(_));
-    let is_no_obstacle =
-        |status: &PodStatus| matches!(status, PodStatus::Terminating | PodStatus::Queued);
+    let is_no_obstacle = |status: &PodStatus| {
+        matches!(status, PodStatus::Due | PodStatus::Terminating | PodStatus::Queued)
+    };
     left.values().any(is_late)
         && left.values().all(|status| is_late(status) || is_no_obstacle(status))
 }
@@ -450,26 +451,6 @@ async fn restart_kubelet(context: &Context, late: &Notify) -> Infallible {
         context.urgent(format!("cannot restart the kubelet: {}", error.message()));
     }
     std::future::pending().await
-}
-
-/// Reports the remaining pods, once for each change.
-fn report(context: &Context, node: &str, left: &BTreeMap<String, PodStatus>, last: &Mutex<String>) {
-    let pods: Vec<_> = left.iter().map(|(pod, why)| format!("{pod} {why}")).collect();
-    let text = match pods.as_slice() {
-        [] => format!("drained node {node}"),
-        [pod] => format!("1 pod remaining on node {node}: {pod}"),
-        some => format!("{} pods remaining on node {node}: {}", some.len(), some.join("; ")),
-    };
-    let mut last = last.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-    if *last != text {
-        // The reason for a blocked drain must be visible without -v.
-        match left.values().any(|why| !matches!(why, PodStatus::Terminating | PodStatus::Deferred))
-        {
-            true => context.urgent(text.clone()),
-            false => context.progress(text.clone()),
-        }
-        *last = text;
-    }
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ mod cordons;
 mod definitions;
 pub(crate) mod drain;
 mod drain_outcomes;
+mod drain_progress;
 mod drain_results;
 mod hidden;
 pub(crate) mod info;

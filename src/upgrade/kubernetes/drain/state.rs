@@ -39,7 +39,7 @@ impl<'a> State<'a> {
         budgets: Vec<Budget>,
         remaining: Tracker<'a, Pod>,
     ) -> Self {
-        let left = pods.iter().map(|pod| (pod.name(), PodStatus::Terminating)).collect();
+        let left = pods.iter().map(|pod| (pod.name(), unblocked(pod.is_ending()))).collect();
         let queue = Queue::new(pods, &context.options.order);
         let (sent, forced, places, refused, startups) = Default::default();
         let budgets = Budgets { all: budgets, startups };
@@ -127,7 +127,9 @@ impl<'a> State<'a> {
                 }
                 None => blocked_reason(pod, &self.budgets.all, self.context.refusals.last(&name)),
             };
-            *status = found.unwrap_or(PodStatus::Terminating);
+            let is_ending = self.sent.contains_key(&name)
+                || self.remaining.get(pod).is_some_and(Pod::is_ending);
+            *status = found.unwrap_or_else(|| unblocked(is_ending));
             if let PodStatus::Blocked(reason) = status
                 && let Some(startup) = self.budgets.startup(pod)
             {
@@ -181,4 +183,8 @@ impl<'a> State<'a> {
             ..DrainResult::default()
         }
     }
+}
+
+fn unblocked(is_ending: bool) -> PodStatus {
+    if is_ending { PodStatus::Terminating } else { PodStatus::Due }
 }

@@ -15,7 +15,9 @@ const TIME_TO_CONFIRM: SignedDuration = SignedDuration::from_secs(15);
 /// Status of a pod that remains on its node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PodStatus {
-    /// Nothing blocks it.
+    /// Its eviction has not been requested yet.
+    Due,
+    /// It is ending, and nothing blocks that.
     Terminating,
     /// A PodDisruptionBudget blocks its eviction.
     Blocked(String),
@@ -38,6 +40,7 @@ pub enum PodStatus {
 impl fmt::Display for PodStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
+            Self::Due => "is about to be evicted",
             Self::Terminating => "is terminating",
             Self::Queued => "is evicted after the pods before it (drain_order)",
             Self::Finishing => "has to finish first (drain_wait_for)",
