@@ -22,6 +22,10 @@ struct State {
     failed: HashSet<String>,
     /// Start of the current step.
     step_started: Option<Instant>,
+    /// End of the last complete step.
+    step_ended: Option<Instant>,
+    /// Seconds that the batches of workers have taken in this process, and their planned minutes.
+    measured: (u64, u64),
 }
 
 impl NodeProgress {
@@ -29,6 +33,7 @@ impl NodeProgress {
     pub(crate) fn new(earlier: &[Milestone]) -> Self {
         let mut state = State::default();
         earlier.iter().for_each(|milestone| state.milestone(milestone));
+        state.measured = (0, 0);
         Self(Arc::new(Mutex::new(state)))
     }
 
@@ -67,7 +72,9 @@ impl State {
             Milestone::Plan(plan) => self.plan(&plan.steps),
             Milestone::Rollback { steps, .. } => self.plan(steps),
             Milestone::NodeBack { node } if !self.failed.remove(node) => {
-                self.done.insert(node.clone());
+                if self.done.insert(node.clone()) {
+                    self.measure(node, Instant::now());
+                }
             }
             Milestone::Drained(drained) if !drained.blocked.is_empty() => {
                 self.failed.insert(drained.node.clone());
@@ -87,6 +94,28 @@ impl State {
         self.steps = steps.to_vec();
         self.done.clear();
         self.failed.clear();
+        self.step_ended = None;
+    }
+
+    /// Notes the time of a step if this node has completed it. That of the first one includes the preparation.
+    fn measure(&mut self, node: &String, now: Instant) {
+        let step = self.steps.iter().find(|step| step.nodes.contains(node));
+        let Some(step) = step.filter(|step| step.nodes.iter().all(|node| self.done.contains(node)))
+        else {
+            return;
+        };
+
+        if let Some(began) = self.step_ended.replace(now).filter(|_| !step.is_control_plane) {
+            self.measured.0 += now.duration_since(began).as_secs();
+            self.measured.1 += step.minutes;
+        }
+    }
+
+    /// Returns the seconds that a step will take, at the pace of the batches so far.
+    fn seconds(&self, step: &PlannedStep) -> u64 {
+        let (seconds, minutes) = self.measured;
+        let scaled = (step.minutes * seconds).checked_div(minutes);
+        scaled.filter(|_| !step.is_control_plane).unwrap_or(step.minutes * 60)
     }
 
     /// Returns the number of nodes that are done and the expected time, such as
@@ -99,12 +128,13 @@ impl State {
         let done = nodes.iter().filter(|node| self.done.contains(**node)).count();
         let text = format!("{done} of {} nodes done", nodes.len());
         let is_open = |step: &&PlannedStep| !step.nodes.iter().all(|node| self.done.contains(node));
-        let open: Vec<_> = self.steps.iter().filter(is_open).map(|step| step.minutes).collect();
+        let open: Vec<_> =
+            self.steps.iter().filter(is_open).map(|step| self.seconds(step)).collect();
         Some(match open.first() {
             None => text,
             Some(current) => {
-                let passed = self.step_started.map_or(0, |start| start.elapsed().as_secs() / 60);
-                let minutes = open.iter().sum::<u64>() - passed.min(current.saturating_sub(1));
+                let passed = self.step_started.map_or(0, |start| start.elapsed().as_secs());
+                let minutes = (open.iter().sum::<u64>() - passed.min(*current)).div_ceil(60).max(1);
                 format!("{text}; about {minutes} min left")
             }
         })
@@ -165,6 +195,25 @@ mod tests {
             progress.event(&reached(Milestone::NodeBack { node: "w1".to_owned() }));
             assert_eq!(progress.nodes(), [("w1".to_owned(), is_done)]);
         }
+    }
+
+    #[test]
+    fn rest_is_scaled_by_the_finished_batches() {
+        let step = |node: &str| PlannedStep {
+            nodes: vec![node.to_owned()],
+            minutes: 1,
+            ..PlannedStep::default()
+        };
+        let mut state = State::default();
+        state.plan(&["w1", "w2", "w3", "w4"].map(step));
+
+        let start = Instant::now();
+        for (node, minutes) in [("w1", 0), ("w2", 5)] {
+            state.done.insert(node.to_owned());
+            state.measure(&node.to_owned(), start + std::time::Duration::from_mins(minutes));
+        }
+
+        assert_eq!(state.position().as_deref(), Some("2 of 4 nodes done; about 10 min left"));
     }
 
     #[test]
