@@ -4,6 +4,7 @@ use serde_json::json;
 
 use crate::cluster::{App, Cluster, Hold, Kind, Pod};
 use crate::drains::DRAIN;
+use crate::support::versions::new;
 
 /// Starts a StatefulSet with Services like Patroni's: none selects the primary, and a new pod has no role.
 fn deploy(cluster: &Cluster, app: &App, replicas: usize) {
@@ -50,6 +51,63 @@ fn promoted_member_is_evicted_when_another_is_ready() {
 
     let output = run.exits_with(0);
     assert!(!history.fewest_available(["pair", "trio"]).contains(&0), "{output}");
+}
+
+/// Gives a StatefulSet the objects with which Patroni leads to its first pod, and keeps its state.
+fn lead_to_primary(cluster: &Cluster, name: &str, configuration: &str) {
+    let address = &cluster.get(Kind::POD, &format!("{name}-0"))["status"]["podIP"];
+    let annotations = json!({"initialize": "7", "config": configuration});
+    for object in [
+        json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": {"ports": [{"port": 5432}]}}),
+        json!({"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
+            "metadata": {"name": name, "labels": {"kubernetes.io/service-name": name}}, "endpoints": [{"addresses": [address]}]}),
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": format!("{name}-config"), "annotations": annotations}}),
+    ] {
+        cluster.apply(&object);
+    }
+}
+
+#[test]
+fn primary_is_announced_and_moves_after_its_replica() {
+    let cluster = Cluster::start();
+    for (name, configuration) in [("plain", "{}"), ("safe", r#"{"failsafe_mode": true}"#)] {
+        deploy(&cluster, &App::new(name), 2);
+        lead_to_primary(&cluster, name, configuration);
+    }
+    let hosts = cluster.hosts();
+    let plan = hosts.user(&cluster).args("plan --no-hosts --to").arg(new());
+
+    let whole = plan.run();
+    whole.assert_message("default/plain accepts no writes while the API is unavailable");
+    whole.assert_message("default/safe fails over");
+    whole.assert_no_message("default/safe accepts no writes");
+
+    cluster.hold_on("w2", "plain", Hold::Unready);
+    let history = r#"[[1, 9, "no recovery target specified"]]"#;
+    let mut run = hosts.user(&cluster).maintenance("- ping:").args("--limit w1").start();
+    run.wait_until("the replica's move", || {
+        cluster.pods("plain").iter().any(|pod| pod.node == "w2")
+    });
+    let primary = cluster.get(Kind::POD, "plain-0");
+    assert!(
+        primary["spec"]["nodeName"] == "w1" && primary["metadata"]["deletionTimestamp"].is_null()
+    );
+    cluster.patch(
+        Kind::CONFIG_MAP,
+        "plain-config",
+        json!({"metadata": {"annotations": {"history": history}}}),
+    );
+    cluster.release("plain");
+    for name in ["plain", "safe"] {
+        run.wait_until("the primary's move", || {
+            cluster.pods(name).iter().filter(|pod| pod.node == "w2").count() == 2
+        });
+        set_role(&cluster, &format!("{name}-0"), "replica");
+    }
+
+    let output = run.exits_with(0);
+    output.assert_message("database default/plain: 1 promotion");
+    output.assert_no_message("accepts no writes");
 }
 
 #[test]

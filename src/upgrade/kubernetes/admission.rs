@@ -106,7 +106,7 @@ fn set_version(spec: &mut Json, name: &str, target: Version) {
 mod tests {
     use super::*;
 
-    /// Returns whether an answer is a certain refusal; None if it is no refusal.
+    /// Returns whether an answer is a certain refusal; None if it is not a refusal.
     fn certainty(code: u16, message: &str) -> Option<bool> {
         let (reason, message) = (String::new(), message.to_owned());
         match Verdict::from_answer::<()>(Err(ApiError::Status {

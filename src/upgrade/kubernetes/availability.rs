@@ -12,6 +12,7 @@ use tokio::time::{sleep, timeout};
 use super::discovery::has_version;
 use super::distribution::Distribution;
 use super::host_ports::HostPort;
+use super::patroni::Databases;
 use super::{Api, ApiError, CollectionPath, Query, health};
 
 /// Interval between checks of the API server, and between attempts to reach it.
@@ -19,7 +20,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Time for an answer, after which the API counts as away.
 const ANSWER: Duration = Duration::from_secs(5);
 /// The Service of the API servers, which has no pods.
-const API_SERVICE: &str = "default/kubernetes";
+pub(super) const API_SERVICE: &str = "default/kubernetes";
 
 /// A change that the watch has seen. Changes from a time without the API come before [`Observation::Watching`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +40,8 @@ pub enum Observation {
     HostPorts { ports: BTreeSet<HostPort> },
     /// The distribution of the pods at those times.
     Distribution(Distribution),
+    /// The databases that Patroni manages, at those times.
+    Databases { databases: Databases },
 }
 
 /// An EndpointSlice.
@@ -137,12 +140,26 @@ impl Slice {
     }
 }
 
-/// Returns the path of all EndpointSlices. Their version v1 exists since Kubernetes 1.21.
+/// Returns the path of all EndpointSlices.
 pub(super) async fn slices(api: &Api) -> Result<CollectionPath, ApiError> {
+    slices_in(api, None).await
+}
+
+/// Their version v1 exists since Kubernetes 1.21.
+async fn slices_in(api: &Api, namespace: Option<&str>) -> Result<CollectionPath, ApiError> {
     const CURRENT: &str = "discovery.k8s.io/v1";
     let version =
         if has_version(api, CURRENT).await? { CURRENT } else { "discovery.k8s.io/v1beta1" };
-    CollectionPath::new(version, None, "endpointslices")
+    CollectionPath::new(version, namespace, "endpointslices")
+}
+
+pub(super) async fn slices_of(
+    api: &Api,
+    namespace: &str,
+    service: &str,
+) -> Result<Vec<Slice>, ApiError> {
+    let query = Query::default().with_labels(&format!("kubernetes.io/service-name={service}"));
+    api.list_as(&slices_in(api, Some(namespace)).await?, &query).await
 }
 
 /// The state of the Services, and the receiver of its changes.

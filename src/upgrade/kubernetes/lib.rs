@@ -35,6 +35,7 @@ pub mod operators;
 pub mod parts;
 pub mod path;
 pub mod patience;
+pub mod patroni;
 pub mod placement;
 pub mod pod;
 pub mod poll;

@@ -11,7 +11,7 @@ use super::pod::Metadata;
 use super::{Api, ApiError, CollectionPath, Query};
 
 /// Maximum number of objects of a page.
-const PAGE: usize = 500;
+pub(crate) const PAGE: usize = 500;
 /// The same where the server's memory matters: it decodes a whole page, to many times its size.
 const SMALL_PAGE: usize = 50;
 
@@ -186,7 +186,7 @@ impl Api {
         Ok(objects.into_iter().map(|object| object.metadata).collect())
     }
 
-    async fn partial<T: DeserializeOwned>(
+    pub(crate) async fn partial<T: DeserializeOwned>(
         &self,
         path: &CollectionPath,
         size: usize,

@@ -1,13 +1,16 @@
 //! Services, and the pods that they select.
 
 use std::collections::{BTreeMap, HashMap};
+use std::net::IpAddr;
 
 use serde::Deserialize;
 use serde_json::Value as Json;
 
+use super::api::unless_hidden;
+use super::availability::{self, Endpoint};
 use super::{Api, ApiError, CollectionPath, Pod, Query};
 
-/// A Service with only its name and selector.
+/// A Service with only its name, type and selector.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Service {
@@ -26,6 +29,8 @@ struct Metadata {
 #[serde(default)]
 struct Spec {
     selector: BTreeMap<String, String>,
+    #[serde(rename = "type")]
+    kind: String,
 }
 
 impl Service {
@@ -38,6 +43,11 @@ impl Service {
     pub fn selects(&self, labels: &Json) -> bool {
         let has = |(key, value): (&String, &String)| labels.get(key).is_some_and(|it| it == value);
         !self.spec.selector.is_empty() && self.spec.selector.iter().all(has)
+    }
+
+    /// Returns whether clients outside of the cluster use it.
+    pub fn is_external(&self) -> bool {
+        matches!(&*self.spec.kind, "LoadBalancer" | "NodePort")
     }
 
     pub fn selects_by(&self, label: &str) -> bool {
@@ -57,6 +67,8 @@ pub struct Services {
     all: Vec<Service>,
     /// Positions of the Services by their namespace and the first term of their selector.
     index: HashMap<String, HashMap<(String, String), Vec<usize>>>,
+    /// Positions of the Services without a selector, by the ready addresses that a program has given them.
+    addressed: HashMap<IpAddr, Vec<usize>>,
 }
 
 impl Services {
@@ -73,7 +85,35 @@ impl Services {
                 terms.entry((key.clone(), value.clone())).or_default().push(position);
             }
         }
-        Self { all, index }
+        Self { all, index, addressed: HashMap::new() }
+    }
+
+    /// Reads the addresses of the Services without a selector, as far as the account may.
+    pub async fn read_addresses(&mut self, api: &Api) -> Result<(), ApiError> {
+        for (position, service) in self.all.iter().enumerate() {
+            if !service.spec.selector.is_empty() || service.name() == availability::API_SERVICE {
+                continue;
+            }
+            let Metadata { namespace, name } = &service.metadata;
+            let slices = unless_hidden(availability::slices_of(api, namespace, name).await)?;
+            for address in
+                slices.iter().flat_map(|slice| slice.ready()).filter_map(Endpoint::address)
+            {
+                self.addressed.entry(address).or_default().push(position);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the Services without a selector that lead to a pod, as that of Patroni's primary does.
+    pub fn addressing(&self, pod: &Pod) -> Vec<&Service> {
+        let positions = pod.own_address().and_then(|address| self.addressed.get(&address));
+        positions.into_iter().flatten().map(|position| &self.all[*position]).collect()
+    }
+
+    /// Returns all Services that lead to a pod.
+    pub fn leading_to(&self, pod: &Pod) -> Vec<&Service> {
+        [self.selecting(pod), self.addressing(pod)].concat()
     }
 
     /// Returns the Services that select a pod, sorted by name.

@@ -174,6 +174,7 @@ async fn surroundings(api: &Api) -> Result<Cluster, ApiError> {
     cluster.deployments = deployments.into_iter().map(|it| (key(&it), it)).collect();
     cluster.jobs = unread.or_none("Job", api.list_as(&JOBS, &all).await);
     cluster.services = Services::new(unread.or_none("Service", Services::list(api, None).await));
+    unread.or_none("EndpointSlice", cluster.services.read_addresses(api).await);
     cluster.hash_policies =
         unread.or_none("NetworkPolicy", replacement::hash_policies(api, None).await);
     let namespaces = unread.or_none("Namespace", api.list(&NAMESPACES, &all).await);

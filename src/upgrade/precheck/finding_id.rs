@@ -159,7 +159,7 @@ pub(crate) enum Id {
     /// Severity: error if a workload would certainly lose its last working pod, otherwise warning.
     /// Fix: repair it; ignoring the finding accepts the outage, also in the drain.
     PodCannotReturn,
-    /// Jobs that have no retry left for an eviction.
+    /// Jobs that have no retry left for an eviction, and running steps of other controllers, such as those of Argo Workflows, Tekton and Spark.
     /// Severity: warning.
     /// Fix: `drain_wait_for`.
     JobEnded,
@@ -209,7 +209,7 @@ pub(crate) enum Id {
     /// Severity: error; warning with the policy `skip`.
     /// Fix: the operator's own remedy.
     OperatorBlocksDrain,
-    /// Servers that return sealed, machines that are shut down, data whose state the operator does not report.
+    /// Patroni without `failsafe_mode` behind a single API server, servers that return sealed, machines that are shut down, data whose state the operator does not report.
     /// Severity: warning.
     /// Fix: as the finding says.
     OperatorRisk,

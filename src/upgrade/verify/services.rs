@@ -16,7 +16,7 @@ use crate::actions::{
 use crate::journal::{self, Record};
 use crate::kubernetes::availability::{self, Observation};
 use crate::kubernetes::distribution::Distribution;
-use crate::kubernetes::{Api, host_ports, pod};
+use crate::kubernetes::{Api, host_ports, patroni, pod};
 use crate::upgrade::cluster::{self, ClusterContext};
 
 /// Name of the watch among the things that end with the run.
@@ -61,13 +61,17 @@ impl Action for WatchServices {
         };
         let watch = tokio::spawn(availability::follow(api.clone(), record.clone()));
         let has_pods = Arc::new(AtomicBool::new(false));
-        let at_end = (api.clone(), record.clone(), has_pods.clone());
+        let has_databases = Arc::new(AtomicBool::new(false));
+        let at_end = (api.clone(), record.clone(), has_pods.clone(), has_databases.clone());
         undo.register_temporary(WATCH, move || {
-            let (api, record, has_pods) = at_end;
+            let (api, record, has_pods, has_databases) = at_end;
             watch.abort();
             async move {
                 if has_pods.load(Ordering::Relaxed) {
-                    record_pods(&api, record).await;
+                    record_pods(&api, &record).await;
+                }
+                if has_databases.load(Ordering::Relaxed) {
+                    record_databases(&api, record).await;
                 }
                 Ok(())
             }
@@ -85,8 +89,20 @@ impl Action for WatchServices {
             record(Observation::AlreadyDown { service });
         }
 
-        has_pods.store(record_pods(&api, record).await, Ordering::Relaxed);
+        has_pods.store(record_pods(&api, &record).await, Ordering::Relaxed);
+        has_databases.store(record_databases(&api, record).await, Ordering::Relaxed);
         Ok(Outcome::default())
+    }
+}
+
+/// Records the state of Patroni's databases. Returns whether there are any.
+async fn record_databases(api: &Api, record: impl Fn(Observation)) -> bool {
+    match timeout(START, patroni::all(api)).await {
+        Ok(Ok(databases)) if !databases.is_empty() => {
+            record(Observation::Databases { databases });
+            true
+        }
+        _ => false,
     }
 }
 

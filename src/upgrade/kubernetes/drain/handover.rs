@@ -134,12 +134,16 @@ impl<'a> Handovers<'a> {
                 found => services.extend(found?),
             }
         }
-        let (services, budgets) = (Services::new(services), budgets.to_vec());
+        let (mut services, budgets) = (Services::new(services), budgets.to_vec());
+        let sets = stateful_sets(api, settings, pods).await?;
+        if !sets.is_empty() {
+            services.read_addresses(api).await?;
+        }
         Ok(Self {
             api,
             settings,
             services,
-            sets: stateful_sets(api, settings, pods).await?,
+            sets,
             budgets,
             notes: Mutex::default(),
             began: Instant::now(),
@@ -148,6 +152,11 @@ impl<'a> Handovers<'a> {
 
     pub(super) fn notes(&self) -> MutexGuard<'_, Notes> {
         lock(&self.notes)
+    }
+
+    /// Returns the time that is left for waits which the drain can do without.
+    fn time_left(&self) -> Duration {
+        self.settings.longest.unwrap_or(Duration::MAX).saturating_sub(self.began.elapsed())
     }
 
     fn allowance(&self, pod: &Pod) -> Allowance {
@@ -210,6 +219,10 @@ impl Handover<'_> {
             self.replaced = Some(Err(Failure::passing(reason)));
         }
 
+        if self.is_primary() {
+            self.wait_for_stage(Stage::AfterPeers).await;
+        }
+
         let services = all.services.selecting(self.pod);
         let mut coming: Option<Instant> = None;
         loop {
@@ -255,17 +268,13 @@ impl Handover<'_> {
                 return Ok(Err(kept));
             }
 
-            let precedence = &all.settings.turns.precedence;
             self.place.move_to(self.stage());
-            let time =
-                all.settings.longest.unwrap_or(Duration::MAX).saturating_sub(all.began.elapsed());
-            if precedence.is_due(self.stage()) || time.is_zero() {
+            if all.settings.turns.precedence.is_due(self.stage()) || all.time_left().is_zero() {
                 self.note(None);
                 return Ok(Ok(turns));
             }
             drop(turns);
-            self.note(Some(PodStatus::Deferred));
-            let _ = tokio::time::timeout(time, precedence.wait_for(self.stage())).await;
+            self.wait_for_stage(self.stage()).await;
 
             // The pod that it needs next to it may have moved meanwhile.
             if self.may_follow && self.stays() {
@@ -273,6 +282,22 @@ impl Handover<'_> {
                 self.replaced.take_if(|replaced| replaced.is_err());
             }
         }
+    }
+
+    /// Returns whether a Service without a selector leads to it, and it would fail over to a member that is drained too.
+    fn is_primary(&self) -> bool {
+        let has_drained_peers =
+            |member: &Member<'_>| member.set.drained_members > 1 && !member.set.is_confined;
+        self.member.as_ref().is_some_and(has_drained_peers)
+            && !self.all.services.addressing(self.pod).is_empty()
+    }
+
+    /// Lets the evictions of earlier stages go first.
+    async fn wait_for_stage(&self, stage: Stage) {
+        self.place.move_to(stage);
+        self.note(Some(PodStatus::Deferred));
+        let earlier = self.all.settings.turns.precedence.wait_for(stage);
+        let _ = tokio::time::timeout(self.all.time_left(), earlier).await;
     }
 
     /// Takes the pod's turn at a moment in which its StatefulSet, if it has one, can do without it.

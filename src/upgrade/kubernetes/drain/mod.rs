@@ -286,8 +286,8 @@ pub async fn drain(
     let returned = filters::returned(api, node, options).await.unwrap_or_default();
 
     let evicted = pods.iter().filter(|pod| !options.order.waits_for(pod));
-    let (moved, deleted): (Vec<_>, Vec<_>) =
-        evicted.partition(|pod| !pod.is_finished() && pod.origin().is_some());
+    let (moved, deleted): (Vec<_>, Vec<_>) = evicted
+        .partition(|pod| !pod.is_finished() && !pod.is_custom_job() && pod.origin().is_some());
     Ok(DrainResult {
         waited: refusals.waited(),
         origins: moved.into_iter().filter_map(Pod::origin).collect(),

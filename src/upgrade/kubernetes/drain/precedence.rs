@@ -14,6 +14,8 @@ pub(super) enum Stage {
     StaysUnderBudget,
     OutageUnderBudget,
     MovesWithOutage,
+    /// The pod is a primary, which fails over once if its peers have moved.
+    AfterPeers,
     /// The pod cannot leave its node.
     Stays,
     StaysWithOutage,

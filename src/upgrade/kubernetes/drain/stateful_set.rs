@@ -44,6 +44,8 @@ pub(super) struct StatefulSet {
     pub is_confined: bool,
     /// Whether several members are ready at once. In some sets, only the leader ever is.
     pub has_ready_peers: bool,
+    /// Number of its ready members on the nodes that are drained together.
+    pub drained_members: usize,
     query: Query,
     min_ready: u64,
 }
@@ -75,6 +77,10 @@ impl StatefulSet {
             name: pod.workload().unwrap_or_default(),
             is_confined,
             has_ready_peers: members.iter().filter(|member| member.is_ready()).count() > 1,
+            drained_members: members
+                .iter()
+                .filter(|member| member.is_ready() && !is_elsewhere(member))
+                .count(),
             query,
             min_ready: spec.min_ready_seconds,
         }))

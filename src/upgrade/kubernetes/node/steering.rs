@@ -15,6 +15,11 @@ const FEWEST: usize = 3;
 /// Number of nodes whose pods are read at the same time.
 const CONCURRENT: usize = 16;
 
+/// Returns whether the finished workers of a pool can take the pods from this number of its nodes.
+pub fn is_enough(finished: usize, drained: usize) -> bool {
+    finished >= FEWEST.max(drained + 1)
+}
+
 /// The workers before the drains of a batch.
 #[derive(Default)]
 pub struct Workers<'a> {
@@ -70,7 +75,7 @@ impl<'a> Workers<'a> {
     /// Returns whether the finished workers of a pool can take the pods from its part of the batch.
     fn has_enough(&self, is_in_pool: impl Fn(&Node) -> bool) -> bool {
         let count = |nodes: &[&Node]| nodes.iter().filter(|node| is_in_pool(node)).count();
-        count(&self.finished) >= FEWEST.max(count(&self.batch) + 1)
+        is_enough(count(&self.finished), count(&self.batch))
     }
 }
 

@@ -3,6 +3,8 @@
 mod spread;
 mod volumes;
 
+use std::net::IpAddr;
+
 use jiff::{SignedDuration, Timestamp};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -161,6 +163,13 @@ pub struct Container {
     ports: Ports,
     volume_mounts: Mounts,
     readiness_probe: Option<IgnoredAny>,
+    lifecycle: Lifecycle,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Lifecycle {
+    pre_stop: Option<IgnoredAny>,
 }
 
 /// Facts about the ports of a container that drains need.
@@ -194,6 +203,8 @@ pub struct Resources {
 #[serde(default, rename_all = "camelCase")]
 pub struct Status {
     pub phase: String,
+    #[serde(rename = "podIP")]
+    address: Option<Box<str>>,
     conditions: Conditions,
     container_statuses: Crashes,
 }
@@ -428,6 +439,30 @@ impl Pod {
             && self.metadata.controller().is_none()
             && !self.is_finished()
             && !self.is_ending()
+    }
+
+    /// Returns whether it is a running step of a custom controller, such as a workflow, that no container restart repeats.
+    pub fn is_custom_job(&self) -> bool {
+        // Spark's driver is a pod, which replaces its executors.
+        const RECREATING: [&str; 4] = ["Job", "Node", "Pod", "StatefulSet"];
+        self.spec.restart_policy.as_deref() == Some("Never")
+            && self.metadata.controller().is_some_and(|owner| !RECREATING.contains(&&*owner.kind))
+            && !self.is_finished()
+    }
+
+    /// Returns its address, unless it shares that of its node.
+    pub(crate) fn own_address(&self) -> Option<IpAddr> {
+        self.status.address.as_deref().filter(|_| !self.spec.host_network)?.parse().ok()
+    }
+
+    pub fn has_stop_hook(&self) -> bool {
+        self.containers().any(|container| container.lifecycle.pre_stop.is_some())
+    }
+
+    /// Returns the time from its creation until it was last seen to become ready.
+    pub fn time_to_ready(&self) -> Option<SignedDuration> {
+        let since = self.status.conditions.since.filter(|_| self.is_ready())?;
+        Some(since.duration_since(self.metadata.creation_timestamp?))
     }
 
     /// Returns whether it is a one-off pod that is known to finish, unlike a shell that somebody has forgotten.

@@ -1,4 +1,4 @@
-//! Jobs that fail for good when their pods are evicted.
+//! Jobs, and steps of custom controllers, that fail for good when their pods are evicted.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::evicted::drained_pods;
 use crate::kubernetes::health::UPGRADE_LABEL;
-use crate::kubernetes::pod::Metadata;
+use crate::kubernetes::pod::{Metadata, Owner, Pod};
 use crate::upgrade::precheck::finding::{Finding, Id};
 use crate::upgrade::precheck::input::{Cluster, World};
 
@@ -77,41 +77,59 @@ impl Job {
     }
 }
 
-/// Returns the Jobs that the drains end, as `NAMESPACE/NAME`, each with the node of a pod.
-pub(super) fn ended<'a>(world: &World, cluster: &'a Cluster) -> BTreeMap<String, &'a str> {
-    if cluster.jobs.is_empty() {
+/// Returns the Jobs and other controllers whose work the drains end, as `NAMESPACE/NAME`, each with one of its pods.
+pub(super) fn ended<'a>(world: &World, cluster: &'a Cluster) -> BTreeMap<String, &'a Pod> {
+    if cluster.jobs.is_empty() && !cluster.pods.iter().any(Pod::is_custom_job) {
         return BTreeMap::new();
     }
-    let mut evicted: HashMap<_, (i64, &str)> = HashMap::new();
+    let mut ended = BTreeMap::new();
+    let mut evicted: HashMap<_, (i64, &Pod)> = HashMap::new();
     for pod in drained_pods(world, cluster) {
         if let Some(owner) = pod.metadata.controller().filter(|owner| owner.kind == "Job") {
-            let key = (&pod.metadata.namespace, &owner.name);
-            evicted.entry(key).or_insert((0, &pod.spec.node_name)).0 += 1;
+            evicted.entry((&pod.metadata.namespace, &owner.name)).or_insert((0, pod)).0 += 1;
+        } else if pod.is_custom_job()
+            && world.plan.drain.operators.managing(&pod.metadata.labels).is_none()
+        {
+            ended.extend(pod.workload().map(|owner| (owner, pod)));
         }
     }
 
     let of_others =
         cluster.jobs.iter().filter(|job| job.metadata.labels.get(UPGRADE_LABEL).is_none());
-    let failing = of_others.filter_map(|job| {
+    ended.extend(of_others.filter_map(|job| {
         let Metadata { namespace, name, .. } = &job.metadata;
-        let (count, node) = evicted.get(&(namespace, name))?;
-        job.fails_after(*count).then(|| (format!("{namespace}/{name}"), *node))
-    });
-    failing.collect()
+        let (count, pod) = evicted.get(&(namespace, name))?;
+        job.fails_after(*count).then(|| (format!("{namespace}/{name}"), *pod))
+    }));
+    ended
 }
 
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
-    let finding = |(job, node): (String, &str)| {
-        let (namespace, name) = job.split_once('/').unwrap_or_default();
-        let fix = format!(
-            "let the drain wait for it with drain_wait_for: [{{namespace: {namespace}, labels: {{job-name: {name}}}}}]"
-        );
+    ended(world, cluster).into_iter().filter_map(|(job, pod)| finding(&job, pod)).collect()
+}
+
+fn finding(job: &str, pod: &Pod) -> Option<Finding> {
+    let Owner { kind, name, .. } = pod.metadata.controller()?;
+    let node = &pod.spec.node_name;
+    let (evidence, label) = if kind == "Job" {
         let evidence = format!(
             "the Job has no retry left, so the eviction of its pod from {node} ends it for good"
         );
-        Finding::warning(Id::JobEnded, &job, evidence).fix(fix)
+        (evidence, Some("job-name"))
+    } else {
+        let evidence = format!(
+            "the eviction of its pod from {node} ends a step of this {kind}, which is lost unless its controller retries it"
+        );
+        let mut labels = pod.metadata.labels.as_object().into_iter().flatten();
+        (evidence, labels.find(|(_, value)| *value == name).map(|(label, _)| label.as_str()))
     };
-    ended(world, cluster).into_iter().map(finding).collect()
+
+    let labels = label.map(|label| format!(", labels: {{{label}: {name}}}")).unwrap_or_default();
+    let namespace = &pod.metadata.namespace;
+    let fix = format!(
+        "let the drain wait for it with drain_wait_for: [{{namespace: {namespace}{labels}}}]"
+    );
+    Some(Finding::warning(Id::JobEnded, job, evidence).fix(fix))
 }
 
 #[cfg(test)]
@@ -119,7 +137,31 @@ mod tests {
     use serde_json::{Value as Json, json};
 
     use super::*;
-    use crate::upgrade::precheck::testing::part;
+    use crate::upgrade::precheck::testing::{cluster, node, part, pod, typed, world};
+
+    #[test]
+    fn step_of_a_custom_controller_is_a_warning() {
+        let found = |kind: &str, restart_policy: &str| {
+            let mut step = pod("step", "w1");
+            step["metadata"]["labels"] = json!({"example.com/workflow": "build"});
+            step["metadata"]["ownerReferences"] =
+                json!([{"kind": kind, "name": "build", "controller": true}]);
+            step["spec"]["restartPolicy"] = json!(restart_policy);
+            let cluster = Cluster {
+                nodes: vec![node("w1", "v1.20.2")],
+                pods: vec![typed(&step)],
+                ..cluster()
+            };
+            check(&world("1.21.2", &[], &["w1"]), &cluster)
+        };
+
+        let [warning] = &found("Workflow", "Never")[..] else { panic!("no finding") };
+        assert!(
+            !warning.stops() && warning.fix.contains("{example.com/workflow: build}"),
+            "{warning:?}"
+        );
+        assert_eq!([found("Cluster", "Always"), found("Pod", "Never")], [[], []]);
+    }
 
     #[test]
     fn job_fails_without_a_retry_unless_it_ignores_evictions() {

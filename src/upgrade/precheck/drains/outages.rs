@@ -7,18 +7,21 @@ use serde::{Deserialize, Serialize};
 
 use super::budgets::{Budgets, obstacle};
 use super::evicted::drained;
-use super::jobs;
 use super::room::Room;
 use super::scheduling::{Places, Scheduler, is_local};
+use super::{jobs, patroni};
 use crate::kubernetes::Pod;
 use crate::kubernetes::drain::replacement::Obstacle;
 use crate::kubernetes::placement::needs_neighbour;
+use crate::kubernetes::service::Service;
 use crate::kubernetes::volume::Volume;
 use crate::upgrade::precheck::finding::few;
 use crate::upgrade::precheck::input::{Cluster, World};
 
 /// Number of Services that a plan names.
 const SHOWN: usize = 15;
+/// Label by which a Service selects one pod of a StatefulSet.
+const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 const ONE_NODE: &str = "with a volume that only one node can use";
 
 /// Expected effects of the drains.
@@ -28,6 +31,9 @@ pub(crate) struct Forecast {
     pub outages: Vec<String>,
     /// Pods whose replacement is started before their eviction.
     pub replaced: Vec<String>,
+    /// Replaced pods that clients outside of the cluster use, and that have no `preStop` hook.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub without_hook: Vec<String>,
     /// Jobs that fail for good when their pods are evicted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ended_jobs: Vec<String>,
@@ -36,8 +42,15 @@ pub(crate) struct Forecast {
 impl Forecast {
     /// Returns a sentence about the replaced pods, if there are any.
     pub(crate) fn replacements(&self) -> Option<String> {
-        (!self.replaced.is_empty())
-            .then(|| format!("A replacement starts before the eviction of {}", few(&self.replaced)))
+        let mut text =
+            format!("A replacement starts before the eviction of {}", few(&self.replaced));
+        if !self.without_hook.is_empty() {
+            text += &format!(
+                ". Without a preStop hook, a few requests from outside of the cluster can still fail for {}",
+                few(&self.without_hook)
+            );
+        }
+        (!self.replaced.is_empty()).then_some(text)
     }
 
     /// Returns a sentence about the Jobs that end, if there are any.
@@ -69,7 +82,7 @@ impl Forecast {
 pub(super) fn ready_pods(cluster: &Cluster) -> HashMap<String, usize> {
     let mut counts = HashMap::new();
     for pod in cluster.pods.iter().filter(|pod| pod.is_available()) {
-        for service in cluster.services.selecting(pod) {
+        for service in cluster.services.leading_to(pod) {
             *counts.entry(service.name()).or_default() += 1;
         }
     }
@@ -105,7 +118,7 @@ pub(crate) fn forecast(world: &World) -> Forecast {
         let is_crowded = pending.iter().any(|pod| !room.is_lacking(&drain.places, pod));
         let mut services: BTreeMap<String, Vec<&Pod>> = BTreeMap::new();
         for pod in scheduler.evicted(&nodes).into_iter().filter(|pod| pod.is_available()) {
-            for service in cluster.services.selecting(pod) {
+            for service in cluster.services.leading_to(pod) {
                 services.entry(service.name()).or_default().push(pod);
             }
             let is_required =
@@ -128,8 +141,14 @@ pub(crate) fn forecast(world: &World) -> Forecast {
                     "the other nodes do not have room for all evicted pods",
                 );
             }
-            match (drain.cause(pods), &pods[..]) {
-                (Some(cause), _) => drop(outages.entry(service.clone()).or_insert(cause)),
+            let effect = match pods[..] {
+                [pod] if drain.fails_over(service, pod) => {
+                    Some("fails over to another pod of its StatefulSet".to_owned())
+                }
+                _ => drain.cause(pods).map(|cause| format!("will be down: {cause}")),
+            };
+            match (effect, &pods[..]) {
+                (Some(effect), _) => drop(outages.entry(service.clone()).or_insert(effect)),
                 (None, [pod]) => drop(replaced.insert(pod.name())),
                 (None, _) => {}
             }
@@ -137,16 +156,48 @@ pub(crate) fn forecast(world: &World) -> Forecast {
     }
     risks.retain(|service, _| !outages.contains_key(service));
     let risks = risks.into_iter().map(|(service, cause)| format!("{service} may be down: {cause}"));
-    let outages =
-        outages.into_iter().map(|(service, cause)| format!("{service} will be down: {cause}"));
+    let outages = outages.into_iter().map(|(service, effect)| format!("{service} {effect}"));
+    let is_external =
+        |pod: &Pod| cluster.services.selecting(pod).iter().any(|service| service.is_external());
+    let without_hook = cluster
+        .pods
+        .iter()
+        .filter(|pod| !pod.has_stop_hook() && replaced.contains(&pod.name()) && is_external(pod));
     Forecast {
-        outages: outages.chain(risks).collect(),
+        outages: patroni::lines(cluster).chain(outages).chain(risks).collect(),
+        without_hook: without_hook.map(Pod::name).collect(),
         replaced: replaced.into_iter().collect(),
         ended_jobs: jobs::ended(world, cluster).into_keys().collect(),
     }
 }
 
 impl Drain<'_> {
+    /// Returns whether a program moves a Service from its only pod to another member of the StatefulSet.
+    fn fails_over(&self, service: &str, pod: &Pod) -> bool {
+        let services = &self.cluster.services;
+        let is_this = |own: &&Service| own.name() == service;
+        let is_addressed = services.addressing(pod).iter().any(is_this);
+        let follows_role = self.world.plan.drain.operators.managing(&pod.metadata.labels).is_some()
+            && services.selecting(pod).iter().any(|own| is_this(own) && !own.selects_by(POD_NAME));
+        if pod.stateful_set().is_none() || !is_addressed && !follows_role {
+            return false;
+        }
+
+        let workload = pod.workload();
+        let is_drained = |peer: &Pod| {
+            self.places
+                .all_nodes()
+                .any(|(node, is_drained)| is_drained && node.name() == peer.spec.node_name)
+        };
+        self.cluster.pods.iter().any(|peer| {
+            peer.metadata.namespace == pod.metadata.namespace
+                && peer.metadata.name != pod.metadata.name
+                && peer.is_available()
+                && peer.workload() == workload
+                && (!is_drained(peer) || is_addressed && self.why_stuck(peer).is_none())
+        })
+    }
+
     /// Returns the reason why a Service is down if these are all of its ready pods.
     pub(super) fn cause(&self, pods: &[&Pod]) -> Option<String> {
         if pods.iter().all(|pod| self.cluster.obstacle_of(pod) == Some(Obstacle::CannotReturn)) {

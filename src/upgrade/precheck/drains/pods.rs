@@ -20,6 +20,7 @@ const BACK_UP: &str = "back up the data first, unless it is only a cache";
 pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut data: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let mut bound: BTreeMap<String, Vec<&Pod>> = BTreeMap::new();
     for pod in pods_to_drain(world, cluster) {
         let object = pod.name();
         let node = pod.spec.node_name.as_str();
@@ -30,22 +31,42 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
         if needs_option(pod, "delete_emptydir_data") {
             data.entry(node).or_default().push(object.clone());
         }
-        let volumes = cluster.volumes_of(pod).filter(|volume| is_local(cluster, volume));
-        let volumes: BTreeSet<_> = volumes.map(Volume::name).collect();
-        if !volumes.is_empty() && !pod.is_finished() {
-            let evidence = format!(
-                "its volume {} exists only on node {node}: the pod stays Pending until the node is uncordoned",
-                few(volumes)
-            );
-            found.push(
-                Finding::warning(Id::PodLocalVolume, object, evidence)
-                    .fix("plan for the downtime, or fail over to another replica first"),
-            );
+        if !pod.is_finished() && cluster.volumes_of(pod).any(|volume| is_local(cluster, volume)) {
+            let set = pod.stateful_set().and_then(|_| pod.workload());
+            bound.entry(set.unwrap_or(object)).or_default().push(pod);
         }
     }
+    found.extend(bound.iter().map(|(owner, pods)| local_volumes(cluster, owner, pods)));
     found.extend(data.into_iter().map(|(node, pods)| empty_dirs(world, node, &pods)));
     found.extend(unstored_sets(world, cluster));
     found
+}
+
+/// Reports a pod, or the pods of a StatefulSet, whose volumes exist only on their nodes.
+fn local_volumes(cluster: &Cluster, owner: &str, pods: &[&Pod]) -> Finding {
+    let nodes: BTreeSet<_> = pods.iter().map(|pod| &pod.spec.node_name).collect();
+    let [pod] = pods else {
+        let evidence = format!(
+            "the volumes of its {} pods exist only on {}: each pod stays Pending until its node is uncordoned",
+            pods.len(),
+            few(&nodes)
+        );
+        let fix = match nodes.len() {
+            1 => "plan for the downtime",
+            _ => "check that it works with one pod less",
+        };
+        return Finding::warning(Id::PodLocalVolume, owner, evidence).fix(fix);
+    };
+
+    let volumes = cluster.volumes_of(pod).filter(|volume| is_local(cluster, volume));
+    let volumes: BTreeSet<_> = volumes.map(Volume::name).collect();
+    let evidence = format!(
+        "its volume {} exists only on node {}: the pod stays Pending until the node is uncordoned",
+        few(volumes),
+        few(&nodes)
+    );
+    Finding::warning(Id::PodLocalVolume, pod.name(), evidence)
+        .fix("plan for the downtime, or fail over to another replica first")
 }
 
 /// Reports StatefulSets with several replicas whose data is only in emptyDir volumes.

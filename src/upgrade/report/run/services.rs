@@ -9,10 +9,13 @@ use super::{Node, Phase, Span};
 use crate::kubernetes::availability::Observation;
 use crate::kubernetes::distribution::Distribution;
 use crate::kubernetes::host_ports::HostPort;
+use crate::kubernetes::patroni::{Database, Databases};
 use crate::report::duration;
 
 /// Number of hosts up to which a phase counts as work on these nodes.
 const NAMED_HOSTS: usize = 3;
+/// Seconds without the API after which Patroni demotes a primary: its default `retry_timeout`.
+const PATRONI_PATIENCE: f64 = 10.0;
 
 /// Result of the watch of the cluster's Services.
 #[derive(Debug, Default, Serialize)]
@@ -28,6 +31,12 @@ pub(crate) struct Services {
     /// Host ports that a drained node served at the start, and does not at the end.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub moved_ports: Vec<MovedPort>,
+    /// Patroni's databases, each with its promotions during the run.
+    #[serde(skip_serializing_if = "Databases::is_empty")]
+    pub databases: Databases,
+    /// Their state at the beginning of the first watch.
+    #[serde(skip)]
+    first_databases: Databases,
     /// The host ports at the beginning and the end of each watch.
     #[serde(skip)]
     ports: Vec<BTreeSet<HostPort>>,
@@ -83,6 +92,13 @@ impl Services {
             }
             Observation::HostPorts { ports } => self.ports.push(ports.clone()),
             Observation::Distribution(pods) => self.distributions.push(pods.clone()),
+            Observation::Databases { databases } => {
+                for (name, database) in databases {
+                    let first = self.first_databases.entry(name.clone()).or_insert(*database);
+                    let promotions = database.promotions.saturating_sub(first.promotions);
+                    self.databases.insert(name.clone(), Database { promotions, ..*database });
+                }
+            }
             Observation::Down { service } => self.outages.push(Outage {
                 service: service.clone(),
                 span: Span { from: now, to: now },
@@ -180,6 +196,13 @@ impl Services {
         }
         lines.extend(self.moved_ports.iter().map(MovedPort::describe));
         let unknown: f64 = self.unknown.iter().map(|span| span.seconds()).sum();
+        // A demoted primary stays in its Service, so the watch does not see these outages.
+        lines.splice(
+            ..0,
+            self.databases
+                .iter()
+                .filter_map(|(name, database)| describe_database(name, *database, unknown)),
+        );
         if !self.unknown.is_empty() {
             lines.push(format!(
                 "not watched for {}, from the loss of the API until the watch was back",
@@ -213,6 +236,21 @@ impl MovedPort {
             format!("{text}, which has moved to {}", self.to.join(", "))
         }
     }
+}
+
+/// Describes what has happened to a database, in a run that was without the API for some seconds.
+fn describe_database(name: &str, database: Database, without_api: f64) -> Option<String> {
+    let promotions = match database.promotions {
+        0 => None,
+        1 => Some("1 promotion".to_owned()),
+        count => Some(format!("{count} promotions")),
+    };
+    let was_read_only = !database.has_failsafe_mode && without_api >= PATRONI_PATIENCE;
+    let read_only =
+        was_read_only.then(|| "it accepts no writes while the API is unavailable".to_owned());
+
+    let parts: Vec<_> = promotions.into_iter().chain(read_only).collect();
+    (!parts.is_empty()).then(|| format!("database {name}: {}", parts.join("; ")))
 }
 
 fn total(outages: &[&Outage]) -> f64 {
