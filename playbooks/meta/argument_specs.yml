@@ -436,6 +436,7 @@ argument_specs:
       soak_seconds:
         type: seconds
         default: 0
+        feeds: [precheck.soak]
         description: Seconds between two batches of workers in an upgrade or a maintenance, after which the cluster has to be healthy again. Unrelated to the option `--soak`.
       guard_timeout:
         type: seconds

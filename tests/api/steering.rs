@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::cluster::{App, Cluster, Kind};
+use crate::support::versions::new;
 
 const WORKERS: usize = 12;
 const APPS: [&str; 3] = ["api", "queue", "web"];
@@ -30,12 +31,21 @@ fn pods_do_not_pile_up_in_an_upgrade_or_its_rollback() {
         );
     }
     let user = hosts.user(&cluster).hook("before_node", COUNT_TAINTS);
+    let plan = user.args("plan --no-hosts --format json --to").arg(new()).run().json();
+    let steps = plan["steps"].as_array().into_iter().flatten();
+    let planned = steps.filter_map(|step| step["loads"][0]["pods"].as_u64()).max();
     let history = cluster.history(Kind::POD);
 
     let upgraded = user.upgrade().arg("-v").using_hooks().run();
+    let fullest = history.most_on_a_node();
+    assert!(
+        planned.is_some_and(|planned| planned.abs_diff(fullest as u64) <= 3),
+        "{planned:?}, not {fullest}"
+    );
+    let history = cluster.history(Kind::POD);
     user.args("rollback --yes").run();
 
-    let most = history.most_on_a_node();
+    let most = history.most_on_a_node().max(fullest);
     assert!(most <= 2 * APPS.len(), "a node had {most} pods:\n{upgraded}");
     upgraded.assert_message("the fullest node is w");
     // After four workers, pods are steered away from all others.

@@ -63,6 +63,9 @@ pub(crate) struct Precheck {
     /// Time in seconds for nodes and pods to recover before they are reported. Default: 0.
     #[serde(default)]
     pub(super) settle: Number,
+    /// Time in seconds between two batches of workers, for the estimate. Default: 0.
+    #[serde(default)]
+    pub(super) soak: Number,
     /// Number of workers that are drained at the same time, as in the play keyword `serial`.
     /// Default: 1.
     #[serde(default)]
@@ -236,6 +239,8 @@ impl Precheck {
             containerd: self.containerd_version.0.clone(),
             package_version: self.package(self.version),
             changes: Changes::from_context(context),
+            steers: true,
+            soak: self.soak.seconds(),
             addons: self.addons.clone(),
             addresses: control_planes.iter().chain(&workers).filter_map(with_address).collect(),
             groups: [self.control_planes.0.clone(), self.workers.0.clone()],

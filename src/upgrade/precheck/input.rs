@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::Value as Json;
@@ -81,6 +82,10 @@ pub(crate) struct Plan {
     /// The value of `kube_package_version`.
     pub package_version: String,
     pub changes: Changes,
+    /// Whether the workers that wait for their upgrade are tainted.
+    pub steers: bool,
+    /// Time between two batches of workers.
+    pub soak: Duration,
     /// Additions to the known add-ons.
     pub addons: Addons,
     /// Nodes that are drained, if not those whose kubelet lacks the target version.
@@ -169,6 +174,8 @@ pub(crate) struct Cluster {
     /// Obstacles for a replacement that only a dry run shows, by workload.
     pub obstacles: BTreeMap<String, Obstacle>,
     pub services: Services,
+    /// Databases that stop their writes during the run's outages of the API.
+    pub read_only_without_api: Vec<String>,
     /// Namespaces in which a NetworkPolicy selects by the hash of pod templates.
     pub hash_policies: Vec<String>,
     /// Bound volumes by the namespace and the name of their claim.

@@ -281,7 +281,10 @@ impl Report {
         let left =
             (!self.left.is_empty()).then(|| format!("Left for a later part: {}.", few(&self.left)));
         let given = self.changes.iter().chain(&self.updates).chain(&self.conditions).cloned();
-        let given = route::lines(&self.route).into_iter().chain(given);
+        let given = route::lines(&self.route)
+            .into_iter()
+            .chain(steps::slow_budget(&self.steps))
+            .chain(given);
         given.chain(self.host_ports()).chain(addons).chain(left).chain(self.no_rollback()).collect()
     }
 

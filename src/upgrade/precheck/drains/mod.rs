@@ -2,6 +2,7 @@
 
 pub(super) mod batches;
 mod budgets;
+mod course;
 pub(super) mod evicted;
 mod evictions;
 mod host_ports;
@@ -12,6 +13,8 @@ mod node_managers;
 pub(super) mod outages;
 pub(super) mod own_node;
 pub(super) mod owner;
+mod pace;
+mod patroni;
 mod pinning;
 mod pods;
 pub(super) mod pools;
@@ -39,7 +42,12 @@ pub(super) async fn collect(context: &Context, api: &Api, world: &mut World, hos
         node_data::examine(context, world, cluster)
     );
 
+    let interrupts_api = patroni::interrupts_api(world, cluster);
+
     if let Ok(cluster) = &mut world.cluster {
+        if interrupts_api {
+            patroni::collect(api, cluster).await;
+        }
         let settings = &world.plan.drain;
         stateful::collect(context, api, &settings.operators, &settings.health_ignore, cluster)
             .await;
@@ -52,6 +60,7 @@ pub(super) fn check(world: &World, cluster: &Cluster) -> Vec<Finding> {
     let checks = [
         budgets::check,
         stateful::check,
+        patroni::check,
         pods::check,
         jobs::check,
         host_ports::check,

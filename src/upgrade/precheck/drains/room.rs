@@ -62,6 +62,8 @@ pub(crate) fn sort(cluster: &Cluster, nodes: &mut [String]) {
 
 /// Capacity of the nodes, and what is requested on them; None for those that do not report their capacity.
 pub(super) struct Room<'a> {
+    /// Whether each node has the taint of waiting workers.
+    pub is_avoided: Vec<bool>,
     names: Vec<&'a str>,
     capacity: Vec<Option<Amounts>>,
     used: Vec<Amounts>,
@@ -70,6 +72,7 @@ pub(super) struct Room<'a> {
 /// The order in which nodes get pods, the emptiest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank<'a> {
+    is_avoided: bool,
     percent: i64,
     pods: i64,
     name: &'a str,
@@ -80,6 +83,8 @@ struct Rank<'a> {
 pub(super) struct Placement<'a> {
     /// Nodes that get pods, with what is then requested on them.
     pub loads: Vec<Load>,
+    /// The pods that find room, each with the position of its node.
+    pub moves: Vec<(&'a Pod, usize)>,
     /// Pods for which no node has room, the largest first.
     pub pending: Vec<&'a Pod>,
     /// Pods that get room only at the expense of others, in the same order.
@@ -107,7 +112,7 @@ impl<'a> Room<'a> {
             }
         }
         let capacity = cluster.nodes.iter().map(|node| node.status.allocatable.clone()).collect();
-        Self { names, capacity, used }
+        Self { is_avoided: vec![false; names.len()], names, capacity, used }
     }
 
     /// Returns whether the nodes that accept a pod have no room for it, even without other evicted pods, and without those that it can preempt.
@@ -121,6 +126,11 @@ impl<'a> Room<'a> {
         !suitable.is_empty()
             && suitable.iter().all(is_full)
             && !suitable.iter().any(|node| self.can_preempt(places, pod, *node, &self.used[*node]))
+    }
+
+    pub(super) fn move_pod(&mut self, pod: &Pod, from: usize, to: usize) {
+        self.used[from].merge(&pod.requests(), i64::saturating_sub);
+        self.used[to].add(&pod.requests());
     }
 
     /// Returns whether a node with this use has room for a pod once those of a lower priority are gone.
@@ -139,6 +149,7 @@ impl<'a> Room<'a> {
 
     fn rank(&self, node: usize, used: &Amounts) -> Option<Rank<'a>> {
         Some(Rank {
+            is_avoided: self.is_avoided[node],
             percent: fullest(used, self.capacity[node].as_ref()?),
             pods: used.pods,
             name: self.names[node],
@@ -153,7 +164,7 @@ impl<'a> Room<'a> {
         pods.sort_by_key(|(wanted, _)| Reverse((wanted.memory, wanted.cpu)));
         let mut used = self.used.clone();
         let mut filled = vec![false; used.len()];
-        let (mut pending, mut preempting) = (Vec::new(), Vec::new());
+        let (mut moves, mut pending, mut preempting) = (Vec::new(), Vec::new(), Vec::new());
         let unknown: Vec<_> =
             (0..used.len()).filter(|node| self.capacity[*node].is_none()).collect();
         let mut ranks: BTreeSet<_> =
@@ -185,6 +196,7 @@ impl<'a> Room<'a> {
 
             preempting.extend(emptiest.is_none().then_some(pod));
             used[node].add(&wanted);
+            moves.push((pod, node));
             filled[node] = true;
             ranks.remove(&rank);
             ranks.extend(self.rank(node, &used[node]));
@@ -202,7 +214,7 @@ impl<'a> Room<'a> {
         });
         let mut loads: Vec<_> = loads.collect();
         loads.sort_by(|a, b| a.node.cmp(&b.node));
-        Placement { loads, pending, preempting }
+        Placement { loads, moves, pending, preempting }
     }
 }
 

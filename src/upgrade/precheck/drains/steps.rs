@@ -5,17 +5,15 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::course::Course;
 use super::evicted::drained;
 use super::jobs;
-use super::room::{Load, Room};
+use super::pace::{Pace, SlowBudget};
+use super::room::Load;
 use super::scheduling::{Places, Scheduler};
 use crate::kubernetes::{self, Pod};
 use crate::upgrade::precheck::finding::few;
 use crate::upgrade::precheck::input::World;
-
-/// Minutes that an upgrade takes, from the figures in docs/versions.md.
-const MINUTES_PER_CONTROL_PLANE: usize = 3;
-const MINUTES_PER_BATCH: usize = 1;
 
 /// Nodes that are out of service at the same time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -24,6 +22,8 @@ pub(crate) struct Step {
     pub is_control_plane: bool,
     /// Expected time.
     pub minutes: usize,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slow_budget: Option<SlowBudget>,
     /// Nodes that get the pods, and how full they are then: the fullest ones.
     #[serde(default)]
     pub loads: Vec<Load>,
@@ -57,27 +57,35 @@ const NAMED_LOADS: usize = 8;
 /// Returns the steps of the upgrade, without nodes that already run the target version.
 pub(crate) fn from_world(world: &World) -> Vec<Step> {
     let Ok(cluster) = &world.cluster else { return Vec::new() };
-    let room = Room::new(cluster);
+    let mut course = Course::new(world, cluster);
+    let pace = Pace::new(world, cluster);
     let scheduler = Scheduler::new(cluster);
     let ended = jobs::ended(world, cluster);
     let moves = |pod: &&Pod| {
         pod.workload().is_some_and(|workload| !ended.contains_key(&workload))
             && !world.plan.drain.waits_for(pod)
     };
-    let steps = world.plan.batches.iter().map(|batch| {
+    let has_control_plane =
+        |batch: &[String]| batch.iter().any(|host| world.plan.is_control_plane(host));
+
+    let batches = &world.plan.batches;
+    let steps = batches.iter().enumerate().map(|(index, batch)| {
         let drained = drained(world, cluster, batch);
         let mut evicted = scheduler.evicted(&drained);
         evicted.retain(moves);
         let places = scheduler.places(&drained);
         let nodes = cluster.nodes.iter().filter(|node| drained.contains(node.name()));
-        let is_control_plane = batch.iter().any(|host| world.plan.is_control_plane(host));
-        let minutes = if is_control_plane { MINUTES_PER_CONTROL_PLANE } else { MINUTES_PER_BATCH };
-        let mut loads = room.place(&places, &evicted).loads;
-        loads.sort_by_key(|load| Reverse(load.cpu_percent.max(load.memory_percent)));
+        let is_control_plane = has_control_plane(batch);
+        let is_last =
+            batches.get(index + 1).is_none_or(|next| has_control_plane(next) != is_control_plane);
+
+        let (all, mut loads) = course.drain(&drained, &places, &evicted);
+        let (minutes, slow_budget) = pace.estimate(&all, is_control_plane, is_last);
+        loads.sort_by_key(|load| Reverse((load.cpu_percent.max(load.memory_percent), load.pods)));
         let more_loads = loads.len().saturating_sub(NAMED_LOADS);
         loads.truncate(NAMED_LOADS);
         let nodes = nodes.map(|node| Node::new(node, &evicted, &places)).collect();
-        Step { nodes, is_control_plane, minutes, loads, more_loads }
+        Step { nodes, is_control_plane, minutes, slow_budget, loads, more_loads }
     });
     steps.filter(|step| !step.nodes.is_empty()).collect()
 }
@@ -130,6 +138,20 @@ impl Step {
     }
 }
 
+/// Returns a sentence about the budget that takes the most time, if one sets the pace of a batch.
+pub(crate) fn slow_budget(steps: &[Step]) -> Option<String> {
+    let mut times = BTreeMap::<&str, u64>::new();
+    for budget in steps.iter().filter_map(|step| step.slow_budget.as_ref()) {
+        *times.entry(&budget.name).or_default() += budget.seconds;
+    }
+
+    let (name, seconds) = times.into_iter().max_by_key(|(_, seconds)| *seconds)?;
+    let time = crate::report::duration(seconds as f64);
+    Some(format!(
+        "PodDisruptionBudget {name} sets the pace: its pods need at least {time} to move, however large the batches are."
+    ))
+}
+
 /// Returns the expected time for one version, with or without its drains.
 pub(crate) fn minutes(steps: &[Step], drains: bool) -> usize {
     steps.iter().filter(|step| drains || step.is_control_plane).map(|step| step.minutes).sum()
@@ -179,8 +201,58 @@ pub(crate) fn lines(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::kubernetes::drain::budget::{self, Budget};
     use crate::upgrade::precheck::testing::{cluster, node, part, pod, typed, world};
     use serde_json::json;
+
+    /// Returns the steps for 20 workers, each with ten pods that have needed 30 seconds to start, in the default batches.
+    fn steps_of_twenty(budgets: Vec<Budget>) -> Vec<Step> {
+        let names: Vec<_> = (10..30).map(|number| format!("w{number}")).collect();
+        let mut world = world("1.21.2", &[], &names.iter().map(String::as_str).collect::<Vec<_>>());
+        world.plan.batches =
+            std::iter::once(&names[..1]).chain(names[1..].chunks(5)).map(<[_]>::to_vec).collect();
+        world.plan.steers = true;
+
+        let mut cluster = cluster();
+        for name in &names {
+            let mut node = node(name, "v1.20.2");
+            node.status.allocatable = part(json!({"cpu": "2", "memory": "4Gi", "pods": "110"}));
+            cluster.nodes.push(node);
+            for number in 0..10 {
+                let mut pod = pod(&format!("{name}-{number}"), name);
+                pod["metadata"]["creationTimestamp"] = json!("2025-01-01T00:00:00Z");
+                pod["status"]["conditions"][0]["lastTransitionTime"] =
+                    json!("2025-01-01T00:00:30Z");
+                cluster.pods.push(typed(&pod));
+            }
+        }
+        cluster.budgets = budgets;
+        world.cluster = Ok(cluster);
+        from_world(&world)
+    }
+
+    #[test]
+    fn loads_are_carried_from_batch_to_batch() {
+        let steps = steps_of_twenty(Vec::new());
+
+        // Six finished workers get the pods of the third batch, and have had others before.
+        let fullest: Vec<_> = steps.iter().map(|step| step.loads[0].pods).collect();
+        assert_eq!(fullest[..3], [11, 14, 14]);
+        assert_eq!((minutes(&steps, true), slow_budget(&steps)), (5, None));
+    }
+
+    #[test]
+    fn budget_sets_the_pace() {
+        let budget = budget::read(&json!({"metadata": {"namespace": "default", "name": "all"},
+            "spec": {"selector": {}}, "status": {"disruptionsAllowed": 2}}))
+        .expect("a budget");
+
+        let steps = steps_of_twenty(vec![budget]);
+
+        // 200 pods need 50 minutes, and some of them move twice.
+        assert!((54..75).contains(&minutes(&steps, true)), "{}", minutes(&steps, true));
+        assert!(slow_budget(&steps).is_some_and(|text| text.contains("default/all sets the pace")));
+    }
 
     #[test]
     fn steps_name_nodes_to_upgrade_and_pods_that_move() {
