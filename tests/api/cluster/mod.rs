@@ -18,9 +18,13 @@ mod pods;
 mod port;
 mod process;
 mod proxy;
+mod replication;
 mod user;
 pub(crate) mod wait;
 mod webhook;
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
@@ -45,6 +49,7 @@ pub(crate) struct Cluster {
     /// The control plane nodes, and the workers.
     nodes: Vec<String>,
     holds: watch::Sender<Holds>,
+    has_lost_writes: Arc<AtomicBool>,
     /// Runs the kubelets and the servers of the test. It is dropped before the control plane.
     runtime: Runtime,
     control_plane: ControlPlane,
@@ -68,8 +73,14 @@ impl Cluster {
         let client = Client::new(&control_plane.kubeconfig, runtime.handle());
         control_plane.wait_for_api(&client);
 
-        let mut cluster =
-            Self { client, nodes, holds: watch::Sender::default(), runtime, control_plane };
+        let mut cluster = Self {
+            client,
+            nodes,
+            holds: watch::Sender::default(),
+            has_lost_writes: Arc::default(),
+            runtime,
+            control_plane,
+        };
         cluster.register_nodes();
         kubelets::start(&cluster.client, cluster.nodes.clone(), cluster.holds.subscribe());
         cluster.control_plane.start_controllers();

@@ -1,4 +1,4 @@
-//! The test's own watch of the Services: for how long each was down, and on which nodes it has served.
+//! The test's own watches: for how long each Service was down, on which nodes it has served, and how full the nodes were.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -38,6 +38,34 @@ impl Cluster {
         });
 
         wait::until("the watch", || receiver.borrow().has_begun);
+        receiver
+    }
+
+    /// Follows the most pods of the namespace `default` that each node has had at once. Unlike a history, this has no limit on
+    /// the number of changes.
+    pub(crate) fn observe_loads(&self) -> watch::Receiver<BTreeMap<String, usize>> {
+        let (sender, receiver) = watch::channel(BTreeMap::<String, usize>::new());
+        let mut events = self.client.watch(Kind::POD, "metadata.namespace=default,spec.nodeName!=");
+        self.runtime.spawn(async move {
+            let mut nodes = BTreeMap::new();
+            while let Some(event) = events.next().await.filter(|_| !sender.is_closed()) {
+                match event {
+                    Ok(Event::Apply(pod) | Event::InitApply(pod)) => {
+                        let node =
+                            pod.data["spec"]["nodeName"].as_str().expect("a node").to_owned();
+                        nodes.insert(pod.name_any(), node.clone());
+                        let count = nodes.values().filter(|other| **other == node).count();
+                        sender.send_modify(|most| {
+                            let most = most.entry(node).or_default();
+                            *most = count.max(*most);
+                        });
+                    }
+                    Ok(Event::Delete(pod)) => drop(nodes.remove(&pod.name_any())),
+                    Ok(Event::Init) => nodes.clear(),
+                    _ => {}
+                }
+            }
+        });
         receiver
     }
 }

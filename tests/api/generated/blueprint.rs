@@ -81,6 +81,10 @@ pub(crate) enum Trait {
     },
     FinishedPod,
     SlowPull,
+    /// Its first pod on a node needs this many seconds to start.
+    StartsIn(u64),
+    /// Its pods are the members of a database, on `emptyDir` unless it has a volume.
+    Replicated,
     NeedsToStart(&'static str),
     NeedsToWork(&'static str),
 }
@@ -174,6 +178,7 @@ impl Blueprint {
             }
 
             app.replicas = app.homes.len();
+            app.traits.retain(|own| *own != Trait::Replicated || app.homes.len() > 1);
             if app.replicas > 0 {
                 self.apps.push(app);
             }

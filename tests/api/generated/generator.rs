@@ -35,7 +35,11 @@ pub(super) fn generate(seed: u64) -> Blueprint {
         dice.pick(&[Damage::Daemons, Damage::Daemons, Damage::Label, Damage::NotReady]),
         dice.pick(&[0, 1, 1]),
     );
-    Blueprint { nodes, apps, has_ci_pod: dice.chance(10), damage: dice.maybe(25, damage) }.placed()
+    let (has_ci_pod, damage) = (dice.chance(10), dice.maybe(25, damage));
+    if dice.chance(35) {
+        apps.extend(dice.database());
+    }
+    Blueprint { nodes, apps, has_ci_pod, damage }.placed()
 }
 
 struct Dice(StdRng);
@@ -99,6 +103,22 @@ impl Dice {
             self.add_dependency(&mut app, earlier);
         }
         app
+    }
+
+    /// Returns a replicated database, and a neighbour whose replacement can delay an eviction until after a promotion.
+    fn database(&mut self) -> [Workload; 2] {
+        let mut members = self.workload("pg", Controller::StatefulSet);
+        members.replicas = self.pick(&[2, 2, 3]);
+        members.traits.extend([Trait::Replicated, Trait::StartsIn(self.pick(&[2, 5, 5]))]);
+        for (percent, own) in
+            [(70, Trait::NetworkVolume), (20, Trait::Apart), (15, Trait::MaxUnavailable(1))]
+        {
+            members.traits.extend(self.maybe(percent, own));
+        }
+
+        let neighbour =
+            Workload::new("web", Controller::Deployment, &[Trait::StartsIn(self.pick(&[1, 2, 3]))]);
+        [Workload { ranking: members.ranking.clone(), ..neighbour }, members]
     }
 
     fn add_volume(&mut self, app: &mut Workload) {

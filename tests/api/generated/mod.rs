@@ -2,6 +2,7 @@
 
 pub(crate) mod blueprint;
 mod generator;
+mod large;
 pub(crate) mod objects;
 mod rules;
 mod runs;
@@ -10,7 +11,7 @@ mod setup;
 use std::env;
 use std::time::{Duration, Instant};
 
-use blueprint::{Blueprint, Trait};
+use blueprint::{Blueprint, Controller, Trait, Workload};
 use rules::{Rule, Verdict, Violation};
 
 /// Seeds whose results depend neither on the scheduler's luck nor on the speed of the machine. They have a CI pod and a broken
@@ -60,10 +61,25 @@ fn maintenance_is_never_worse_than_kubectl() {
 }
 
 #[test]
+fn promoted_member_keeps_its_writes() {
+    let traits = [Trait::Replicated, Trait::NetworkVolume, Trait::StartsIn(6)];
+    let members = Workload { replicas: 2, ..Workload::new("pg", Controller::StatefulSet, &traits) };
+    let neighbour = Workload::new("web", Controller::Deployment, &[Trait::StartsIn(2)]);
+    let blueprint = Blueprint::new(&[neighbour, members]);
+    let cluster = blueprint.start();
+
+    let run = runs::maintain(&blueprint, &cluster, None);
+
+    assert!(run.output.is_success() && !cluster.has_lost_writes(), "{}", run.output);
+}
+
+#[test]
 fn sample_leaves_nothing_to_luck() {
     for blueprint in SAMPLE.map(generator::generate) {
         assert!(
-            !blueprint.has(Trait::Indifferent) && !blueprint.has(Trait::SlowPull),
+            !blueprint.has(Trait::Indifferent)
+                && !blueprint.has(Trait::Replicated)
+                && !blueprint.has(Trait::SlowPull),
             "{blueprint}"
         );
     }

@@ -51,12 +51,18 @@ impl Workload {
         let name = self.name;
         let mut objects = self.volumes();
         objects.push(self.controller_object());
-        if self.has_service() {
-            objects.push(object(
+        let service = |name: &str, selector: Json| {
+            object(
                 Kind("v1", "Service"),
                 name,
-                json!({"selector": {"app": name}, "ports": [{"port": 80}]}),
-            ));
+                json!({"selector": selector, "ports": [{"port": 80}]}),
+            )
+        };
+        if self.has(Trait::Replicated) {
+            objects.push(service(name, Json::Null));
+            objects.push(service(&format!("{name}-repl"), json!({"app": name, "role": "replica"})));
+        } else if self.has_service() {
+            objects.push(service(name, json!({"app": name})));
         }
 
         let budgets = self.traits.iter().filter_map(|own| match own {
@@ -142,6 +148,9 @@ impl Workload {
             volumes.push(
                 json!({"name": "data", "persistentVolumeClaim": {"claimName": self.claim(0)}}),
             );
+        }
+        if self.has(Trait::Replicated) && volumes.is_empty() {
+            volumes.push(json!({"name": "data", "emptyDir": {}}));
         }
         if self.has(Trait::HostPath) {
             volumes.push(of_host("data", &self.directory()));

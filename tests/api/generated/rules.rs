@@ -26,6 +26,8 @@ pub(super) enum Rule {
     Announced,
     /// The summary agrees with the test's watch.
     Reported,
+    /// No acknowledged write is lost that kubectl keeps.
+    NoLostWrite,
     /// After a node has broken, no other is touched.
     OneBrokenNode,
 }
@@ -62,6 +64,15 @@ pub(super) fn check(blueprint: &Blueprint) -> Result<Verdict, Violation> {
 
     check_end(blueprint, &cluster, &run)?;
     wait::until("the watch", || seen.borrow().down_since.is_empty());
+    if cluster.has_lost_writes() {
+        drop(cluster);
+        run.require(
+            Rule::NoLostWrite,
+            downtime_by_hand(blueprint).is_none(),
+            "the database has lost writes",
+        )?;
+        return Ok(Verdict::NeitherFinishes);
+    }
     let seen = seen.borrow().clone();
     run.require(
         Rule::FinishedIsTrue,
@@ -102,7 +113,8 @@ fn downtime_by_hand(blueprint: &Blueprint) -> Option<f64> {
 
     wait::until("the watch", || seen.borrow().down_since.is_empty());
     let seen = seen.borrow();
-    has_all_data(blueprint, &seen).then(|| seen.downtime.values().sum())
+    (has_all_data(blueprint, &seen) && !cluster.has_lost_writes())
+        .then(|| seen.downtime.values().sum())
 }
 
 fn has_all_data(blueprint: &Blueprint, seen: &Observations) -> bool {
@@ -179,7 +191,9 @@ fn check_outages(
 fn is_announced(blueprint: &Blueprint, run: &Maintenance, app: &Workload) -> bool {
     let mut causes = blueprint.needed_by(app).into_iter().chain([app.name]);
     causes.any(|name| {
-        ["will", "may"].iter().any(|verb| run.says(&format!("default/{name} {verb} be down")))
+        ["will be down", "may be down", "fails over"]
+            .iter()
+            .any(|effect| run.says(&format!("default/{name} {effect}")))
     })
 }
 

@@ -37,7 +37,14 @@ impl Blueprint {
             app.act_out(self, &cluster);
         }
         for app in self.apps.iter().filter(|app| app.has_service()) {
-            cluster.wait_for_endpoints(app.name, app.replicas);
+            if app.has(Trait::Replicated) {
+                cluster.wait_for(Kind::ENDPOINT_SLICE, app.name, |slice| {
+                    !slice["endpoints"][0].is_null()
+                });
+                cluster.wait_for_endpoints(&format!("{}-repl", app.name), app.replicas - 1);
+            } else {
+                cluster.wait_for_endpoints(app.name, app.replicas);
+            }
         }
         wait::until("a healthy cluster", || self.is_healthy(&cluster));
         cluster
@@ -70,6 +77,10 @@ impl Workload {
         for own in &self.traits {
             match *own {
                 Trait::SlowPull => cluster.hold(self.name, Hold::PullingFor(PULL)),
+                Trait::StartsIn(seconds) => {
+                    cluster.hold(self.name, Hold::PullingFor(Duration::from_secs(seconds)))
+                }
+                Trait::Replicated => cluster.replicate(self.name, self.has(Trait::NetworkVolume)),
                 Trait::NeedsToStart(app) => cluster.hold(self.name, Hold::NeedsToStart(app)),
                 Trait::NeedsToWork(app) => cluster.hold(self.name, Hold::NeedsToWork(app)),
                 Trait::Webhook { covers_itself } => {
