@@ -91,7 +91,7 @@ impl Plugin {
 
         let exec = self.exec.clone();
         let login = tokio::task::spawn_blocking(move || run(&exec)).await;
-        match login.unwrap_or_else(|_| Err(Failure::Interrupted)) {
+        match login.unwrap_or(Err(Failure::Interrupted)) {
             Ok(credential) => Ok(state.credential.insert(Arc::new(credential)).clone()),
             Err(failure) => {
                 state.fail(failure.to_string());

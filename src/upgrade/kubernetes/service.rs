@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::api::unless_hidden;
-use super::availability::{self, Endpoint};
+use super::availability::{self, Endpoint, Slice};
 use super::{Api, ApiError, CollectionPath, Pod, Query};
 
 /// A Service with only its name, type and selector.
@@ -96,9 +96,7 @@ impl Services {
             }
             let Metadata { namespace, name } = &service.metadata;
             let slices = unless_hidden(availability::slices_of(api, namespace, name).await)?;
-            for address in
-                slices.iter().flat_map(|slice| slice.ready()).filter_map(Endpoint::address)
-            {
+            for address in slices.iter().flat_map(Slice::ready).filter_map(Endpoint::address) {
                 self.addressed.entry(address).or_default().push(position);
             }
         }

@@ -408,8 +408,8 @@ mod tests {
             State::from([("a/binding".to_owned(), json!({"roleRef": {"name": role}}))])
         };
         let beginning = Beginning { patterns: vec!["*".to_owned()], ..Beginning::default() };
-        let change =
-            Change { after: state("right"), is_complete: true, ..Change::new(state("wrong")) };
+        let mut change = Change::new(state("wrong"));
+        (change.after, change.is_complete) = (state("right"), true);
 
         let undone =
             Recorded { beginning, change }.undo(&state("right"), &["*".to_owned()], Side::Previous);

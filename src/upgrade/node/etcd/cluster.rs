@@ -110,7 +110,7 @@ fn ask(context: &Context, member: &LocalMember, client: &Client) -> Result<Etcd,
         },
     );
     let (members, health, status) = (members?, health?, status?);
-    // Of these requests, only this one is written to the disks of a quorum, so one slow write can make it time out.
+    // Only this request is written to the disks of a quorum, so one slow write can make it time out.
     let alarms = alarms.or_else(|_| json(&["alarm", "list"]))?;
 
     let stale_members = stale_members(&members, &member.database());

@@ -14,6 +14,7 @@ mod health_checks;
 mod kubeconfig;
 mod mark;
 mod node;
+pub mod phases;
 mod plan;
 mod preflight_host;
 mod previous;
@@ -144,6 +145,7 @@ impl Module for Kubeadm {
         schema_of::<results::Installed>,
         schema_of::<results::Planned>,
         schema_of::<results::Compared>,
+        schema_of::<phases::Timed>,
         schema_of::<results::Expirations>,
         schema_of::<results::Manifests>,
         schema_of::<results::Kubelet>,
@@ -166,8 +168,8 @@ impl Module for Kubeadm {
             Command::Plan => self.plan(context),
             Command::Diff => self.diff(context),
             Command::Certs => self.certs(context),
-            Command::Apply => self.apply(context),
-            Command::Node => self.node(context),
+            Command::Apply => phases::record(context, |context| self.apply(context)),
+            Command::Node => phases::record(context, |context| self.node(context)),
             Command::Kubeconfig => self.upgrade_kubeconfig(context),
         }
     }

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use super::evicted::drained;
 use super::room::{Load, Room};
 use super::scheduling::Places;
-use crate::kubernetes::Pod;
 use crate::kubernetes::node::steering;
+use crate::kubernetes::{Node, Pod};
 use crate::upgrade::precheck::input::{Cluster, World};
 
 #[derive(Clone, Copy, PartialEq)]
@@ -41,7 +41,7 @@ impl<'a> Course<'a> {
 
         Self {
             room: Room::new(cluster),
-            positions: cluster.nodes.iter().map(|node| node.name()).zip(0..).collect(),
+            positions: cluster.nodes.iter().map(Node::name).zip(0..).collect(),
             stages: stages.collect(),
             arrived: vec![Vec::new(); cluster.nodes.len()],
             steers: world.plan.steers,

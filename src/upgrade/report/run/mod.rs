@@ -33,6 +33,7 @@ use crate::upgrade::procedures::REHEARSE;
 use evidence::Evidence;
 use extent::{Coverage, Selection};
 use kup_host::module_utils::{Part, Traffic, Unprotected};
+use kup_node::kubeadm::phases;
 use moves::MovedPod;
 use restore::Restore;
 use services::Services;
@@ -308,6 +309,9 @@ pub(crate) struct Task {
     /// Last lines that a failed command has written.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub output: Vec<String>,
+    /// The waits of kubeadm and its safeguards.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub phases: Vec<phases::Phase>,
     #[serde(skip)]
     is_command: bool,
     #[serde(flatten)]

@@ -17,6 +17,7 @@ use crate::journal::{self, History, Interruption, Key, NotedFailure, Record, Sta
 use crate::upgrade::report::cause::Cause;
 use crate::upgrade::report::earlier;
 use kup_host::module_utils::{Milestone, Part, Topic};
+use kup_node::kubeadm::phases;
 
 /// Key that only the result of a restored snapshot has.
 const BUMPED: &str = "bumped";
@@ -68,6 +69,7 @@ struct Open {
     module: String,
     part: Part,
     cause: Cause,
+    phases: Vec<phases::Phase>,
     /// Whether its last attempt has a result.
     has_ended: bool,
     /// Whether an attempt was killed, and has left no measurements.
@@ -128,6 +130,8 @@ impl Reader {
                 {
                     open.cause = Cause::from_result(result);
                 } else if *part == Part::Kubernetes && !result.contains_key("skipped") {
+                    let phases = result.get("phases").map(serde::Deserialize::deserialize);
+                    open.phases = phases.and_then(Result::ok).unwrap_or_default();
                     self.nodes.restarted(&key.host);
                     self.report.coverage.touched.insert(key.host.clone());
                 }
@@ -199,6 +203,7 @@ impl Reader {
                     overcome: *rescued,
                     message: open.cause.message,
                     output: open.cause.output,
+                    phases: open.phases,
                     is_command: open.cause.is_command,
                     span: Span { from, to: now },
                 });
@@ -277,6 +282,7 @@ impl Reader {
             overcome: false,
             message: failure.message,
             output: Vec::new(),
+            phases: Vec::new(),
             is_command: false,
             span: Span { from: now, to: now },
         }
@@ -428,6 +434,7 @@ impl Reader {
             overcome: false,
             message: open.cause.message.clone(),
             output: open.cause.output.clone(),
+            phases: Vec::new(),
             is_command: open.cause.is_command,
             span: Span { from: open.from.unwrap_or(now), to: now },
         };

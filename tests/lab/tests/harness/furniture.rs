@@ -85,6 +85,10 @@ fn upgrade(lab: &Lab, user: &Test, version: &str) {
         &upgraded,
         &["runtime-kept", "inventory_ignore_patterns", "backup in", "prod (cluster.local)"],
     );
+    assert_has(
+        &user.args("report --format html").run(),
+        &["waiting for the new kube-apiserver to be ready"],
+    );
     assert_eq!(lab.versions(), vec![version; lab.hosts().len()]);
     assert_has(&lab.system("daemonset/kube-proxy"), &[&format!("kube-proxy:{version}")]);
 
