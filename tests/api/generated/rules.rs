@@ -49,6 +49,8 @@ pub(super) enum Verdict {
     /// The loop was not run.
     KupPlayFinishes,
     NeitherFinishes,
+    /// The database has lost writes, and the loop is stuck or loses data too.
+    BothLoseData,
     RefusedOnPurpose,
 }
 
@@ -71,7 +73,7 @@ pub(super) fn check(blueprint: &Blueprint) -> Result<Verdict, Violation> {
             downtime_by_hand(blueprint).is_none(),
             "the database has lost writes",
         )?;
-        return Ok(Verdict::NeitherFinishes);
+        return Ok(Verdict::BothLoseData);
     }
     let seen = seen.borrow().clone();
     run.require(
