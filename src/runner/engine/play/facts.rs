@@ -26,7 +26,6 @@ async fn run_module(batch: &mut Batch<'_>) -> Result<(), Stop> {
     let hosts = batch.hosts.active();
     let task = gather_task(play, services.settings.is_lenient());
     let hosts = match services.settings.gathering {
-        _ if !services.settings.is_users_play(play) => hosts,
         Gathering::Explicit if play.gather_facts.is_none() => return Ok(()),
         // Known facts are not gathered again, even if the play has the keyword.
         Gathering::Smart => {
