@@ -68,12 +68,11 @@ fn own_files_in_an_inventory_directory_are_skipped() {
 #[test]
 fn backup_into_the_inventory_is_announced_with_its_remedy() {
     let remedy = "inventory_ignore_patterns = ^backups$";
-    let warns = |test: &Test, words: &str| {
-        test.args(words).arg("--syntax-check").run().unwrapped().contains(remedy)
-    };
+    let warns =
+        |test: &Test, words: &str| test.args(words).start().end().unwrapped().contains(remedy);
 
     let test = project();
-    assert!(warns(&test, "backup -i prod"));
+    assert!(warns(&test, "backup -i prod") && !warns(&test, "backup -i prod --list-hosts"));
     assert!(!warns(&test, "backup -i prod/hosts") && !warns(&test, "verify -i prod"));
     assert!(!warns(&test.file("ansible.cfg", format!("[defaults]\n{remedy}\n")), "backup -i prod"));
 }

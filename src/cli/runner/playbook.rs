@@ -163,6 +163,7 @@ pub(super) fn execute(
         return list::print(&mut prepared, options).map(|()| Ended::default());
     }
     hosts::check(&prepared, common.columns())?;
+    prepared.warnings.extend(upgrade::settings::backup_warning(&prepared));
 
     if options.of_command {
         eprint!("{}", upgrade::settings::listing(&prepared));

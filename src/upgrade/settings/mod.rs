@@ -68,7 +68,6 @@ pub(crate) fn check(prepared: &mut Prepared, copy: Option<&Copy>) -> Result<(), 
     let mut warnings = settings.name_warnings();
     warnings.extend(settings.conflicts());
     warnings.extend(settings.unapplied(used));
-    warnings.extend(settings.backup_in_inventory(used));
     settings.replace_foreign(used);
     let checked = settings.check_all(used, copy, &mut warnings);
     checked.map_err(|error| LoadError::from(error).with_code(exit_code::OPTIONS))?;
@@ -91,6 +90,11 @@ fn add_ignored(settings: &Settings<'_>) {
     if let Ok(Ok(all)) = all.as_ref().map(template::to_json) {
         manager.impose(&[("precheck_ignore".to_owned(), all)].into_iter().collect());
     }
+}
+
+/// Returns a warning if the run is about to write a backup that Ansible would read as an inventory.
+pub(crate) fn backup_warning(prepared: &Prepared) -> Option<String> {
+    Settings::new(prepared)?.backup_in_inventory(prepared.settings.used_settings.as_ref()?)
 }
 
 /// Lists the settings that do not have their default, each with its source.
