@@ -14,6 +14,8 @@ use crate::report::duration;
 
 /// Number of hosts up to which a phase counts as work on these nodes.
 const NAMED_HOSTS: usize = 3;
+/// Number of Services that are named without their times, after those with the longest outages.
+const NAMED_SHORTER: usize = 10;
 /// Seconds without the API after which Patroni demotes a primary: its default `retry_timeout`.
 const PATRONI_PATIENCE: f64 = 10.0;
 
@@ -175,24 +177,18 @@ impl Services {
         let services = self.by_service();
         let mut lines: Vec<_> =
             services.iter().take(shown).map(|(name, all)| describe(name, all)).collect();
-        let more = services.len().checked_sub(lines.len());
+        let shorter: Vec<_> = services.keys().skip(shown).copied().collect();
         if !self.already_down.is_empty() {
-            let named: Vec<_> = self.already_down.iter().take(shown).map(String::as_str).collect();
-            let others = match self.already_down.len() - named.len() {
-                0 => String::new(),
-                others => format!(" and {others} more"),
-            };
-            lines.push(format!("{}{others} had no ready pod at the start", named.join(", ")));
+            let names: Vec<_> = self.already_down.iter().map(String::as_str).collect();
+            lines.push(format!("{} had no ready pod at the start", first(&names, shown)));
         }
-        match more {
-            _ if services.is_empty() && !self.is_etcd_restored => {
-                let other = if self.already_down.is_empty() { "" } else { " other" };
-                lines.push(format!("no{other} Service was without a ready pod"));
-            }
-            Some(more @ 1..) => {
-                lines.push(format!("{more} more Services had no ready pod for some time"));
-            }
-            _ => {}
+        if services.is_empty() && !self.is_etcd_restored {
+            let other = if self.already_down.is_empty() { "" } else { " other" };
+            lines.push(format!("no{other} Service was without a ready pod"));
+        } else if !shorter.is_empty() {
+            // Clients notice a fail-over for longer than the API shows it, so short outages are named too.
+            lines
+                .push(format!("{} had no ready pod for less time", first(&shorter, NAMED_SHORTER)));
         }
         lines.extend(self.moved_ports.iter().map(MovedPort::describe));
         let unknown: f64 = self.unknown.iter().map(|span| span.seconds()).sum();
@@ -253,6 +249,15 @@ fn describe_database(name: &str, database: Database, without_api: f64) -> Option
     (!parts.is_empty()).then(|| format!("database {name}: {}", parts.join("; ")))
 }
 
+/// Lists the first names, and counts the others.
+fn first(names: &[&str], count: usize) -> String {
+    let listed = names[..names.len().min(count)].join(", ");
+    match names.len().saturating_sub(count) {
+        0 => listed,
+        others => format!("{listed} and {others} more"),
+    }
+}
+
 fn total(outages: &[&Outage]) -> f64 {
     outages.iter().map(|outage| outage.seconds).sum()
 }
@@ -277,6 +282,22 @@ fn describe(service: &str, outages: &[&Outage]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn services_with_shorter_outages_are_named() {
+        let mut services = Services::default();
+        for (service, seconds) in [("shop/db", 2.0), ("shop/web", 9.0), ("shop/cache", 1.0)] {
+            services.observed(&Observation::Down { service: service.to_owned() }, 0.0);
+            services.observed(&Observation::Up { service: service.to_owned() }, seconds);
+        }
+        services.finish(9.0, &[], &[]);
+
+        let expected = [
+            "shop/web had no ready pod for 9 s",
+            "shop/db, shop/cache had no ready pod for less time",
+        ];
+        assert_eq!(services.lines(1, false), expected);
+    }
 
     #[test]
     fn outage_of_an_interrupted_run_lasts_only_if_the_next_watch_finds_it() {
