@@ -142,7 +142,7 @@ fn members_go_together_when_no_other_node_can_take_one() {
     sets.iter().for_each(|set| cluster.hold(set, Hold::Terminating));
 
     let mut run = cluster.play("w1", DRAIN).arg("-v").start();
-    run.wait_for_message("large-0 is evicted after the pods that can be replaced");
+    run.wait_for_message("bound-0 is evicted after the pods that can be replaced");
     assert_eq!(sets.map(|set| cluster.terminating(set)), [0; 2]);
     cluster.release("web");
     run.wait_until("all evictions", || sets.map(|set| cluster.terminating(set)) == [2; 2]);

@@ -524,18 +524,19 @@ mod tests {
     }
 
     #[test]
-    fn member_that_was_not_asked_is_not_replaced() {
-        let fix = |lacks_client| {
+    fn member_is_replaced_only_if_it_was_asked_and_has_peers() {
+        let fix = |lacks_client, hosts: &[&str]| {
             let etcd =
                 Some(Etcd { error: Some("no answer".to_owned()), lacks_client, ..Etcd::default() });
-            let facts = kup_node::precheck_host::Facts { etcd, ..Default::default() };
-            check(&crate::upgrade::precheck::testing::world_with("1.33.4", vec![("cp1", facts)]))
-                .remove(0)
-                .fix
+            let facts = || Facts { etcd: etcd.clone(), ..Facts::default() };
+            let hosts = hosts.iter().map(|host| (*host, facts())).collect();
+            check(&world_with("1.33.4", hosts)).remove(0).fix
         };
+        let three = ["cp1", "cp2", "cp3"];
 
-        assert_eq!(fix(true), "install the package cri-tools, or etcdctl");
-        assert!(fix(false).contains("etcd replace-member cp1"));
+        assert_eq!(fix(true, &three), "install the package cri-tools, or etcdctl");
+        assert!(fix(false, &three).contains("etcd replace-member cp1"));
+        assert_eq!(fix(false, &["cp1"]), "read the log of its pod in /var/log/pods");
     }
 
     #[test]
