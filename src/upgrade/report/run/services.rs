@@ -187,8 +187,10 @@ impl Services {
             lines.push(format!("no{other} Service was without a ready pod"));
         } else if !shorter.is_empty() {
             // Clients notice a fail-over for longer than the API shows it, so short outages are named too.
-            lines
-                .push(format!("{} had no ready pod for less time", first(&shorter, NAMED_SHORTER)));
+            lines.push(format!(
+                "{} had no ready pod for a shorter time",
+                first(&shorter, NAMED_SHORTER)
+            ));
         }
         lines.extend(self.moved_ports.iter().map(MovedPort::describe));
         let unknown: f64 = self.unknown.iter().map(|span| span.seconds()).sum();
@@ -294,7 +296,7 @@ mod tests {
 
         let expected = [
             "shop/web had no ready pod for 9 s",
-            "shop/db, shop/cache had no ready pod for less time",
+            "shop/db, shop/cache had no ready pod for a shorter time",
         ];
         assert_eq!(services.lines(1, false), expected);
     }
