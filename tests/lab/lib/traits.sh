@@ -1,6 +1,7 @@
 # shellcheck shell=bash
-# Furnishes a cluster with traits of real ones. A trait is a file in ../traits that defines one or both functions:
+# Furnishes a cluster with traits of real ones. A trait is a file in ../traits that defines some of these functions:
 #   before_init  changes the hosts before kubeadm creates the cluster
+#   after_join   adds what the nodes need to become Ready
 #   after_init   changes the cluster, without waiting for it
 
 lab_traits() { cat "$LAB/traits" 2>/dev/null || true; }
@@ -65,4 +66,11 @@ furnish_later() {
     done
     rm -f "$LAB/clean"
     furnish "$@"
+}
+
+# import_images HOST ARCHIVE...
+import_images() {
+    local host=$1 archive
+    shift
+    for archive in "$@"; do quietly host_ssh "$host" ctr -n k8s.io images import - <"$archive"; done
 }

@@ -9,7 +9,7 @@ import tempfile
 import urllib.error
 import urllib.request
 
-CORE = {"Namespace", "Node", "PersistentVolume", "PersistentVolumeClaim", "Pod"}
+CORE = {"Namespace", "Node", "PersistentVolumeClaim", "Pod"}
 GROUPS = {
     "CephCluster": "ceph.rook.io/v1",
     "Cluster": "postgresql.cnpg.io/v1",
@@ -17,7 +17,6 @@ GROUPS = {
     "Deployment": "apps/v1",
     "InstanceManager": "longhorn.io/v1beta2",
     "PodDisruptionBudget": "policy/v1",
-    "StatefulSet": "apps/v1",
     "ValidatingWebhookConfiguration": "admissionregistration.k8s.io/v1",
     "VirtualMachineInstance": "kubevirt.io/v1",
     "Volume": "longhorn.io/v1beta2",

@@ -54,12 +54,6 @@ class StandIn:
     def budget(self, name, selector, **spec):
         self.api.create("PodDisruptionBudget", self.namespace, name, spec={"selector": selector, **spec})
 
-    def lack_at_cordon(self, node):
-        return self.lacks
-
-    def finish(self):
-        pass
-
 
 class Primary(StandIn):
     """CloudNativePG: the budget of the primary stays closed, and the other instance is promoted after the cordon."""
@@ -201,21 +195,3 @@ class Webhook(StandIn):
             self.node, self.number, self.is_asked = min(set(WORKERS) - cordoned), self.number + 1, False
         if f"launcher-{self.number}" not in pods:
             self.pod(f"launcher-{self.number}", self.node, machine, {"kubevirt.io": "virt-launcher"})
-
-
-class Sealed(StandIn):
-    """OpenBao: a new pod is not ready until somebody has entered the keys."""
-
-    seconds = 0
-
-    def step(self, pods, cordoned):
-        labels = {"app.kubernetes.io/name": "openbao", "app.kubernetes.io/instance": "bao", "component": "server"}
-        spec = {"selector": {"matchLabels": labels}, "template": template(labels, readinessGates=[{"conditionType": "unsealed"}])}
-        self.object("StatefulSet", "bao", spec=spec)
-        pod = pods.get("bao-0")
-        conditions = pod["status"].get("conditions", []) if pod else []
-        self.lacks = not any(it["type"] == "unsealed" for it in conditions) and "the keys"
-        if self.holds("sealed", pod and self.lacks and "deletionTimestamp" not in pod["metadata"], self.seconds):
-            self.api.patch("Pod", self.namespace, "bao-0/status", status={"conditions": [{"type": "unsealed", "status": "True"}]})
-            self.lacks = None
-        self.seconds = 30 if cordoned else self.seconds

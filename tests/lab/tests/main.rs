@@ -4,6 +4,7 @@ mod harness;
 #[path = "../../support/mod.rs"]
 mod support;
 
+mod add_ons;
 mod automatic_rollback;
 mod bluegreen;
 mod broken_components;

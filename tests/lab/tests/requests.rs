@@ -1,4 +1,4 @@
-//! Lookups, requests and a database while nodes are drained.
+//! Lookups, requests and the stand-ins for operators while nodes are drained.
 
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
@@ -31,16 +31,7 @@ fn with_databases(lab: &Lab, function: impl FnOnce()) {
 
     // Without their stand-ins, these would block all further drains.
     lab.kubectl(&["delete", "validatingwebhookconfigurations,crds", "--all"]);
-    lab.kubectl(&[
-        "delete",
-        "namespaces",
-        "primary",
-        "instancemanager",
-        "osds",
-        "webhook",
-        "sealed",
-        "database",
-    ]);
+    lab.kubectl(&["delete", "namespaces", "primary", "instancemanager", "osds", "webhook"]);
 }
 
 #[test]

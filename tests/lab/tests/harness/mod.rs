@@ -2,6 +2,7 @@
 
 mod applications;
 mod backups;
+pub(crate) mod clients;
 mod cluster;
 pub(crate) mod furniture;
 pub(crate) mod kills;
