@@ -1,5 +1,5 @@
 //! Divides the workers into batches. Two nodes are not drained together if their pods would block each other, take a Service
-//! down, or have copies of the same data.
+//! down, or have copies of the same data. A batch takes no more than its share of the nodes to which some pods are confined.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -19,6 +19,8 @@ enum Limit<'a> {
     Service(String),
     /// Copies of the same data: operator, namespace and group.
     Copies(&'a str, &'a str, &'a str),
+    /// The workers between which some pods can move, by their positions in the plan.
+    Pool(Vec<usize>),
 }
 
 /// The share of a node, or of a batch.
@@ -30,6 +32,7 @@ enum Share<'a> {
         allowed: i64,
     },
     Domain(&'a str),
+    Nodes(usize),
 }
 
 #[derive(Debug, Default)]
@@ -37,20 +40,24 @@ struct Shares<'a>(HashMap<Limit<'a>, Share<'a>>);
 
 impl<'a> Shares<'a> {
     fn add(&mut self, limit: Limit<'a>, share: Share<'a>) {
-        let join = |known: &mut Share| {
-            if let (Share::Pods { count, .. }, Share::Pods { count: more, .. }) = (known, share) {
-                *count += more;
-            }
+        let join = |known: &mut Share| match (known, share) {
+            (Share::Pods { count, .. }, Share::Pods { count: more, .. }) => *count += more,
+            (Share::Nodes(count), Share::Nodes(more)) => *count += more,
+            _ => {}
         };
         self.0.entry(limit).and_modify(join).or_insert(share);
     }
 
-    fn has_room_for(&self, node: &Self) -> bool {
-        node.0.iter().all(|(limit, share)| match (self.0.get(limit), share) {
-            (Some(Share::Pods { count, allowed }), Share::Pods { count: more, .. }) => {
+    /// Returns whether a node can join this batch, which may have `size` of all `workers`.
+    fn has_room_for(&self, node: &Self, size: usize, workers: usize) -> bool {
+        node.0.iter().all(|(limit, share)| match (limit, self.0.get(limit), share) {
+            (_, Some(Share::Pods { count, allowed }), Share::Pods { count: more, .. }) => {
                 count + more <= *allowed
             }
-            (Some(Share::Domain(domain)), Share::Domain(other)) => domain == other,
+            (_, Some(Share::Domain(domain)), Share::Domain(other)) => domain == other,
+            (Limit::Pool(pool), Some(Share::Nodes(count)), _) => {
+                *count < (pool.len() * size).div_ceil(workers)
+            }
             _ => true,
         })
     }
@@ -124,10 +131,13 @@ fn divide(
     let mut rest: Vec<_> = workers.iter().zip(shares(cluster, plan, workers)).collect();
     let mut batches = Vec::new();
     while !rest.is_empty() {
-        let size = sizes[batches.len().min(sizes.len() - 1)];
+        let size = match sizes[batches.len().min(sizes.len() - 1)] {
+            0 => workers.len(),
+            size => size,
+        };
         let (mut batch, mut taken) = (Vec::new(), Shares::default());
         rest.retain(|(node, shares)| {
-            let fits = (size == 0 || batch.len() < size) && taken.has_room_for(shares);
+            let fits = batch.len() < size && taken.has_room_for(shares, size, workers.len());
             if fits {
                 batch.push((*node).clone());
                 shares.0.iter().for_each(|(limit, share)| taken.add(limit.clone(), *share));
@@ -142,14 +152,32 @@ fn divide(
 fn shares<'a>(cluster: &'a Cluster, plan: &'a Plan, workers: &'a [String]) -> Vec<Shares<'a>> {
     let (scheduler, budgets, ready) =
         (Scheduler::new(cluster), Budgets::new(cluster), ready_pods(cluster));
-    let of_node = |node: &'a String| {
+    let positions: HashMap<_, _> = workers.iter().map(String::as_str).zip(0..).collect();
+    let positions: Vec<_> =
+        cluster.nodes.iter().map(|node| positions.get(node.name()).copied()).collect();
+
+    let of_node = |(position, node): (usize, &'a String)| {
         let mut shares = Shares::default();
         for (limit, domain) in scheduler.pods_on(node).iter().filter_map(|pod| copy(plan, pod)) {
             shares.add(limit, Share::Domain(domain.unwrap_or(node)));
         }
         let drained = BTreeSet::from([node.clone()]);
         let places = scheduler.places(&drained);
-        for pod in scheduler.evicted(&drained).into_iter().filter(|pod| !places.has_node_for(pod)) {
+        let evicted = scheduler.evicted(&drained);
+
+        // Pods with the same constraints share their list of nodes.
+        let lists = evicted.iter().map(|pod| places.positions_for(pod));
+        let lists: HashMap<_, _> = lists.map(|list| (list.as_ptr(), list)).collect();
+        for others in lists.values() {
+            let others = others.iter().filter_map(|other| positions[*other]);
+            let mut pool: Vec<_> = others.chain([position]).collect();
+            if pool.len() < workers.len() {
+                pool.sort_unstable();
+                shares.0.insert(Limit::Pool(pool), Share::Nodes(1));
+            }
+        }
+
+        for pod in evicted.into_iter().filter(|pod| !places.has_node_for(pod)) {
             let one_of = |allowed: i64| Share::Pods { count: 1, allowed };
             let covering = budgets.covering(pod).into_iter();
             for (index, budget) in
@@ -166,7 +194,7 @@ fn shares<'a>(cluster: &'a Cluster, plan: &'a Plan, workers: &'a [String]) -> Ve
         }
         shares
     };
-    workers.iter().map(of_node).collect()
+    workers.iter().enumerate().map(of_node).collect()
 }
 
 /// Returns the data of which an operator's pod has a copy, and its failure domain if that is not its node.
@@ -224,6 +252,21 @@ mod tests {
             cluster.add_volumes(workers().iter().map(|name| bound_volume(name, name)).collect());
         };
         assert_eq!(divided(with_claim, with_volumes), "w1 w2+w5 w3+w6 w4+w7 w8");
+    }
+
+    #[test]
+    fn batch_takes_only_its_share_of_the_nodes_that_pods_select() {
+        let selecting = |pod: &mut Json, _| pod["spec"]["nodeSelector"] = json!({"pool": "gpu"});
+        let labelled = |count: usize| {
+            move |cluster: &mut Cluster| {
+                for node in &mut cluster.nodes[..count] {
+                    node.metadata.labels["pool"] = json!("gpu");
+                }
+            }
+        };
+
+        assert_eq!(divided(selecting, labelled(4)), "w1 w2+w5 w3+w6 w4+w7 w8");
+        assert_eq!(divided(selecting, labelled(8)), "w1 w2+w3 w4+w5 w6+w7 w8");
     }
 
     #[test]

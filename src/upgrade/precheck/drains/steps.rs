@@ -81,7 +81,12 @@ pub(crate) fn from_world(world: &World) -> Vec<Step> {
 
         let (all, mut loads) = course.drain(&drained, &places, &evicted);
         let (minutes, slow_budget) = pace.estimate(&all, is_control_plane, is_last);
-        loads.sort_by_key(|load| Reverse((load.cpu_percent.max(load.memory_percent), load.pods)));
+        // The node with the most pods may have the smallest requests.
+        let most = loads.iter().min_by_key(|load| Reverse(load.pods)).map(|load| load.node.clone());
+        loads.sort_by_key(|load| {
+            let percent = load.cpu_percent.max(load.memory_percent);
+            Reverse((most.as_ref() == Some(&load.node), percent, load.pods))
+        });
         let more_loads = loads.len().saturating_sub(NAMED_LOADS);
         loads.truncate(NAMED_LOADS);
         let nodes = nodes.map(|node| Node::new(node, &evicted, &places)).collect();
