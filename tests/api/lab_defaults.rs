@@ -11,11 +11,12 @@ use crate::support::versions::{new, number, old};
 
 const README: &str = include_str!("../lab/README.md");
 /// Lines of shell that make each kind of lab, and each kind of machine.
-const KINDS: [&str; 7] = [
+const KINDS: [&str; 8] = [
     ":",
     "SYSTEM=ubuntu",
     "echo cp2 >>hosts.list",
     "echo keepalived >traits",
+    "echo network-plugin >traits",
     "echo yes >programs",
     "has_swap() { true; }",
     "has_cgroup_v2() { false; }; VERSIONS+=(1.35.0)",

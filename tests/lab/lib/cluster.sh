@@ -68,7 +68,6 @@ cluster_init() {
         say "$host joins"
         quietly host_ssh "$host" "$join"
     done
-    await_cluster ''
 }
 
 # Gives kube-proxy's pods a share of the CPU, without an edit of kubeadm's DaemonSet, which requests none.

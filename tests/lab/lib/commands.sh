@@ -245,6 +245,8 @@ create() {
     start_all
     run_traits before_init "${traits[@]}"
     cluster_init
+    run_traits after_join "${traits[@]}"
+    await_cluster ''
     furnish "${traits[@]}"
     write_access
 }

@@ -44,6 +44,7 @@ cluster_overrides() {
         echo "controlPlaneEndpoint: $(lab_gateway):6443"
     fi
     etcd_configuration
+    ! has_trait network-plugin || echo 'networking: {podSubnet: 10.244.0.0/16}'
 
     [[ $SYSTEM ]] || return 0
     echo 'proxy: {disabled: true}'

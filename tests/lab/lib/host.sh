@@ -144,6 +144,11 @@ host_configure() {
     [[ -L $root/etc/resolv.conf ]] || echo "nameserver $(lab_gateway)" >"$root/etc/resolv.conf"
     # Nothing answers there, and apt would wait for 5 s whenever the kernel limits the rate of its refusals.
     echo 'Acquire::EnableSrvRecords "false";' >"$root/etc/apt/apt.conf.d/50lab"
+    has_trait network-plugin || write_cni "$host" "$root"
+}
+
+write_cni() {
+    local host=$1 root=$2
     mkdir -p "$root/etc/cni/net.d"
     cat >"$root/etc/cni/net.d/10-lab.conflist" <<CNI
 {"cniVersion": "0.4.0", "name": "lab", "plugins": [
@@ -169,6 +174,7 @@ ip addr replace $(host_address "$host")/24 dev host0
 ip route replace default via $(lab_gateway)
 sysctl -q -w net.ipv4.ip_forward=1
 NET
+    ! has_trait network-plugin || return 0
     for other in $(lab_hosts); do
         [[ $other == "$host" ]] || nsenter -t "$leader" -n \
             ip route replace "10.244.$(host_number "$other").0/24" via "$(host_address "$other")"
