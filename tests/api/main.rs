@@ -49,6 +49,7 @@ mod restore;
 mod reverts;
 mod rollbacks;
 mod scheduling;
+mod script;
 mod second_runs;
 mod sequences;
 mod services;
