@@ -537,7 +537,7 @@ argument_specs:
         default: true
         feeds: [node_test.enabled, cluster_test.enabled, bluegreen_nodes.enabled]
         description: >-
-          [Test each drained node](node-test.md), and keep one cordoned that fails. Without it, a node is uncordoned when it
+          [Test each drained node](guard.md#the-node-test), and keep one cordoned that fails. Without it, a node is uncordoned when it
           is Ready, and after any failure.
       node_tasks:
         type: path

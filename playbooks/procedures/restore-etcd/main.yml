@@ -2,7 +2,7 @@
 # Restores an etcd snapshot on every member. Everything written to the cluster since the snapshot is
 # lost; the replaced data directories stay on the hosts.
 #   kup-play etcd restore FILE -i inventory.yml
-# FILE is a snapshot on this machine, or the directory of its backup. See docs/guides/rollback.md.
+# FILE is a snapshot on this machine, or the directory of its backup. See docs/guides/recover.md.
 - name: Prepare the restore of etcd
   hosts: kube_control_plane
   become: true

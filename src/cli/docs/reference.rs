@@ -91,7 +91,7 @@ fn update_lists(page: &str, lists: &[(&str, String)]) {
 fn lists_of_modules_match_the_declarations() {
     let modules = module_lists::declarations(&MODULES);
     update_lists(
-        "guides/resume.md",
+        "guides/playbooks.md",
         &[
             ("changes", module_lists::changing_clusters(&modules)),
             ("in-run", module_lists::repeated(&modules)),

@@ -27,7 +27,7 @@ const ANSWER: Duration = Duration::from_secs(30);
 /// Pause before a failed test is repeated.
 const PAUSE: Duration = Duration::from_secs(5);
 
-/// Runs [the test](node-test.md) of the network on each node of the new cluster. A node whose host is not in the cluster's group
+/// Runs [the test](guard.md#the-node-test) of the network on each node of the new cluster. A node whose host is not in the cluster's group
 /// only has to be Ready and to start a pod. In check mode, tests nothing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -19,7 +19,7 @@ use kup_host::module_utils::{SchemaOf, schema_of};
 static PROXY: ObjectPath =
     ObjectPath::fixed("/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy");
 
-/// Runs [the test](node-test.md) on nodes of the play that are in service. In check mode, tests nothing.
+/// Runs [the test](guard.md#the-node-test) on nodes of the play that are in service. In check mode, tests nothing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClusterTest {

@@ -34,7 +34,7 @@ use kup_host::module_utils::{
 /// Longest time for which a rollback waits for a node.
 const ROLLBACK_TIME: Duration = Duration::from_secs(60);
 
-/// Measures what works on the host's node before a drain, and demands it afterwards: [the test of a node](node-test.md). In
+/// Measures what works on the host's node before a drain, and demands it afterwards: [the test of a node](guard.md#the-node-test). In
 /// check mode, does nothing.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
