@@ -4,8 +4,10 @@
 /// A section of the list of commands, in the order of the help.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Section {
-    Upgrade,
-    Inspect,
+    /// The commands that most users need.
+    Main,
+    Prepare,
+    Operate,
     Repair,
     Runs,
     Ansible,
@@ -80,14 +82,13 @@ pub(crate) const REHEARSE: Procedure = Procedure::new(
 .with_prompt("rehearse_confirm")
 .with_target("kube_version", "Kubernetes version to upgrade to")
 .with_plan("rehearsal")
-.in_section(Section::Upgrade);
+.in_section(Section::Prepare);
 
 /// The other procedures, in the order of the help.
 pub(crate) const PROCEDURES: &[Procedure] = &[
     Procedure::new("backup", "backup", "Backs up a cluster: etcd, all objects, and the files of every host"),
     Procedure::new("verify", "verification", "Checks that a cluster is healthy and all nodes run the same version")
-        .with_target("verify_version", "Kubernetes version to expect [default: that of the first control plane node]")
-        .in_section(Section::Inspect)
+        .with_target("verify_version", "Kubernetes version to expect [default: the first control plane node's version]")
         .without_lock(),
     Procedure::new(
         "maintenance",
@@ -96,11 +97,12 @@ pub(crate) const PROCEDURES: &[Procedure] = &[
     )
     .with_countdown("maintenance_confirm").with_drains(),
     Procedure::new("stop", "stop request", "Asks the run that is changing a cluster to stop before its next batch")
+        .in_section(Section::Runs)
         .without_lock(),
     Procedure::new(
         "renew-certificates",
         "certificate renewal",
-        "Renews the certificates of the control plane and the kubelets, also if they have expired",
+        "Renews the certificates of the control plane and the kubelets, even if they have expired",
     )
     .with_prompt("renew_confirm").with_plan("renewal"),
     Procedure::new("restore-resources", "restore of objects", "Restores objects from a backup")
@@ -115,7 +117,7 @@ impl Procedure {
             name,
             noun,
             about,
-            section: Section::Upgrade,
+            section: Section::Operate,
             confirmation: None,
             prompts: false,
             target: None,

@@ -5,14 +5,26 @@ use crate::support::test::Test;
 const INVENTORY: &str = "all: {vars: {required_groups: [masters]}, hosts: {cp1: }}\n";
 
 #[test]
-fn help_lists_commands_in_groups() {
-    let help = Test::new().arg("--help").run().stdout;
-    assert!(help.starts_with("Upgrades kubeadm clusters"), "{help}");
-    for line in ["Upgrade:\n  upgrade ", "Inspect:\n  status ", "Repair:\n  recover ", "Ansible:"] {
+fn help_option_and_missing_arguments_show_the_overview() {
+    let overview = Test::new().arg("--help").stdout_contains("Get started:").run().stdout;
+
+    Test::new().arg("-h").stdout(&overview).run();
+    Test::new().code(2).stdout("").stderr(&overview).run();
+    Test::new().args("upgrade --to minor -h").stdout_contains("'kup-play help upgrade'").run();
+}
+
+#[test]
+fn help_command_and_names_of_ansible_show_all_options() {
+    let help = Test::new().arg("help").run().stdout;
+    for line in ["Main:\n  status ", "Repair:\n  recover ", "--start-at-task"] {
         assert!(help.contains(line), "no '{line}' in:\n{help}");
     }
-    let command = Test::new().args("help resume").run().stdout;
-    assert_eq!(command, Test::new().args("resume --help").run().stdout);
+
+    Test::new().args("site.yml --help").stdout(&help).run();
+    Test::new().named("ansible-playbook").arg("--help").stdout_contains("--start-at-task").run();
+    Test::new().args("help upgrade").stdout_contains("--ask-before-batch").run();
+    Test::new().args("help etcd restore").stdout_contains("Usage: kup-play etcd restore").run();
+    Test::new().args("help etcd restor").code(1).stderr_contains("'kup-play help etcd'").run();
 }
 
 #[test]

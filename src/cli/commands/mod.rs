@@ -26,6 +26,7 @@ mod rollback;
 mod run;
 mod runs;
 mod schema;
+mod short_help;
 mod status;
 mod trial;
 mod upgrade;
@@ -40,14 +41,16 @@ use std::process::ExitCode;
 use clap::error::ErrorKind;
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 
-use super::options::common;
 use super::options::playbook::Options;
+use super::options::{common, is_ansible};
 use super::runner::playbook;
 use crate::cli::error::{self, CommandError, CommandResult};
 use crate::exit_code;
 use crate::source::suggest;
 use crate::upgrade::path::TargetVersion;
 use crate::upgrade::procedures::{PROCEDURES, Procedure, Section};
+
+const USAGE: &str = "kup-play COMMAND [OPTIONS]\n       kup-play [OPTIONS] PLAYBOOK...";
 
 /// Runs a command with its parsed arguments.
 type Run<'a> = &'a dyn Fn(&ArgMatches) -> Result<CommandResult, clap::Error>;
@@ -82,6 +85,13 @@ impl Command {
         let definition = self.definition();
         // The help names the program as the user calls it.
         arguments.splice(..2, [definition.get_name().into()]);
+        if asks_for_help(&definition, &arguments)
+            && let Some(help) = short_help::command(&definition)
+        {
+            print!("{help}");
+            return ExitCode::SUCCESS;
+        }
+
         execute(definition, arguments, &|matches| match self.kind {
             Kind::Own(_, run) => run(matches),
             Kind::Procedure(procedure) => Ok(procedure::parse(procedure, matches)?.run()),
@@ -103,29 +113,31 @@ macro_rules! commands {
 
 /// The commands that have a file of their own.
 const COMMANDS: &[Command] = commands![
-    Upgrade {
+    Main {
+        "status" status::Options => status::run;
+        "precheck" precheck::Options => precheck::run;
         "upgrade" upgrade::Options => upgrade::run;
         "resume" resume::Options => resume::run;
         "rollback" rollback::Options => rollback::run;
-        "init" init::Options => init::run;
-        "operator" operator::Options => operator::run;
-        "bluegreen" bluegreen::Options => bluegreen::run;
     }
-    Inspect {
-        "status" status::Options => status::run;
-        "precheck" precheck::Options => precheck::run;
+    Prepare {
+        "init" init::Options => init::run;
         "plan" plan::Options => plan::run;
         "trial" trial::Options => trial::run;
-        "versions" versions::Options => versions::run;
         "deprecations" deprecations::Options => deprecations::run;
-        "watch" watch::Options => watch::run;
+        "versions" versions::Options => versions::run;
+    }
+    Operate {
+        "reconfigure" reconfigure::Options => reconfigure::run;
+        "bluegreen" bluegreen::Options => bluegreen::run;
+        "operator" operator::Options => operator::run;
     }
     Repair {
         "recover" recover::Options => recover::run;
         "etcd" etcd::Options => etcd::run;
-        "reconfigure" reconfigure::Options => reconfigure::run;
     }
     Runs {
+        "watch" watch::Options => watch::run;
         "runs" runs::ListOptions => runs::list;
         "report" report::Options => report::run;
         "replay" replay::Options => replay::run;
@@ -195,8 +207,21 @@ pub(super) fn find(name: &str) -> Option<Command> {
 
 /// Runs the playbooks that the arguments name.
 pub(super) fn run_playbooks(arguments: Vec<OsString>) -> ExitCode {
+    match &arguments[..] {
+        _ if is_ansible() => {}
+        [_] => {
+            eprint!("{}", short_help::program(&all()));
+            return ExitCode::from(exit_code::FAILED);
+        }
+        [_, word] if is_help(word) => {
+            print!("{}", short_help::program(&all()));
+            return ExitCode::SUCCESS;
+        }
+        _ => {}
+    }
+
     // The list of commands is expensive, compared with the start of the program.
-    let wants_help = arguments.iter().any(|word| word == "-h" || word == "--help");
+    let wants_help = arguments.iter().any(is_help);
     let definition = if wants_help { playbooks(&all()) } else { options() };
     execute(definition, arguments, &|matches| {
         let options = Options::from_arg_matches(matches)?;
@@ -204,10 +229,20 @@ pub(super) fn run_playbooks(arguments: Vec<OsString>) -> ExitCode {
     })
 }
 
+/// Returns whether the arguments have the option for help, and not only a value that looks like it.
+fn asks_for_help(definition: &clap::Command, arguments: &[OsString]) -> bool {
+    let parse = || definition.clone().try_get_matches_from(arguments);
+    arguments.iter().any(is_help)
+        && parse().is_err_and(|error| error.kind() == ErrorKind::DisplayHelp)
+}
+
+fn is_help(word: &OsString) -> bool {
+    word == "-h" || word == "--help"
+}
+
 /// Returns the options for running playbooks.
 fn options() -> clap::Command {
-    let usage = "kup-play COMMAND [OPTIONS]\n       kup-play [OPTIONS] PLAYBOOK...";
-    Options::command().override_usage(usage)
+    Options::command().override_usage(USAGE)
 }
 
 fn execute(mut definition: clap::Command, arguments: Vec<OsString>, run: Run) -> ExitCode {
@@ -281,7 +316,7 @@ pub(super) fn playbooks(commands: &[Command]) -> clap::Command {
 
     options().help_template(format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\nExample:\n  \
-             kup-play upgrade --to 1.36 -i inventory.yml\n{list}\n{{all-args}}"
+             kup-play upgrade --to minor -i inventory.yml\n{list}\n{{all-args}}"
     ))
 }
 
