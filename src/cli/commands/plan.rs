@@ -20,6 +20,7 @@ use crate::upgrade::report::RunReport;
 /// Shows the steps of an upgrade: the nodes, the pods that move, and how long it took last time.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play plan", version, args_override_self = false)]
+#[command(mut_arg("update_hosts", crate::cli::options::target::only_checked))]
 pub(super) struct Options {
     #[command(flatten)]
     pub target: TargetOptions,

@@ -32,6 +32,7 @@ const QUESTION: Question = Question {
 /// Finds problems that would block or break an upgrade; changes nothing unless --pull is given.
 #[derive(Debug, Parser)]
 #[command(name = "kup-play precheck", version, args_override_self = false)]
+#[command(mut_arg("update_hosts", crate::cli::options::target::only_checked))]
 pub(super) struct Options {
     #[command(flatten)]
     pub target: TargetOptions,

@@ -13,6 +13,7 @@ pub(crate) fn kind(setting: &Argument) -> String {
             choices.collect::<Vec<_>>().join(", ")
         }
         (Kind::List, Some(Kind::Dict)) => "list of mappings".to_owned(),
+        (Kind::List, None) => "list of strings or mappings".to_owned(),
         (Kind::List, _) => "list of strings".to_owned(),
         (kind, _) => kind_name(kind).to_owned(),
     }

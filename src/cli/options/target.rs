@@ -53,6 +53,13 @@ pub(crate) fn required(to: Arg) -> Arg {
     to.required_unless_present("finish")
 }
 
+/// Describes `--update-hosts` for a command that installs nothing.
+pub(crate) fn only_checked(update_hosts: Arg) -> Arg {
+    update_hosts.help(
+        "Include the operating system updates that 'upgrade --update-hosts' would install; this only refreshes package lists",
+    )
+}
+
 impl TargetOptions {
     pub(crate) fn is_given(&self) -> bool {
         self.to.is_some() || self.finish
