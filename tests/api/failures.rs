@@ -12,13 +12,9 @@ fn app_that_an_upgrade_has_broken_fails_later_runs_until_it_is_dealt_with() {
     let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
     cluster.deploy(App::new("app").with_service());
     let hook = format!("{BREAK_APP}  when: inventory_hostname == 'w1'\n");
-    hosts
-        .user(&cluster)
-        .hook("after_node", &hook)
-        .upgrade()
-        .code(2)
-        .run()
-        .assert_message("healthy before");
+    let failed = hosts.user(&cluster).hook("after_node", &hook).upgrade().code(2).run();
+    failed.assert_message("healthy before");
+    failed.assert_message("Not complete: all planned nodes run");
     let mut record = cluster.get(Kind::CONFIG_MAP, RECORD);
     record["metadata"] = json!({"namespace": "kube-system", "name": "kup-play-damage"});
 

@@ -227,7 +227,7 @@ fn waived_protections_are_in_the_summary_and_the_report() {
         playbook(&user, "upgrade.yml").args("--skip-tags backup,precheck -e trial=false").run();
 
     assert!(hosts.is_upgraded());
-    output.assert_message("waived backup: the tags leave it out");
+    output.assert_message("waived backup: skipped by --tags or --skip-tags");
     output.assert_message("waived trial: trial is false");
     let report = user.args("report --format json").run().json();
     assert_eq!(report["unprotected"][0]["protection"], "backup", "{report:#}");
@@ -243,7 +243,7 @@ fn single_playbooks_make_their_own_plan() {
     refused.assert_message("which is newer than the");
 
     let output = playbook(&user, "upgrade-cp.yml").run();
-    output.assert_message("waived backup: the playbooks do not have it");
+    output.assert_message("waived backup: not a step of the playbooks that ran");
     playbook(&user, "upgrade.yml")
         .args("--start-at-task 'Wait until the API servers run the version'")
         .run();

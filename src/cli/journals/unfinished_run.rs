@@ -54,7 +54,7 @@ pub(crate) fn find(inventory: &[String], yes: bool) -> Result<Summary> {
         return Err(match (replaced, last_finished) {
             (Some((old, later)), _) if inventory.is_empty() || has(&old) => anyhow!(
                 "nothing to resume: run {later} has since completed what run {} began\nhint: name the run to continue \
-                 it nevertheless",
+                 it anyway",
                 old.id
             ),
             (_, Some(id)) if inventory.is_empty() => {

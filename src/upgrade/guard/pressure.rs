@@ -77,7 +77,7 @@ impl Action for NodePressure {
         Err(Error::failed(format!(
             "cannot begin the upgrade while kubelets evict pods\n{}\n\
              hint: free up space or memory there, and resume; a kubelet reports pressure for five more minutes. To continue \
-             nevertheless, add {}:NODE to precheck_ignore",
+             anyway, add {}:NODE to precheck_ignore",
             lines.collect::<Vec<_>>().join("\n"),
             Id::NodePressure
         )))

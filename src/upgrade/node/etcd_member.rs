@@ -200,13 +200,15 @@ impl EtcdMember {
             return Ok(Outcome::default());
         }
         if let Some(alarm) = etcd.alarms.iter().find(|alarm| !alarm.is_no_space()) {
-            return Err(Failure::new(format!("cannot end the alarms of etcd: it reports {alarm}")));
+            return Err(Failure::new(format!(
+                "cannot disarm the alarms of etcd: it reports {alarm}"
+            )));
         }
         if let Some(full) =
             etcd.members.iter().find(|it| etcd.quota > 0 && it.database >= etcd.quota)
         {
             return Err(Failure::new(format!(
-                "cannot end the alarm NOSPACE: the database of {} still has {} MB, with a quota of {} MB\n\
+                "cannot disarm the alarm NOSPACE: the database of {} still uses {} MB of its {} MB quota\n\
                  hint: delete objects, or raise --quota-backend-bytes in etcd's manifest on one node after the other; then \
                  run this command again",
                 full.name,

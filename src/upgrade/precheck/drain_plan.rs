@@ -127,7 +127,7 @@ impl Action for DrainPlan {
         let (world, report) = settled.await?.into_state();
         if report.errors > 0 && !self.repair.0 {
             return Err(Error::failed(format!(
-                "cannot drain the nodes: {}\n{}hint: to continue nevertheless, add ID:OBJECT to precheck_ignore",
+                "cannot drain the nodes: {}\n{}hint: to continue anyway, add ID:OBJECT to precheck_ignore",
                 report.counts(),
                 report.stopping(FINDINGS_WIDTH)
             )));

@@ -210,7 +210,7 @@ fn members(world: &World, etcd: &Etcd) -> Vec<Finding> {
         }
         if etcd.quota > 0 && member.database > etcd.quota / 5 * 4 {
             let evidence = format!(
-                "the database has {} MB, with a quota of {} MB",
+                "the etcd database uses {} MB of its {} MB quota",
                 member.database >> 20,
                 etcd.quota >> 20
             );

@@ -89,7 +89,7 @@ fn expiring_key(host: &str, key: &Expiry, packages: &Packages, world: &World) ->
             .error_if(has_expired && key.is_enforced)
             .fix(format!("download the key again:\n{command}")),
         (false, _) => finding.fix(format!(
-            "the repository has no later copy of it; when it has a new key:\n{command}"
+            "the repository offers no renewed key. Once it publishes a new key, run:\n{command}"
         )),
     })
 }

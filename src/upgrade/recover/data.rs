@@ -118,7 +118,7 @@ fn refuse_if_working(world: &World) -> Result<(), Refusal> {
         None => Ok(()),
         Some((host, _)) => Err(Refusal::new([format!("etcd works on {host}, and only the API does not answer")])
             .with_hint(format!(
-                "check the API servers and their load balancer; to recover nevertheless, add --from {host} or --from {BACKUP}"
+                "check the API servers and their load balancer; to recover anyway, add --from {host} or --from {BACKUP}"
             ))),
     }
 }

@@ -144,10 +144,10 @@ impl Protections {
     /// Returns the way in which the user has left a step out, unless an earlier run has done it.
     fn waiver(&self, step: Protection, host: &str) -> Option<Status> {
         let reason = match self.steps.get(&step) {
-            None => "the playbooks do not have it",
-            Some(Some(Omission::Tags)) => "the tags leave it out",
-            Some(Some(Omission::Limit)) => "--limit leaves its host out",
-            Some(Some(Omission::Start)) => "--start-at-task leaves it out",
+            None => "not a step of the playbooks that ran",
+            Some(Some(Omission::Tags)) => "skipped by --tags or --skip-tags",
+            Some(Some(Omission::Limit)) => "its host is excluded by --limit",
+            Some(Some(Omission::Start)) => "skipped by --start-at-task",
             Some(None) => return None,
         };
         let is_done = Protection::BACKUP.contains(&step) && self.backed_up.contains(host);
@@ -209,7 +209,10 @@ mod tests {
         let listed =
             reasons(&protections, &[&Protection::BACKUP[..], &[Protection::Trial]].concat());
 
-        let expected = ["backup: the tags leave it out", "trial: the playbooks do not have it"];
+        let expected = [
+            "backup: skipped by --tags or --skip-tags",
+            "trial: not a step of the playbooks that ran",
+        ];
         assert_eq!(listed.expect("waivers"), expected);
     }
 

@@ -193,7 +193,7 @@ impl Plan {
         ) {
             _ if self.waves.len() < 2 => "",
             (false, _) => {
-                "The order is that of the names. To choose one, set wave: 1, wave: 2 and so on in the inventories.\n"
+                "Clusters are upgraded in name order. To choose another order, set wave: 1, wave: 2 and so on in the inventories.\n"
             }
             (true, true) => "Clusters whose inventories do not set wave go last.\n",
             (true, false) => "",

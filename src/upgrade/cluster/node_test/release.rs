@@ -98,6 +98,6 @@ pub(super) async fn after_rollback(
     if !stays {
         node::end_test(&tester.api, name).await?;
     }
-    let state = if stays { "stays cordoned" } else { "returns to service nevertheless" };
+    let state = if stays { "stays cordoned" } else { "returns to service anyway" };
     Ok(format!("node {name} has failed its test, and {state}: {}", verdicts.failures().join("; ")))
 }

@@ -257,7 +257,10 @@ impl RunReport {
             RunProgress::HalfDone => match (&self.to, self.planned) {
                 (Some(to), planned) if planned > 0 && self.kind == Kind::Upgrade => {
                     let done = self.nodes.iter().filter(|node| node.to.as_ref() == Some(to) && !node.is_still_cordoned);
-                    format!("Half done: {} of {planned} nodes run {to}", done.count())
+                    match done.count() {
+                        done if done < planned => format!("Half done: {done} of {planned} nodes run {to}"),
+                        _ => format!("Not complete: all planned nodes run {to}, but a later step did not finish"),
+                    }
                 }
                 _ => "Half done: the run has made changes and is not complete".to_owned(),
             },
