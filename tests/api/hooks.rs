@@ -3,7 +3,8 @@
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use crate::cluster::{App, BREAK_APP, Cluster};
+use crate::cluster::{App, BREAK_APP, Breakpoint, Cluster, Kind};
+use crate::support::guides;
 use crate::support::hooks::of_nodes;
 use crate::support::versions::{new, old};
 
@@ -75,4 +76,36 @@ fn health_is_compared_without_a_backup() {
     output.assert_message("healthy before");
     assert_eq!(user.take_hooks(), "before_upgrade cp1, on_failure cp1");
     assert_eq!(hosts.kubelets(), [old(), old()]);
+}
+
+#[test]
+fn hooks_of_the_guide_exclude_a_node_from_load_balancers_while_it_is_drained() {
+    const LABEL: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
+    let cluster = Cluster::start();
+    cluster.patch(Kind::NODE, "w2", json!({"metadata": {"labels": {LABEL: ""}}}));
+    let labels = || {
+        ["w1", "w2"].map(|node| cluster.get(Kind::NODE, node)["metadata"]["labels"][LABEL].clone())
+    };
+    let before = labels();
+
+    let user = cluster.user();
+    for (moment, title) in
+        [("before_node", "label"), ("after_node", "remove"), ("on_failure", "a failed")]
+    {
+        let name = format!("hooks/{moment}.yml");
+        let tasks = guides::file(guides::ADAPT, &format!("{name}: {title}"));
+        user.file(&name, tasks.replace("timeout: 30", "timeout: 1"));
+    }
+
+    for (task, code) in [("- ping:", 0), ("- fail:", 2)] {
+        let drained = Breakpoint::new(&user);
+        let tasks = format!("{}  when: inventory_hostname == 'w1'\n{task}\n", drained.task());
+        let mut run = user.maintenance(&tasks).using_hooks().start();
+        drained.wait(&mut run);
+        assert_eq!(labels(), ["kup-play", ""]);
+
+        drained.release();
+        run.exits_with(code);
+        assert_eq!(labels(), before);
+    }
 }

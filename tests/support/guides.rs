@@ -18,6 +18,7 @@ pub(crate) fn reader_role() -> &'static str {
 }
 
 const EDIT_PLAYBOOKS: &str = include_str!("../../docs/guides/edit-playbooks.md");
+pub(crate) const ADAPT: &str = include_str!("../../docs/guides/adapt.md");
 pub(crate) const BLUE_GREEN: &str = include_str!("../../docs/guides/blue-green.md");
 pub(crate) const REHEARSAL: &str = include_str!("../../docs/guides/rehearsal.md");
 pub(crate) const OPERATOR: &str = include_str!("../../docs/guides/operator.md");
