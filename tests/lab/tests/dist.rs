@@ -75,7 +75,7 @@ fn deb_runs_the_commands_of_the_readme() {
 
     let mut versions = Vec::new();
     for command in guides::all_commands(include_str!("../../../README.md")) {
-        let asks = command.starts_with("upgrade") || command.starts_with("rollback");
+        let asks = command.starts_with("upgrade ") || command.starts_with("rollback");
         let answers: &[_] = if asks { &[("Type yes", "yes\n")] } else { &[] };
 
         let output = user.arg("-c").arg(format!("kup-play {command}")).run_on_terminal(answers);
