@@ -49,7 +49,7 @@ impl Cluster {
             loop {
                 match tokio::time::timeout(ELECTION / 7, events.next()).await {
                     Ok(Some(Ok(Event::Apply(pod) | Event::InitApply(pod)))) => {
-                        database.see(Pod::new(json!(pod)), true)
+                        database.see(Pod::new(json!(pod)), true);
                     }
                     Ok(Some(Ok(Event::Delete(pod)))) => database.see(Pod::new(json!(pod)), false),
                     Ok(_) => {}

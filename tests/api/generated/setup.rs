@@ -78,7 +78,7 @@ impl Workload {
             match *own {
                 Trait::SlowPull => cluster.hold(self.name, Hold::PullingFor(PULL)),
                 Trait::StartsIn(seconds) => {
-                    cluster.hold(self.name, Hold::PullingFor(Duration::from_secs(seconds)))
+                    cluster.hold(self.name, Hold::PullingFor(Duration::from_secs(seconds)));
                 }
                 Trait::Replicated => cluster.replicate(self.name, self.has(Trait::NetworkVolume)),
                 Trait::NeedsToStart(app) => cluster.hold(self.name, Hold::NeedsToStart(app)),
