@@ -48,4 +48,5 @@ mod safety;
 mod step_to_1_34;
 mod systems;
 mod trial;
+mod tutorial;
 mod two_steps;
