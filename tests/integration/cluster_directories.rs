@@ -62,7 +62,7 @@ fn plan_has_the_order_of_the_waves() {
             .map(|line| line.split_whitespace().take(2).collect::<Vec<_>>().join(" "))
             .collect::<Vec<_>>()
     };
-    assert_eq!(order(), ["1 a", "2 prod", "2 staging", "The order"]);
+    assert_eq!(order(), ["1 a", "2 prod", "2 staging", "Clusters are"]);
 
     test.file("all/prod.ini", inventory("wave=10")).file("all/staging.ini", inventory("wave=0"));
     assert_eq!(order(), ["0 staging", "10 prod", "last a", "Clusters whose"]);
