@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::cluster::{App, BREAK_APP, Call, Cluster, Kind, Mode};
-use crate::support::versions::{minor, new, old};
+use crate::support::versions::{minor, new, number, old};
 
 const RECORD: &str = "kube-system/kup-play-damage";
 
@@ -89,16 +89,19 @@ fn guide_leads_past_a_failed_download_and_a_node_that_is_not_ready() {
 
     hosts.change("w1", |host| host.has_broken_kubelet = true);
     let stopped = user.upgrade().code(2).run();
-    for text in ["node w1 is not back", "kubelet: a scripted error", "kup-play resume", "Half done"]
-    {
+    for text in ["node w1 is not back", "kubelet: a scripted error", "kup-play resume"] {
         stopped.assert_message(text);
     }
+    let (previous, target) = (number(old()), number(new()));
+    stopped.assert_message(&format!("w1 is in service with {previous}"));
+    stopped.assert_message(&format!("w1 runs {previous}, {target} is installed"));
+    stopped.assert_message("Half done: 1 of 2 nodes");
 
     hosts.change("w1", |host| {
         host.has_broken_kubelet = false;
         host.kubelet = host.packages["kubelet"].clone();
     });
-    user.arg("resume").run();
+    user.arg("resume").run().assert_message(&format!("w1 from {previous} to {target}"));
     hosts.assert_version(new());
     cluster.assert_restored();
 }

@@ -8,7 +8,8 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use crate::actions::{
-    Action, ClusterEffect, Context, Declaration, Error, Locking, Milestone, Outcome, Repeat,
+    Action, ClusterEffect, Context, Declaration, Error, Failure, Locking, Milestone, Outcome,
+    Repeat,
 };
 use crate::kubernetes::node_test::Verdicts;
 use crate::kubernetes::poll::{Check, Poll};
@@ -76,12 +77,19 @@ impl Action for NodeReady {
         let reason =
             if tester.has_no_kubelet().await { "its kubelet does not run" } else { &reason };
         let reason = format!("{reason}\n{}", tester.explain(&Verdicts::default()).await);
-        Err(Error::failed(format!(
+        let failure = Failure::new(format!(
             "node {name} is not back after {} seconds: {}\n\
              hint: the whole log is in 'journalctl -u kubelet' on the host",
             self.timeout.0,
             reason.trim_end()
-        )))
+        ));
+
+        // Otherwise the summary would take the restarted kubelet for the installed one.
+        let reported = node::get(&api, name).await.ok().filter(|_| !version.is_empty());
+        let kubelet = reported.map(|node| Milestone::Kubelet {
+            version: node.kubelet_version().trim_start_matches('v').to_owned(),
+        });
+        Err(failure.with_milestones(kubelet).into())
     }
 }
 

@@ -31,7 +31,7 @@ pub enum Milestone {
         topic: Topic,
         lines: Vec<String>,
     },
-    /// The host's node is Ready with this version of the kubelet.
+    /// The host's node reports this version of the kubelet.
     Kubelet {
         version: String,
     },

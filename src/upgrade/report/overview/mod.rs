@@ -249,6 +249,11 @@ impl Overview {
                     self.installed.insert(result.host.clone(), version.to_owned());
                 }
             }
+            Milestone::Kubelet { version } => {
+                if let Some(installed) = self.installed.get_mut(&result.host) {
+                    installed.clone_from(version);
+                }
+            }
             Milestone::Drained(drained) => self.drained(drained),
             Milestone::Traffic(Traffic::Switched { to, .. }) => {
                 self.print(Colour::Ok, "  ", &format!("the traffic goes to {to}"));

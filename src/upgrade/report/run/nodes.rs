@@ -104,6 +104,28 @@ impl Nodes {
         }
     }
 
+    /// Takes the version that a host's kubelet has reported, which corrects what its restart has suggested.
+    fn reported(&mut self, host: &str, version: &str) {
+        let first = self.first.get(host);
+        let Some(node) = self.nodes.get_mut(self.names.get(host).map_or(host, String::as_str))
+        else {
+            return;
+        };
+
+        if node.from.is_none() {
+            // The user's own tasks have installed it.
+            if first.is_some_and(|first| first != version) {
+                node.from = first.cloned();
+                node.to = Some(version.to_owned());
+            }
+        } else if node.installed.as_deref() == Some(version) {
+            node.to = node.installed.take();
+        } else if node.to.as_deref().is_some_and(|to| to != version) {
+            node.installed = node.to.take();
+            node.to = (node.from.as_deref() != Some(version)).then(|| version.to_owned());
+        }
+    }
+
     /// Takes what a milestone says about a node.
     pub(super) fn milestone(&mut self, host: &str, milestone: &Milestone) {
         match milestone {
@@ -126,18 +148,7 @@ impl Nodes {
                     node.installed = to.map(str::to_owned);
                 }
             }
-            // The user's own tasks have installed it.
-            Milestone::Kubelet { version }
-                if self.first.get(host).is_some_and(|first| first != version) =>
-            {
-                if let Some(node) =
-                    self.nodes.get_mut(self.names.get(host).map_or(host, String::as_str))
-                    && node.from.is_none()
-                {
-                    node.from = self.first.get(host).cloned();
-                    node.to = Some(version.clone());
-                }
-            }
+            Milestone::Kubelet { version } => self.reported(host, version),
             Milestone::Drained(drained) => {
                 let node = self.node(&drained.node);
                 node.evicted.extend(drained.evicted.iter().cloned());
