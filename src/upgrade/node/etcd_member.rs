@@ -434,7 +434,7 @@ mod tests {
 
         cluster.raise(&[(NOSPACE, 0xa1)]);
         cluster.edit("endpoint-status", |status| status[1]["Status"]["dbSize"] = json!(100 << 20));
-        assert!(cluster.error(disarm()).contains("the database of cp2 still has 100 MB"));
+        assert!(cluster.error(disarm()).contains("the database of cp2 still uses 100 MB"));
         assert_eq!(cluster.changes(), [""; 0]);
 
         cluster.edit("endpoint-status", |status| status[1]["Status"]["dbSize"] = json!(99 << 20));
