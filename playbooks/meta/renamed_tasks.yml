@@ -289,3 +289,7 @@ Wait until the same works in the new cluster:
   - Read what works in the old cluster
 Read kubeadm's configuration:
   - Show the images that are left to the kubelet
+Delete the records of the upgrade:
+  - Forget the upgrade
+Test any nodes that are still cordoned:
+  - Test the nodes that the upgrade has left cordoned

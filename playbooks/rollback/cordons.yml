@@ -1,5 +1,5 @@
 # kup-play: rollback/cordons.yml
-- name: Test the nodes that the upgrade has left cordoned
+- name: Test any nodes that are still cordoned
   hosts: kube_control_plane:kube_node
   become: true
   gather_facts: false

@@ -1,5 +1,5 @@
 # kup-play: rollback/records.yml
-- name: Forget the upgrade
+- name: Delete the records of the upgrade
   hosts: kube_control_plane[0]
   stand_ins: "{{ kup.stand_ins }}"
   become: true

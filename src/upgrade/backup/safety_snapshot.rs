@@ -39,7 +39,9 @@ impl Action for SafetySnapshot {
         {
             match self.take(context, host).await {
                 Ok(path) => {
-                    context.message(format!("The snapshot of etcd is {path} on {host}."));
+                    context.message(format!(
+                        "As a precaution, a snapshot of etcd was saved as {path} on {host}."
+                    ));
                     return Ok(Outcome::default());
                 }
                 Err(error) => {

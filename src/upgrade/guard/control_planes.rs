@@ -49,7 +49,8 @@ pub(super) async fn refuse_split(
 pub(super) fn slow_etcd(plane: &str, etcd: &Etcd) -> Option<String> {
     let writes = precheck::slow_writes(etcd)?;
     Some(format!(
-        "replacing the components of {plane} may time out, because its disk is slow: {writes}"
+        "replacing the components of {plane} may time out, because its disk is slow: {writes}; \
+         a component that does not start in time is replaced by the previous one"
     ))
 }
 
@@ -151,7 +152,7 @@ mod tests {
         let etcd = Etcd { disk_latencies: Some((0.03, 0.02)), ..Etcd::default() };
         let warning = slow_etcd("cp2", &etcd).expect("a warning");
         assert!(
-            warning.contains("of cp2") && warning.ends_with("log 30 ms (limit 10)"),
+            warning.contains("of cp2") && warning.contains("log 30 ms (limit 10)"),
             "{warning}"
         );
         assert_eq!(slow_etcd("cp2", &Etcd::default()), None);

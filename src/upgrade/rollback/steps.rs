@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::Case;
 use super::host_plan::HostPlan;
 use super::input::World;
 use super::plan::Plan;
@@ -70,10 +71,14 @@ pub(super) fn list(world: &World, plan: &Plan) -> Vec<String> {
 pub(super) fn table(plan: &Plan, case: &str) -> Vec<String> {
     let head = [format!("Rollback to {}", plan.version), "Step  Change".to_owned()];
     let rows = plan.steps.iter().zip(1..).map(|(step, number)| format!("{number:<4}  {step}"));
+    // Case C says in its steps what is lost.
+    let data = matches!(plan.case, Case::A | Case::B)
+        .then(|| "etcd is not restored from the backup, so no writes are lost".to_owned());
     head.into_iter()
         .filter(|_| !plan.steps.is_empty())
         .chain(rows)
         .chain([case.to_owned()])
+        .chain(data)
         .collect()
 }
 
@@ -135,7 +140,6 @@ fn changes(changes: &BTreeMap<String, (String, String)>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upgrade::rollback::Case;
     use crate::upgrade::rollback::testing::{host, upgraded, world};
 
     #[test]

@@ -157,8 +157,11 @@ fn hosts_of(source: &str) -> Result<String> {
     // The example begins with variables for all hosts.
     let (head, _) = EXAMPLE.split_once("  children:\n").context("the example has no groups")?;
     let variables = head.split_once("all:").map_or(head, |(_, rest)| rest);
-    // Without it, ssh's own configuration chooses the user.
-    let variables = variables.replace("ansible_user: ops", "# ansible_user: NAME");
+    // Without them, ssh's own configuration applies.
+    let login = "# ansible_user: NAME\n    \
+                 # ansible_ssh_private_key_file: ~/.ssh/KEY\n    \
+                 # ansible_ssh_common_args: -o ProxyJump=BASTION";
+    let variables = variables.replace("ansible_user: ops", login);
     let mut text = format!(
         "# Host names are the names of the nodes; ansible_host is where ssh finds them.\nall:{variables}  \
          children:\n"

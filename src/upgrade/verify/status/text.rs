@@ -69,9 +69,9 @@ impl Status {
         let soak = self.emulates.as_ref().map(|minor| format!(", in a soak that emulates {minor}"));
         let support =
             self.support.as_ref().and_then(|support| match (&support.ends, support.has_ended) {
-                (Some(date), false) => Some(format!("; patches until {date}")),
-                (Some(date), true) => Some(format!("; no patches since {date}")),
-                (None, has_ended) => has_ended.then(|| "; no patches any more".to_owned()),
+                (Some(date), false) => Some(format!("; supported until {date}")),
+                (Some(date), true) => Some(format!("; support ended on {date}")),
+                (None, has_ended) => has_ended.then(|| "; support has ended".to_owned()),
             });
         format!("{version}{}{}", soak.unwrap_or_default(), support.unwrap_or_default())
     }
