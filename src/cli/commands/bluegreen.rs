@@ -12,7 +12,7 @@ use crate::upgrade::procedures::BLUEGREEN;
 #[derive(Debug, Parser)]
 #[command(name = "kup-play bluegreen", version, args_override_self = false)]
 pub(super) struct Options {
-    /// Switch the traffic and the CronJobs back, without a prompt, also if the new cluster is down
+    /// Switch the traffic and the CronJobs back, without a prompt, even if the new cluster is down
     #[arg(long)]
     back: bool,
 

@@ -37,7 +37,7 @@ enum Task {
         /// Namespace to install it in
         #[arg(long, default_value = "kup-play")]
         namespace: String,
-        /// Image of kup-play [default: that of the values]
+        /// Image of kup-play [default: the image in the chart's values]
         #[arg(long)]
         image: Option<String>,
         /// File with values of the Helm chart

@@ -7,7 +7,7 @@ use crate::settings::Config;
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ClusterOptions {
-    /// Ask only the API of this kubeconfig's cluster [default without an inventory: that of kubectl]
+    /// Ask only the API of this kubeconfig's cluster [default without an inventory: kubectl's cluster]
     #[arg(long, value_name = "FILE", conflicts_with = "inventory")]
     kubeconfig: Option<String>,
 
