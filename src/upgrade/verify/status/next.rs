@@ -23,7 +23,12 @@ impl Status {
         let next = |words: String, effect: &str| {
             Some(Next { command: format!("kup-play {words}"), effect: effect.to_owned() })
         };
-        let look = if has_inventory { options.to_owned() } else { format!("{options} --no-hosts") };
+        let look = match options {
+            _ if has_inventory => options.to_owned(),
+            // Without an inventory, kubectl's cluster is the default.
+            " -i cluster:" => " --no-hosts".to_owned(),
+            _ => format!("{options} --no-hosts"),
+        };
         if self.run.as_ref().is_some_and(|run| !run.is_unresponsive) {
             return next(format!("watch{look}"), "follows the run");
         }
@@ -140,6 +145,14 @@ mod tests {
             Status { version: Version::parse("1.33.4"), last_run: Some(last), ..Status::default() };
         change(&mut status);
         status.next("", true).expect("a command").command
+    }
+
+    #[test]
+    fn next_command_names_only_another_cluster_than_the_default() {
+        let command = |options| Status::default().next(options, false).expect("a command").command;
+
+        assert_eq!(command(" -i cluster:"), "kup-play precheck --no-hosts");
+        assert_eq!(command(" -i cluster:prod"), "kup-play precheck -i cluster:prod --no-hosts");
     }
 
     #[test]
