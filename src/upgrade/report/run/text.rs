@@ -107,7 +107,7 @@ impl RunReport {
             line("backup", &format!("{}, from {}", backup.directory, backup.at));
         }
         if let Some(directory) = &self.final_backup {
-            line("new state", directory);
+            line("", &format!("{directory} is a second backup, from after the upgrade"));
         }
         if self.is_upgraded() && !self.not_restorable.is_empty() {
             line("rollback", &format!("not possible: {}", self.not_restorable.join("; ")));
