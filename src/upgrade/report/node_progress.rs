@@ -16,6 +16,8 @@ pub(crate) struct NodeProgress(Arc<Mutex<State>>);
 struct State {
     /// Steps of the upgrade or rollback.
     steps: Vec<PlannedStep>,
+    /// Whether they are those of a rollback, whose control plane follows the last kubelet.
+    is_rollback: bool,
     /// Nodes that run the new version and are in service again.
     done: HashSet<String>,
     /// Nodes that have failed or were not drained. They are in service again too, but are not done.
@@ -69,8 +71,8 @@ impl Position for NodeProgress {
 impl State {
     fn milestone(&mut self, milestone: &Milestone) {
         match milestone {
-            Milestone::Plan(plan) => self.plan(&plan.steps),
-            Milestone::Rollback { steps, .. } => self.plan(steps),
+            Milestone::Plan(plan) => self.plan(&plan.steps, false),
+            Milestone::Rollback { steps, .. } => self.plan(steps, true),
             Milestone::NodeBack { node } if !self.failed.remove(node) => {
                 if self.done.insert(node.clone()) {
                     self.measure(node, Instant::now());
@@ -90,8 +92,9 @@ impl State {
         self.step_started = Some(Instant::now());
     }
 
-    fn plan(&mut self, steps: &[PlannedStep]) {
+    fn plan(&mut self, steps: &[PlannedStep], is_rollback: bool) {
         self.steps = steps.to_vec();
+        self.is_rollback = is_rollback;
         self.done.clear();
         self.failed.clear();
         self.step_ended = None;
@@ -126,7 +129,8 @@ impl State {
             return None;
         }
         let done = nodes.iter().filter(|node| self.done.contains(**node)).count();
-        let text = format!("{done} of {} nodes done", nodes.len());
+        let what = if self.is_rollback { "kubelets rolled back" } else { "nodes done" };
+        let text = format!("{done} of {} {what}", nodes.len());
         let is_open = |step: &&PlannedStep| !step.nodes.iter().all(|node| self.done.contains(node));
         let open: Vec<_> =
             self.steps.iter().filter(is_open).map(|step| self.seconds(step)).collect();
@@ -205,7 +209,7 @@ mod tests {
             ..PlannedStep::default()
         };
         let mut state = State::default();
-        state.plan(&["w1", "w2", "w3", "w4"].map(step));
+        state.plan(&["w1", "w2", "w3", "w4"].map(step), false);
 
         let start = Instant::now();
         for (node, minutes) in [("w1", 0), ("w2", 5)] {
@@ -214,6 +218,17 @@ mod tests {
         }
 
         assert_eq!(state.position().as_deref(), Some("2 of 4 nodes done; about 10 min left"));
+    }
+
+    #[test]
+    fn rollback_counts_kubelets() {
+        let node = "cp1".to_owned();
+        let steps = vec![PlannedStep { nodes: vec![node.clone()], ..PlannedStep::default() }];
+        let plan = Milestone::Rollback { version: "1.32.3".to_owned(), only: Vec::new(), steps };
+
+        let progress = NodeProgress::new(&[plan, Milestone::NodeBack { node }]);
+
+        assert_eq!(progress.describe().as_deref(), Some("1 of 1 kubelets rolled back"));
     }
 
     #[test]
