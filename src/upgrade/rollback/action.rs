@@ -346,7 +346,7 @@ fn outcome(mut plan: Plan, world: &World, left: Vec<String>) -> Result<Outcome, 
         losses: plan.losses.clone(),
     });
     Ok(output::proving(Rollback {
-        table: super::steps::table(&plan, &msg),
+        table: super::steps::table(world, &plan, &msg),
         plan,
         msg,
         lines,

@@ -6,6 +6,7 @@ use super::Case;
 use super::host_plan::HostPlan;
 use super::input::World;
 use super::plan::Plan;
+use kup_node::layout::{API_SERVER, ETCD};
 
 /// Lists the steps in order: kubelets are downgraded before API servers, because a kubelet must not
 /// be newer than its API server.
@@ -67,18 +68,29 @@ pub(super) fn list(world: &World, plan: &Plan) -> Vec<String> {
     steps
 }
 
-/// Formats the steps of a plan, and below them the sentence about its case.
-pub(super) fn table(plan: &Plan, case: &str) -> Vec<String> {
+/// Formats the steps of a plan, and below them the sentence about its case and what it costs.
+pub(super) fn table(world: &World, plan: &Plan, case: &str) -> Vec<String> {
     let head = [format!("Rollback to {}", plan.version), "Step  Change".to_owned()];
     let rows = plan.steps.iter().zip(1..).map(|(step, number)| format!("{number:<4}  {step}"));
     // Case C says in its steps what is lost.
     let data = matches!(plan.case, Case::A | Case::B)
         .then(|| "etcd is not restored from the backup, so no writes are lost".to_owned());
+    let restarts_api =
+        |back: &HostPlan| back.pods.keys().any(|pod| pod == API_SERVER || pod == ETCD);
+    let is_only_api_restarted = plan.phases.static_pods
+        && world.control_planes.len() == 1
+        && plan.hosts.values().any(restarts_api);
+    let outage = is_only_api_restarted.then(|| {
+        "the API is unavailable while the only control plane node restarts its components"
+            .to_owned()
+    });
+
     head.into_iter()
         .filter(|_| !plan.steps.is_empty())
         .chain(rows)
         .chain([case.to_owned()])
         .chain(data)
+        .chain(outage)
         .collect()
 }
 
@@ -159,6 +171,19 @@ mod tests {
             "{}",
             plan.steps[0]
         );
+    }
+
+    #[test]
+    fn table_announces_an_outage_only_with_one_control_plane_node() {
+        let announces_outage = |names: &[&str]| {
+            let hosts: Vec<_> = names.iter().map(|name| (*name, upgraded("3.4.13-0"))).collect();
+            let world = world(&hosts);
+            let plan = Plan::from_world(&world).expect("a plan");
+            table(&world, &plan, "").iter().any(|line| line.starts_with("the API is unavailable"))
+        };
+
+        assert!(announces_outage(&["cp1", "w1"]));
+        assert!(!announces_outage(&["cp1", "cp2", "w1"]));
     }
 
     #[test]

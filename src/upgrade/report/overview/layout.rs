@@ -17,8 +17,12 @@ pub(super) fn clock(time: Duration) -> String {
     format!("{text:>6}")
 }
 
-/// Indent of the rest of a line that was wrapped.
-const REST: &str = "  ";
+/// Returns the indent for the rest of a line that was wrapped. A numbered row of a table continues in its second column.
+fn hanging_indent(line: &str) -> String {
+    let after_number = line.trim_start_matches(|c: char| c.is_ascii_digit());
+    let is_row = after_number.starts_with("  ");
+    " ".repeat(if is_row { line.len() - after_number.trim_start().len() } else { 2 })
+}
 
 /// Wraps text between words, which stay whole so that they can be copied. The first line begins with `prefix`, the
 /// others with as many spaces.
@@ -35,7 +39,7 @@ pub(super) fn wrap(text: &str, prefix: &str, columns: usize) -> String {
             if is_command {
                 return first + line.trim_start();
             }
-            let rest = indent + REST;
+            let rest = indent + &hanging_indent(line.trim_start());
             let options = textwrap::Options::new(columns)
                 .initial_indent(&first)
                 .subsequent_indent(&rest)
@@ -72,6 +76,13 @@ mod tests {
         let wrapped = "  0:07  w1 failed: Drain\n          kube-system/coredns-7d764666f9-8vvhg\n            \
                        stays\n        Fix: delete it";
         assert_eq!(wrap(text, &format!("{}  ", clock(Duration::from_secs(7))), 30), wrapped);
+    }
+
+    #[test]
+    fn numbered_row_continues_in_its_column() {
+        let text = "1     w1: drain; restart the kubelet\n3 pods were moved to the other workers";
+        let wrapped = "1     w1: drain; restart the\n      kubelet\n3 pods were moved to the other\n  workers";
+        assert_eq!(wrap(text, "", 30), wrapped);
     }
 
     #[test]
