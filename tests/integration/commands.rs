@@ -114,7 +114,8 @@ fn misspelt_command_with_options_gets_a_suggestion() {
 fn init_takes_hosts_from_another_inventory() {
     let hosts = "[kube_control_plane]\ncp1 ansible_host=192.0.2.1\n[kube_node]\n10\n";
     let test = Test::new().file("hosts", hosts);
-    test.args("init --from hosts").stdout("./inventory.yml\n").run();
+    let init = test.args("init --from hosts").stdout("./inventory.yml\n");
+    init.stderr_contains("kup-play precheck --to minor -i ./inventory.yml").run();
     assert!(!test.path("upgrade.yml").exists());
     let list = test.args("inventory -i inventory.yml --list --yaml").run().stdout;
     for line in ["ansible_host: 192.0.2.1", "'10'", "ansible_become: true"] {

@@ -14,6 +14,14 @@ use crate::source::suggest;
 use crate::upgrade::MODULES;
 use crate::upgrade::declarations::{self, feeds};
 use crate::upgrade::precheck::Id;
+
+/// End of the overview, which stays on the screen after the list of modules.
+const USES: &str = "\
+kup-play doc kubectl_drain          # explain a module
+kup-play doc drain_timeout          # explain a setting
+kup-play doc budget-blocks-drain    # explain a finding of the precheck
+kup-play doc --search budget        # find all three kinds by a word
+";
 /// Indent of a description below its name.
 const INDENT: &str = "      ";
 
@@ -74,8 +82,7 @@ fn overview() -> String {
         .partition(|(name, _)| examples::find(name).is_some());
     let others: Vec<_> = others.into_iter().map(|(name, _)| name).collect();
     let others = paragraph(&others.join(", "), "");
-    let more = "'kup-play doc NAME' explains one; --search WORD finds settings and findings too.";
-    format!("Modules for clusters:\n{}\nOther modules:\n{others}\n{more}\n", list(&for_clusters))
+    format!("Modules for clusters:\n{}\nOther modules:\n{others}\n{USES}", list(&for_clusters))
 }
 
 /// Lists what has all words in its name or description, or returns None if nothing has.

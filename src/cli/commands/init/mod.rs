@@ -21,6 +21,7 @@ use crate::source;
 use crate::template::{self, Layer, Variable};
 use crate::upgrade::declarations;
 use crate::upgrade::inventory::{CONTROL_PLANES, WORKERS};
+use crate::upgrade::options::quoted;
 use crate::upgrade::playbooks::builtin::FILES;
 use crate::upgrade::playbooks::replacements::Replacements;
 use crate::upgrade::playbooks::variables_file;
@@ -74,6 +75,11 @@ fn write_inventory(directory: &Path, source: &str) -> Result<String> {
     fs::create_dir_all(directory)
         .and_then(|()| fs::write(&path, text))
         .with_context(|| format!("cannot write {}", path.display()))?;
+
+    let name = quoted(&path.display().to_string());
+    eprintln!(
+        "hint: set the ssh user in this file if necessary, then run: kup-play precheck --to minor -i {name}"
+    );
     Ok(format!("{}\n", path.display()))
 }
 
