@@ -3,9 +3,10 @@
 use serde_json::json;
 
 use crate::cluster::{App, BREAK_APP, Call, Cluster, Hosts, Kind, number};
+use crate::support::guides;
 use crate::support::released::WITH_SHARED_VARIABLES;
 use crate::support::test::Test;
-use crate::support::versions::{minor, new};
+use crate::support::versions::{minor, new, old};
 
 /// Calls that fail in each run of the tests: host, module and turn. With `KUP_ALL_FAULTS=1`, each
 /// call of an upgrade on cp1 and w1 fails once instead.
@@ -123,6 +124,28 @@ fn scripted_hosts_refuse_what_the_real_module_refuses() {
     hosts.user(&cluster).tasks("cp1", task).code(2).run().assert_message("instaled");
 
     assert_eq!(hosts.take_violations().len(), 1);
+}
+
+#[test]
+fn edit_of_the_guide_skips_the_drain_only_for_a_patch_version() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1", "w2"]);
+    cluster.deploy(App::new("web").replicas(4));
+    let patch_version = format!("{}.99", number(minor(old())));
+    hosts.offer(&patch_version);
+    let user = hosts.user(&cluster);
+    user.args("init --only upgrade-worker.yml").run();
+    user.program("git").args("apply -p0").stdin(guides::patch("## A patch upgrade")).run();
+
+    let patched = user.args("upgrade --yes --to patch").run();
+
+    hosts.assert_version(&patch_version);
+    patched.assert_message("the playbook passes node_drain: false");
+    patched.assert_no_message("w1 is drained");
+
+    // In the second part, only the workers have the previous minor version.
+    user.upgrade().args("--limit cp1").run();
+    user.upgrade().run().assert_message("w1 is drained");
+    assert_upgraded(&cluster, &hosts);
 }
 
 #[test]

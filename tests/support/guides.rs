@@ -8,6 +8,12 @@ pub(crate) fn own_upgrade() -> &'static str {
     first_yaml(EDIT_PLAYBOOKS.split_once("## An upgrade of your own").expect("the section").1)
 }
 
+/// Returns the patch in a section of the guide to editing the playbooks.
+pub(crate) fn patch(heading: &str) -> &'static str {
+    let (_, section) = EDIT_PLAYBOOKS.split_once(heading).expect("the section");
+    blocks(section, "diff\n").next().expect("a patch")
+}
+
 pub(crate) fn rollback_of_applications() -> &'static str {
     let guide = include_str!("../../docs/guides/rollback.md");
     first_yaml(guide.split_once("## Roll back an application").expect("the section").1)

@@ -4,6 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 
 use crate::harness::kills::KUBEADM;
 use crate::harness::{Lab, assert_has};
+use crate::support::guides;
 use crate::support::hooks::of_nodes;
 use crate::support::test::Test;
 use crate::support::versions::{minor, new, old};
@@ -50,11 +51,7 @@ fn user_with_edited_copy() -> Test {
     let user = Lab::user().with_hooks().hook("before_node", AFTER_THE_GATE);
     let user = user.current_dir(user.directory());
     user.args("init").run();
-
-    let guide = include_str!("../../../docs/guides/edit-playbooks.md");
-    let (_, example) = guide.split_once("```diff\n").expect("the example");
-    let (patch, _) = example.split_once("```").expect("its end");
-    user.program("git").args("apply -p0").stdin(patch).run();
+    user.program("git").args("apply -p0").stdin(guides::patch("## Add a step")).run();
     user
 }
 
