@@ -22,7 +22,7 @@ fn its_run_is_resumed_and_its_playbooks_work() {
 
 #[test]
 fn last_release_is_recovered_resumed_and_its_playbooks_work() {
-    let program = released::program(WITH_RUN_STATE);
+    let program = released::program(WITHOUT_BASELINE);
     let lab = back_up_furnished(&program);
 
     lose_and_recover(&lab);
@@ -116,7 +116,7 @@ fn its_upgrade_is_rolled_back() {
 
 #[test]
 fn its_backup_is_restored_twice() {
-    let lab = back_up_furnished(&released::program(WITH_SHARED_VARIABLES));
+    let lab = back_up_furnished(&released::program(WITH_RUN_STATE));
 
     lose_and_recover(&lab);
     lab.kubectl(&["expose", "deployment", "app", "--name", "lost", "--port", "81"]);
