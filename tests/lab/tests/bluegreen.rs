@@ -106,7 +106,7 @@ fn applications_move_there_and_back_and_there_again() {
     );
 
     green.switch_off("cp1");
-    back.stderr_contains("cannot suspend default/cronjobs.batch/invoices in green").run();
+    back.code(2).stderr_contains("cannot suspend default/cronjobs.batch/invoices in green").run();
     assert_eq!(user.read("record"), "green\nblue\ngreen\nblue\ngreen\nblue\n");
     assert_eq!(
         blue.kubectl(&["get", "cronjobs", "-o", "jsonpath={.items[*].spec.suspend}"]),
