@@ -50,7 +50,7 @@ fn resume_and_use_copy(lab: &Lab, program: &str) {
     let user = user.current_dir(user.directory());
 
     let mut run = lab.upgrade(&user.program(program)).start();
-    run.wait_until("the worker", || user.begun("Install kubelet and kubectl", "w1") > 0);
+    run.wait_until("the worker", || user.begun("Restart the kubelet", "w1") > 0);
     run.kill();
     user.args("resume --yes").run();
     lab.assert_version(new());
