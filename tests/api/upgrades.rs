@@ -138,6 +138,9 @@ fn edit_of_the_guide_skips_the_drain_only_for_a_patch_version() {
 
     let patched = user.args("upgrade --yes --to patch").run();
 
+    let undrained = hosts.take_violations();
+    assert!(undrained.contains(&"w1 got its kubelet without a drain".to_owned()), "{undrained:?}");
+    assert!(undrained.iter().all(|step| step.starts_with('w') && step.ends_with(" drain")));
     hosts.assert_version(&patch_version);
     patched.assert_message("the playbook passes node_drain: false");
     patched.assert_no_message("w1 is drained");
