@@ -46,6 +46,11 @@
         - name: Check that the node is ready for its steps
           node_protections:
 
+        # A kubelet of another version can restart all pods, including the API server that kube-vip needs to hand over.
+        - name: Move the addresses of kube-vip to another node
+          virtual_address:
+          when: kup.node.kubelet_version | length > 0 and 'kube_control_plane' in group_names
+
         - import_tasks: "{{ node_steps }}"
 
         - name: Record that the steps on the node are done

@@ -70,6 +70,26 @@ fn worker_that_was_ahead_keeps_its_version_and_is_cordoned() {
 }
 
 #[test]
+fn endpoint_leaves_a_control_plane_node_before_its_kubelet_changes() {
+    let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
+    let user = hosts.user(&cluster);
+
+    for command in [user.upgrade(), user.args("rollback --yes")] {
+        let (kubelet, earlier) = (hosts.host("cp1").kubelet, hosts.callers("virtual_address"));
+        hosts.fail(Call { turn: earlier.len(), ..Call::first("cp1", "virtual_address") });
+
+        command.code(2).run();
+        assert!(hosts.has_failed());
+        assert_eq!(hosts.host("cp1").kubelet, kubelet);
+
+        command.run();
+        assert_ne!(hosts.host("cp1").kubelet, kubelet);
+    }
+
+    assert_eq!(hosts.callers("virtual_address"), ["cp1"; 4]);
+}
+
+#[test]
 fn rollback_is_resumed_after_a_failed_restart() {
     let (cluster, hosts) = Cluster::with_hosts(&["cp1", "w1"]);
     let user = hosts.user(&cluster);

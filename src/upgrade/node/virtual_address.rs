@@ -1,4 +1,4 @@
-//! `virtual_address`: moves the cluster's endpoint away from a host before its reboot.
+//! `virtual_address`: moves the cluster's endpoint away from a host before a reboot or a new kubelet stops its API server.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use kup_host::module_utils::{
     Call, ClusterEffect, Context, Declaration, Failure, Locking, Module, Outcome, Repeat,
 };
 
-/// Lets the kube-vip of another node take the addresses that this host holds. Does nothing on other hosts.
+/// Lets the kube-vip of another node take the addresses that this host holds. Does nothing on a host without kube-vip, or in check mode.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct VirtualAddress {}
@@ -22,7 +22,7 @@ impl VirtualAddress {
 impl Module for VirtualAddress {
     const DECLARATION: Declaration =
         Declaration::new("virtual_address", Repeat::Converges, Locking::None, ClusterEffect::None)
-            .internal();
+            .step();
 
     fn run(self, context: &Context) -> Result<Outcome, Failure> {
         if !context.check {

@@ -247,6 +247,7 @@ impl Script {
             | "setup"
             | "stored_files"
             | "systemd"
+            | "virtual_address"
             | "wait_for" => json!({}),
             _ => {
                 return Err(Failure::new(format!(
