@@ -47,6 +47,19 @@ fn start_waves(operator: &Lab, first: &Lab, second: &Lab) {
     }
 }
 
+fn pause_second(operator: &Lab, is_paused: bool) {
+    let patch = json!({"spec": {"paused": is_paused}}).to_string();
+    operator.kubectl(&[
+        "-n",
+        "kup-play",
+        "patch",
+        "clusterupgrade/second",
+        "--type=merge",
+        "-p",
+        &patch,
+    ]);
+}
+
 #[test]
 fn operator_upgrades_other_clusters_in_waves() {
     let operator = Lab::new(1, 0);
@@ -57,14 +70,18 @@ fn operator_upgrades_other_clusters_in_waves() {
 
     start_waves(&operator, &first, &second);
     operator.wait_for_phase("first", "Running");
-    set_image("web=docker.io/library/missing:1");
+    operator.wait_for_phase("second", "Waiting");
+    pause_second(&operator, true);
     // A pod that is killed is replaced, and resumes the run.
     let kill = "-n kup-play delete pod -l kup-play.dev/upgrade=first --force --grace-period=0";
     operator.kubectl(&kill.split(' ').collect::<Vec<_>>());
     operator.wait_for_phase("first", "Succeeded");
     assert_eq!([first.versions(), second.versions()], [[new()], [old()]]);
 
-    // The next wave waits until the cluster is healthy.
+    // The next wave waits for an application that breaks after the upgrade.
+    set_image("web=docker.io/library/missing:1");
+    first.wait_until("web is broken", |lab| lab.kubectl(&["get", "pods"]).contains("ErrImage"));
+    pause_second(&operator, false);
     operator.wait_until("second waits", |lab| {
         let status = lab.upgrade_status("second");
         let message = status["message"].as_str().unwrap_or_default();
