@@ -44,6 +44,8 @@ furnish() {
         wait_for 180 "the edited manifests of $host" has_current_pods "$host" || die "the control plane does not start"
     done
     await_cluster ''
+    # A restarted controller manager begins a rollout only when it has its Lease. Until then, the old pods are ready.
+    wait_for 180 "the rollouts of the add-ons" has_current_addons || die "the add-ons do not roll out"
     say "furnished in $(($(date +%s) - $(date -d "$since" +%s))) s"
 }
 
@@ -54,6 +56,13 @@ pods=$(kubectl --request-timeout=5s -n kube-system get pods --field-selector "sp
 grep -hoE -e '--[a-z-]+=.*' -e '(path|memory): .*' /etc/kubernetes/manifests/*.yaml | while read -r line; do
     grep -qF -e "$line" <<<"$pods"
 done
+HOST
+}
+
+has_current_addons() {
+    on cp1 <<'HOST'
+kubectl -n kube-system get daemonset/kube-proxy deployment/coredns --ignore-not-found -o name |
+    xargs -rn1 kubectl -n kube-system rollout status --timeout=10s
 HOST
 }
 
