@@ -123,8 +123,8 @@ impl Baseline {
         !now.revisions.is_empty() && now.revisions.iter().all(has_changed)
     }
 
-    /// Lets a closed upgrade demand its objects again, for the clusters that follow it in a fleet. A new pod template is no excuse
-    /// there, because it may be the new version of Kubernetes on which that template fails.
+    /// Lets a closed upgrade demand its objects again, for the clusters that follow it in a fleet. It also demands workloads with a
+    /// new pod template, which may fail because of the new version of Kubernetes.
     #[must_use]
     pub fn reopened(mut self) -> Self {
         self.upgrade.iter_mut().for_each(|upgrade| upgrade.closed = None);

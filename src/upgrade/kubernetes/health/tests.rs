@@ -236,6 +236,9 @@ fn closed_baseline_fails_no_run_but_holds_back_a_wave() {
 
     cluster.stored = cluster.stored.map(Baseline::reopened);
     assert_eq!(names(&cluster.compare(None).still_broken), [SHOP]);
+
+    cluster.app().revision += 1;
+    assert_eq!(names(&cluster.compare(None).still_broken), [SHOP]);
 }
 
 #[tokio::test]
