@@ -95,11 +95,16 @@ fn upgrade_without_the_precheck_asks_on_a_terminal() {
     let (cluster, hosts) = Cluster::with_hosts(&["cp1"]);
     let user = hosts.user(&cluster);
     let refusal = [("Type yes", "no\n")];
+    // With an inventory in the home directory, the prompts have no name for the cluster.
+    let nameless = user
+        .file("../home/hosts", user.read("inventory"))
+        .env("ANSIBLE_INVENTORY", user.home().join("hosts"));
 
     for tags in ["--skip-tags precheck", "--tags upgrade-cp"] {
-        user.args("upgrade --to").arg(new()).args(tags).code(2).run_on_terminal(&refusal);
+        nameless.args("upgrade --to").arg(new()).args(tags).code(2).run_on_terminal(&refusal);
     }
-    user.file("group_vars/all.yml", "maintenance_reboot: always\n")
+    nameless
+        .file("../home/group_vars/all.yml", "maintenance_reboot: always\n")
         .arg("maintenance")
         .code(2)
         .run_on_terminal(&refusal);

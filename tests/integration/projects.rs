@@ -125,6 +125,21 @@ fn dns_domain_is_not_the_whole_name_of_a_cluster() {
 }
 
 #[test]
+fn name_of_a_cluster_is_empty_when_its_inventory_tells_none() {
+    let test =
+        Test::new().file("../home/hosts", "cp1\n").file("../home/k8s/inventory.ini", "cp1\n");
+    // The prompts of the playbooks read it without a default.
+    let play =
+        "- {hosts: all, gather_facts: false, tasks: [assert: {that: kup_play_cluster == ''}]}\n";
+
+    for inventory in
+        [test.home().join("hosts"), test.home().join("k8s/inventory.ini"), "cp1,".into()]
+    {
+        test.playbook(play).args("-c local -i").arg(inventory).run();
+    }
+}
+
+#[test]
 fn fetch_returns_a_plain_path() {
     let playbook = "- hosts: all\n  gather_facts: false\n  tasks:\n    \
         - {fetch: {src: prod/hosts, dest: prod/../saved/, flat: true}, register: fetched}\n    \

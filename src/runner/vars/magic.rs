@@ -177,7 +177,7 @@ pub(super) fn lookup(scope: &TaskScope, name: &str) -> Option<Value> {
         }
         "kup_play_defaults" => scope.unset_settings().into_iter().map(Value::from).collect(),
         "kup_play_options" => Value::from(run.repeated_options.trim_start()),
-        "kup_play_cluster" => cluster_name(scope)?,
+        "kup_play_cluster" => cluster_name(scope).unwrap_or_else(|| Value::from("")),
         "ansible_search_path" => {
             let search = scope.place().search.iter();
             search.map(|path| Value::from(path.display().to_string())).collect()
