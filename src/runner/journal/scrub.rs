@@ -161,6 +161,28 @@ mod tests {
     }
 
     #[test]
+    fn only_the_credentials_of_a_kubeconfig_are_hidden() {
+        let secret_lines = [
+            "client-key-data: a2V5LW9mLXRoZS1qb3VybmFs",
+            "user: {token: word-of-the-journal}",
+            "server: https://me:word@journal.example",
+        ];
+        let kubeconfig = "clusters:\n- cluster:\n    server: https://192.0.2.1:6443\n  name: kubernetes\nusers:\n- name: kubernetes-admin\n";
+        let _secret = Secret::new(format!("{kubeconfig}{}\n", secret_lines.join("\n")));
+        let _other = Secret::new("name: word-of-another-file\nkind: list\n");
+
+        for text in [
+            "the lookup of a name: kubernetes.default.svc.cluster.local at 10.96.0.10: no answer",
+            "cannot reach the server: https://192.0.2.1:6443",
+        ] {
+            assert!(!scrub(&mut json!(text), Search::Probable), "{text}");
+        }
+        for line in secret_lines.into_iter().chain(["name: word-of-another-file"]) {
+            assert!(secret::is_known_in(&format!("error in {line}")), "{line}");
+        }
+    }
+
+    #[test]
     fn data_of_kubernetes_secrets_is_removed() {
         let mut value = json!({"resources": [{"kind": "Secret", "data": {"a": "eA=="}}]});
         assert!(scrub(&mut value, Search::Certain));

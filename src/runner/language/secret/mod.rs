@@ -1,6 +1,7 @@
 //! Secret values, such as passwords and decrypted vault contents, and their removal from texts.
 
 mod forms;
+mod kubeconfig;
 mod names;
 mod suspects;
 
@@ -66,7 +67,14 @@ fn remember(text: &str) {
 /// Remembers the string and its long lines, because output is recorded line by line.
 fn remember_lines(text: &str) {
     remember(text);
-    text.lines().filter(|line| line.trim().len() >= LONG_LINE).for_each(remember);
+    long_lines(text).for_each(remember);
+}
+
+/// Returns the lines of a secret that are searched by themselves.
+fn long_lines(text: &str) -> impl Iterator<Item = &str> {
+    let is_kubeconfig = kubeconfig::is_kubeconfig(text);
+    let lines = text.lines().map(str::trim).filter(|line| line.len() >= LONG_LINE);
+    lines.filter(move |line| !(is_kubeconfig && kubeconfig::is_public(line)))
 }
 
 /// Remembers all values in a file that was encrypted as a whole.

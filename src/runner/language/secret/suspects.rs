@@ -10,14 +10,13 @@ use std::sync::{PoisonError, RwLock};
 use serde_json::Value as Json;
 
 use super::names::{can_be_password, is_collection, sounds_secret};
-use super::{LONG_LINE, forms};
+use super::{forms, long_lines};
 
 static SUSPECTS: RwLock<BTreeSet<String>> = RwLock::new(BTreeSet::new());
 
 /// Remembers a value, and its long lines.
 pub fn suspect(text: &str) {
-    let lines = text.lines().map(str::trim).filter(|line| line.len() >= LONG_LINE);
-    let values = lines.chain([text.trim()]).filter(|value| can_be_password(value));
+    let values = long_lines(text).chain([text.trim()]).filter(|value| can_be_password(value));
     let mut suspects = SUSPECTS.write().unwrap_or_else(PoisonError::into_inner);
     suspects.extend(values.map(str::to_owned));
 }
