@@ -17,6 +17,8 @@ const SYSTEM: &str = "/bin /boot /dev /etc /lib /lib64 /opt/cni /proc /run /sbin
     /var/lib/containerd /var/lib/containers /var/lib/docker/containers /var/lib/kubelet /var/lock /var/log /var/run";
 /// Directories of the system in which people also create their own.
 const PARENTS: &str = "/ /tmp /usr /var /var/lib /var/lib/docker /var/tmp";
+/// Directories in a container for sockets, logs and crash dumps. Rook mounts the last one in each daemon of Ceph.
+const DISPOSABLE: &str = "/run /var/run /var/log /var/crash /var/lib/ceph/crash";
 /// Directories in which even a claim has no data.
 const VOLATILE: &str = "/dev /proc /sys /var/log";
 
@@ -66,15 +68,15 @@ impl HostPath {
         !is_special && !is_within(&self.path, VOLATILE)
     }
 
-    /// Returns whether a path that a pod mounts at `target` is neither one of the system nor one for logs.
+    /// Returns whether a path that a pod mounts at `target` is neither one of the system nor one for sockets, logs or crash dumps.
     pub fn is_of_application(&self, target: &str) -> bool {
         let path = Path::new(&self.path);
         let is_of_system = is_within(&self.path, SYSTEM)
             || PARENTS.split(' ').any(|parent| path == Path::new(parent));
-        let has_logs = is_within(target, "/var/log")
+        let is_disposable = is_within(target, DISPOSABLE)
             || self.path.ends_with(".log")
             || path.iter().any(|name| name == "log" || name == "logs");
-        self.can_have_data() && !is_of_system && !has_logs
+        self.can_have_data() && !is_of_system && !is_disposable
     }
 }
 

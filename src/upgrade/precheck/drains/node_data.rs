@@ -199,6 +199,21 @@ mod tests {
     }
 
     #[test]
+    fn sockets_and_crash_dumps_of_ceph_are_not_data() {
+        let is_data = |path: &str, target| {
+            HostPath { path: path.to_owned(), kind: String::new() }.is_of_application(target)
+        };
+
+        // The directory on the host is a setting of Rook.
+        for top in ["/var/lib/rook", "/srv/storage"] {
+            assert!(!is_data(&format!("{top}/exporter"), "/run/ceph"));
+            assert!(!is_data(&format!("{top}/rook-ceph/crash"), "/var/lib/ceph/crash"));
+            assert!(is_data(&format!("{top}/mon-a/data"), "/var/lib/ceph/mon/ceph-a"));
+        }
+        assert!(!is_data("/srv/sockets", "/var/run/app") && is_data("/srv/ci", "/runner"));
+    }
+
+    #[test]
     fn directory_is_shared_only_if_each_destination_has_it() {
         let pod = typed(&pod("db", "w1"));
         let directory =
