@@ -29,12 +29,16 @@ CloudNativePG:
       reason: "{status.readyInstances | default(0)} of {spec.instances} instances are ready, and its phase is '{status.phase}'"
       fix: kubectl cnpg status -n {metadata.namespace} {metadata.name} shows the cause
 
-# longhorn/longhorn-manager: k8s/pkg/apis/longhorn/v1beta2, controller/instance_manager_controller.go
+# longhorn/longhorn-manager: k8s/pkg/apis/longhorn/v1beta2, controller/instance_manager_controller.go, controller/kubernetes_pdb_controller.go
 Longhorn:
   pods: {longhorn.io/component: instance-manager}
   apart: {}
   budgets:
     - selector: {longhorn.io/component: instance-manager}
+    # It deletes these when all volumes are detached. Only older releases have the webhooks.
+    - {name: csi-attacher, selector: {app: csi-attacher}}
+    - {name: csi-provisioner, selector: {app: csi-provisioner}}
+    - name: longhorn-*-webhook
   hangs:
     - kind: volumes.longhorn.io
       with:

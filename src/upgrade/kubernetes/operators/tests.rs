@@ -105,6 +105,23 @@ fn only_budgets_that_block_on_purpose_are_opened() {
 }
 
 #[test]
+fn longhorn_opens_the_budgets_of_its_helpers() {
+    let operators = Operators::default().with_known();
+    let opening = |name: &str, app: &str| {
+        let object = json!({"metadata": {"namespace": "a", "name": name}, "spec": {"selector": {"matchLabels": {"app": app}}}});
+        operators.opening(&budget::read(&object).expect("a budget"))
+    };
+
+    for name in ["csi-attacher", "csi-provisioner", "longhorn-admission-webhook"] {
+        assert_eq!(opening(name, name), Some("Longhorn"), "{name}");
+    }
+    assert_eq!(
+        [opening("csi-attacher", "other-driver"), opening("own", "csi-attacher")],
+        [None; 2]
+    );
+}
+
+#[test]
 fn entry_of_the_user_replaces_the_known_one() {
     let own: Operators =
         serde_yaml::from_str("{Longhorn: {}, Own: {pods: {app: db}}}").expect("valid entries");
