@@ -445,8 +445,16 @@ impl Pod {
     pub fn is_custom_job(&self) -> bool {
         // Spark's driver is a pod, which replaces its executors.
         const RECREATING: [&str; 4] = ["Job", "Node", "Pod", "StatefulSet"];
+        // Longhorn's servers never finish, and it creates them again.
+        const OF_LONGHORN: [&str; 3] = ["BackingImageManager", "InstanceManager", "ShareManager"];
+        let recreates = |owner: &Owner| {
+            RECREATING.contains(&&*owner.kind)
+                || owner.api_version.starts_with("longhorn.io/")
+                    && OF_LONGHORN.contains(&&*owner.kind)
+        };
+
         self.spec.restart_policy.as_deref() == Some("Never")
-            && self.metadata.controller().is_some_and(|owner| !RECREATING.contains(&&*owner.kind))
+            && self.metadata.controller().is_some_and(|owner| !recreates(owner))
             && !self.is_finished()
     }
 

@@ -164,6 +164,27 @@ mod tests {
     }
 
     #[test]
+    fn servers_of_longhorn_are_not_jobs() {
+        let warnings = |api_version: &str, kind: &str| {
+            let mut server = pod("server", "w1");
+            server["metadata"]["ownerReferences"] = json!([{"apiVersion": api_version, "kind": kind, "name": "pvc-1", "controller": true}]);
+            server["spec"]["restartPolicy"] = json!("Never");
+            let cluster = Cluster {
+                nodes: vec![node("w1", "v1.20.2")],
+                pods: vec![typed(&server)],
+                ..cluster()
+            };
+            check(&world("1.21.2", &[], &["w1"]), &cluster).len()
+        };
+
+        for kind in ["ShareManager", "BackingImageManager", "InstanceManager"] {
+            assert_eq!(warnings("longhorn.io/v1beta2", kind), 0, "{kind}");
+        }
+        assert_eq!(warnings("longhorn.io/v1beta2", "BackingImageDataSource"), 1);
+        assert_eq!(warnings("example.com/v1", "ShareManager"), 1);
+    }
+
+    #[test]
     fn job_fails_without_a_retry_unless_it_ignores_evictions() {
         let fails =
             |spec: Json| part::<Job>(json!({"spec": spec, "status": {"failed": 1}})).fails_after(1);
